@@ -4,6 +4,7 @@ import type { StoredCopies } from './checks/copies.ts';
 import { judge } from './checks/register.ts';
 import { watchMembers } from './checks/watch-members.ts';
 import { watchService } from './checks/watch-service.ts';
+import { watchTruth } from './checks/watch-truth.ts';
 import { VirtualCluster } from './cluster.ts';
 import { scheduleFaults } from './faults/families.ts';
 import { Injector } from './faults/injector.ts';
@@ -313,6 +314,7 @@ class Run {
     if (this.#plan.brokers.length === 0) return;
     this.#watchServing();
     this.#world.guard(watchService(this.#cluster, () => this.#settled));
+    this.#world.guard(watchTruth(this.#cluster, this.#service, () => this.#settled));
   }
 
   #watchServing(): void {
@@ -325,7 +327,8 @@ class Run {
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const cause = error.cause instanceof Error ? `\n${error.cause.stack ?? error.cause.message}` : '';
-  const ours = /^(unsafe|unserved)/.test(error.message) || /^no (progress|rest|leader)/.test(error.message);
+  const ours =
+    /^(unsafe|unserved|untrue)/.test(error.message) || /^no (progress|rest|leader)/.test(error.message);
   return `${ours ? error.message : (error.stack ?? error.message)}${cause}`;
 }
 

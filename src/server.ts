@@ -40,7 +40,7 @@ import type { EvenkeelError } from './errors.ts';
 import type { Disk } from './platform/disk/disk.ts';
 import { openDataDirectory, voidIfOld, type DataDirectory } from './log/index.ts';
 import type { Logger } from './platform/logging/logger.ts';
-import { createMetrics, type ProcessMetrics, type StorageFigures } from './metrics/index.ts';
+import { createMetrics, type Metrics, type ProcessMetrics, type StorageFigures } from './metrics/index.ts';
 import type { Net } from './platform/net/net.ts';
 import { SyncTimes } from './platform/disk/sync-times.ts';
 import { onePerTurn } from './platform/net/limits/one-per-turn.ts';
@@ -99,6 +99,8 @@ export interface RunningNode extends DeprecatedNames {
   /** The bound address for brokers, RPC and HTTP. */
   readonly address: string;
   readonly peerAddress: string;
+  /** Returns what `GET /metrics` answers. */
+  metricsText(): Promise<string>;
   /** Reads the TLS files now, and logs the outcome. The node also does that within a second of a change. */
   reloadKeys(): Promise<void>;
   /** Transfers the leadership if it has it, sends its clients to other nodes and closes everything. */
@@ -242,13 +244,12 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     onSync: (listener) => syncs.onSync(listener),
   };
 
-  clients.serve(
-    startSurfaces(
-      options,
-      { node, health, storage: figures, access, listeners, tryRaise: rise.tried },
-      stoppers,
-    ),
+  const { metrics, ...surfaces } = startSurfaces(
+    options,
+    { node, health, storage: figures, access, listeners, tryRaise: rise.tried },
+    stoppers,
   );
+  clients.serve(surfaces);
   node.serve('node.twins', () => peers.findTwins());
   logLeadership(node, logger);
   let gaveUp: EvenkeelError | null = null;
@@ -258,6 +259,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     raft,
     address: clients.address,
     peerAddress: peers.address,
+    metricsText: () => metrics.exposition(),
     reloadKeys: async () => listeners.keys?.reload(),
     stop: async () => {
       health.isDraining = true;
@@ -285,7 +287,7 @@ function startSurfaces(
     readonly tryRaise: () => Promise<void>;
   },
   stoppers: Stoppers,
-): Surfaces {
+): Surfaces & { readonly metrics: Metrics } {
   const { config, clock, random, logger, processMetrics = null } = options;
   const { node, health, storage } = parts;
   // Raft and its sockets may use every turn. All other sliced work shares the turns.
@@ -330,7 +332,7 @@ function startSurfaces(
       logger.error({ error: String(error), where }, 'a request failed because of an internal error'),
   });
   stoppers.add(() => admin.close());
-  return { broker: brokers.route, rpc: admin.rpcRoute, http: admin.http };
+  return { broker: brokers.route, rpc: admin.rpcRoute, http: admin.http, metrics };
 }
 
 function createPeers(

@@ -7,10 +7,8 @@ tests:
     input_series:
       - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
         values: 1x90
-      - series: evenkeel_broker_up{job="evenkeel",node="n1",broker="b2"}
-        values: 1x4 0x20
-      - series: evenkeel_broker_copies{job="evenkeel",node="n1",broker="b2"}
-        values: 12x14 0x10
+      - series: evenkeel_broker_missing{job="evenkeel",node="n1",broker="b2"}
+        values: 0x4 1x9 0x10
     alert_rule_test:
       - { alertname: EvenkeelBrokerDown, eval_time: 4m, exp_alerts: [] }
       - { alertname: EvenkeelBrokerDown, eval_time: 16m, exp_alerts: [] }
@@ -67,9 +65,9 @@ tests:
     input_series:
       - series: evenkeel_raft_ready{job="evenkeel",node="n1"}
         values: 1x90
-      - series: evenkeel_placement_leaderless{job="evenkeel",node="n1"}
-        values: 2x20
-      - series: evenkeel_placement_handing_over{job="evenkeel",node="n1"}
+      - series: evenkeel_shards{job="evenkeel",node="n1",condition="unserved"}
+        values: 0x9 1x10
+      - series: evenkeel_shards{job="evenkeel",node="n1",condition="handing_over"}
         values: 2x9 1x10
     alert_rule_test:
       - { alertname: EvenkeelShardsUnserved, eval_time: 9m, exp_alerts: [] }
@@ -79,7 +77,7 @@ tests:
           - exp_labels: { job: evenkeel, severity: critical }
             exp_annotations:
               summary: 'Some shards have no serving leader'
-              description: 'Run `evenkeel cluster health`, and start the brokers that have their copies.'
+              description: '`evenkeel cluster health` names the cause, and what to do.'
               runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
 
   - name: a failing drain, but not one failed move
@@ -222,9 +220,9 @@ tests:
         values: 0x70
       - series: evenkeel_placement_handing_over{job="evenkeel",node="n2"}
         values: 1x70
-      - series: evenkeel_placement_under_replicated{job="evenkeel",node="n1"}
+      - series: evenkeel_shards_lacking_copies{job="evenkeel",node="n1"}
         values: 0x70
-      - series: evenkeel_placement_under_replicated{job="evenkeel",node="n2"}
+      - series: evenkeel_shards_lacking_copies{job="evenkeel",node="n2"}
         values: 1x70
       - series: evenkeel_placement_below_min_in_sync{job="evenkeel",node="n1"}
         values: 0x70
@@ -256,9 +254,9 @@ tests:
         values: 1x70
       - series: evenkeel_placement_handing_over{job="evenkeel",node="n2"}
         values: 0x70
-      - series: evenkeel_placement_under_replicated{job="evenkeel",node="n1"}
+      - series: evenkeel_shards_lacking_copies{job="evenkeel",node="n1"}
         values: 1x70
-      - series: evenkeel_placement_under_replicated{job="evenkeel",node="n2"}
+      - series: evenkeel_shards_lacking_copies{job="evenkeel",node="n2"}
         values: 0x70
       - series: evenkeel_placement_below_min_in_sync{job="evenkeel",node="n1"}
         values: 1x70

@@ -102,6 +102,11 @@ export const FEATURES = {
     changes:
       'a protected resource refuses to give up exclusive owners; `exclusive` of the resources in an inventory',
   },
+  revivals: {
+    since: 5,
+    enables: 'workers that keep their shards when they return from a silence',
+    changes: 'the entry that declares a broker gone may also declare a worker `live` again',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -27,6 +27,7 @@ export * from './resource/constraints.ts';
 export * from './resource/pace.ts';
 export * from './resource/resource.ts';
 export * from './shard/assignment.ts';
+export * from './shard/condition.ts';
 export * from './shard/failing.ts';
 export * from './shard/failures.ts';
 export * from './shard/home.ts';

@@ -1,5 +1,8 @@
+import { worksOn } from '../model/broker/workers.ts';
 import {
+  hasWorkerLabel,
   MOST_TRIES,
+  splitShard,
   withFailure,
   writeStep,
   type AimRow,
@@ -69,6 +72,9 @@ export function leasedUntilMs(reports: Reports, { shard, leader }: Assignment, b
 export function mayLead(pass: Pass, row: Assignment, id: string): boolean {
   if (!pass.isHeard(id)) return false;
   if (pass.cluster.resourceOf(row.shard).durable) return id !== row.leader && row.inSync.includes(id);
+  // A worker may have restarted without this resource.
+  const { labels } = pass.cluster.brokers.get(id)!;
+  if (hasWorkerLabel(labels) && !worksOn(labels, splitShard(row.shard).resource)) return false;
   return row.replicas.includes(id) || (pass.hasCapacity(id) && pass.brokenConstraint(row, id) === null);
 }
 

@@ -648,4 +648,59 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  // Conditions
+  {
+    name: 'hung-shard-called-served',
+    fault: 'a shard that hangs in onActivate is called served',
+    target: 'server',
+    seeds: 30,
+    only: 'workers',
+    edits: [
+      {
+        file: 'placement/model/shard/condition.ts',
+        find: ' ?? facts.reported ?? null;',
+        replace: ' ?? null;',
+      },
+    ],
+  },
+  {
+    name: 'served-without-quorum',
+    fault: 'a node without a quorum goes by its last rows',
+    target: 'server',
+    seeds: 60,
+    edits: [
+      {
+        file: 'src/views/conditions.ts',
+        find: 'isStale: this.observed === null,',
+        replace: 'isStale: false,',
+      },
+    ],
+  },
+  {
+    name: 'served-shard-called-unserved',
+    fault: 'a shard is called unserved while it lacks a copy',
+    target: 'server',
+    seeds: 60,
+    edits: [
+      {
+        file: 'src/views/conditions.ts',
+        find: "row && waitsForDisks(row) ? 'awaits_disks'",
+        replace: "row && row.inSync.length < row.replicas.length ? 'awaits_disks'",
+      },
+    ],
+  },
+  {
+    name: 'revived-with-old-rows',
+    fault: 'a worker that returns gets a lease before it has seen which shards it has lost',
+    target: 'server',
+    seeds: 30,
+    only: 'workers,brokerStall',
+    edits: [
+      {
+        file: 'src/control/brokers/session-service.ts',
+        find: 'leaseFromRevision: row.revision',
+        replace: 'leaseFromRevision: 0',
+      },
+    ],
+  },
 ];

@@ -63,8 +63,9 @@ async function plant(planted: PlantedFault): Promise<Outcome> {
 function firstReason(output: string): string {
   const lines = output.split('\n').map((line) => line.trim());
   return (
-    lines.find((line) => /^(unsafe|unserved|no progress|no leader|bound|Error|\w*Error)\b/.test(line)) ??
-    'failed'
+    lines.find((line) =>
+      /^(unsafe|unserved|untrue|no progress|no leader|bound|Error|\w*Error)\b/.test(line),
+    ) ?? 'failed'
   );
 }
 

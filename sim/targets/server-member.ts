@@ -54,7 +54,7 @@ export const SERVER_TARGET: SimTarget = {
 
 async function bootNode(context: BootContext): Promise<Member> {
   const { process, net, disk, tap } = context;
-  const { node, raft } = await startNode({
+  const running = await startNode({
     config: configOf(context),
     clock: process.clock,
     net,
@@ -71,10 +71,17 @@ async function bootNode(context: BootContext): Promise<Member> {
     },
     onFatal: (error) => context.onFatal(error),
   });
+  const { node, raft } = running;
   checkRows(node, process.world, context.copyChecks);
   const { replicationFactor, minInSync } = context;
   const copies = { replicationFactor, ...(minInSync > 1 && { minInSync }) };
-  return new ServerMember({ node, raft, clock: process.clock, copies });
+  return new ServerMember({
+    node,
+    raft,
+    clock: process.clock,
+    copies,
+    metricsText: () => running.metricsText(),
+  });
 }
 
 function checkRows({ state, feed }: LocalNode, world: SimWorld, copies: CopyChecks): void {
@@ -118,6 +125,7 @@ function configOf({ id, founders, settings }: BootContext): ServeConfig {
 type Copies = Pick<Resource, 'replicationFactor' | 'minInSync'>;
 
 class ServerMember implements Member, PlacementView {
+  readonly metricsText: () => Promise<string>;
   readonly #node: LocalNode;
   readonly #raft: RaftNode;
   readonly #clock: Clock;
@@ -128,7 +136,9 @@ class ServerMember implements Member, PlacementView {
     readonly raft: RaftNode;
     readonly clock: Clock;
     readonly copies: Copies;
+    readonly metricsText: () => Promise<string>;
   }) {
+    this.metricsText = parts.metricsText;
     this.#node = parts.node;
     this.#raft = parts.raft;
     this.#clock = parts.clock;

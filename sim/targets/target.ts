@@ -70,6 +70,7 @@ export interface PlacementView {
   replaceMember(id: string, deadlineMs: number): Promise<void>;
   readonly state: StateView;
   readonly clusterTimeMs: number;
+  readonly metricsText: () => Promise<string>;
   /** The address at which the shard's leader serves clients. `null`: no leader is known. */
   addressOf(shard: string): string | null;
   /** Whether all brokers are live and every shard that this one has in sync is in sync elsewhere too. */

@@ -54,38 +54,43 @@ export class RecordClient {
     for (const operation of operations) {
       await this.#sleep(operation.thinkMs);
       const untilMs = this.#cluster.world.nowMs + OPERATION_MS;
-      while (!(await this.#attempt(operation)) && this.#cluster.world.nowMs < untilMs) {
+      while ((await this.#attempt(operation)) === 'refused' && this.#cluster.world.nowMs < untilMs) {
         await this.#sleep(RETRY_MS);
       }
     }
     this.done = true;
   }
 
-  /** Appends at this broker, without retries. */
-  async appendOnce(shard: string, value: string, route: Route): Promise<void> {
-    await this.#attempt({ client: this.name, type: 'append', shard, value, thinkMs: 0 }, route);
+  /** Appends at this broker, without retries. Returns whether the record was acknowledged. */
+  async appendOnce(shard: string, value: string, route: Route): Promise<boolean> {
+    return (
+      (await this.#attempt({ client: this.name, type: 'append', shard, value, thinkMs: 0 }, route)) === 'done'
+    );
   }
 
   /** Reads each shard until it answers. */
   async readAll(shards: readonly string[]): Promise<void> {
     for (const shard of shards) {
       const operation = { client: this.name, type: 'read' as const, shard, value: '', thinkMs: 0 };
-      while (!(await this.#attempt(operation))) await this.#sleep(RETRY_MS);
+      while ((await this.#attempt(operation)) === 'refused') await this.#sleep(RETRY_MS);
     }
     this.done = true;
   }
 
-  /** Returns true if the outcome is known or the operation may not be retried. */
-  async #attempt({ type, shard, value }: SimRecordOperation, route?: Route): Promise<boolean> {
+  /** Only an operation that was `refused` may be tried again. */
+  async #attempt(
+    { type, shard, value }: SimRecordOperation,
+    route?: Route,
+  ): Promise<'done' | 'refused' | 'unknown'> {
     const address = route?.address ?? this.#leaderAddress(shard);
-    if (address === null) return false;
+    if (address === null) return 'refused';
     const leastEnd = isNonExclusive(shard) ? 0 : this.#checks.acknowledgedEnd(shard);
     const target = this.#cluster.plan.faults.includes('rename') ? { shardId: shard } : { shard };
     const request = { type, ...target, ...(type === 'append' ? { records: [value] } : { from: 0 }) };
     const checkCopies = this.#cluster.copies.expectCopies(shard, minInSyncOf(this.#cluster.plan));
     const answer = await this.#request(address, request, route?.waitMs ?? REQUEST_MS);
-    if (answer === 'unreachable') return false;
-    if (answer === 'unanswered') return type === 'append';
+    if (answer === 'unreachable') return 'refused';
+    if (answer === 'unanswered') return type === 'append' ? 'unknown' : 'refused';
     switch (answer.type) {
       case 'append.ok':
         checkCopies(answer.offset);
@@ -93,17 +98,17 @@ export class RecordClient {
         this.#cluster.service.served(shard);
         this.#checks.acknowledged(shard, answer.offset, value, address);
         this.#cluster.copies.acknowledged(shard);
-        return true;
+        return 'done';
       case 'read.ok':
         this.#lastLeader.set(shard, address);
         this.#checks.read(shard, answer, leastEnd, address);
         this.#cluster.copies.acknowledged(shard);
-        return true;
+        return 'done';
       case 'error':
-        if (answer.error.code === 'unavailable' || answer.error.code === 'too_few_in_sync') return false;
-        if (answer.error.code === 'outcome_unknown') return true;
+        if (answer.error.code === 'unavailable' || answer.error.code === 'too_few_in_sync') return 'refused';
+        if (answer.error.code === 'outcome_unknown') return 'unknown';
         // A simulated disk failure.
-        if (answer.error.code === 'internal' && isSimulated(answer.error.message)) return true;
+        if (answer.error.code === 'internal' && isSimulated(answer.error.message)) return 'unknown';
         throw new Error(`${address} answers ${type} with ${answer.error.code}: ${answer.error.message}`);
     }
   }

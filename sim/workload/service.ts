@@ -1,11 +1,13 @@
-import { joinCluster, type Worker } from '../../src/client/index.ts';
+import { splitShard } from '../../placement/model/index.ts';
+import { connectRouter, joinCluster, type Router, type Target, type Worker } from '../../src/client/index.ts';
+import { shardOf } from '../../src/client/keys.ts';
 import { EvenkeelError } from '../../src/errors.ts';
 import { sleep } from '../../src/platform/waits.ts';
 import { OwnerChecks, type Claim } from '../checks/owners.ts';
 import type { VirtualCluster } from '../cluster.ts';
 import { CACHE, SERVICE } from '../scenario.ts';
 import { PORT } from '../targets/server-broker.ts';
-import { guarded, type SimProcess } from '../world/world.ts';
+import { guarded, SimProcess } from '../world/world.ts';
 
 const SHARDS = 12;
 const LOOK_EVERY_MS = 100;
@@ -14,11 +16,22 @@ const LIFE_MS = { min: 3_000, max: 60_000 };
 /** The longest time that a handler needs to stop. */
 const STOP_MS = 300;
 
-/** While the faults last: the part of the workers whose handlers fail, and of those that begin a deploy. */
-const SICK_PART = 0.15;
+/** While the faults last: the part of the workers that are sick, and of those that begin a deploy. */
+const SICK_PART = 0.25;
 const DEPLOY_PART = 0.2;
 /** How soon after the faults a worker is replaced that is sick, or of an old release. */
 const MENDED_MS = 2_000;
+
+/** Its handlers throw, its `onActivate` never returns, or it no longer runs the resource that is not exclusive. */
+const SICKNESSES = ['throws', 'hangs', 'drops'] as const;
+
+interface Traits {
+  readonly release: number;
+  readonly sickness: (typeof SICKNESSES)[number] | null;
+}
+
+/** By shard: a key of it. */
+const KEYS = new Map(Array.from({ length: 20 * SHARDS }, (_, n) => [shardOf(`k${n}`, SHARDS), `k${n}`]));
 
 interface Life {
   readonly name: string;
@@ -35,6 +48,7 @@ export class Service {
   readonly #lives = new Map<string, Life>();
   /** By shard and process: the last epoch at which it owned a shard of the resource that is not exclusive. */
   readonly #cacheEpochs = new Map<string, number>();
+  #router: Promise<Router | null> | null = null;
   #joins = 0;
   #release = 1;
 
@@ -52,6 +66,38 @@ export class Service {
     }
     this.#look();
     world.schedule(LOOK_EVERY_MS, 'service', () => this.start());
+  }
+
+  has(shard: string): boolean {
+    return [SERVICE, CACHE].some((name) => shard.startsWith(`stream:${name}/`));
+  }
+
+  /** Sends a request to a shard through a router, which no fault hits. Returns whether a worker has done the work. */
+  async request(shard: string, timeoutMs: number): Promise<boolean> {
+    const router = await (this.#router ??= this.#connect());
+    if (router === null) this.#router = null;
+    const { resource, number } = splitShard(shard);
+    const key = KEYS.get(number)!;
+    const attempt = async ({ leader }: Target): Promise<true> => {
+      const life = this.#lives.get(leader.slice('w-'.length));
+      if (life?.process.stalled === true) await new Promise(() => {});
+      if (life?.process.alive !== true || life.worker === null)
+        throw new EvenkeelError('unavailable', 'nothing listens');
+      return life.worker.run(resource, key, () => true);
+    };
+    return (
+      (await router?.send(resource, key, attempt, { timeoutMs, idempotent: true }).catch(refused)) ?? false
+    );
+  }
+
+  #connect(): Promise<Router | null> {
+    const { plan, world, network } = this.#cluster;
+    const process = new SimProcess(world, 'router', { life: ++this.#joins, driftPart: 0, wallOffsetMs: 0 });
+    const { clock, random } = process;
+    const endpoints = plan.members.map((member) => `${member}:${PORT}`);
+    return connectRouter({ endpoints, net: network.netOf(process), clock, random, onError: () => {} }).catch(
+      refused,
+    );
   }
 
   /** Says how the shards are owned, unless they are all owned and level. */
@@ -75,7 +121,8 @@ export class Service {
     this.#lives.set(host, life);
     const hasFaults = world.nowMs < plan.faultsEndMs;
     if (hasFaults && random.chance(DEPLOY_PART)) this.#release++;
-    const traits = { release: this.#release, isSick: hasFaults && random.chance(SICK_PART) };
+    const sickness = hasFaults && random.chance(SICK_PART) ? random.pick(SICKNESSES) : null;
+    const traits = { release: this.#release, sickness };
     try {
       life.worker = await this.#join(process, traits);
     } catch (error) {
@@ -86,18 +133,21 @@ export class Service {
       Math.max(0, plan.faultsEndMs - world.nowMs) + MENDED_MS,
     );
     await sleep(clock, life.worker === null ? LOOK_EVERY_MS : lifeMs);
-    const isFit = life.worker !== null && !traits.isSick && traits.release === this.#release;
+    const isFit = life.worker !== null && sickness === null && traits.release === this.#release;
     if (isFit && world.nowMs >= plan.faultsEndMs) return;
     await life.worker?.close();
     if (this.#lives.get(host) === life) this.#lives.delete(host);
   }
 
-  #join(process: SimProcess, { release, isSick }: { release: number; isSick: boolean }): Promise<Worker> {
+  #join(process: SimProcess, { release, sickness }: Traits): Promise<Worker> {
     const { plan, network } = this.#cluster;
     const { host, clock, random } = process;
-    return joinCluster({
+    return joinCluster<string, undefined>({
       id: `w-${host}`,
-      resources: { [SERVICE]: { shards: SHARDS }, [CACHE]: { shards: SHARDS, exclusive: false } },
+      resources: {
+        [SERVICE]: { shards: SHARDS },
+        ...(sickness !== 'drops' && { [CACHE]: { shards: SHARDS, exclusive: false } }),
+      },
       release: `v${release}`,
       endpoints: plan.members.map((member) => `${member}:${PORT}`),
       net: network.netOf(process),
@@ -105,9 +155,10 @@ export class Service {
       random,
       onError: () => {},
       onPrepare: () => sleep(clock, random.between(0, STOP_MS)),
+      onActivate: () => (sickness === 'hangs' ? new Promise<undefined>(() => {}) : undefined),
       onShard: async ({ signal }) => {
         this.#look();
-        if (isSick) throw new Error('the worker is sick');
+        if (sickness === 'throws') throw new Error('the worker is sick');
         await new Promise((resolve) => signal.addEventListener('abort', resolve));
         await sleep(clock, random.between(0, STOP_MS));
       },
@@ -132,4 +183,9 @@ export class Service {
       throw new Error(`unsafe: ${owner} owns ${CACHE}/${shard} at epoch ${epoch}, after ${last}`);
     this.#cacheEpochs.set(`${shard} ${owner}`, epoch);
   }
+}
+
+function refused(error: unknown): null {
+  if (error instanceof EvenkeelError) return null;
+  throw error;
 }

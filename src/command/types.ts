@@ -146,7 +146,8 @@ const SINGLE_COMMANDS = {
   setLifecycle: {
     broker,
     incarnation: counter,
-    lifecycle: { type: 'oneOf', of: ['down', 'left'] },
+    /** `live` revives a worker that was declared down for its silence. */
+    lifecycle: { type: 'oneOf', of: ['down', 'left', 'live'], added: { live: versionOf('revivals') } },
     /** Cluster time of the broker's last sign of life, in ms. */
     silentSinceMs: counter,
     /** Other brokers that missed their lease, so that shards they lead acknowledge nothing. Absent: none. */

@@ -1,8 +1,9 @@
 import { failover } from '../../placement/index.ts';
-import { isServing, splitShard, type Step } from '../../placement/model/index.ts';
+import { splitShard, type Step } from '../../placement/model/index.ts';
 import type { RowResult } from '../command/index.ts';
-import { ShardMap, type AssignmentRow } from '../state/index.ts';
+import type { AssignmentRow } from '../state/index.ts';
 import { nextTurn } from '../platform/slices.ts';
+import { isVacant, type UnservedShards } from './brokers/unserved-shards.ts';
 import type { PassesOptions } from './passes/passes.ts';
 import { countRows } from './passes/stats.ts';
 import { ROWS_PER_ENTRY, stepEntriesOf } from './placement-rows.ts';
@@ -10,17 +11,6 @@ import { factsOf } from './planner/host.ts';
 
 /** How long a shard that could serve again waits for the planner, ms. */
 export const LAYOUT_PATIENCE_MS = 2_000;
-/** Rows to read before other work gets a turn. */
-const ROWS_PER_SLICE = 5_000;
-
-/** A shard that nobody serves at this epoch, although a copy is up. */
-interface Outage {
-  readonly shard: string;
-  readonly leader: string;
-  readonly epoch: number;
-  /** When to stop waiting for the planner, ms on this node's clock; `null` while no step is possible. */
-  dueAtMs: number | null;
-}
 
 /**
  * Ends the outages that the planner leaves for too long, because it is slow, busy or failing. A layout chooses better
@@ -29,24 +19,13 @@ interface Outage {
  */
 export class Failover {
   readonly #options: Omit<PassesOptions, 'host'>;
-  readonly #outages = new ShardMap<Outage>();
-  /** The brokers that had copies and did not serve at the last scan; `null` asks for a scan. */
-  #absent: string | null = null;
+  readonly #unserved: UnservedShards;
   #running = false;
   #closed = false;
 
-  constructor(options: Omit<PassesOptions, 'host'>) {
+  constructor(options: Omit<PassesOptions, 'host'>, unserved: UnservedShards) {
     this.#options = options;
-  }
-
-  /** Call this for every row that changes. */
-  note(row: AssignmentRow): void {
-    if (this.#isOut(row)) this.#add(row);
-  }
-
-  /** Call this if changes were missed. */
-  rescan(): void {
-    this.#absent = null;
+    this.#unserved = unserved;
   }
 
   close(): void {
@@ -59,17 +38,14 @@ export class Failover {
    * @param unconfirmed the shards whose leader has not confirmed in time
    */
   async tick(unconfirmed: ReadonlyMap<string, unknown>): Promise<void> {
-    const { state, log } = this.#options;
+    const { log } = this.#options;
     if (this.#running) return;
     this.#running = true;
     try {
-      await this.#scan();
-      for (const shard of unconfirmed.keys()) {
-        const row = state.assignments.get(shard);
-        if (row !== undefined) this.#add(row);
-      }
-      for await (const outages of this.#slices(this.#outages.list(), ROWS_PER_ENTRY)) {
-        await this.#write(this.#overdueSteps(outages, unconfirmed));
+      await this.#unserved.scan();
+      const shards = new Set([...this.#unserved.vacant().map(({ shard }) => shard), ...unconfirmed.keys()]);
+      for await (const some of this.#slices([...shards], ROWS_PER_ENTRY)) {
+        await this.#write(this.#overdueSteps(some, unconfirmed));
       }
     } catch (error) {
       if (!this.#closed) log.warn({ error: String(error) }, 'a failover failed and will be retried');
@@ -77,49 +53,22 @@ export class Failover {
     this.#running = false;
   }
 
-  #isOut({ state, leader, inSync }: AssignmentRow): boolean {
-    const serves = (id: string): boolean => isServing(this.#options.state.brokers.get(id));
-    return (state === 'draining' || !serves(leader) || !inSync.includes(leader)) && inSync.some(serves);
-  }
-
-  #add({ shard, leader, epoch, state }: AssignmentRow): void {
-    const known = this.#outages.get(shard);
-    if (known?.epoch === epoch) return;
-    // Each restart of a leader opens an epoch, but the outage is still the same.
-    const dueAtMs = known?.leader === leader && state === 'assigning' ? known.dueAtMs : null;
-    this.#outages.set(shard, { shard, leader, epoch, dueAtMs });
-  }
-
-  /** A broker may go or return without a change to the rows that name it. */
-  async #scan(): Promise<void> {
-    const { brokers, copies, assignments } = this.#options.state;
-    const absent = [...copies.keys()].filter((id) => !isServing(brokers.get(id))).join();
-    if (absent === this.#absent) return;
-    this.#absent = absent;
-    for await (const rows of this.#slices(assignments.list(), ROWS_PER_SLICE)) {
-      for (const row of rows) {
-        if (this.#isOut(row)) this.note(this.#options.state.assignments.get(row.shard) ?? row);
-      }
-    }
-  }
-
-  #overdueSteps(outages: readonly Outage[], unconfirmed: ReadonlyMap<string, unknown>): Step[] {
-    const { state, clock } = this.#options;
-    const atMs = clock.now();
-    const open = outages.flatMap((outage) => {
-      const row = state.assignments.get(outage.shard);
-      if (row !== undefined && (this.#isOut(row) || unconfirmed.has(row.shard)))
-        return row.epoch === outage.epoch && (outage.dueAtMs ?? atMs) <= atMs ? [{ outage, row }] : [];
-      this.#outages.delete(outage.shard);
-      return [];
+  #overdueSteps(shards: readonly string[], unconfirmed: ReadonlyMap<string, unknown>): Step[] {
+    const { state } = this.#options;
+    const nowMs = this.#options.nowMs();
+    const open = shards.flatMap((shard) => {
+      const [outage, row] = [this.#unserved.get(shard), state.assignments.get(shard)];
+      if (row === undefined || outage?.epoch !== row.epoch || (outage.failoverAtMs ?? nowMs) > nowMs)
+        return [];
+      return isVacant(state, row) || unconfirmed.has(shard) ? [{ outage, row }] : [];
     });
     if (open.length === 0) return [];
     const steps = new Map(this.#decide(open.map(({ row }) => row)).map((step) => [step.shard, step]));
     return open.flatMap(({ outage }) => {
       const step = steps.get(outage.shard);
       if (step === undefined) return [];
-      outage.dueAtMs ??= atMs + LAYOUT_PATIENCE_MS;
-      return outage.dueAtMs <= atMs ? [step] : [];
+      outage.failoverAtMs ??= nowMs + LAYOUT_PATIENCE_MS;
+      return outage.failoverAtMs <= nowMs ? [step] : [];
     });
   }
 

@@ -1,14 +1,15 @@
 import type { Reports } from '../../placement/model/index.ts';
 import type { Batchable, Command, CommandOf, Proposed, RequestRef } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import type { AssignmentRow, Change, ChangeSet, Served } from '../state/index.ts';
+import type { Change, ChangeSet, Served } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import { sleep, within } from '../platform/waits.ts';
 import { Batcher } from './brokers/batcher.ts';
-import { Confirmations } from './brokers/confirmations.ts';
 import { CutOvers } from './brokers/cut-over.ts';
-import { InactiveShards } from './brokers/inactive-shards.ts';
 import { leasedUntil, Liveness } from './brokers/liveness.ts';
+import { OwnerReports } from './brokers/owner-reports.ts';
+import { Returns } from './brokers/returns.ts';
+import { UnservedShards } from './brokers/unserved-shards.ts';
 import { Failover } from './failover.ts';
 import { LoadRecorder } from './load/recorder.ts';
 import type { ControlOptions } from './options.ts';
@@ -50,17 +51,16 @@ export class LeaderTerm {
   readonly failover: Failover;
   /** `null` in a dry run, which takes no step of a move. */
   readonly cutOvers: CutOvers | null;
-  readonly inactive: InactiveShards;
+  readonly unserved: UnservedShards;
   readonly unresponsive: Unresponsive;
   readonly recovery: Recovery;
   readonly lostConnections: LostConnections;
-  /** Shards with a move in flight. */
-  readonly moving = new Map<string, AssignmentRow>();
   /** Brokers that leave once no assignment names them, with the incarnation that asked to leave. */
   readonly leaving = new Map<string, number>();
   readonly pendingRegistrations = new PendingRegistrations();
   readonly refusedBrokers: RefusedBrokers;
-  readonly confirmations = new Confirmations();
+  readonly ownerReports = new OwnerReports();
+  readonly returns = new Returns();
   readonly #batcher: Batcher;
   readonly #restartLoops: RestartLoops;
   readonly #options: ControlOptions;
@@ -85,7 +85,7 @@ export class LeaderTerm {
         this.declare(broker, incarnation, 'down').catch(() => {});
       },
     );
-    this.inactive = new InactiveShards(clock);
+    this.unserved = new UnservedShards(node.state, clock, () => this.nowMs());
     this.reports = new ReportBook(this.nowMs());
     this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
     this.rounds = new QuorumRounds(() => node.confirmLeadership(timings.leaseMs));
@@ -100,7 +100,7 @@ export class LeaderTerm {
       propose: async (command) => (await this.propose(command)).value,
     };
     this.passes = new Passes(writing);
-    this.failover = new Failover(writing);
+    this.failover = new Failover(writing, this.unserved);
     const { liveness, reports } = this;
     const propose = (command: Batchable): Promise<Proposed> => this.proposeShared(command);
     this.cutOvers =
@@ -269,15 +269,21 @@ export class LeaderTerm {
     const { node, timings } = this.#options;
     const { state } = node;
     const leasedUntilMs = leasedUntil(state.brokers.values(), nowMs, timings);
-    return this.reports.view(this.moving.values(), state.brokers, {
+    const nonExclusive = new Set(
+      [...leasedUntilMs.keys()].filter((id) => this.liveness.understandsNonExclusive(id)),
+    );
+    for (const [id, untilMs] of this.returns.awaited(state, nowMs)) {
+      leasedUntilMs.set(id, Math.max(untilMs, leasedUntilMs.get(id) ?? 0));
+      nonExclusive.delete(id);
+    }
+    const unconfirmed = this.overdue();
+    return this.reports.view(state.moving.values(), state.brokers, {
       leasedUntilMs,
       leaderLeasedUntilMs: this.#restartLoops.leases(state),
-      nonExclusive: new Set(
-        [...leasedUntilMs.keys()].filter((id) => this.liveness.understandsNonExclusive(id)),
-      ),
+      nonExclusive,
       unheard: new Set(this.liveness.unheard(state.brokers.values())),
-      unconfirmed: this.overdue(nowMs),
-      late: this.unresponsive.late(this.overdue(nowMs).keys(), nowMs),
+      unconfirmed,
+      late: this.unresponsive.late(unconfirmed.keys(), nowMs),
     });
   }
 
@@ -293,12 +299,8 @@ export class LeaderTerm {
   #follow(): void {
     const { node } = this.#options;
     this.#restartLoops.clear();
-    this.moving.clear();
-    for (const [shard, row] of node.state.moving) this.moving.set(shard, row);
-    const { assignments } = node.state;
-    unawaited(this.inactive.scan(assignments.list(), (shard) => node.state.assignments.get(shard)));
-    this.failover.rescan();
-    this.confirmations.begin(node.state);
+    this.unserved.rescan();
+    unawaited(this.unserved.scan());
     this.#unsubscribe = node.feed.subscribe(
       node.state.revision,
       (set) => this.#take(set),
@@ -318,27 +320,21 @@ export class LeaderTerm {
     this.#restartLoops.note(change);
     if (change.kind === 'assignment') {
       const row = change.assignment;
-      this.inactive.note(row);
       if (change.previous !== null) this.unresponsive.changed(change.previous, row, this.nowMs());
-      this.failover.note(row);
-      this.confirmations.note(row, this.nowMs(), { restarted: this.#restartLoops.has(row.shard) });
-      if (row.move === null) this.moving.delete(row.shard);
-      else this.moving.set(row.shard, row);
+      this.unserved.note(row, { restarted: this.#restartLoops.has(row.shard) });
     } else if (change.kind === 'removed') {
-      this.moving.delete(change.shard);
-      this.inactive.forget(change.shard);
+      this.unserved.forget(change.shard);
       this.reports.forget(change.shard, change.renamedTo);
       this.loads.forget(change.shard, change.renamedTo);
-      this.confirmations.forget(change.shard);
     } else if (change.kind === 'brokerRemoved') {
       this.liveness.forget(change.id);
+      this.ownerReports.forget(change.id);
       this.leaving.delete(change.id);
     }
   }
 
   /** Shards whose leader has not confirmed in time. The next pass names another leader. */
-  overdue(nowMs: number): Map<string, Served> {
-    const { state } = this.#options.node;
-    return this.confirmations.overdue(state, nowMs, state.policy.fenceTimeoutMs);
+  overdue(): Map<string, Served> {
+    return this.unserved.unconfirmed(this.#options.node.state.policy.fenceTimeoutMs);
   }
 }

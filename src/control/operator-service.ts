@@ -21,6 +21,7 @@ import { ERRORS, EvenkeelError, notFound, type ErrorCode } from '../errors.ts';
 import type { StateView } from '../state/index.ts';
 import { adopt } from './adopt.ts';
 import { cancelAll } from './cancel-all.ts';
+import { observe } from './observations.ts';
 import { rowOf } from './placement-rows.ts';
 import { progressOf, statusOf } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
@@ -51,6 +52,7 @@ export function serveOperators(
   node.serve('move.cancel', async (params) => cancelMove(leaderTerm(), state, params));
   node.serve('move.cancelAll', async (params) => cancelAll(leaderTerm(), state, params));
   node.serve('shard.explain', async ({ shard }) => explain(leaderTerm(), state, shard));
+  node.serve('shard.observations', async (params) => observe(leaderTerm(), state, timings, params));
   node.serve('broker.contacts', async () => brokerContacts(leaderTerm(), state));
   node.serve('broker.evict', async ({ broker, force, request, by }) => {
     const { revision, value } = await leaderTerm().evict(
@@ -85,11 +87,22 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     ...(spared.length > 0 && { spared }),
     ...(plan?.stops && { stops: plan.stops }),
     blocked: blocked(leaderTerm),
-    stuck: leaderTerm.inactive.longerThan((shard) =>
-      fenceTimeoutOf(state.brokers.get(state.assignments.get(shard)?.leader ?? ''), state.policy),
-    ),
+    stuck: stuck(leaderTerm, state),
     unheard,
     downAfterMs: silenceUntilFreeMs(timings),
+  };
+}
+
+function stuck(leaderTerm: LeaderTerm, { brokers, policy }: StateView): Concerns['stuck'] {
+  const nowMs = leaderTerm.nowMs();
+  const found = [...leaderTerm.unserved.list()].filter(
+    ({ cause, leader, sinceMs }) =>
+      cause === 'opening' && nowMs - sinceMs >= fenceTimeoutOf(brokers.get(leader), policy),
+  );
+  const [first] = found;
+  return {
+    count: found.length,
+    longest: first ? { shard: first.shard, forMs: nowMs - first.sinceMs } : null,
   };
 }
 

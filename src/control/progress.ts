@@ -8,7 +8,7 @@ import type { PlanSummary } from './planner/plan-summary.ts';
 /** Whether the cluster is level, by the last pass. */
 export function statusOf(leaderTerm: LeaderTerm, state: StateView): PlacementStatus {
   const { last, isCurrent } = leaderTerm.passes;
-  const movesInFlight = leaderTerm.moving.size;
+  const movesInFlight = state.moving.size;
   const isQuiet = last !== null && isCurrent && wantsNothing(last.plan);
   let shards = 0;
   for (const resource of state.resources.values()) shards += resource.shards;

@@ -7,6 +7,7 @@ import {
   countReplication,
   countRules,
   countSpreads,
+  lackingCopies,
   perRevisionInSlices,
   sumReplication,
   sumShardLoad,
@@ -23,6 +24,7 @@ export interface PlacementFigures {
   readonly copySpreadTotal: number;
   readonly actual: Spreads;
   readonly underReplicated: number;
+  readonly lackingCopies: number;
   readonly belowMinInSync: number;
   readonly leaderless: number;
   readonly handingOver: number;
@@ -52,7 +54,8 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
     moves.set(`${step} ${reason}`, row);
   }
   const spreads = await countSpreads(state, clock);
-  const { leaderless, handingOver, short } = sumReplication(await countReplication(state, clock));
+  const replication = await countReplication(state, clock);
+  const { leaderless, handingOver, short } = sumReplication(replication);
   return {
     maxLeaderSpread: spreads.maxLeaderSpreadPerResource,
     outOfLevel: spreads.resourcesOutOfLevel,
@@ -60,6 +63,7 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
     copySpreadTotal: spreads.copySpreadTotal,
     actual: spreads.actual,
     underReplicated: short,
+    lackingCopies: sumReplication(lackingCopies(state, replication)).short,
     belowMinInSync: (await countBelowMinInSync(state, clock)).count,
     leaderless,
     handingOver,

@@ -2,7 +2,8 @@ import type { Clock } from '../platform/clock.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import type { Guard } from '../access/index.ts';
 import type { LastPlan, PassStats } from '../control/index.ts';
-import type { ControlNode, DiskStatus, RaftStatusView } from '../node/index.ts';
+import { askObservations, type ControlNode, type DiskStatus, type RaftStatusView } from '../node/index.ts';
+import { Conditions, countCauses, type CauseCount } from '../views/index.ts';
 import type { ListenerSettings } from '../wire/index.ts';
 import { placementFigures, type PlacementFigures } from './placement-figures.ts';
 
@@ -59,6 +60,8 @@ export interface Scrape extends Sources {
   readonly peers: readonly Probe[];
   readonly usedBytes: number;
   readonly placement: PlacementFigures;
+  /** The shards that are not served. */
+  readonly causes: readonly CauseCount[];
   readonly raft: RaftStatusView;
 }
 
@@ -66,10 +69,14 @@ export async function scrape(sources: Sources): Promise<Scrape> {
   const { node, storage, clock } = sources;
   // First and alone: the counting below would add to the round trips.
   const others = node.raftStatus().members.filter(({ id }) => id !== node.nodeId);
-  const peers = await Promise.all(others.map(({ id }) => probe(sources, id)));
+  const [observed, peers] = await Promise.all([
+    askObservations(node, PROBE_MS),
+    Promise.all(others.map(({ id }) => probe(sources, id))),
+  ]);
   const usedBytes = await storage.usedBytes();
   const placement = await placementFigures(node.state, clock);
-  return { ...sources, peers, usedBytes, placement, raft: node.raftStatus() };
+  const causes = await countCauses(new Conditions(node.state, observed), clock);
+  return { ...sources, peers, usedBytes, placement, causes, raft: node.raftStatus() };
 }
 
 function probe({ node, clock }: Sources, peer: string): Promise<Probe> {

@@ -7,6 +7,7 @@ import type {
   KeptMessage,
   LoadReportMessage,
   ShardResult,
+  UnservedMessage,
 } from '../protocol/index.ts';
 
 /** A number that the Raft leader gives to each session of a broker. The newer session has the higher term, then `n`. */
@@ -40,6 +41,8 @@ export interface RegisterParams {
   readonly inventoryFor?: number;
   /** The broker understands `exclusive: false`. */
   readonly nonExclusive?: true;
+  /** The worker understands `leaseFromRevision`, so it may resume a registration that was declared down. */
+  readonly revivable?: true;
 }
 
 /** One part of an inventory, and the store that it is of. */
@@ -69,6 +72,7 @@ export interface RegisterAnswer {
   readonly marginMs: number;
   readonly lifecycle: Lifecycle;
   readonly revision: number;
+  readonly leaseFromRevision?: number;
   /** For the node that has the connection. It is not sent to the broker. */
   readonly session: SessionRef;
 }
@@ -78,6 +82,11 @@ export interface SessionParams {
   readonly broker: string;
   readonly incarnation: number;
   readonly session: SessionRef;
+}
+
+export interface HeartbeatParams extends SessionParams {
+  readonly unserved?: readonly UnservedMessage[];
+  readonly moreUnserved?: true;
 }
 
 export interface HeartbeatAnswer {
@@ -130,7 +139,7 @@ export interface LeaveAnswer {
 export interface BrokerServices {
   'broker.register': (params: RegisterParams) => Promise<RegisterAnswer>;
   'broker.inventory': (params: InventoryParams) => Promise<{ readonly keep: readonly string[] }>;
-  'broker.heartbeat': (params: SessionParams) => Promise<HeartbeatAnswer>;
+  'broker.heartbeat': (params: HeartbeatParams) => Promise<HeartbeatAnswer>;
   'broker.report': (params: ReportParams) => Promise<ShardResults & { readonly keep?: readonly string[] }>;
   'broker.confirm': (params: ConfirmParams) => Promise<ShardResults>;
   'broker.leave': (params: LeaveParams) => Promise<LeaveAnswer>;

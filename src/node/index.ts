@@ -15,6 +15,7 @@ export { LOOK_EVERY_MS, type DiskStatus } from './disk/watch.ts';
 export { ClientListener, type Surfaces } from './client-listener.ts';
 export { followLeaderTime } from './leader-time.ts';
 export { LocalNode } from './local-node.ts';
+export { askObservations } from './observe.ts';
 export { askForChange, MAX_GROUP_MEMBERS, rejoinLostMembers, serveMembership } from './members/membership.ts';
 export { serveSnapshot } from './members/member-snapshot.ts';
 export { askPeer, MAX_CALL_BYTES, serveToPeers, type PeerCaller } from './peer-caller.ts';

@@ -6,6 +6,7 @@ import type {
   Plan,
   PlannedMove,
   Policy,
+  ReportedCause,
   Resource,
   Step,
   StoppedMoves,
@@ -149,6 +150,7 @@ export interface Concerns {
   /** Cluster time, ms. */
   readonly nowMs: number;
   readonly blocked: BlockedPlacement;
+  /** For members of release 0.3.0 and earlier, which do not ask for `shard.observations`. */
   readonly stuck: StuckShards;
   /** Brokers that are silent for longer than their lease and not yet declared down. */
   readonly unheard: readonly { readonly broker: string; readonly forMs: number }[];
@@ -178,6 +180,32 @@ export interface StuckShards {
   readonly longest: { readonly shard: string; readonly forMs: number } | null;
 }
 
+/** What only the Raft leader knows about the conditions of shards. Each pair is a shard, and for how many ms. */
+export interface Observations {
+  /** Cluster time, ms. */
+  readonly nowMs: number;
+  /** The owners that have missed a heartbeat, and are not declared down. */
+  readonly absent: readonly {
+    readonly broker: string;
+    readonly presence: 'disconnected' | 'silent';
+    readonly forMs: number;
+  }[];
+  /** What owners have said in their last heartbeat. */
+  readonly reports: readonly {
+    readonly broker: string;
+    readonly unserved: readonly {
+      readonly cause: ReportedCause;
+      readonly error?: string;
+      readonly shards: readonly (readonly [string, number])[];
+    }[];
+    /** It has more such shards. */
+    readonly isPartial: boolean;
+    readonly lastError: string | null;
+  }[];
+  /** The shards whose rows say that they are not served, the oldest first. */
+  readonly waits: readonly (readonly [string, number])[];
+}
+
 /** What the Raft leader has heard of the registered brokers that are live or draining. */
 export interface BrokerContacts {
   /** Cluster time, whole ms. */
@@ -202,6 +230,7 @@ export interface OperatorServices {
   'move.cancel': (params: ShardParams) => Promise<MoveAnswer & { readonly detail: string }>;
   'move.cancelAll': (params: CancelAllParams) => Promise<CancelAllAnswer>;
   'shard.explain': (params: Pick<ShardParams, 'shard'>) => Promise<ExplainAnswer>;
+  'shard.observations': (params: { readonly shard?: string }) => Promise<Observations>;
   'broker.contacts': (params: NoParams) => Promise<BrokerContacts>;
   'broker.evict': (
     params: EvictParams,

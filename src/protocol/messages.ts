@@ -1,4 +1,5 @@
 import type { Assignment, Broker, BrokerRegistration, Lifecycle } from '../../placement/model/index.ts';
+import type { ReportedCause } from '../../placement/model/shard/condition.ts';
 import type { ErrorCode } from '../errors.ts';
 import { REQUEST_JSON } from '../platform/encoding/lengths.ts';
 import { decodeFrame, encodeFrame } from '../platform/encoding/msgpack.ts';
@@ -198,6 +199,8 @@ export type ShardResult = 'accepted' | 'stale' | 'not_leader' | 'unknown_shard';
 /** The fields of each response, by request. */
 export interface BrokerAnswers {
   readonly register: {
+    /** With `revivable`: a heartbeat renews the lease only once the broker's watch has reached this revision. */
+    readonly leaseFromRevision?: number;
     /** Tells this cluster from others with the same id. `null`: it has none before its next new registration. */
     readonly lineage: number | null;
     readonly incarnation: number;
@@ -279,4 +282,18 @@ const msgpackCodec: BrokerCodec = {
 /** Returns the codec of the subprotocol that both ends agreed on. */
 export function brokerCodec(subprotocol: string): BrokerCodec {
   return subprotocol === MSGPACK_SUBPROTOCOL ? msgpackCodec : jsonCodec;
+}
+
+/** The most shards, and the most groups of them, that one heartbeat names. */
+export const MAX_UNSERVED_SHARDS = 1_000;
+export const MAX_UNSERVED_GROUPS = 32;
+export const MAX_ERROR_CHARS = 200;
+
+/** Shards that a broker leads and does not serve, for one reason. Every heartbeat repeats them. */
+export interface UnservedMessage {
+  readonly cause: ReportedCause;
+  /** The first line of what their handler has thrown. */
+  readonly error?: string;
+  /** By the id of the shard: for how long, ms. */
+  readonly shards: Readonly<Record<string, number>>;
 }

@@ -1,6 +1,10 @@
-import { MODES, type Broker } from '../../placement/model/broker/broker.ts';
+import { isServing, MODES, type Broker } from '../../placement/model/broker/broker.ts';
 import { hasFailingHandlers } from '../../placement/model/broker/damping.ts';
 import { MODE_WORDS } from '../../placement/model/broker/modes.ts';
+import { hasWorkerLabel } from '../../placement/model/broker/workers.ts';
+import { counted } from '../platform/text/counted.ts';
+import { firstOf } from '../platform/text/lists.ts';
+import { deployWaitText, type DeployRow } from './deploys.ts';
 import { durationText } from './duration.ts';
 import type { Load } from './loads.ts';
 
@@ -8,6 +12,11 @@ const EFFECTS = {
   maintenance: 'it hands its leaderships over and keeps its copies',
   cordon: 'it gets nothing new',
   damping: 'it gets no leaderships back until then',
+} as const;
+const OF_WORKERS = {
+  maintenance: 'it hands its shards over',
+  cordon: 'it gets no new shards',
+  damping: 'until then it gets only the shards that no other worker can take',
 } as const;
 
 /**
@@ -23,7 +32,9 @@ export function modeLines(broker: Broker, nowMs: number | null): string[] {
     const downs = name === 'damping' ? (broker.downsAtMs?.length ?? 0) : 0;
     const why = downs === 0 || hasFailingHandlers(broker) ? mode.reason : downsText(downs);
     const reason = why === '' ? '' : ` (${why})`;
-    return [`${broker.id} is ${MODE_WORDS[name]}${left}${reason}: ${EFFECTS[name]}`];
+    return [
+      `${broker.id} is ${MODE_WORDS[name]}${left}${reason}: ${(hasWorkerLabel(broker.labels) ? OF_WORKERS : EFFECTS)[name]}`,
+    ];
   });
 }
 
@@ -36,4 +47,25 @@ export function downsText(count: number): string {
 export function ledAloneText(id: string, { count, shards }: Load['ledAlone']): string {
   const more = count > shards.length ? ` and ${count - shards.length} more` : '';
   return `${id} still leads ${shards.join(', ')}${more}, because no other copy is in sync: wait for one, or drain ${id}, before you stop it`;
+}
+
+/** A worker that is gone is not missed: any other can take its shards. */
+export function isMissing(broker: Broker): boolean {
+  return !isServing(broker) && !hasWorkerLabel(broker.labels);
+}
+
+/** What `broker.list` says about a broker beyond its row. */
+interface Noted {
+  readonly keptRecords?: number | undefined;
+  readonly keptShards?: readonly string[] | undefined;
+  readonly waitsFor?: readonly DeployRow[] | undefined;
+}
+
+/** Returns a sentence for the records that a broker keeps aside, and for each deploy that keeps shards from a worker. */
+export function findingLines({ keptRecords, keptShards = [], waitsFor = [] }: Noted): string[] {
+  const of = keptShards.length === 0 ? '' : `, of ${firstOf(keptShards)}`;
+  return [
+    ...(keptRecords === undefined ? [] : [`it keeps ${counted(keptRecords, 'record')} aside${of}`]),
+    ...waitsFor.map(deployWaitText),
+  ];
 }

@@ -37,7 +37,14 @@ type Texts = 'detail' | 'because';
 export function worded<Row extends Pick<HistoryRow, Texts>>(
   row: Row,
 ): Omit<Row, Texts> & Pick<HistoryEvent, Texts> {
-  return { ...row, detail: phraseText(row.detail), because: phraseText(row.because) || null };
+  const because = row.detail[0] === 'layoutSize' ? row.because.map(causeWords) : row.because;
+  return { ...row, detail: phraseText(row.detail), because: phraseText(because) || null };
+}
+
+/** The cause of a layout is stored as its code and its subject: `broker_down b3`. */
+function causeWords(cause: string): string {
+  const [code = '', ...subject] = cause.split(' ');
+  return [code.replaceAll('_', ' '), ...subject].join(' ');
 }
 
 function phraseText(phrase: readonly string[]): string {

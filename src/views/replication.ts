@@ -1,9 +1,9 @@
 import type { Clock } from '../platform/clock.ts';
-import { compareStrings, splitShard, compareShards } from '../../placement/model/index.ts';
+import { compareStrings, hasWorkerLabel, splitShard } from '../../placement/model/index.ts';
 import type { StateView } from '../state/index.ts';
 import { inSlices } from '../platform/slices.ts';
 import { perRevisionInSlices } from './per-revision.ts';
-import { PASSING, unservedReason } from './unserved.ts';
+import { unservedReason } from './unserved.ts';
 
 /** The state of a resource's shards and copies. */
 export interface ReplicationRow {
@@ -12,7 +12,7 @@ export interface ReplicationRow {
   readonly copiesWanted: number;
   readonly copiesHeld: number;
   readonly copiesInSync: number;
-  /** Shards that no broker serves: not placed yet, or for an `UnservedReason`. */
+  /** Shards that no broker serves: not placed yet, or for an `unservedReason`. */
   readonly leaderless: number;
   /** Those among them whose leader is opening them or is fenced for a hand-over. */
   readonly handingOver: number;
@@ -26,7 +26,7 @@ export const countReplication = perRevisionInSlices(takeReplication);
 async function takeReplication(state: StateView, clock: Clock): Promise<ReplicationRow[]> {
   const wanted = new Map<string, number>();
   const rows = new Map<string, { -readonly [K in keyof ReplicationRow]: ReplicationRow[K] }>();
-  const lifecycles = new Map(Array.from(state.brokers, ([id, { lifecycle }]) => [id, lifecycle]));
+  const brokers = new Map(state.brokers);
   // Rows are immutable, so these lists show the state as it is now.
   const resources = [...state.resources];
   const assignments = state.assignments.list();
@@ -51,9 +51,9 @@ async function takeReplication(state: StateView, clock: Clock): Promise<Replicat
     if (row === undefined) return;
     row.copiesHeld += replicas.length;
     row.copiesInSync += inSync.length;
-    const reason = unservedReason(assignment, (broker) => lifecycles.get(broker));
+    const reason = unservedReason(assignment, brokers.get(assignment.leader));
     if (reason === null) row.leaderless -= 1;
-    else if (PASSING.has(reason)) row.handingOver += 1;
+    else if (reason === 'opening' || reason === 'fenced') row.handingOver += 1;
     if (inSync.length >= (wanted.get(key) ?? 0)) row.short -= 1;
   });
   return [...rows.values()].sort((a, b) => compareStrings(a.resource, b.resource));
@@ -72,16 +72,23 @@ export function sumReplication(
   return sum;
 }
 
-/** Counts the shards that have a `minInSync` above 1 and fewer copies in sync, also by resource, and names the first. */
+/** Counts the shards that have a `minInSync` above 1 and fewer copies in sync, also by resource. */
 export const countBelowMinInSync = perRevisionInSlices(async (state, clock) => {
-  const below = { count: 0, first: '', byResource: new Map<string, number>() };
+  const below = { count: 0, byResource: new Map<string, number>() };
   const demanding = [...state.resources].filter(([, { minInSync = 1 }]) => minInSync > 1);
   const needed = new Map(demanding.map(([key, { minInSync }]) => [key, minInSync]));
   await inSlices(needed.size === 0 ? [] : state.assignments.list(), clock, ({ shard, inSync }) => {
     const { resource } = splitShard(shard);
     if (inSync.length >= (needed.get(resource) ?? 0)) return;
     below.byResource.set(resource, (below.byResource.get(resource) ?? 0) + 1);
-    if (below.count++ === 0 || compareShards(shard, below.first) < 0) below.first = shard;
+    below.count++;
   });
   return below;
 });
+
+/** Returns the rows of the resources that lack copies. Workers keep no records, so their resources never do. */
+export function lackingCopies({ resources }: StateView, rows: readonly ReplicationRow[]): ReplicationRow[] {
+  return rows.filter(
+    ({ resource, short }) => short > 0 && !hasWorkerLabel(resources.get(resource)?.constraints?.brokers),
+  );
+}

@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
 import { labelTexts, nounsOf, stateOf } from '../../console/src/brokers/state.ts';
-import { isScaledToZero } from '../../console/src/resources/state.ts';
 import { shardStateOf } from '../../console/src/shards/state.ts';
-import { brokerItem, fileOf, JOBS, JOBS_LABEL } from './cluster.ts';
+import { brokerItem, JOBS_LABEL } from './cluster.ts';
 
 it.each([
   [{}, 'live', 'good'],
@@ -23,22 +22,27 @@ it('workers are called workers, and their own label is not shown', () => {
   expect(labelTexts(worker.labels)).toEqual(['tier=gold']);
 });
 
-it('a service is scaled to zero if its last worker has stopped cleanly, and not if it has crashed', () => {
-  const [jobs] = fileOf({ resources: [JOBS] }).resources;
+it('nobody misses a worker that has stopped cleanly', () => {
   const crashed = brokerItem('w1', { labels: JOBS_LABEL, lifecycle: 'down', leaders: 4, copies: 4 });
-  const stopped = { ...crashed, shutdown: 'stopped' } as const;
-  expect([crashed, stopped].map((row) => [isScaledToZero(jobs!, [row]), stateOf(row).tone])).toEqual([
-    [false, 'bad'],
-    [true, 'plain'],
+  expect([crashed, { ...crashed, shutdown: 'stopped' } as const].map((row) => stateOf(row).tone)).toEqual([
+    'bad',
+    'plain',
   ]);
 });
 
-it.each([
-  ['handler_failed', false, 'not served'],
-  ['leader_gone', true, 'not served'],
-  ['too_few_in_sync', true, 'refuses appends'],
-  ['too_few_in_sync', false, 'lacks a copy'],
-  [undefined, false, 'served'],
-] as const)('a shard with the problem %s, below minInSync: %s, is "%s"', (problem, refuses, text) => {
-  expect(shardStateOf(problem, refuses).text).toBe(text);
+it('a shard is worded as the node has found it, unless that answer is out of date', () => {
+  const failing = {
+    condition: 'unserved',
+    cause: 'handler_fails',
+    forMs: 3_000,
+    error: '`no_room`',
+  } as const;
+  expect(shardStateOf(failing)).toEqual({
+    text: 'not served',
+    tone: 'bad',
+    why: 'for 3.0 s: its handler fails: `no_room`',
+  });
+  expect(
+    [{}, { lacksCopy: true }, { isStale: true }].map((how) => shardStateOf(undefined, how).text),
+  ).toEqual(['served', 'lacks a copy', 'unknown']);
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { deployChecks, verdictOf } from '../../console/src/health/verdict.ts';
+import { plannedChecks, verdictOf } from '../../console/src/health/verdict.ts';
+import { fact } from '../../src/wire/rpc/health/facts.ts';
 import { asCheck, type Finding } from '../../src/wire/rpc/health/table.ts';
-import { brokerItem, JOBS_LABEL } from './cluster.ts';
 
 const failed = (name: Finding['name'], more: Partial<Finding> = {}) =>
   asCheck({ name, ok: false, detail: 'why', ...more });
@@ -51,17 +51,21 @@ it('without a quorum, the verdict names the resources that go on', () => {
   });
 });
 
-it('a deploy is planned work that leads to its service, until the canary gets its share', () => {
-  const items = [1, 2].map((n) =>
-    brokerItem(`w${n}`, { registeredAtMs: n, labels: { ...JOBS_LABEL, 'evenkeel/release': `v${n}` } }),
-  );
-  const at = (nowMs: number) =>
-    verdictOf(deployChecks({ items, nowMs, revision: 1, term: 1, leaderId: 'n1' }));
-  expect(at(10)).toMatchObject({
+it('a deploy is planned work that leads to its service', () => {
+  const facts = [fact('deploy', { resource: 'cache:jobs', release: 'v2' })];
+  expect(
+    verdictOf(plannedChecks([asCheck({ name: 'deploy', ok: true, detail: 'why', facts })])),
+  ).toMatchObject({
     level: 'planned',
-    findings: [{ detail: expect.stringContaining('release v2'), view: { href: '#/resource/cache:jobs' } }],
+    findings: [{ detail: 'why', view: { href: '#/resource/cache:jobs' } }],
   });
-  expect(at(3_600_000).level).toBe('fine');
+});
+
+it('a finding about one broker leads to its page', () => {
+  const viewOf = (...ids: string[]) =>
+    verdictOf([failed('kept', { facts: ids.map((broker) => fact('records_kept', { broker })) })]).findings[0]
+      ?.view?.href;
+  expect([viewOf('b1'), viewOf('b1', 'b2')]).toEqual(['#/broker/b1', '#/brokers']);
 });
 
 it('a check that the console does not know is shown by its name and severity', () => {

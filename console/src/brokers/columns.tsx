@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import type { ShareRow } from '../../../placement/layout/index.ts';
 import { releaseOf } from '../../../placement/model/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
-import { modeLines } from '../../../src/views/broker-modes.ts';
+import { findingLines, modeLines } from '../../../src/views/broker-modes.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { href } from '../data/route.ts';
 import { offsetOf, shareText } from '../heat/cells.ts';
@@ -24,8 +24,11 @@ export function notesOf(broker: BrokerItem, nowMs: number | null): string[] {
   const isDue = !isWorker(broker) && restoreAtMs !== null && nowMs !== null && restoreAtMs >= nowMs;
   return [
     ...modeLines(broker, nowMs),
-    ...(isDue ? [`its copies are replaced in ${durationText(restoreAtMs - nowMs)}`] : []),
-    ...(outOfSync === 0 ? [] : [`${counted(outOfSync, 'copy', 'copies')} out of sync`]),
+    ...findingLines(broker),
+    ...(isDue
+      ? [`its copies are replaced in ${durationText(restoreAtMs - nowMs)}, if other brokers can take them`]
+      : []),
+    ...(outOfSync === 0 || isWorker(broker) ? [] : [`${counted(outOfSync, 'copy', 'copies')} out of sync`]),
   ];
 }
 
@@ -67,7 +70,7 @@ export function identityColumns(
             <BrokerLink id={broker.id} />
           </strong>
           <small>
-            <Sentence text={detailsOf(broker).join(' · ')} isVerbatim />
+            <Sentence text={detailsOf(broker).join(' · ')} />
           </small>
         </>
       ),
@@ -83,7 +86,7 @@ export function identityColumns(
           <StateBadge broker={broker} />
           {notesOf(broker, nowMs).map((note) => (
             <small key={note}>
-              <Sentence text={note} isVerbatim />
+              <Sentence text={note} />
             </small>
           ))}
         </>

@@ -18,7 +18,6 @@ const REPEAT_MS = 3_000;
 const LARGE_READS: ReadonlySet<AdminMethod> = new Set([
   'placement.plan',
   'placement.levels',
-  'placement.replication',
   'resource.list',
 ]);
 const REPEAT_LARGE_MS = 60_000;

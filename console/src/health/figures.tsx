@@ -37,6 +37,10 @@ export function Figures({ checks, shares, brokers, moves }: Props): JSX.Element 
 function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly placed: number }): JSX.Element {
   const failing = (name: string): number => checks.find((check) => check.name === name)?.shards ?? 0;
   const [unserved, refusing, short] = [failing('leaders'), failing('appends'), failing('copies')];
+  const scaledToZero = checks.flatMap(({ findings = [] }) =>
+    findings.filter(({ code }) => code === 'scaled_to_zero'),
+  );
+  const unwanted = sum(scaledToZero.map(({ fields }) => Number(fields['shards'])));
   const unhealthy = href('shards', { unhealthy: 'yes' });
   const affected = href('shards', { affected: 'yes' });
   if (!checks.some(({ name, unknown }) => name === 'leaders' && unknown !== true))
@@ -52,13 +56,21 @@ function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly pla
           of {numberText(Math.max(placed, unserved))}
         </Figure>
       ) : (
-        <Figure label="Shards served" value={numberText(placed)} href={href('shards')}>
-          {placed === 0 ? 'there are none yet' : 'all of them'}
+        <Figure
+          label="Shards served"
+          value={numberText(Math.max(0, placed - unwanted))}
+          href={href('shards')}
+        >
+          {placed === 0
+            ? 'there are none yet'
+            : unwanted > 0
+              ? 'the others are scaled to zero'
+              : 'all of them'}
         </Figure>
       )}
       {refusing > 0 && (
         <Figure label="Refusing appends" value={numberText(refusing)} tone="bad" href={affected}>
-          shards lack copies in sync
+          shards lack copies in sync, or stall
         </Figure>
       )}
       <Figure

@@ -1,8 +1,7 @@
 // Turns the checks of `cluster health` into one verdict, and into findings in the order of their harm.
-import { deployAmong, type Resource } from '../../../placement/model/index.ts';
+import { type Resource } from '../../../placement/model/index.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { servicesOf, type BrokerItem } from '../brokers/state.ts';
-import { counted, shortName, words, type Tone } from '../ui/text.ts';
+import { counted, words, type Tone } from '../ui/text.ts';
 
 /** A check of the node, or of the console itself, which may name its own view. */
 export type Check = AdminResult<'cluster.health'>['checks'][number] & { readonly view?: Link | undefined };
@@ -32,6 +31,7 @@ export interface Link {
 const AFFECTED: Link = { text: 'See the shards', href: '#/shards?affected=yes' };
 const UNHEALTHY: Link = { text: 'See the shards', href: '#/shards?unhealthy=yes' };
 const BROKERS: Link = { text: 'See the brokers', href: '#/brokers' };
+const WORKERS: Link = { text: 'See the workers', href: '#/brokers' };
 const LOAD: Link = { text: 'See the load', href: '#/levels?by=load' };
 const PLAN: Link = { text: 'See the plan', href: '#/plan' };
 const NODES: Link = { text: 'See the nodes', href: '#/nodes' };
@@ -63,7 +63,7 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   stopping: ['A broker is stopping', BROKERS],
   modes: ['A broker in maintenance cannot stop yet', BROKERS],
   settings: ['A broker is over its cap', BROKERS],
-  workers: ['Workers have crashed, or their handlers fail', { ...BROKERS, text: 'See the workers' }],
+  workers: ['Workers have crashed, or their handlers fail', WORKERS],
   deploy: ['A deploy is under way'],
   load: ['A broker is hot', LOAD],
   moves: ['Moves keep failing', PLAN],
@@ -119,8 +119,16 @@ export function withoutQuorumText(resources: readonly Named[]): string {
 }
 
 function findingOf(check: Check): Finding {
-  const { name, unknown, severity, guide, shards } = check;
-  const detail = check.detail.replace(` (docs/guides/${guide}.md)`, '');
+  const { name, unknown, severity, shards } = check;
+  const detail = check.summary ?? check.detail;
+  if (unknown && check.findings !== undefined)
+    return {
+      ...check,
+      detail,
+      level: 'unknown',
+      title: `${counted(shards ?? 0, 'shard')} may not be served`,
+      view: AFFECTED,
+    };
   if (unknown)
     return { ...check, detail, level: 'unknown', title: 'The state of the shards is unknown', view: NODES };
   const [title = `The check “${words(name)}” fails`, view] = MEANINGS[name] ?? [];
@@ -129,43 +137,28 @@ function findingOf(check: Check): Finding {
     detail,
     level: severity,
     title: typeof title === 'string' ? title : title(shards ?? 0),
-    view: check.view ?? view,
+    view: check.view ?? (view === BROKERS || view === WORKERS ? brokerLink(check) : undefined) ?? view,
   };
 }
 
-/** Returns the failed check for a layout that waits for approval. `cluster health` lets such a layout pass. */
-export function approvalCheck(status: AdminResult<'placement.status'> | undefined): Check[] {
-  const count = status?.waiting.find(({ reason }) => reason === 'awaits_approval')?.count;
-  if (!status?.layout || count === undefined) return [];
-  const waits = `${counted(count, 'move')} of layout ${status.layout.id} ${count === 1 ? 'waits' : 'wait'}`;
-  const advice = { severity: 'planned', guide: 'rebalancing', command: 'evenkeel placement plan' } as const;
-  return [{ name: 'approval', ok: false, detail: `${waits} for approval`, ...advice }];
+/** Returns the link to the one broker that all findings of a check are about. */
+function brokerLink({ findings = [], moreFindings }: Check): Link | undefined {
+  const [id, ...others] = new Set(findings.map(({ fields }) => fields['broker']));
+  const isRefused = findings.some(({ code }) => code === 'broker_refused');
+  if (typeof id !== 'string' || others.length > 0 || moreFindings !== undefined || isRefused)
+    return undefined;
+  return { text: `See ${id}`, href: `#/broker/${id}` };
 }
 
-/** Returns a failed check for each service whose workers are being replaced. */
-export function deployChecks({ items, nowMs }: AdminResult<'broker.list'>): Check[] {
-  const services = new Map<string, BrokerItem[]>();
-  for (const worker of items) {
-    for (const resource of servicesOf(worker)) {
-      if (!services.has(resource)) services.set(resource, []);
-      services.get(resource)!.push(worker);
-    }
-  }
-  return [...services].flatMap(([resource, workers]): Check[] => {
-    const deploy = nowMs === null ? null : deployAmong(workers, nowMs);
-    if (deploy === null) return [];
-    const detail = `the shards of ${shortName(resource)} go to workers of ${deploy.release ? `release ${deploy.release}` : 'no named release'}`;
-    const view = { text: 'See the service', href: `#/resource/${resource}` };
-    return [
-      {
-        name: 'deploy',
-        ok: false,
-        detail,
-        severity: 'planned',
-        guide: 'workers',
-        command: 'evenkeel broker list',
-        view,
-      },
-    ];
+/** Returns the passing checks that tell of planned work, as findings: a layout that waits for approval, and each deploy. */
+export function plannedChecks(checks: readonly Check[]): Check[] {
+  return checks.flatMap((check): Check[] => {
+    const planned = { ...check, ok: false, severity: 'planned' } as const;
+    const [first, second] = check.findings ?? [];
+    if (first?.code === 'awaits_approval')
+      return [{ ...planned, name: 'approval', guide: 'rebalancing', command: 'evenkeel placement plan' }];
+    if (first?.code !== 'deploy') return [];
+    const service = { text: 'See the service', href: `#/resource/${String(first.fields['resource'])}` };
+    return [{ ...planned, view: second === undefined ? service : WORKERS }];
   });
 }

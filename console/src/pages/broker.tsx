@@ -15,7 +15,7 @@ import { LatestEvents } from '../history/latest-events.tsx';
 import { SomeShards } from '../shards/some-shards.tsx';
 import { Card, Command, Empty, Facts, Figure, Loaded, Page, ResourceLink, Sentence } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
-import { commandLine, compactText, counted, numberText, shortName } from '../ui/text.ts';
+import { capitalized, commandLine, compactText, counted, numberText, shortName } from '../ui/text.ts';
 
 type Levels = AdminResult<'placement.levels'>;
 
@@ -122,7 +122,7 @@ function Figures(props: {
       </dl>
       {notesOf({ ...broker, outOfSync: 0 }, nowMs).map((note) => (
         <p key={note} class={`notice ${tone}`}>
-          <Sentence text={note.replace(/^its/, 'Its')} isVerbatim />
+          <Sentence text={note.startsWith('it') ? capitalized(note) : note} />
         </p>
       ))}
     </>
@@ -193,9 +193,7 @@ function Settings({
   readonly isFile: boolean;
 }): JSX.Element {
   const { zone, weight, maxShards, labels, addresses, registered = {} } = broker;
-  const listed = (texts: readonly string[]): JSX.Element => (
-    <Sentence text={texts.join(', ') || 'none'} isVerbatim />
-  );
+  const listed = (texts: readonly string[]): JSX.Element => <Sentence text={texts.join(', ') || 'none'} />;
   return (
     <Card title="Settings">
       <Facts

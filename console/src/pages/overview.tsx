@@ -10,7 +10,7 @@ import { useStore } from '../data/store.ts';
 import { Attention } from '../health/attention.tsx';
 import { Figures } from '../health/figures.tsx';
 import { Health } from '../health/health.ts';
-import { approvalCheck, deployChecks } from '../health/verdict.ts';
+import { plannedChecks } from '../health/verdict.ts';
 import { columnsOf, countRow } from '../heat/cells.ts';
 import { COUNT_LEGEND, HeatTable, Legend } from '../heat/heat-table.tsx';
 import { NoResources } from '../heat/no-resources.tsx';
@@ -29,15 +29,7 @@ export function Overview(): JSX.Element {
   return (
     <Page title="Overview">
       <Loaded query={health}>
-        {({ checks }) => (
-          <Attention
-            checks={[
-              ...checks,
-              ...approvalCheck(status.data),
-              ...(levels.data ? deployChecks(levels.data[1]) : []),
-            ]}
-          />
-        )}
+        {({ checks }) => <Attention checks={[...checks, ...plannedChecks(checks)]} />}
       </Loaded>
       {levels.data && health.data && (
         <Figures

@@ -1,13 +1,12 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Resource as Row } from '../../../placement/model/index.ts';
-import { useBrokers } from '../brokers/reads.ts';
 import { both, useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
 import { LatestEvents } from '../history/latest-events.tsx';
 import { Members } from '../resources/members.tsx';
 import { Settings } from '../resources/settings.tsx';
-import { isScaledToZero, isService, kindOf, resourceStateOf, type Replication } from '../resources/state.ts';
+import { isService, kindOf, resourceStateOf, type Replication } from '../resources/state.ts';
 import { KeyOwner } from '../search/key-owner.tsx';
 import { SomeShards } from '../shards/some-shards.tsx';
 import { Card, Command, Figure, Loaded, Page, Search } from '../ui/parts.tsx';
@@ -56,10 +55,15 @@ function Figures({
   readonly resource: Row;
   readonly counts: Replication;
 }): JSX.Element {
-  const { leaderless, handingOver, copiesInSync, copiesWanted, short } = counts;
-  const brokers = useBrokers().data?.items;
-  const isUnused = brokers !== undefined && isScaledToZero(resource, brokers);
-  const { text, tone } = resourceStateOf(counts, isUnused);
+  const { copiesInSync, copiesWanted, short } = counts;
+  const {
+    served = 0,
+    unserved = 0,
+    unknown = 0,
+    starting = 0,
+    handing_over: moving = 0,
+  } = counts.conditions ?? {};
+  const { text, tone } = resourceStateOf(counts);
   const unhealthy = href('shards', {
     resource: counts.resource,
     [tone === 'bad' ? 'affected' : 'unhealthy']: 'yes',
@@ -69,10 +73,12 @@ function Figures({
       <Figure label="State" value={text} tone={tone} href={tone === 'good' ? undefined : unhealthy} />
       <Figure
         label="Shards served"
-        value={`${numberText(resource.shards - leaderless)} of ${numberText(resource.shards)}`}
-        tone={!isUnused && leaderless > handingOver && 'bad'}
+        value={
+          unknown === resource.shards ? 'unknown' : `${numberText(served)} of ${numberText(resource.shards)}`
+        }
+        tone={unserved > 0 && 'bad'}
       >
-        {handingOver > 0 && `${numberText(handingOver)} in a hand-over`}
+        {starting + moving > 0 && `${numberText(starting + moving)} starting or in a hand-over`}
       </Figure>
       {!isService(resource) && (
         <Figure

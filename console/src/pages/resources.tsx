@@ -1,12 +1,12 @@
 import type { JSX } from 'preact';
 import type { Resource } from '../../../placement/model/index.ts';
-import { BROKERS, useBrokers } from '../brokers/reads.ts';
+import { BROKERS } from '../brokers/reads.ts';
 import { labelTexts } from '../brokers/state.ts';
 import { both, readOf, useQuery } from '../data/query.ts';
 import { replaceSettings, type Route } from '../data/route.ts';
 import { NoResources } from '../heat/no-resources.tsx';
 import { RESOURCES } from '../resources/reads.ts';
-import { isScaledToZero, keyOf, kindOf, resourceStateOf } from '../resources/state.ts';
+import { keyOf, kindOf, resourceStateOf } from '../resources/state.ts';
 import { Badge, Card, Loaded, Page, ResourceLink, Search, Sentence } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { compareNames, counted, HARM, hasText, numberText } from '../ui/text.ts';
@@ -27,7 +27,7 @@ const COLUMNS: readonly Column<Row>[] = [
           <ResourceLink resource={keyOf(row)} />
         </strong>
         <small>
-          <Sentence text={labelTexts(row.labels).join(' · ')} isVerbatim />
+          <Sentence text={labelTexts(row.labels).join(' · ')} />
         </small>
       </>
     ),
@@ -60,14 +60,14 @@ export function Resources({ query }: Route): JSX.Element {
       lead="The streams, caches and services. Those in trouble come first."
       aside={<Search label="Filter resources" value={search} onSearch={(q) => replaceSettings({ q })} />}
     >
-      <Loaded query={both(both(useQuery(...RESOURCES), useQuery(...REPLICATION)), useBrokers())}>
-        {([[{ items }, replication], brokers]) => {
+      <Loaded query={both(useQuery(...RESOURCES), useQuery(...REPLICATION))}>
+        {([{ items }, replication]) => {
           const states = new Map(replication.items.map((row) => [row.resource, row]));
           const rows = items
             .filter((row) => hasText([row.name, kindOf(row), ...labelTexts(row.labels)], search))
             .map((row): Row => ({
               ...row,
-              seen: resourceStateOf(states.get(keyOf(row)), isScaledToZero(row, brokers.items)),
+              seen: resourceStateOf(states.get(keyOf(row))),
             }))
             .sort((a, b) => HARM[b.seen.tone] - HARM[a.seen.tone] || compareNames(a.name, b.name));
           return (

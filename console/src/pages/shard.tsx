@@ -2,11 +2,12 @@ import type { JSX } from 'preact';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { durationText } from '../../../src/views/duration.ts';
-import { unservedReason } from '../../../src/views/unserved.ts';
 import { useBrokers } from '../brokers/reads.ts';
-import { isGone } from '../brokers/state.ts';
+import { isGone, isWorker } from '../brokers/state.ts';
 import { useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
+import { session } from '../data/session.ts';
+import { useStore } from '../data/store.ts';
 import { EventList } from '../history/event-list.tsx';
 import { MoveList } from '../plan/moves.tsx';
 import { shardStateOf } from '../shards/state.ts';
@@ -89,27 +90,31 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
   const { replicationFactor = row.replicas.length, minInSync = 1, durable = true } = resource ?? {};
   const isLost = (id: string): boolean => brokers.has(id) && isGone(brokers.get(id)!);
   const inSync = row.inSync.filter((id) => !isLost(id)).length;
-  const unserved = unservedReason(row, (id) => brokers.get(id)?.lifecycle ?? 'live');
-  const seen = shardStateOf(
-    unserved ?? (inSync < replicationFactor ? 'too_few_in_sync' : null),
-    inSync < minInSync,
-  );
+  const isStale = useStore(session).staleSinceMs !== null;
+  const seen = shardStateOf(found.condition, { lacksCopy: inSync < replicationFactor, isStale });
+  const hasWorker = isWorker(brokers.get(row.leader) ?? {});
   return (
     <>
       <dl class="figures">
         <Figure label="State" value={seen.text} tone={seen.tone}>
-          {seen.why}
-        </Figure>
-        <Figure label="Leader" value={row.leader} href={href(`broker/${row.leader}`)}>
-          at epoch {row.epoch}
+          <Sentence text={seen.why} />
         </Figure>
         <Figure
-          label="Copies in sync"
-          value={`${inSync} of ${replicationFactor}`}
-          tone={inSync < replicationFactor && 'warn'}
+          label={hasWorker ? 'Worker' : 'Leader'}
+          value={row.leader}
+          href={href(`broker/${row.leader}`)}
         >
-          {minInSync > 1 ? `appends need ${minInSync}` : 'on brokers that are up'}
+          at epoch {row.epoch}
         </Figure>
+        {!hasWorker && (
+          <Figure
+            label="Copies in sync"
+            value={`${inSync} of ${replicationFactor}`}
+            tone={inSync < replicationFactor && 'warn'}
+          >
+            {minInSync > 1 ? `appends need ${minInSync}` : 'on brokers that are up'}
+          </Figure>
+        )}
         {row.load !== undefined && (
           <Figure label="Load" value={compactText(row.load)}>
             smoothed
@@ -121,38 +126,41 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
           </Figure>
         )}
       </dl>
-      <Card title="Copies">
-        <Table
-          label="List of copies"
-          rows={row.replicas}
-          columns={[
-            { name: 'Broker', kind: 'name', cell: (id) => <BrokerLink id={id} /> },
-            { name: 'Zone', cell: (id) => brokers.get(id)?.zone ?? '–' },
-            {
-              name: 'Role',
-              cell: (id) => (id === row.leader ? 'leader' : id === row.move?.to ? 'destination' : 'follower'),
-            },
-            {
-              name: 'State',
-              cell: (id) =>
-                isLost(id) ? (
-                  <Badge tone={id === row.leader ? 'bad' : 'warn'}>{brokers.get(id)?.lifecycle}</Badge>
-                ) : row.inSync.includes(id) ? (
-                  <Badge tone="good">in sync</Badge>
-                ) : (
-                  <Badge tone="warn">out of sync</Badge>
-                ),
-            },
-            ...(durable ? progressColumns(row, found) : []),
-          ]}
-        />
-        {durable && (
-          <footer class="muted">
-            A copy in sync has every acknowledged record. A leader reports offsets only while its shard moves
-            or lacks a copy, so each offset has its age.
-          </footer>
-        )}
-      </Card>
+      {!hasWorker && (
+        <Card title="Copies">
+          <Table
+            label="List of copies"
+            rows={row.replicas}
+            columns={[
+              { name: 'Broker', kind: 'name', cell: (id) => <BrokerLink id={id} /> },
+              { name: 'Zone', cell: (id) => brokers.get(id)?.zone ?? '–' },
+              {
+                name: 'Role',
+                cell: (id) =>
+                  id === row.leader ? 'leader' : id === row.move?.to ? 'destination' : 'follower',
+              },
+              {
+                name: 'State',
+                cell: (id) =>
+                  isLost(id) ? (
+                    <Badge tone={id === row.leader ? 'bad' : 'warn'}>{brokers.get(id)?.lifecycle}</Badge>
+                  ) : row.inSync.includes(id) ? (
+                    <Badge tone="good">in sync</Badge>
+                  ) : (
+                    <Badge tone="warn">out of sync</Badge>
+                  ),
+              },
+              ...(durable ? progressColumns(row, found) : []),
+            ]}
+          />
+          {durable && (
+            <footer class="muted">
+              A copy in sync has every acknowledged record. A leader reports offsets only while its shard
+              moves or lacks a copy, so each offset has its age.
+            </footer>
+          )}
+        </Card>
+      )}
     </>
   );
 }

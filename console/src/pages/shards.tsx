@@ -1,6 +1,8 @@
 import type { JSX } from 'preact';
 import { useQuery } from '../data/query.ts';
 import { href, hrefWith, replaceSettings, type Route } from '../data/route.ts';
+import { session } from '../data/session.ts';
+import { useStore } from '../data/store.ts';
 import { ShardTable, shardsRead, type ShardFilter } from '../shards/shard-table.tsx';
 import { Card, Choice, Empty, Loaded, Page, Search } from '../ui/parts.tsx';
 import { counted, shortName } from '../ui/text.ts';
@@ -13,7 +15,7 @@ const SELECTIONS: readonly { readonly text: string; readonly filter: ShardFilter
     {
       text: 'Affected',
       filter: { affected: 'yes' },
-      none: 'Each of these shards is served, and takes appends',
+      none: 'No client of these shards is affected',
     },
     { text: 'Unhealthy', filter: { unhealthy: 'yes' }, none: 'None of these shards is unhealthy' },
     { text: 'Busiest', filter: { top: 'load' }, none: 'None of these shards has a load' },
@@ -27,6 +29,7 @@ export function Shards({ query }: Route): JSX.Element {
   const filter: ShardFilter = Object.fromEntries(query);
   const { resource, leader, broker, after, top, q = '' } = filter;
   const list = useQuery(...shardsRead(filter, PAGE_ROWS));
+  const isStale = useStore(session).staleSinceMs !== null;
   const which = [
     resource && `of ${shortName(resource)}`,
     leader && `that ${leader} leads`,
@@ -76,7 +79,11 @@ export function Shards({ query }: Route): JSX.Element {
               }
             >
               {found.items.length === 0 ? (
-                <Empty title={chosen?.none ?? 'No such shards'}>
+                <Empty
+                  title={
+                    isStale ? 'It is not known which shards are served' : (chosen?.none ?? 'No such shards')
+                  }
+                >
                   <a href={href('levels')}>See where the shards are</a>
                 </Empty>
               ) : (

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { policyFields, policyInForce, type Policy } from '../../../placement/model/policy.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { readOf, useQuery } from '../data/query.ts';
-import { Card, Command, Loaded, Sentence } from '../ui/parts.tsx';
+import { Card, Command, Loaded, Prose } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
 
 export const POLICY = readOf('placement.policy.get', {});
@@ -24,7 +24,7 @@ export function PolicyCard(): JSX.Element {
                 {
                   name: 'Meaning',
                   kind: 'text',
-                  cell: ([key]) => <Sentence text={policyFields[key as keyof Policy].meaning} />,
+                  cell: ([key]) => <Prose text={policyFields[key as keyof Policy].meaning} />,
                 },
               ]}
             />

@@ -2,7 +2,9 @@ import type { JSX } from 'preact';
 import { stopText } from '../../../placement/model/layout/stop.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
+import { firstLines } from '../../../src/platform/text/lists.ts';
 import { causesText } from '../../../src/views/causes.ts';
+import { deployText } from '../../../src/views/deploys.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { readOf } from '../data/query.ts';
 import { Badge, Empty, Sentence } from '../ui/parts.tsx';
@@ -58,6 +60,9 @@ function Phase({
   );
 }
 
+/** The most notes of one kind. */
+const MAX_ALIKE = 2;
+
 type BarProps = Status['copies'] & { readonly label: string; readonly format?: (amount: number) => string };
 
 export function Bar({ label, done, total, format = numberText }: BarProps): JSX.Element {
@@ -81,6 +86,7 @@ function notesOf({
   waiting,
   stops = [],
   later,
+  deploys = [],
 }: Status): string[] {
   const timeLeft =
     timeLeftMs === null ? 'the time left is not known yet' : `about ${durationText(timeLeftMs)} to go`;
@@ -96,7 +102,14 @@ function notesOf({
       ? [`The next layout comes in ${durationText(pending.inMs)}: ${causesText(pending.because)}.`]
       : []),
     ...waiting.map(({ count, detail }) => `${numberText(count)} waiting: ${detail}`),
-    ...stops.map((stop) => stopText(stop)),
-    ...later.map(({ inMs, detail }) => `In ${durationText(inMs)}: ${detail}`),
+    ...deploys.map(deployText),
+    ...firstLines(
+      stops.map((stop) => stopText(stop)),
+      MAX_ALIKE,
+    ),
+    ...firstLines(
+      later.map(({ inMs, detail }) => `In ${durationText(inMs)}: ${detail}`),
+      MAX_ALIKE,
+    ),
   ];
 }

@@ -28,7 +28,6 @@ export function DeployCard({ workers, nowMs, owned }: Props): JSX.Element | null
           <strong>
             <Sentence
               text={deploy.release ? `To release ${deploy.release}` : 'To workers that name no release'}
-              isVerbatim
             />
           </strong>
         </p>

@@ -9,7 +9,7 @@ import { isService } from './state.ts';
 export function Settings({ resource }: { readonly resource: Resource }): JSX.Element {
   const { shards, replicationFactor, minInSync = 1, durable, zonePolicy, leaderZones, labels } = resource;
   const listed = (texts: readonly string[], none: string): JSX.Element => (
-    <Sentence text={texts.join(', ') || none} isVerbatim />
+    <Sentence text={texts.join(', ') || none} />
   );
   const hasCopies = !isService(resource);
   return (

@@ -1,7 +1,7 @@
 import type { Resource } from '../../../placement/model/index.ts';
 import { hasWorkerLabel } from '../../../placement/model/broker/workers.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
-import { isGone, isMissed, servicesOf, type BrokerItem } from '../brokers/state.ts';
+import { servicesOf, type BrokerItem } from '../brokers/state.ts';
 import { counted, type Tone } from '../ui/text.ts';
 
 export type Replication = AdminResult<'placement.replication'>['items'][number];
@@ -25,28 +25,28 @@ export function workersOf(resource: string, brokers: readonly BrokerItem[]): Bro
   return brokers.filter((broker) => servicesOf(broker).includes(resource));
 }
 
-/** Whether no worker of the service runs, and that is not because one has crashed. */
-export function isScaledToZero(resource: Resource, brokers: readonly BrokerItem[]): boolean {
-  return (
-    isService(resource) && workersOf(keyOf(resource), brokers).every((row) => isGone(row) && !isMissed(row))
-  );
-}
-
 /** Returns the worst that clients of a resource see. */
-export function resourceStateOf(
-  row: Replication | undefined,
-  isUnused: boolean,
-): {
+export function resourceStateOf(row: Replication | undefined): {
   readonly text: string;
   readonly tone: Tone;
 } {
-  if (row === undefined) return { text: 'unknown', tone: 'plain' };
-  if (isUnused) return { text: 'scaled to zero', tone: 'plain' };
-  const { leaderless, handingOver, refusingAppends = 0, short } = row;
-  if (leaderless > handingOver)
-    return { text: `${counted(leaderless - handingOver, 'shard')} not served`, tone: 'bad' };
-  if (refusingAppends > 0)
-    return { text: `${counted(refusingAppends, 'shard refuses', 'shards refuse')} appends`, tone: 'bad' };
-  if (short > 0) return { text: `${counted(short, 'shard lacks', 'shards lack')} a copy`, tone: 'warn' };
-  return { text: 'served', tone: 'good' };
+  if (row?.conditions === undefined) return { text: 'unknown', tone: 'plain' };
+  const {
+    unserved,
+    refusing_appends: refusing,
+    unknown,
+    unwanted,
+    starting,
+    handing_over: moving,
+  } = row.conditions;
+  if (unwanted > 0) return { text: 'scaled to zero', tone: 'plain' };
+  if (unserved > 0) return { text: `${counted(unserved, 'shard')} not served`, tone: 'bad' };
+  if (refusing > 0)
+    return { text: `${counted(refusing, 'shard refuses', 'shards refuse')} appends`, tone: 'bad' };
+  if (unknown > 0) return { text: `unknown for ${counted(unknown, 'shard')}`, tone: 'warn' };
+  if (row.short > 0)
+    return { text: `${counted(row.short, 'shard lacks', 'shards lack')} a copy`, tone: 'warn' };
+  return starting + moving > 0 && row.conditions.served === 0
+    ? { text: 'starting', tone: 'info' }
+    : { text: 'served', tone: 'good' };
 }

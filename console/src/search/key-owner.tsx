@@ -16,7 +16,8 @@ export function KeyOwner({
   if (data === undefined) return <span class="muted">Loading…</span>;
   return (
     <span>
-      in <ShardLink shard={data.shard} />, owned by <BrokerLink id={data.leader} />
+      in <ShardLink shard={data.shard} />, {data.condition?.condition === 'unknown' ? 'last' : ''} owned by{' '}
+      <BrokerLink id={data.leader} />
     </span>
   );
 }

@@ -3,7 +3,9 @@ import type { Assignment } from '../../../placement/model/index.ts';
 import type { AdminParams, AdminResult } from '../../../src/client/index.ts';
 import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { readOf, type Read } from '../data/query.ts';
-import { Badge, BrokerLink, ShardLink } from '../ui/parts.tsx';
+import { session } from '../data/session.ts';
+import { useStore } from '../data/store.ts';
+import { Badge, BrokerLink, Sentence, ShardLink } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { compactText, HARM, splitResource } from '../ui/text.ts';
 import { shardStateOf, type ShardState } from './state.ts';
@@ -40,13 +42,19 @@ const SHARD: Column<Row> = {
 };
 const STATE: Column<Row> = {
   name: 'State',
+  kind: 'text',
   sortBy: ({ seen }) => HARM[seen.tone],
   cell: ({ seen: { text, tone, why } }) =>
     tone === 'good' ? (
       text
     ) : (
       <>
-        <Badge tone={tone}>{text}</Badge> {tone === 'bad' && <span class="muted">{why}</span>}
+        <Badge tone={tone}>{text}</Badge>{' '}
+        {(tone === 'bad' || text === 'unknown') && (
+          <span class="muted">
+            <Sentence text={why} />
+          </span>
+        )}
       </>
     ),
 };
@@ -93,11 +101,14 @@ export function ShardTable(props: {
   readonly pageRows: number;
   readonly isWorstFirst: boolean;
 }): JSX.Element {
-  const { items, problems = {}, refusingAppends = [] } = props.list;
-  const refusing = new Set(refusingAppends);
+  const { items, problems = {}, conditions = {} } = props.list;
+  const isStale = useStore(session).staleSinceMs !== null;
   const rows = items.map((row): Row => ({
     ...row,
-    seen: shardStateOf(problems[row.shard], refusing.has(row.shard)),
+    seen: shardStateOf(conditions[row.shard], {
+      lacksCopy: problems[row.shard] === 'too_few_in_sync',
+      isStale,
+    }),
   }));
   // A hand-over does not count, or rows would jump while shards move.
   const harm = ({ seen }: Row): number => Math.max(HARM.info, HARM[seen.tone]);

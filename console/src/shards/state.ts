@@ -1,7 +1,10 @@
+import type { Condition } from '../../../placement/model/index.ts';
 import type { AdminResult } from '../../../src/client/index.ts';
+import { causeText } from '../../../src/views/condition-text.ts';
+import { durationText } from '../../../src/views/duration.ts';
 import type { Tone } from '../ui/text.ts';
 
-type Problem = NonNullable<AdminResult<'shard.list'>['problems']>[string];
+type Found = NonNullable<AdminResult<'shard.explain'>['condition']>;
 
 export interface ShardState {
   readonly text: string;
@@ -9,19 +12,31 @@ export interface ShardState {
   readonly why: string;
 }
 
-const STATES: Readonly<Record<Problem, ShardState>> = {
-  leader_gone: { text: 'not served', tone: 'bad', why: 'its leader is gone' },
-  leader_out_of_sync: { text: 'not served', tone: 'bad', why: 'its leader lacks records' },
-  handler_failed: { text: 'not served', tone: 'bad', why: 'its handler fails' },
-  opening: { text: 'opening', tone: 'info', why: 'its leader has not confirmed yet' },
-  fenced: { text: 'handing over', tone: 'info', why: 'its leader has stopped for a hand-over' },
-  too_few_in_sync: { text: 'lacks a copy', tone: 'warn', why: 'a copy is down or behind' },
+const LOOKS: Readonly<Record<Condition, Pick<ShardState, 'text' | 'tone'>>> = {
+  served: { text: 'served', tone: 'good' },
+  starting: { text: 'starting', tone: 'info' },
+  handing_over: { text: 'handing over', tone: 'info' },
+  refusing_appends: { text: 'refuses appends', tone: 'bad' },
+  unserved: { text: 'not served', tone: 'bad' },
+  unwanted: { text: 'scaled to zero', tone: 'plain' },
+  unknown: { text: 'unknown', tone: 'warn' },
 };
 
-/** Returns what a client of the shard sees. */
-export function shardStateOf(problem: Problem | null | undefined, refusesAppends: boolean): ShardState {
-  const state = problem ? STATES[problem] : null;
-  if (refusesAppends && state?.tone !== 'bad')
-    return { text: 'refuses appends', tone: 'bad', why: 'too few copies are in sync' };
-  return state ?? { text: 'served', tone: 'good', why: 'its leader has confirmed' };
+/**
+ * Words the condition that the node has given.
+ *
+ * @param found absent for a shard that is served
+ */
+export function shardStateOf(
+  found: Found | undefined,
+  { lacksCopy = false, isStale = false } = {},
+): ShardState {
+  if (isStale && found?.condition !== 'unknown')
+    return { ...LOOKS.unknown, why: 'this answer is out of date' };
+  if (found === undefined || found.cause === null)
+    return lacksCopy
+      ? { text: 'lacks a copy', tone: 'warn', why: 'it is served, but a copy is down or behind' }
+      : { ...LOOKS.served, why: 'its owner serves it' };
+  const age = found.forMs === null ? '' : `for ${durationText(found.forMs)}: `;
+  return { ...LOOKS[found.condition], why: age + causeText(found) };
 }

@@ -4,8 +4,8 @@ import type { Query } from '../data/query.ts';
 import { href } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
+import { splitByDirection } from './direction.ts';
 import { shortName, timeText, type Tone } from './text.ts';
-import { plainWords, splitByDirection } from './wording.ts';
 
 const COPIED_MS = 1_500;
 
@@ -138,22 +138,14 @@ export function Command({ line }: { readonly line: string }): JSX.Element {
   );
 }
 
-/**
- * Shows a sentence of a node in the reader's words, with the parts between backticks as code.
- *
- * @param props.isVerbatim - it is the text of a user, such as a label, and only its direction is handled.
- */
-export function Sentence({
-  text,
-  isVerbatim,
-}: {
-  readonly text: string;
-  readonly isVerbatim?: true;
-}): JSX.Element {
-  const isolated = (part: string): ComponentChildren =>
-    splitByDirection(part).map((run, i) => (i % 2 === 0 ? run : <bdi key={i}>{run}</bdi>));
-  const parts = isVerbatim ? [text] : plainWords(text).split(/`([^`]+)`/);
-  return <>{parts.map((part, i) => (i % 2 === 0 ? isolated(part) : <code key={i}>{part}</code>))}</>;
+/** Text of a node or of a user, exactly as it is. Only its direction is handled. */
+export function Sentence({ text }: { readonly text: string }): JSX.Element {
+  return <>{splitByDirection(text).map((run, i) => (i % 2 === 0 ? run : <bdi key={i}>{run}</bdi>))}</>;
+}
+
+/** A constant of our own, in which backticks mark code. Never pass it what a node or a user has said. */
+export function Prose({ text }: { readonly text: string }): JSX.Element {
+  return <>{text.split('`').map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}</>;
 }
 
 export function ShardLink({ shard }: { readonly shard: string }): JSX.Element {

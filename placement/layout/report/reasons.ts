@@ -1,4 +1,10 @@
-import type { MoveRole, Reason, PlacementSnapshot, Why } from '../../model/index.ts';
+import {
+  hasWorkerLabel,
+  type MoveRole,
+  type PlacementSnapshot,
+  type Reason,
+  type Why,
+} from '../../model/index.ts';
 import { admit } from '../rules/admission.ts';
 import { RANK } from '../input/brokers.ts';
 import { LayoutInput } from '../input/input.ts';
@@ -23,30 +29,29 @@ export const PLACED: Why = {
 /** By rule: what it says. */
 const RULES = {
   resource_share: PLACED.detail,
-  in_sync_copy: 'it has no leader (objective unmet)',
-  draining_last_choice: 'it has no leader, and only draining brokers have all its records (objective unmet)',
-  last_choice:
-    'it has no leader, and only brokers that should get no leadership have all its records (objective unmet)',
-  constraint: "a broker that breaks the resource's constraints gives it up (objective unmet)",
-  leads_nothing: 'its leader should lead nothing for now (objective leadersPerResource)',
-  leader_zone: 'a broker in an earlier one of its leaderZones can lead it (objective leadersPerResource)',
+  in_sync_copy: 'it has no leader',
+  draining_last_choice: 'it has no leader, and only draining brokers have all its records',
+  last_choice: 'it has no leader, and only brokers that should get no leadership have all its records',
+  constraint: "a broker that breaks the resource's constraints gives it up",
+  leads_nothing: 'its leader should lead nothing for now',
+  leader_zone: 'a broker in an earlier one of its leaderZones can lead it',
   home: 'its leadership comes home to the broker that gave it away for a while',
   load: "it is one of a chain of hand-overs that brings a broker's load nearer to its bound (policy loadTolerance)",
-  drain: 'a draining broker gives everything up (objective unmet)',
-  restore: 'it lacks a copy (objective unmet)',
-  surplus: 'it has more copies than its replication factor (objective unmet)',
-  resource: "the resource's leaders are uneven (objective leadersPerResource)",
-  cluster: 'the totals of leaders are uneven (objective leaderTotals)',
-  zone: 'too many of its copies are in one zone (objective zoneViolations)',
-  copies: "the resource's copies are uneven (objective copiesPerResource)",
-  copies_total: 'the totals of copies are uneven, or another move needs the place (objective copyTotals)',
+  drain: 'a draining broker gives everything up',
+  restore: 'it lacks a copy',
+  surplus: 'it has more copies than its replication factor',
+  resource: "the resource's leaders are uneven",
+  cluster: 'the totals of leaders are uneven',
+  zone: 'too many of its copies are in one zone',
+  copies: "the resource's copies are uneven",
+  copies_total: 'the totals of copies are uneven, or another move needs the place',
   size: 'it is part of an exchange that relieves a broker with too many bytes (policy sizeTolerance)',
   operator: 'an operator asked for it',
   shutdown: 'its leader is stopping',
 };
 
 const SERVICE = {
-  active: 'serves it',
+  active: 'has confirmed it',
   assigning: 'does not serve it yet (it has not confirmed that it opened the shard)',
   draining: 'accepts no writes (it is fenced for a hand-over and has not drained yet)',
 };
@@ -147,14 +152,22 @@ export class Reasons {
     const brokers = this.#cluster.pool(s);
     const leader = brokers.indexOf(row.leader);
     const serves = brokers.serving[leader] === 1;
-    const fault = serves ? 'its copy is not in sync' : brokers.lifecycle(leader);
+    const isWorker = hasWorkerLabel(brokers.rows[leader]!.labels);
+    const fault = !serves
+      ? brokers.lifecycle(leader)
+      : isWorker
+        ? 'it has restarted'
+        : 'its copy is not in sync';
     const service =
       serves && row.inSync.includes(row.leader) ? SERVICE[row.state] : `does not serve it (${fault})`;
     const lines = row.replicas.map((id) => {
       const b = brokers.indexOf(id);
+      const { zone } = brokers.rows[b]!;
+      const who = `${id} (${brokers.standing(b)}${zone === null ? '' : `, zone ${zone}`})`;
+      if (isWorker) return `${who} has ${this.#totals.follower[b]} shards in all`;
       const sync = row.inSync.includes(id) ? 'in sync' : 'out of sync';
       const limit = brokers.rows[b]!.maxShards === null ? '' : ` of ${brokers.cap[b]}`;
-      return `${id} (${brokers.standing(b)}, zone ${brokers.zoneName(b)}) has a copy ${sync}, ${this.#totals.follower[b]}${limit} copies in all${id === row.home ? ', and is to get the leadership back' : ''}`;
+      return `${who} has a copy ${sync}, ${this.#totals.follower[b]}${limit} copies in all${id === row.home ? ', and is to get the leadership back' : ''}`;
     });
     const load =
       row.load === undefined

@@ -1,4 +1,4 @@
-import type { UnspreadRow } from '../../model/index.ts';
+import { hasWorkerLabel, type UnspreadRow } from '../../model/index.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { WaitList } from '../rules/admission.ts';
@@ -35,7 +35,10 @@ export function listUnmet(
       short.push(s);
       missing += rule.factor - spread.live;
     } else if (brokers.rank[leader] === RANK.barred) {
-      const detail = `${named(brokers, [leader])} should hand it over, but no broker that takes leaderships has a copy in sync`;
+      const nobody = shards.resource(s).durable
+        ? 'no broker that takes leaderships has a copy in sync'
+        : 'no other can take it';
+      const detail = `${named(brokers, [leader])} should hand it over, but ${nobody}`;
       waits.add('waiting', s, 'no_destination', detail);
     }
     if (spread.violations(rule) === 0) continue;
@@ -92,6 +95,8 @@ function whyShort(
     reason,
     detail: `${need}, but ${why}`,
   });
+  if (others.length === 0 && hasWorkerLabel(cluster.shards.resource(s).constraints?.brokers))
+    return { reason: 'no_destination', detail: 'no other worker of its resource can take it' };
   const behind = set.filter(
     (b) => brokers.live[b] === 1 && cluster.behind[cluster.copies.positionOf(s, b)] === 1,
   );

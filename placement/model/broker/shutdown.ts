@@ -1,7 +1,7 @@
 import type { Assignment } from '../shard/assignment.ts';
 import { isLive, isServing, type Broker, type DiskHealth } from './broker.ts';
 import { whyLeadsNothing, whyNoNewCopies } from './eligibility.ts';
-import { worksOn } from './workers.ts';
+import { hasWorkerLabel, worksOn } from './workers.ts';
 import { splitShard } from '../fields/names.ts';
 import type { Resource } from '../resource/resource.ts';
 
@@ -30,6 +30,12 @@ export function withoutCondition<Row extends Broker>(broker: Row): Row {
 /** Whether the broker has stopped, left or was evicted. Its process may still copy records, but no leader counts them. */
 export function hasDeparted({ lifecycle, shutdown }: Broker): boolean {
   return lifecycle === 'left' || shutdown === 'stopped';
+}
+
+/** Whether this is a worker that was declared down for its silence, so that its process may go on as the same incarnation. */
+export function mayRevive(row: Broker & { readonly imported?: boolean }): boolean {
+  const isSilent = row.lifecycle === 'down' && !hasDeparted(row) && row.evicted === undefined;
+  return isSilent && hasWorkerLabel(row.labels) && row.imported !== true;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { hasWorkerLabel } from '../broker/workers.ts';
+import { hasWorkerLabel, namedResources } from '../broker/workers.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
 import { compareStrings, inOrder } from '../fields/order.ts';
 
@@ -36,11 +36,18 @@ export function brokenConstraint({ zone, labels }: Labelled, { constraints }: Ru
   if (!constraints) return null;
   const { brokers = {}, notBrokers = {}, zones, notZones } = constraints;
   for (const key of Object.keys(brokers).sort(compareStrings))
-    if (labels?.[key] !== brokers[key]) return `lacks the label ${key}=${brokers[key]}`;
+    if (labels?.[key] !== brokers[key]) return lackText(key, brokers[key]!);
   for (const key of Object.keys(notBrokers).sort(compareStrings))
     if (labels?.[key] === notBrokers[key]) return `has the label ${key}=${notBrokers[key]}`;
   if (zones?.includes(zone ?? '') === false) return `is not in zone ${zones.join(' or ')}`;
   return notZones?.includes(zone ?? '') === true ? `is in zone ${zone}` : null;
+}
+
+function lackText(key: string, value: string): string {
+  const [named] = namedResources({ [key]: value });
+  return named
+    ? `is not a worker of ${named.resource} with ${named.shards} shards`
+    : `lacks the label ${key}=${value}`;
 }
 
 /** Whether a broker's labels and zone allow it to have copies of a resource. Its lifecycle does not count. */

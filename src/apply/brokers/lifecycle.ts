@@ -6,6 +6,7 @@ import {
   hasWorkerLabel,
   isServing,
   MAX_COUNTER,
+  mayRevive,
   modesOf,
   overridesOver,
   policyOfLog,
@@ -170,7 +171,7 @@ function restaged(row: AssignmentRow, broker: string, incarnation: number): RowP
   return row.move?.to === broker && row.move.step !== 'fenced' ? { stagedIncarnation: incarnation } : {};
 }
 
-/** Marks an incarnation of a broker as down or left, as the Raft leader decided. */
+/** Marks an incarnation of a broker as down, left or live again, as the Raft leader decided. */
 export function* setLifecycle(state: ClusterState, command: CommandOf<'setLifecycle'>): Sliced<Outcome> {
   const { broker, lifecycle } = command;
   const row = state.brokers.get(broker);
@@ -181,6 +182,7 @@ export function* setLifecycle(state: ClusterState, command: CommandOf<'setLifecy
       `broker ${broker} is at incarnation ${row.incarnation}, not ${command.incarnation}`,
     );
   }
+  if (lifecycle === 'live') return yield* revive(state, row);
   if (row.lifecycle === lifecycle || row.lifecycle === 'left') return done({ lifecycle: row.lifecycle });
   const downSinceMs = row.downSinceMs ?? Math.min(command.silentSinceMs, state.timeMs);
   const isStopped = command.leaseEnded === true;
@@ -192,6 +194,24 @@ export function* setLifecycle(state: ClusterState, command: CommandOf<'setLifecy
     ...(isStopped && { shutdown: 'stopped' }),
   });
   yield* silenceCopies(state, command, { mayStillCopy: isStopped });
+  return done({ lifecycle });
+}
+
+/**
+ * Lets a worker that was only silent go on as the same incarnation, with the shards that nobody has taken. Their rows get
+ * a new generation, which makes every failover stale that was decided meanwhile.
+ */
+function* revive(state: ClusterState, row: BrokerRow): Sliced<Outcome> {
+  if (isServing(row)) return done({ lifecycle: row.lifecycle });
+  if (!mayRevive(row)) return refuse('must_register', `broker ${row.id} has stopped: register again`);
+  const lifecycle = row.drain ? 'draining' : 'live';
+  // If it still has shards, no other worker was heard either, so the silence was not its fault.
+  const damping = state.copies.has(row.id) ? {} : dampingAfterCrash(row, state.timeMs, state.policy);
+  state.putBroker({ ...row, ...damping, lifecycle, downSinceMs: null });
+  for (const assignment of yield* rowsOn(state, row.id)) {
+    rewrite(state, assignment, {});
+    yield;
+  }
   return done({ lifecycle });
 }
 

@@ -45,6 +45,8 @@ function* processFacts(before: Row, after: Row, nowMs: number): Iterable<Fact> {
     yield after.lifecycle === 'down'
       ? { event: 'broker_down', detail, because }
       : { event: 'broker_left', detail };
+  } else if (isServing(after) && !isServing(before)) {
+    yield { event: 'broker_registered', detail };
   }
 }
 

@@ -14,7 +14,7 @@ import { COPY_ADDRESS } from './copy/protocol.ts';
 import { DATA_ADDRESS } from './data-api.ts';
 import { Discards } from './discards.ts';
 import { Reporter } from './reporter.ts';
-import type { ServedShards } from './served-shards.ts';
+import { stalledAmong, type ServedShards } from './served-shards.ts';
 import { ShardKeeper } from './shard-keeper.ts';
 import type { LogId } from './storage/storage.ts';
 import { storeCountOf, type Store } from './storage/store.ts';
@@ -117,6 +117,7 @@ export class BrokerParts {
       token,
       clusterId,
       nonExclusive: true,
+      unserved: () => stalledAmong(this.keeper.led),
       registration: registrationOf(this.#options, address),
       store: storeCountOf(store, {
         inventory: () => {

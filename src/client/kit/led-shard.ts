@@ -57,6 +57,8 @@ export class LedShard {
   #acknowledged = 0;
   #appending = 0;
   #closed = false;
+  /** When an append last began on an idle shard, or was acknowledged, ms. */
+  #progressAtMs = 0;
 
   constructor(options: LedShardOptions) {
     const { self, row, log, clock, reads, copyRate, before } = options;
@@ -97,6 +99,11 @@ export class LedShard {
   /** Whether every append has its answer. */
   get isIdle(): boolean {
     return this.#appending === 0 && this.#waiters.length === 0;
+  }
+
+  /** For how long appends have been under way while none was acknowledged, ms. */
+  get stalledForMs(): number {
+    return this.isIdle ? 0 : this.#clock.now() - this.#progressAtMs;
   }
 
   get row(): WatchedAssignment {
@@ -175,6 +182,7 @@ export class LedShard {
         `an append of ${payloads.length} records is too large: send at most ${MAX_RECORDS_PER_APPEND} at once`,
       );
     }
+    if (this.isIdle) this.#progressAtMs = this.#clock.now();
     this.#appending++;
     let end: number;
     try {
@@ -374,6 +382,7 @@ export class LedShard {
       return;
     }
     const { acknowledged } = this.#state;
+    if (acknowledged > this.#acknowledged) this.#progressAtMs = this.#clock.now();
     this.#acknowledged = acknowledged;
     while (this.#waiters[0] !== undefined && this.#waiters[0].end <= acknowledged) {
       this.#waiters.shift()?.resolve();

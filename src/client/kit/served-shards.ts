@@ -1,10 +1,11 @@
 import { EvenkeelError } from '../../errors.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import type { LoadReporter } from '../session/load-reporter.ts';
+import type { UnservedShard } from '../session/unserved-report.ts';
 import type { DataHost } from './data-api.ts';
 import type { LedShard } from './led-shard.ts';
 
-/** Without a lease, appends fail once a copy in sync has kept them waiting for this long, ms. */
+/** Appends that wait this long count as stalled, ms. Without a lease they fail then, if a copy in sync is the cause. */
 const BLOCKED_MS = 2_000;
 
 /** What a running broker knows of its shards. */
@@ -115,4 +116,10 @@ export class ServedShards implements DataHost {
       led.epoch === row.epoch
     );
   }
+}
+
+/** Yields the shards whose appends get no answer. */
+export function* stalledAmong(led: ReadonlyMap<string, LedShard>): Iterable<UnservedShard> {
+  for (const [shard, { stalledForMs: forMs }] of led)
+    if (forMs >= BLOCKED_MS) yield { shard, cause: 'appends_stall', forMs };
 }

@@ -1,6 +1,12 @@
-import { isServing } from '../../../placement/model/broker/broker.ts';
 import { splitShard } from '../../../placement/model/fields/names.ts';
-import { isFailing } from '../../../placement/model/shard/failing.ts';
+import {
+  causeOf,
+  isWorthTrying,
+  rowCause,
+  shardOwnerOf,
+  type ShardCause,
+  type ShardOwner,
+} from '../../../placement/model/shard/condition.ts';
 import {
   SERVICE_ADDRESS,
   type WatchedAssignment,
@@ -24,16 +30,17 @@ export interface Target {
 }
 
 /** One object for each broker, to which all its shards point. */
-interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'> {
-  readonly serves: boolean;
-}
+interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'>, ShardOwner {}
 
 /** Two arrays by the number of the shard, in place of an object for each. */
 interface Table {
   shards: number;
-  /** `null` while nobody serves the shard. */
+  isExclusive: boolean;
+  /** `null` until the shard is placed. */
   readonly leaders: ({ current: Leader | null } | null)[];
   readonly epochs: number[];
+  /** By shard: what its row says against it. */
+  readonly causes: Map<number, ShardCause>;
   /** By shard: a newer owner that a refusal has named. It counts until the watch brings a row, or that owner fails too. */
   readonly hints: Map<number, Owner>;
 }
@@ -53,16 +60,23 @@ export class Routes {
     if (table === undefined || table.shards === 0) return null;
     const hint = table.hints.size === 0 ? undefined : table.hints.get(shard);
     const broker = (hint === undefined ? table.leaders[shard] : this.#brokers.get(hint.leader))?.current;
-    if (broker?.serves !== true) return null;
+    if (!broker || !isWorthTrying(hint ? null : causeIn(table, resource, shard))) return null;
+    if (hint !== undefined && broker.presence !== 'up') return null;
     const { leader, address, addresses } = broker;
     return { shard, epoch: hint?.epoch ?? table.epochs[shard] ?? 0, leader, address, addresses };
+  }
+
+  /** Returns why the shard of a key is not simply served, as far as rows tell. */
+  causeOf(resource: string, key: string): ShardCause | null {
+    const table = this.#tables.get(resource);
+    return table?.shards ? causeIn(table, resource, shardOf(key, table.shards)) : null;
   }
 
   /** Routes a shard to the owner that its target has named, if that owner is newer and known. Returns whether it does. */
   redirect(resource: string, { shard, epoch }: Target, owner: Owner): boolean {
     const table = this.#tables.get(resource);
     const isNewer = owner.epoch > Math.max(epoch, table?.epochs[shard] ?? 0);
-    if (table === undefined || !isNewer || this.#brokers.get(owner.leader)?.current?.serves !== true)
+    if (table === undefined || !isNewer || this.#brokers.get(owner.leader)?.current?.presence !== 'up')
       return false;
     table.hints.set(shard, owner);
     return true;
@@ -101,23 +115,34 @@ export class Routes {
   }
 
   #assign(row: WatchedAssignment): void {
-    const { shard, name = shard, leader, inSync, state, epoch, resourceRevision } = row;
+    const { shard, name = shard, leader, epoch, resourceRevision } = row;
     if (resourceRevision === null) return;
     const { resource, number } = splitShard(name);
-    const { leaders, epochs, hints } = this.#table(resource);
+    const table = this.#table(resource);
+    const { leaders, epochs, causes, hints } = table;
+    table.isExclusive = row.exclusive !== false;
     hints.delete(number);
     // Arrays with holes would be slower and larger.
     while (leaders.length <= number) {
       leaders.push(null);
       epochs.push(0);
     }
-    const isServed = state === 'active' && inSync.includes(leader) && !isFailing(row);
-    leaders[number] = isServed ? this.#broker(leader) : null;
+    const cause = rowCause(row);
+    if (cause === null) causes.delete(number);
+    else causes.set(number, cause);
+    leaders[number] = this.#broker(leader);
     epochs[number] = epoch;
   }
 
   #table(resource: string): Table {
-    const table = this.#tables.get(resource) ?? { shards: 0, leaders: [], epochs: [], hints: new Map() };
+    const table = this.#tables.get(resource) ?? {
+      shards: 0,
+      isExclusive: true,
+      leaders: [],
+      epochs: [],
+      causes: new Map(),
+      hints: new Map(),
+    };
     this.#tables.set(resource, table);
     return table;
   }
@@ -129,8 +154,18 @@ export class Routes {
   }
 }
 
+function causeIn(
+  { isExclusive, leaders, causes }: Table,
+  resource: string,
+  shard: number,
+): ShardCause | null {
+  const leader = leaders[shard];
+  const ofRow = !leader ? 'not_placed' : causes.size === 0 ? null : (causes.get(shard) ?? null);
+  return causeOf({ resource, isExclusive, ofRow, owner: leader?.current ?? null });
+}
+
 function leaderOf(broker: WatchedBroker): Leader {
   const { id, addresses } = broker;
   const address = addresses[SERVICE_ADDRESS] ?? addresses['data'] ?? Object.values(addresses)[0] ?? '';
-  return { leader: id, address, addresses, serves: isServing(broker) };
+  return { leader: id, address, addresses, ...shardOwnerOf(broker) };
 }

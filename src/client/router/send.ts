@@ -1,3 +1,4 @@
+import { SHARD_CAUSES } from '../../../placement/model/shard/condition.ts';
 import { EvenkeelError, noResource } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -164,8 +165,11 @@ export class Sending {
 
   #late({ why, isUncertain, cause }: Failure): EvenkeelError {
     const { timeoutMs = DEFAULT_SEND_MS } = this.#options;
-    const message = `the request for a key of ${this.#resource} did not succeed within ${timeoutMs} ms: ${why}`;
-    const error = new EvenkeelError('deadline_exceeded', message, isUncertain ? { outcome: 'unknown' } : {});
+    const shardCause = this.#host.watch.routes.causeOf(this.#resource, this.#key);
+    const because = shardCause === null ? '' : `; ${SHARD_CAUSES[shardCause].says}`;
+    const message = `the request for a key of ${this.#resource} did not succeed within ${timeoutMs} ms: ${why}${because}`;
+    const data = { ...(isUncertain && { outcome: 'unknown' }), ...(shardCause && { shardCause }) };
+    const error = new EvenkeelError('deadline_exceeded', message, data);
     if (cause !== undefined) error.cause = cause;
     return error;
   }

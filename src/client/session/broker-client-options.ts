@@ -3,8 +3,9 @@ import type { EvenkeelError } from '../../errors.ts';
 import type { BrokerAnswers, Registration } from '../../protocol/index.ts';
 import type { ViewUpdate } from './broker-view.ts';
 import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
-import { DURATION, FLAG, OBJECT, required, TEXT, type Rules } from '../connecting/option-checks.ts';
+import { DURATION, FLAG, FUNCTION, OBJECT, required, TEXT, type Rules } from '../connecting/option-checks.ts';
 import type { StoreCount } from './store-count.ts';
+import type { UnservedShard } from './unserved-report.ts';
 
 /** How a `BrokerClient` reaches the cluster, and the broker that it registers. */
 export interface BrokerClientOptions extends ConnectionOptions {
@@ -20,6 +21,10 @@ export interface BrokerClientOptions extends ConnectionOptions {
    * `mayServeWithoutLease` holds, and its lease is not waited for.
    */
   readonly nonExclusive?: boolean | undefined;
+  /** A worker that was declared down for its silence goes on as the same incarnation, with the shards that it still has. */
+  readonly revivable?: boolean | undefined;
+  /** Called before each heartbeat. Returns the shards that the broker leads and does not serve. */
+  readonly unserved?: (() => Iterable<UnservedShard>) | undefined;
   /** `false`: `view.brokers` has only this broker. That suits a worker, which copies from no other. Default: `true`. */
   readonly otherBrokers?: boolean;
   readonly encoding?: 'json' | 'msgpack';
@@ -34,6 +39,8 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   clusterId: TEXT,
   store: OBJECT,
   nonExclusive: FLAG,
+  revivable: FLAG,
+  unserved: FUNCTION,
   otherBrokers: { expected: 'true or false', accepts: (value) => typeof value === 'boolean' },
   encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },
   marginMs: DURATION,

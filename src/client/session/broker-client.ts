@@ -27,6 +27,7 @@ import { Lease } from './lease.ts';
 import { ReconnectingConnection, type ConnectionFailure } from './reconnecting-connection.ts';
 import { Registrar } from './registrar.ts';
 import { Shutdown, type Closed, type CloseOptions } from './shutdown.ts';
+import { unservedFields, type UnservedShard } from './unserved-report.ts';
 
 /**
  * A broker's connection to the cluster, through any node. It registers the broker or resumes its registration, sends the
@@ -38,6 +39,7 @@ export class BrokerClient {
   readonly #seesOtherBrokers: boolean;
   readonly #clock: Clock;
   readonly #handlers: BrokerClientHandlers;
+  readonly #unserved: () => Iterable<UnservedShard>;
   readonly #lease: Lease;
   readonly #link: ReconnectingConnection;
   readonly #registrar: Registrar;
@@ -55,6 +57,7 @@ export class BrokerClient {
     this.#seesOtherBrokers = given.otherBrokers ?? true;
     this.#clock = connecting.clock;
     this.#handlers = handlers;
+    this.#unserved = given.unserved ?? (() => []);
     this.view = new BrokerView(this.#id);
     this.#lease = new Lease(this.#clock);
     this.#link = new ReconnectingConnection(
@@ -309,6 +312,8 @@ export class BrokerClient {
       clock: this.#clock,
       lease: this.#lease,
       registered,
+      fields: () => unservedFields(this.#unserved()),
+      seen: () => this.view.revision,
       onAnswer: (answer) => {
         this.#lifecycle = answer.lifecycle;
         this.#handlers.onHeartbeat?.(answer);
@@ -328,6 +333,7 @@ export class BrokerClient {
     if (update === null) return;
     if ('revision' in push) this.#registrar.see(push);
     this.#handlers.onView?.(update);
+    this.#heartbeats?.viewChanged();
   }
 
   #disconnected(): void {
@@ -342,6 +348,7 @@ export class BrokerClient {
       if (failure.closeCode === CLOSE.replaced) this.#registrar.superseded();
       return;
     }
+    if (kind === 'dial' && error.data['refusedCertificate'] === true) this.#registrar.turnedAway();
     const isRefused =
       kind === 'dial' ? error.code === 'unauthenticated' || 'handshake' in error.data : !error.retriable;
     this.#handlers[isRefused ? 'onRefused' : 'onRetry']?.(error);

@@ -14,6 +14,10 @@ interface HeartbeatOptions {
   readonly clock: Clock;
   readonly lease: Lease;
   readonly registered: BrokerAnswers['register'];
+  /** Returns the further fields of a heartbeat. */
+  readonly fields: () => object;
+  /** The revision that the broker's view has reached. */
+  readonly seen: () => number;
   readonly onAnswer: (answer: BrokerAnswers['heartbeat']) => void;
   /** This connection renews no lease any more. */
   readonly onUseless: () => void;
@@ -24,6 +28,8 @@ export class Heartbeats {
   readonly #options: HeartbeatOptions;
   #unanswered = 0;
   #answeredAtMs: number;
+  /** An answer has renewed no lease, because the view may have had shards that the broker has lost. */
+  #awaitsView = false;
   /** Set from `start` to `stop`. */
   readonly #timer: ResettableTimer;
 
@@ -39,6 +45,17 @@ export class Heartbeats {
 
   stop(): void {
     this.#timer.clear();
+  }
+
+  /** Call this when the view has changed. */
+  viewChanged(): void {
+    if (!this.#awaitsView || !this.#mayRenew) return;
+    this.#awaitsView = false;
+    this.#beat();
+  }
+
+  get #mayRenew(): boolean {
+    return this.#options.seen() >= (this.#options.registered.leaseFromRevision ?? 0);
   }
 
   #beat(): void {
@@ -58,7 +75,8 @@ export class Heartbeats {
       if (!this.#timer.isSet) return;
       this.#unanswered--;
       this.#answeredAtMs = clock.now();
-      lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs });
+      this.#awaitsView = !this.#mayRenew;
+      if (!this.#awaitsView) lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs });
       onAnswer(answer);
     };
     const refused = (error: unknown): void => {
@@ -68,6 +86,10 @@ export class Heartbeats {
       if (code === 'must_register' || code === 'stale_incarnation') onUseless();
     };
     // The two callbacks are separate, so that an error thrown by a handler does not count as a refusal.
-    unawaited(connection.request('heartbeat', { incarnation }, leaseMs).then(answered, refused));
+    unawaited(
+      connection
+        .request('heartbeat', { incarnation, ...this.#options.fields() }, leaseMs)
+        .then(answered, refused),
+    );
   }
 }

@@ -11,7 +11,7 @@ import { UnansweredRegistrations } from './unanswered-registrations.ts';
 
 interface RegistrarOptions extends Pick<
   BrokerClientOptions,
-  'clusterId' | 'registration' | 'store' | 'nonExclusive'
+  'clusterId' | 'registration' | 'store' | 'nonExclusive' | 'revivable'
 > {
   readonly clock: Clock;
   readonly lease: Lease;
@@ -73,6 +73,11 @@ export class Registrar {
     this.#options.lease.end();
   }
 
+  /** A node has refused the broker's credentials before it could register. */
+  turnedAway(): void {
+    this.#isRefused = true;
+  }
+
   /** A node has closed the connection because a newer incarnation exists. */
   superseded(): void {
     if (this.#unanswered.explainOne()) this.#end();
@@ -110,6 +115,7 @@ export class Registrar {
       ...(this.#seen !== null && { seen: this.#seen }),
       ...(inventoryFor !== undefined && { inventoryFor }),
       ...(this.#options.nonExclusive === true && { nonExclusive: true }),
+      ...(this.#options.revivable === true && resumes !== null && !lease.isGivenUp && { revivable: true }),
       ...(lineage === null && store?.hasRecords !== undefined && { hasRecords: store.hasRecords }),
     };
     const sentAtMs = resumes === null ? this.#unanswered.sent() : null;

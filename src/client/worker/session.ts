@@ -88,6 +88,8 @@ export class WorkerSession<Name extends string, State> {
       clusterId: options.clusterId,
       registration: registrationOf(options, this.#resources),
       nonExclusive: statesNonExclusive(this.#resources),
+      revivable: true,
+      unserved: () => this.#shards.unserved(),
       otherBrokers: false,
       handlers: {
         onRegistered: () => {

@@ -1,5 +1,7 @@
 import { Backoff } from '../../platform/backoff.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { messageOf } from '../../platform/thrown.ts';
+import type { UnservedShard } from '../session/unserved-report.ts';
 import { Ownership, type OwnershipHost } from './ownership.ts';
 
 /** The pauses before a failed handler is called again. A handler that has run for `maxMs` starts with a clean record. */
@@ -8,6 +10,8 @@ const BACKOFF = { firstMs: 500, maxMs: 30_000 };
 const FAILURES_PER_RELEASE = 3;
 /** A handler that has failed counts as working once it has run this long, ms, and twice as long as before its last failure. */
 const RECOVERY_MS = 1_000;
+/** A shorter activation is not worth a word to the cluster, ms. */
+const QUIET_ACTIVATION_MS = 1_000;
 
 export interface RunnerHost<Name extends string, State> extends OwnershipHost<Name, State> {
   /** Runs the task in a turn of the event loop in which no other shard starts. */
@@ -39,6 +43,9 @@ export class ShardRunner<Name extends string, State> {
   #failures = 0;
   #lastRanMs = 0;
   #isFailing: boolean | null = null;
+  /** When it got this epoch, or when the present series of failures began, ms. */
+  #sinceMs = 0;
+  #error = '';
 
   constructor(resource: Name, shard: number, host: RunnerHost<Name, State>) {
     this.#resource = resource;
@@ -60,6 +67,14 @@ export class ShardRunner<Name extends string, State> {
   /** Whether the handler keeps failing or has proved to work at this epoch; `null` if neither is known. */
   get isFailing(): boolean | null {
     return this.#isFailing;
+  }
+
+  /** Why the shard is not served although it should be, or `null`. */
+  get trouble(): Omit<UnservedShard, 'shard'> | null {
+    if (this.#epoch === null || (this.#ownership?.isActive === true && this.#isFailing !== true)) return null;
+    const forMs = this.#host.clock.now() - this.#sinceMs;
+    if (this.#failures > 0) return { cause: 'handler_fails', forMs, error: this.#error };
+    return forMs < QUIET_ACTIVATION_MS ? null : { cause: 'activating', forMs };
   }
 
   /**
@@ -98,6 +113,7 @@ export class ShardRunner<Name extends string, State> {
 
   #turnTo(epoch: number | null): void {
     this.#epoch = epoch;
+    this.#sinceMs = this.#host.clock.now();
     this.#isFailing = null;
     // A shard that returns must be reported as soon as the first time.
     this.#failures = 0;
@@ -149,6 +165,8 @@ export class ShardRunner<Name extends string, State> {
       this.#failures = 0;
       this.#backoff.reset();
     }
+    if (this.#failures === 0) this.#sinceMs = this.#host.clock.now();
+    this.#error = messageOf(cause);
     this.#lastRanMs = ranMs;
     const delayMs = this.#backoff.next();
     this.#retry.set(() => this.#queueIfDue(), delayMs);

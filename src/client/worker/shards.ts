@@ -7,6 +7,7 @@ import { shardOf } from '../keys.ts';
 import type { Owner } from '../owner.ts';
 import type { MeasuredShard } from '../session/load-reporter.ts';
 import { SendQueue } from '../session/send-queue.ts';
+import type { UnservedShard } from '../session/unserved-report.ts';
 import { Exclusivity } from './exclusivity.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import type { Ownership, OwnershipHost } from './ownership.ts';
@@ -137,6 +138,11 @@ export class WorkerShards<Name extends string, State> {
     return [...new Set(this.#tables.values())]
       .filter((table) => this.#mayServe(table))
       .flatMap(({ runners }) => [...runners.values()].flatMap(({ ownership }) => ownership?.shard ?? []));
+  }
+
+  /** Yields the shards that the worker should serve and does not. */
+  *unserved(): Iterable<UnservedShard> {
+    for (const [shard, { trouble }] of this.#runners) if (trouble !== null) yield { shard, ...trouble };
   }
 
   measured(): MeasuredShard[] {

@@ -1,8 +1,9 @@
-import { hasFeature } from '../../../placement/model/features.ts';
+import { hasFeature, mayRevive } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type {
   HeartbeatAnswer,
+  HeartbeatParams,
   InventoryParams,
   ParamsOf,
   RegisterAnswer,
@@ -48,6 +49,7 @@ export async function register(
     throw new EvenkeelError('must_register', 'the cluster was restored; register without an incarnation');
   if (breakOf(state, params) !== null) await refuseUnknown(leaderTerm, state, params);
   if (params.incarnation !== null) {
+    if (isRevival(state, params)) await revive(leaderTerm, state, timings, params);
     const row = currentRow(state, broker.id, params.incarnation);
     return openSession(leaderTerm, { row, params }, timings, state);
   }
@@ -98,6 +100,35 @@ export async function register(
     throw new EvenkeelError('unavailable', `another process has just registered as ${broker.id}; retry`);
   leaderTerm.leaving.delete(broker.id);
   return openSession(leaderTerm, { row, params }, timings, { revision, origin: state.origin });
+}
+
+function isRevival(state: StateView, { broker, incarnation, revivable }: RegisterParams): boolean {
+  const row = state.brokers.get(broker.id);
+  return (
+    revivable === true && row?.incarnation === incarnation && mayRevive(row) && hasFeature(state, 'revivals')
+  );
+}
+
+async function revive(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  timings: BrokerTimings,
+  params: RegisterParams,
+): Promise<void> {
+  const row = state.brokers.get(params.broker.id)!;
+  const { id: broker, incarnation } = row;
+  const nowMs = leaderTerm.nowMs();
+  leaderTerm.returns.note(state, row, timings, nowMs);
+  // Else the next tick would find it silent.
+  leaderTerm.liveness.heard(broker, incarnation, leaderTerm.nextSession());
+  await leaderTerm.proposeShared({
+    type: 'setLifecycle',
+    broker,
+    incarnation,
+    lifecycle: 'live',
+    silentSinceMs: nowMs,
+  });
+  leaderTerm.assertLeading();
 }
 
 /** What only the leader knows about the process whose place a registration takes. */
@@ -212,10 +243,11 @@ export async function heartbeat(
   leaderTerm: LeaderTerm,
   state: StateView,
   timings: BrokerTimings,
-  params: SessionParams,
+  params: HeartbeatParams,
 ): Promise<HeartbeatAnswer> {
   const { broker, incarnation } = params;
   recordContact(leaderTerm, state, params);
+  leaderTerm.ownerReports.note(params, leaderTerm.nowMs());
   await leaderTerm.rounds.join();
   leaderTerm.assertLeading();
   const row = currentRow(state, broker, incarnation);
@@ -299,7 +331,7 @@ function currentRow(state: StateView, broker: string, incarnation: number): Brok
 /** Opens a session of a registered broker, and returns what the broker needs to know. */
 function openSession(
   leaderTerm: LeaderTerm,
-  { row, params: { nonExclusive } }: { readonly row: BrokerRow; readonly params: RegisterParams },
+  { row, params: { nonExclusive, revivable } }: { readonly row: BrokerRow; readonly params: RegisterParams },
   timings: BrokerTimings,
   { revision, origin }: Pick<StateView, 'revision' | 'origin'>,
 ): RegisterAnswer {
@@ -316,6 +348,8 @@ function openSession(
     lifecycle: row.lifecycle,
     revision,
     lineage: origin.lineage ?? null,
+    // An earlier attempt may have revived it, and the shards that it lost before that are older than its row.
+    ...(revivable && { leaseFromRevision: row.revision }),
     session,
   };
 }

@@ -23,11 +23,10 @@ export class SilenceWatch {
   }
 
   tick(): void {
-    const { liveness, confirmations, passes } = this.#leaderTerm;
+    const { liveness, passes } = this.#leaderTerm;
     const { state } = this.#options.node;
     const nowMs = this.#leaderTerm.nowMs();
-    confirmations.scanMore(state, nowMs);
-    const overdue = this.#leaderTerm.overdue(nowMs);
+    const overdue = this.#leaderTerm.overdue();
     const silence = JSON.stringify([liveness.unheard(state.brokers.values()), [...overdue.keys()]]);
     // No log entry says that a broker falls silent or is heard again, or that a confirmation is overdue.
     if (silence !== this.#silence) {

@@ -1,5 +1,6 @@
 import { DISK_HEALTHS, isServing, LIFECYCLES, MODES } from '../../../placement/model/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
+import { isMissing } from '../../views/broker-modes.ts';
 import { keptStores, refusedStores } from '../../views/records-aside.ts';
 import { counter, gauge, type Metric } from '../metric.ts';
 import type { Scrape } from '../sources.ts';
@@ -22,6 +23,11 @@ export const BROKER_METRICS = [
     { lifecycle: LIFECYCLES },
   ),
   perBroker('broker_up', '1 if the broker is live or draining', (row) => Number(isServing(row))),
+  perBroker(
+    'broker_missing',
+    '1 if the broker is gone and still has copies. A worker is never missed',
+    (row, { node }) => Number(isMissing(row) && node.state.copies.has(row.id)),
+  ),
   perBroker('broker_draining', '1 if the broker is draining', ({ lifecycle }) =>
     Number(lifecycle === 'draining'),
   ),

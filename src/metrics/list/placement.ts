@@ -1,9 +1,34 @@
+import { CONDITIONS, SHARD_CAUSE_CODES } from '../../../placement/model/index.ts';
+import { sumConditions } from '../../views/index.ts';
 import { gauge } from '../metric.ts';
 import type { Scrape } from '../sources.ts';
 
 const URGENCIES = ['needed', 'optional'] as const;
 
 export const PLACEMENT_METRICS = [
+  gauge(
+    'shards',
+    'Shards by what their clients see. All are unknown on a node that is out of touch with a quorum',
+    ({ node, causes }) => {
+      const shards = [...node.state.resources.values()].reduce((sum, row) => sum + row.shards, 0);
+      return Object.entries(sumConditions(causes, shards)).map(([condition, count]) => [
+        { condition },
+        count,
+      ]);
+    },
+    { condition: CONDITIONS },
+  ),
+  gauge(
+    'shards_by_cause',
+    'Shards that are not simply served, by the cause',
+    ({ causes }) => causes.map(({ cause, shards }) => [{ cause }, shards]),
+    { cause: SHARD_CAUSE_CODES },
+  ),
+  gauge(
+    'shards_lacking_copies',
+    'Shards with fewer in-sync copies than wanted, without those of workers',
+    ({ placement }) => placement.lackingCopies,
+  ),
   gauge('placement_paused', '1 if placement is paused', ({ node }) => Number(node.state.policy.paused)),
   gauge(
     'placement_stops',

@@ -8,6 +8,9 @@ export interface ListenerRefusal {
   readonly reason: string;
 }
 
+/** How the reason begins if a client's certificate is refused. Clients rely on it. */
+export const CLIENT_CERTIFICATE = 'the client certificate';
+
 /** Repeats the body, because a WebSocket client reads only the head of a response. */
 const REASON_HEADER = 'evenkeel-refusal';
 const MAX_REASON_LENGTH = 300;

@@ -4,7 +4,7 @@ import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import { EvenkeelError } from '../../errors.ts';
 import { describeCertificate } from './handshake.ts';
 import type { ConnectOptions, Connection, DialTls } from './net.ts';
-import { reasonOf } from './refusal.ts';
+import { CLIENT_CERTIFICATE, reasonOf } from './refusal.ts';
 import { createSharedLookup } from './shared-lookup.ts';
 import { certificateProblem, contextOf } from '../tls/tls.ts';
 import { WebSocket } from './ws.ts';
@@ -35,7 +35,9 @@ export function connect(address: string, options: ConnectOptions): Promise<Conne
     let upgrade: IncomingMessage | null = null;
     socket.once('upgrade', (response) => (upgrade = response));
     socket.once('unexpected-response', (_, response) => {
-      fail({ why: reasonOf(response), handshake: 'refused', status: response.statusCode ?? 0 });
+      const why = reasonOf(response);
+      const ofCertificate = why.startsWith(CLIENT_CERTIFICATE) && { refusedCertificate: true as const };
+      fail({ why, handshake: 'refused', status: response.statusCode ?? 0, ...ofCertificate });
       socket.terminate();
     });
     socket.on('error', (error) => fail(failureOf(error)));
@@ -66,6 +68,8 @@ interface Failure {
   readonly handshake?: 'refused' | 'untrusted' | 'plain';
   /** The HTTP status with which the upgrade was refused. */
   readonly status?: number;
+  /** The node does not accept this client's certificate. */
+  readonly refusedCertificate?: true;
   /** The code of the system's error, such as `ECONNREFUSED`. */
   readonly cause?: string;
 }

@@ -3,15 +3,21 @@ import {
   MAX_LOAD,
   MAX_SIZE_BYTES,
   registrationFields,
+  REPORTED_CAUSES,
   type BrokerRegistration,
   type DiskHealth,
 } from '../../../placement/model/index.ts';
 import { parseShard, quote } from '../../command/index.ts';
-import type { InventoryParams, ShardReportParams } from '../../node/index.ts';
+import type { HeartbeatParams, InventoryParams, ShardReportParams } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { checkLengths } from '../../platform/encoding/lengths.ts';
+import { printable } from '../../platform/text/printable.ts';
+import { withoutSecrets } from '../../platform/text/secrets.ts';
 import {
+  MAX_ERROR_CHARS,
   MAX_KEPT_SHARDS,
+  MAX_UNSERVED_GROUPS,
+  MAX_UNSERVED_SHARDS,
   MAX_WATCHED_RESOURCES,
   type CopyReportMessage,
   type DiscardMessage,
@@ -19,6 +25,7 @@ import {
   type InventoryResource,
   type KeptMessage,
   type LoadReportMessage,
+  type UnservedMessage,
 } from '../../protocol/index.ts';
 import { STAMP_PATTERN } from '../../state/index.ts';
 
@@ -34,11 +41,12 @@ export type BrokerRequest =
       readonly hasRecords?: boolean;
       readonly inventoryFor?: number;
       readonly nonExclusive?: true;
+      readonly revivable?: true;
       readonly broker: BrokerRegistration;
     }
   | { readonly type: 'lastStart'; readonly broker: string; readonly storeId: string }
   | ({ readonly type: 'inventory' } & InventoryParams)
-  | { readonly type: 'heartbeat'; readonly incarnation: number }
+  | ({ readonly type: 'heartbeat' } & Omit<HeartbeatParams, 'broker' | 'session'>)
   | {
       readonly type: 'watch';
       readonly fromRevision: number | null;
@@ -109,7 +117,7 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
     case 'inventory':
       return readInventory(f);
     case 'heartbeat':
-      return { type, incarnation: integer(f, 'incarnation') };
+      return { type, incarnation: integer(f, 'incarnation'), ...readUnserved(f) };
     case 'watch': {
       const filter = optional(f, 'filter', map);
       return {
@@ -177,6 +185,7 @@ function readRegister(f: Fields): BrokerRequest {
     ...(hasRecords !== null && { hasRecords }),
     ...(inventoryFor !== null && { inventoryFor }),
     ...(optional(f, 'nonExclusive', boolean) === true && { nonExclusive: true }),
+    ...(optional(f, 'revivable', boolean) === true && { revivable: true }),
     broker: readBroker(map(f, 'broker')),
   };
 }
@@ -214,6 +223,35 @@ function readInventoryResource(f: Fields): InventoryResource {
   };
 }
 
+function readUnserved(f: Fields): Pick<HeartbeatParams, 'unserved' | 'moreUnserved'> {
+  const groups = optional(f, 'unserved', shards);
+  if (groups === null) return {};
+  const count = groups.reduce((sum, group) => sum + Object.keys(map(group, 'shards')).length, 0);
+  if (groups.length > MAX_UNSERVED_GROUPS || count > MAX_UNSERVED_SHARDS)
+    throw invalid(
+      'unserved',
+      `at most ${MAX_UNSERVED_GROUPS} groups with ${MAX_UNSERVED_SHARDS} shards in all`,
+    );
+  const unserved = groups.map((group): UnservedMessage => {
+    const times = map(group, 'shards');
+    for (const id of Object.keys(times)) {
+      if (!isShardId(id)) throw invalid('unserved.shards', 'a map from ids of shards to times');
+      integer(times, id);
+    }
+    const error = optional(group, 'error', string)?.slice(0, MAX_ERROR_CHARS);
+    return {
+      cause: oneOf(group, 'cause', REPORTED_CAUSES),
+      ...(error !== undefined && { error: printable(withoutSecrets(error)) }),
+      shards: times as UnservedMessage['shards'],
+    };
+  });
+  return { unserved, ...(optional(f, 'moreUnserved', boolean) === true && { moreUnserved: true }) };
+}
+
+function isShardId(id: unknown): boolean {
+  return typeof id === 'string' && parseShard(id.replace(/@\d{1,9}\//, '/')) !== null;
+}
+
 function readCopy(f: Fields): CopyReportMessage {
   const lastEpoch = optional(f, 'lastEpoch', integer);
   return {
@@ -237,9 +275,7 @@ function readDiscard(f: Fields): DiscardMessage {
 
 function readKept(f: Fields): KeptMessage {
   const ids = f['shards'];
-  const isId = (id: unknown): boolean =>
-    typeof id === 'string' && parseShard(id.replace(/@\d{1,9}\//, '/')) !== null;
-  if (!Array.isArray(ids) || ids.length > MAX_KEPT_SHARDS || !ids.every(isId))
+  if (!Array.isArray(ids) || ids.length > MAX_KEPT_SHARDS || !ids.every(isShardId))
     throw invalid('kept.shards', `a list of at most ${MAX_KEPT_SHARDS} ids of shards`);
   return {
     copies: integer(f, 'copies'),

@@ -1,10 +1,11 @@
-import { isFailing } from '../../../placement/model/shard/failing.ts';
-import type { ResourceKind } from '../../../placement/model/index.ts';
+import { hasWorkerLabel, type ResourceKind } from '../../../placement/model/index.ts';
 import { type BrokerAnswers, shardOfKey } from '../../protocol/index.ts';
 import { parseResource } from '../../command/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { EvenkeelError, notFound } from '../../errors.ts';
 import { shardIdOf, type StateView } from '../../state/index.ts';
+import { causeText } from '../../views/condition-text.ts';
+import { Conditions, type ShardCondition } from '../../views/index.ts';
 import type { BrokerRequest } from './requests.ts';
 
 /** How long a linearizable read may take, ms. */
@@ -21,7 +22,19 @@ export async function resolve(
     const message = `${JSON.stringify(request.resource.slice(0, 80))} is not a resource: write kind:name, as in stream:orders`;
     throw new EvenkeelError('invalid_argument', message);
   }
-  return leaderOf(node.state, name, request);
+  const answer = leaderOf(node.state, name, request);
+  const found = Conditions.byRows(node.state).of(answer.shard);
+  // Brokers resolve a leader that is down too, to wait for its return.
+  const isWorker = hasWorkerLabel(node.state.brokers.get(answer.leader)?.labels);
+  if (isWorker) checkServed(answer, found);
+  return answer;
+}
+
+/** @throws EvenkeelError `unavailable` if the shard's leader is not worth a request, now or in a moment */
+export function checkServed({ shard, leader }: BrokerAnswers['resolve'], found: ShardCondition): void {
+  if (found.condition !== 'unserved' && found.condition !== 'unwanted') return;
+  const message = `nobody serves ${shard}, which is assigned to ${leader}: ${causeText(found)}; retry`;
+  throw new EvenkeelError('unavailable', message, { shardCause: found.cause });
 }
 
 /** Returns the leader as the state has it. Either `shard` or `key` is given. */
@@ -41,11 +54,6 @@ export function leaderOf(
   const shard = `${key}/${number}`;
   const row = state.assignments.get(shard);
   if (row === undefined) throw new EvenkeelError('unavailable', `${shard} has not been placed yet; retry`);
-  if (isFailing(row))
-    throw new EvenkeelError(
-      'unavailable',
-      `nobody serves ${shard}: its handler fails on ${row.leader}; retry`,
-    );
   return {
     shard,
     shardId: shardIdOf(row),

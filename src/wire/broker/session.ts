@@ -164,10 +164,12 @@ export class BrokerSession {
     switch (request.type) {
       case 'register':
         return this.#register(request);
-      case 'heartbeat':
-        return reported(this.#ask('broker.heartbeat', this.#signed(request.incarnation)), (ending) =>
-          node.activity.emit('heartbeat', ending),
-        );
+      case 'heartbeat': {
+        const { type: _type, ...fields } = request;
+        const self = this.#signed(request.incarnation);
+        const answer = this.#ask('broker.heartbeat', fields.unserved ? { ...fields, ...self } : self);
+        return reported(answer, (ending) => node.activity.emit('heartbeat', ending));
+      }
       case 'report':
       case 'confirm':
       case 'leave': {

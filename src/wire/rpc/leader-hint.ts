@@ -1,10 +1,12 @@
-import type { DueRow } from '../../../placement/model/index.ts';
+import { releaseOf, type DueRow } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { AnswerOf } from '../../node/index.ts';
-import { listDue } from '../../views/index.ts';
+import { askObservations, type AnswerOf } from '../../node/index.ts';
+import { Conditions, listDeploys, listDue, type DeployRow } from '../../views/index.ts';
 import type { RpcContext } from './method.ts';
 
 const TIMEOUT_MS = 500;
+/** Longer, because a busy leader must not make every shard unknown, ms. */
+const OBSERVE_MS = 2_000;
 
 /** Asks the Raft leader for facts that a read can do without. Resolves with null if no leader replies soon. */
 export async function leaderHint<K extends 'broker.contacts' | 'cluster.time'>(
@@ -25,4 +27,22 @@ export async function leaderHint<K extends 'broker.contacts' | 'cluster.time'>(
 export async function dueLater(context: RpcContext): Promise<DueRow[]> {
   const { state } = context.node;
   return listDue(state, context.clock, (await leaderHint(context, 'cluster.time')) ?? state.timeMs);
+}
+
+/** Returns the conditions of all shards, or of one. They are unknown unless a Raft leader replies soon. */
+export async function conditionsNow(context: RpcContext, shard?: string): Promise<Conditions> {
+  const { node } = context;
+  const timeoutMs = Math.min(OBSERVE_MS, context.remainingMs() / 2);
+  return new Conditions(node.state, await askObservations(node, timeoutMs, shard));
+}
+
+/** Returns the field `deploys` of a status, if any is under way. */
+export async function deploysNow(context: RpcContext): Promise<{ deploys?: DeployRow[] }> {
+  const { state } = context.node;
+  if (![...state.brokers.values()].some(releaseOf)) return {};
+  const deploys = listDeploys(
+    state.brokers.values(),
+    (await leaderHint(context, 'cluster.time')) ?? state.timeMs,
+  );
+  return deploys.length === 0 ? {} : { deploys };
 }

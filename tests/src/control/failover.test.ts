@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { LAYOUT_PATIENCE_MS } from '../../../src/control/failover.ts';
 import { DEFAULT_BROKER_TIMINGS, InlinePlanner, type PlannerHost } from '../../../src/control/index.ts';
+import { Conditions } from '../../../src/views/index.ts';
 import { shardChecks } from '../../../src/wire/rpc/health/shards.ts';
 import { BrokerWorld } from '../../support/worlds/broker-world.ts';
 import { RawBroker } from '../../support/clients/raw-broker.ts';
@@ -43,7 +44,7 @@ async function started() {
     },
     health: async () => {
       const concerns = await w.settled(node.askLeader('cluster.concerns', {}));
-      const checks = await w.settled(shardChecks(view, process.clock, concerns));
+      const checks = await w.settled(shardChecks(Conditions.byRows(view), process.clock, concerns));
       return checks.find(({ name }) => name === 'placement');
     },
   };

@@ -52,8 +52,8 @@ describe('a leader term', () => {
   it('stops its passes and follows the state no more once it is closed', async () => {
     await l.pass();
     l.term.close();
-    l.state.shard(S0, ['b1', 'b2'], { move: staged() });
-    expect([l.term.moving.size, l.clock.timers]).toEqual([0, 0]);
+    l.state.shard(S0, ['b1', 'b2'], { state: 'assigning' });
+    expect([l.term.unserved.get(S0), l.clock.timers]).toEqual([undefined, 0]);
   });
 
   it('tells the planner of old leases, unheard brokers, overdue leaders and the moves in flight', async () => {
@@ -82,10 +82,8 @@ describe('what a leader term knows of the shards', () => {
   const waiting = { state: 'assigning', move: staged() } as const;
 
   async function known() {
-    l.term.confirmations.scanMore(l.state.view, l.nowMs);
     await l.run(10_000);
-    const { moving, inactive } = l.term;
-    return [[...moving.keys()], inactive.longerThan(() => 0).count, [...l.term.overdue(l.nowMs).keys()]];
+    return [[...l.term.unserved.list()].map(({ shard }) => shard), [...l.term.overdue().keys()]];
   }
 
   function report(row: AssignmentRow): void {
@@ -97,22 +95,22 @@ describe('what a leader term knows of the shards', () => {
     const state = new HandState('b1', 'b2');
     state.shard(S0, ['b1', 'b2'], waiting);
     l = new HandLeader(state);
-    expect(await known()).toEqual([[S0], 1, [S0]]);
+    expect(await known()).toEqual([[S0], [S0]]);
   });
 
   it('follows each change of a row', async () => {
     l.state.shard(S0, ['b1', 'b2'], waiting);
-    expect(await known()).toEqual([[S0], 1, [S0]]);
+    expect(await known()).toEqual([[S0], [S0]]);
     l.state.shard(S0, ['b1', 'b2']);
-    expect(await known()).toEqual([[], 0, []]);
+    expect(await known()).toEqual([[], []]);
   });
 
   it('ends when a shard is removed, so that a new shard of that name starts from zero', async () => {
     report(l.state.shard(S0, ['b1', 'b2'], waiting));
     l.state.write((state) => state.deleteAssignment(S0));
-    expect([await known(), l.term.reports.offsets(S0)]).toEqual([[[], 0, []], null]);
+    expect([await known(), l.term.reports.offsets(S0)]).toEqual([[[], []], null]);
     l.state.shard(S0, ['b1', 'b2'], waiting);
-    expect(l.term.overdue(l.nowMs).size).toBe(0);
+    expect(l.term.overdue().size).toBe(0);
   });
 
   it('keeps the offsets of a renamed shard under its new name', () => {
@@ -132,9 +130,9 @@ describe('what a leader term knows of the shards', () => {
       l.state.shard(S0, ['b1', 'b2']);
       l.state.shard(S1, ['b1', 'b2'], waiting);
     });
-    expect([await known(), l.planned.length]).toEqual([[[S1], 1, [S1]], 2]);
+    expect([await known(), l.planned.length]).toEqual([[[S1], [S1]], 2]);
     l.state.install(() => l.state.shard(S1, ['b1', 'b2']));
-    expect([await known(), l.planned.length]).toEqual([[[], 0, []], 3]);
+    expect([await known(), l.planned.length]).toEqual([[[], []], 3]);
   });
 });
 

@@ -5,6 +5,7 @@ import {
   joinCluster,
   type EvenkeelError,
   type RouterOptions,
+  type Worker,
   type WorkerOptions,
 } from '../../../src/client/index.ts';
 import type { SimProcess } from '../../../sim/index.ts';
@@ -14,6 +15,8 @@ import { ServerWorld, type ServerLife } from './server-world.ts';
 export class ServiceWorld extends ServerWorld {
   nodes: ServerLife[] = [];
   admin!: AdminClient;
+  /** By id: the last worker that has joined. */
+  readonly joined = new Map<string, Worker<string, unknown> & { process: SimProcess }>();
 
   static async start(seed = 1) {
     const world = new ServiceWorld(seed);
@@ -43,7 +46,9 @@ export class ServiceWorld extends ServerWorld {
         ...options,
       }),
     );
-    return Object.assign(worker, { process, errors });
+    const joined = Object.assign(worker, { process, errors });
+    this.joined.set(id, joined);
+    return joined;
   }
 
   /** Joins workers, and waits until they share the shards equally. */

@@ -98,10 +98,7 @@ groups:
           runbook_url: docs/guides/recovery.md#copies-that-are-set-aside
 
       - alert: EvenkeelBrokerDown
-        expr: >-
-          max by (job, broker) (evenkeel_broker_copies > 0
-          and evenkeel_broker_up == 0
-          and on (job, node) evenkeel_raft_ready == 1)
+        expr: max by (job, broker) (evenkeel_broker_missing == 1 and on (job, node) evenkeel_raft_ready == 1)
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -110,14 +107,32 @@ groups:
           runbook_url: docs/guides/brokers.md#a-broker-died
 
       - alert: EvenkeelShardsUnserved
-        expr: >-
-          max by (job) (evenkeel_placement_leaderless - evenkeel_placement_handing_over > 0
-          and evenkeel_raft_ready == 1)
+        expr: max by (job) (evenkeel_shards{condition="unserved"} > 0 and on (job, node) evenkeel_raft_ready == 1)
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: 'Some shards have no serving leader'
-          description: 'Run `evenkeel cluster health`, and start the brokers that have their copies.'
+          description: '`evenkeel cluster health` names the cause, and what to do.'
+          runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
+
+      - alert: EvenkeelShardsInDoubt
+        expr: >-
+          max by (job) (evenkeel_shards_by_cause{cause=~"owner_cut_off|owner_disconnected|unreported"} > 0
+          and on (job, node) evenkeel_raft_ready == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The nodes cannot tell whether some shards are served'
+          description: '`evenkeel cluster health` names their owner. Start it, or check its way to the nodes.'
+          runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
+
+      - alert: EvenkeelAppendsStall
+        expr: max by (job) (evenkeel_shards_by_cause{cause="appends_stall"} > 0 and on (job, node) evenkeel_raft_ready == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Appends to some shards get no answer'
+          description: '`evenkeel cluster health` names their leader. Check its disk, and its links to the other copies.'
           runbook_url: docs/guides/troubleshooting.md#a-shard-is-not-served
 
       - alert: EvenkeelHandOverStuck
@@ -141,7 +156,7 @@ groups:
           runbook_url: docs/guides/resources.md#keep-a-minimum-of-copies-in-sync
 
       - alert: EvenkeelUnderReplicated
-        expr: max by (job) (evenkeel_placement_under_replicated unless on (job, node) evenkeel_raft_ready == 0) > 0
+        expr: max by (job) (evenkeel_shards_lacking_copies unless on (job, node) evenkeel_raft_ready == 0) > 0
         for: 30m
         labels: { severity: warning }
         annotations:

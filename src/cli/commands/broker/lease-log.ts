@@ -26,7 +26,10 @@ export function logLease(
     const has = broker.hasLease;
     if (has === had || (had === null && !has && clock.now() < patientUntil)) return;
     if (!has)
-      log.warn({ endpoints }, 'the broker has no lease and serves nothing: check --endpoints and the quorum');
+      log.warn(
+        { endpoints },
+        'the broker has no lease and serves only streams that are not exclusive: check --endpoints and the quorum',
+      );
     else if (had === false) log.info({}, 'the broker has a lease');
     had = has;
     onKnown();

@@ -1,8 +1,12 @@
 import { MODES } from '../../../../placement/model/broker/broker.ts';
-import { modeLines } from '../../../views/broker-modes.ts';
+import { releaseOf } from '../../../../placement/model/broker/traits.ts';
+import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
+import { findingLines, modeLines } from '../../../views/broker-modes.ts';
 import { durationText } from '../../../views/duration.ts';
 import type { BrokerItem } from '../../../wire/index.ts';
 import { pairsText, table, type Column } from '../../framework/output/output.ts';
+
+const RELEASE: Column<BrokerItem> = { name: 'RELEASE', cell: (broker) => releaseOf(broker) || null };
 
 const TONES = { live: 'good', draining: 'warning', down: 'bad', left: 'bad' } as const;
 
@@ -13,6 +17,7 @@ export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null
   const columns: readonly Column<BrokerItem>[] = [
     { name: 'ID', cell: ({ id }) => id },
     { name: 'ZONE', cell: ({ zone }) => zone },
+    ...(brokers.some(releaseOf) ? [RELEASE] : []),
     { name: 'LIFECYCLE', cell: ({ lifecycle }) => lifecycle, tone: ({ lifecycle }) => TONES[lifecycle] },
     { name: 'DRAIN', cell: ({ drain }) => drain },
     ...(brokers.some((broker) => marksOf(broker) !== '') ? [NOTES] : []),
@@ -32,6 +37,8 @@ function marksOf(broker: BrokerItem): string {
   return [
     ...MODES.filter((mode) => broker[mode] !== undefined),
     ...[broker.shutdown, broker.evicted && 'evicted', broker.disk && `disk-${broker.disk}`].filter(Boolean),
+    ...(broker.keptRecords === undefined ? [] : ['kept-copies']),
+    ...(broker.waitsFor === undefined ? [] : ['waits-for-deploy']),
     ...(broker.registered === undefined ? [] : ['set']),
     ...(broker.copies > (broker.maxShards ?? Infinity) ? ['over-cap'] : []),
   ].join(',');
@@ -43,7 +50,7 @@ export function brokerText(broker: BrokerItem, nowMs: number | null): string {
     const own = typeof value === 'object' ? pairsText(value ?? {}) || 'none' : value;
     return `an operator has set its ${key}; it registered with ${own}`;
   });
-  const notes = [...modeLines(broker, nowMs), ...overrides];
+  const notes = [...modeLines(broker, nowMs), ...findingLines(broker), ...overrides];
   return [brokerTable([broker], nowMs, true), ...(notes.length > 0 ? ['', ...notes] : [])].join('\n');
 }
 
@@ -57,7 +64,7 @@ function contactText(broker: BrokerItem, nowMs: number): string {
   }
   const age = durationText(Math.max(0, nowMs - (downSinceMs ?? nowMs)));
   const since = lifecycle === 'left' ? `left ${age} ago` : `down for ${age}`;
-  if (copies === 0) return since;
+  if (copies === 0 || hasWorkerLabel(broker.labels)) return since;
   if (restoreAtMs === null) return `${since}, copies replaced once placement resumes`;
   if (restoreAtMs <= nowMs) return `${since}, copies due to be replaced`;
   return `${since}, copies replaced in ${durationText(restoreAtMs - nowMs)}`;

@@ -1,5 +1,6 @@
 import type { PlacementStatus, WaitingMember } from '../../../node/index.ts';
 import { VERSION } from '../../../version.ts';
+import { deployText, type DeployRow } from '../../../views/deploys.ts';
 import type { MemberRow } from '../../../wire/index.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { applicantText } from './member.ts';
@@ -13,6 +14,7 @@ interface ClusterStatus {
   readonly members: readonly MemberRow[];
   readonly applicants: readonly WaitingMember[];
   readonly placement: PlacementStatus;
+  readonly deploys?: readonly DeployRow[] | undefined;
   readonly state: { readonly bytes: number; readonly maxBytes: number };
 }
 
@@ -57,6 +59,7 @@ function statusText(
   return [
     `cluster ${clusterId}  revision ${revision}  term ${term}  leader ${leaderId ?? 'none'}  client ${VERSION}`,
     placementText(placement),
+    ...(status.deploys ?? []).map(deployText),
     `state ${Math.ceil((100 * state.bytes) / state.maxBytes)} % full`,
     '',
     table(MEMBER_COLUMNS, members, wide),
@@ -66,7 +69,7 @@ function statusText(
 
 function placementText({ paused, level, leaderMovesLeft, movesInFlight, stops }: PlacementStatus): string {
   const levelText = level === null ? 'level unknown' : level ? 'level' : 'not level';
-  const left = leaderMovesLeft === null ? 'unknown' : String(leaderMovesLeft);
+  const left = leaderMovesLeft ?? (level === true ? 0 : 'unknown');
   const pausedText =
     paused || stops !== undefined
       ? `  ${paint('warning', paused ? 'paused' : 'has pauses or cancellations')}`

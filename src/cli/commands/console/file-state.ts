@@ -1,3 +1,4 @@
+import { NEWEST_CLUSTER_VERSION } from '../../../../placement/model/features.ts';
 import type { ClusterFile } from '../../../../placement/model/index.ts';
 import { WhatIfCluster } from '../../../../placement/what-if/index.ts';
 import { ClusterState, type StateView } from '../../../state/index.ts';
@@ -27,6 +28,14 @@ export function stateOfFile(file: ClusterFile): StateView {
     state.putAssignment(Object.assign(unknown, row));
   }
   state.end();
-  state.loadHeader({ ...state.header, policy, firstRegisteredAtMs, layout, stops, events: [] });
+  state.loadHeader({
+    ...state.header,
+    policy,
+    firstRegisteredAtMs,
+    layout,
+    stops,
+    events: [],
+    clusterVersion: NEWEST_CLUSTER_VERSION,
+  });
   return state;
 }

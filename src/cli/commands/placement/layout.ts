@@ -1,6 +1,7 @@
 import { stopText } from '../../../../placement/model/layout/stop.ts';
 import type { AdminResult } from '../../../client/index.ts';
 import { causesText } from '../../../views/causes.ts';
+import { deployText } from '../../../views/deploys.ts';
 import { durationText } from '../../../views/duration.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts';
@@ -82,10 +83,11 @@ function statusText(status: Status, withBar: boolean): string {
   for (const { leftMs, ...stop } of status.stops ?? [])
     lines.push(`${leftMs === null ? '' : `for ${durationText(leftMs)} more, `}${stopText(stop)}`);
   if (layout?.discarded === true) lines.push('`evenkeel placement rebalance` makes a new layout');
+  lines.push(...(status.deploys ?? []).map(deployText));
   const later = laterLines(status.later);
   if (layout !== null && status.level && status.waiting.length === 0)
     lines.push(
-      status.later?.some(({ event }) => event === 'restore')
+      status.deploys !== undefined || status.later?.some(({ event }) => event === 'restore')
         ? 'nothing is to move for now'
         : 'every shard is in its place',
     );

@@ -2,34 +2,18 @@ import { splitShard } from '../../../../placement/model/fields/names.ts';
 import { protectionProblem } from '../../../../placement/model/final-acts.ts';
 import { cutOffText } from '../../../../placement/model/resource/resource.ts';
 import { Option } from 'commander';
-import type { Assignment, ResourceKind, Step } from '../../../../placement/model/index.ts';
-import { WAITS } from '../../../../placement/model/layout/plan.ts';
+import type { ResourceKind } from '../../../../placement/model/index.ts';
 import type { AdminClient, AdminParams, AdminResult } from '../../../client/index.ts';
 import { EvenkeelError, notFound } from '../../../errors.ts';
+import { WITHOUT_QUORUM } from '../../../views/condition-text.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
 import { finalAct, questionText } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-import { counted, table, type Column } from '../../framework/output/output.ts';
-import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts';
+import { clusterCommand, viewCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { historyTable } from '../history/table.ts';
 import { knownResources } from '../../framework/known-names.ts';
-
-const COLUMNS: readonly Column<Assignment>[] = [
-  { name: 'SHARD', cell: ({ shard }) => shard },
-  { name: 'LEADER', cell: ({ leader }) => leader },
-  { name: 'REPLICAS', cell: ({ replicas }) => replicas.join(',') },
-  {
-    name: 'IN SYNC',
-    cell: ({ inSync }) => inSync.join(','),
-    tone: ({ inSync, replicas }) => (inSync.length < replicas.length ? 'warning' : null),
-  },
-  { name: 'STATE', cell: ({ state }) => state, tone: ({ state }) => (state === 'active' ? null : 'warning') },
-  { name: 'MOVE', cell: ({ move }) => move && `${move.role} to ${move.to} (${move.step})` },
-  { name: 'GENERATION', wide: true, cell: ({ generation }) => generation },
-  { name: 'EPOCH', wide: true, cell: ({ epoch }) => epoch },
-  { name: 'FAILED MOVES', wide: true, cell: ({ failedMoves }) => failedMoves },
-];
+import { lacksQuorum } from '../../framework/without-quorum.ts';
+import { explainedText, listText, shownText, type ShardList } from './text.ts';
 
 interface ListOptions {
   readonly kind?: ResourceKind;
@@ -37,6 +21,7 @@ interface ListOptions {
   readonly leader?: string;
   readonly broker?: string;
   readonly unhealthy?: boolean;
+  readonly watch?: true;
 }
 
 export function defineShard(noun: CliCommand, environment: CliEnvironment): void {
@@ -52,9 +37,13 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
       .option('--broker <broker>', 'only if this broker has a copy')
       .option('--unhealthy', 'only if it is not served or has too few copies in sync'),
     environment,
-    async ({ client }, options: ListOptions) => {
+    async (session, options: ListOptions) => {
+      const { client } = session;
       const filter = { ...filterOf(options), unhealthy: options.unhealthy };
-      const list = await listShards(client, filter);
+      const list = await listShards(client, filter).catch(async (error: unknown) => {
+        if (lacksQuorum(error) && options.watch !== true) await showLastKnown(session, filter);
+        throw error;
+      });
       if (list.items.length === 0) await checkNames(client, filter);
       return {
         data: list,
@@ -184,17 +173,19 @@ async function checkNames(client: AdminClient, filter: AdminParams<'shard.list'>
   throw notFound(kind ?? 'stream', resource);
 }
 
-type ShardList = Omit<AdminResult<'shard.list'>, 'next'>;
-
-function listText({ items, problems, unplaced = 0 }: ShardList, wide: boolean): string {
-  if (problems === undefined) return table(COLUMNS, items, wide);
-  const problem: Column<Assignment> = {
-    name: 'PROBLEM',
-    cell: ({ shard }) => problems[shard]?.replaceAll('_', ' ') ?? null,
-    tone: () => 'bad',
-  };
-  const rest = `\n\nnot placed yet: ${counted(unplaced, 'shard')} of the cluster; \`evenkeel placement plan\` says why`;
-  return table([...COLUMNS, problem], items, wide) + (unplaced === 0 ? '' : rest);
+/** Shows people what one node last knew. Programs get only the error, because the rows may be out of date. */
+async function showLastKnown(
+  { client, format, show }: Session,
+  filter: AdminParams<'shard.list'>,
+): Promise<void> {
+  if (format !== 'table' && format !== 'wide') return;
+  const list = await listShards(client, { ...filter, consistency: 'local' }).catch(() => null);
+  if (list === null) return;
+  show({
+    data: list,
+    text: (wide) =>
+      `${listText(list, wide)}\n\nThis is what one node last knew. Without a quorum, ${WITHOUT_QUORUM}.`,
+  });
 }
 
 /** Reads all pages. The revision is that of the first page; later pages may be newer. */
@@ -204,76 +195,8 @@ export async function listShards(client: AdminClient, filter: AdminParams<'shard
     const page: AdminResult<'shard.list'> = await client.call('shard.list', { ...filter, after: next });
     list.items.push(...page.items);
     if (list.problems !== undefined) Object.assign(list.problems, page.problems);
+    if (list.conditions !== undefined) Object.assign(list.conditions, page.conditions);
     next = page.next;
   }
   return list;
-}
-
-type Shown = Pick<AdminResult<'shard.show'>, 'assignment' | 'decision'>;
-
-function shownText({ assignment, decision }: Shown): string {
-  const why =
-    decision === null
-      ? 'imported: this cluster has not moved it yet'
-      : `${decision.step} (${decision.reason}, ${decision.rule}) at revision ${decision.revision}: ${decision.detail}`;
-  return `${table(COLUMNS, [assignment], true)}\n\n${why}`;
-}
-
-/** Returns how far each copy is that is not in sync yet. */
-function progressText({ assignment, offsets, copies }: AdminResult<'shard.explain'>): string[] {
-  const behind = (assignment?.replicas ?? []).filter((id) => assignment?.inSync.includes(id) === false);
-  if (behind.length === 0) return [];
-  if (offsets === null && copies === undefined)
-    return ['the progress of its copies is not known yet to this Raft leader'];
-  const own = new Map(Object.entries(copies ?? {}));
-  // A broker that has registered since the leader's report may have other data.
-  const isCurrent = offsets !== null && offsets.generation === assignment?.generation;
-  const reported = new Map(Object.entries(isCurrent ? offsets.followers : {}));
-  const last = offsets === null ? '' : `; the leader last reported ${offsets.leaderOffset}`;
-  return behind.map((id) => {
-    const end = own.get(id);
-    if (end !== undefined) return `${id} has ${counted(end, 'record')}${last}`;
-    if (reported.has(id)) return `${id} has ${reported.get(id)} of ${offsets?.leaderOffset} records`;
-    return `${id} has an unknown number of records${last}`;
-  });
-}
-
-const MOVE_STATES = { ...WAITS, in_flight: 'it is in flight', starts: 'the next pass starts it' };
-
-function decidedLines(
-  head: string,
-  { from, to, reason, why }: Pick<Step, 'from' | 'to' | 'reason' | 'why'>,
-): string[] {
-  return [
-    `${head} ${from ?? '-'} -> ${to ?? '-'} (${reason}, ${why.rule}): ${why.detail}`,
-    ...why.rejected.map(({ broker, by }) => `  not ${broker}: ${by}`),
-    ...(why.runnerUp === null ? [] : [`  runner-up ${why.runnerUp}`]),
-  ];
-}
-
-function explainedText(explained: AdminResult<'shard.explain'>): string {
-  const { shard, assignment, decision, place, moves, next, waiting, history } = explained;
-  const now = assignment === null ? `${shard} is not placed` : shownText({ assignment, decision });
-  const aim = assignment?.aim;
-  const steps = [
-    ...(aim === undefined
-      ? []
-      : [`aim: ${aim.leader} leads, copies on ${aim.replicas.join(',')} (${aim.reason})`]),
-    ...moves.flatMap((move) => [...decidedLines(`move: ${move.role}`, move), `  ${MOVE_STATES[move.state]}`]),
-    // The lines above have the step that starts a move.
-    ...next
-      .filter(() => moves.every(({ state }) => state !== 'starts'))
-      .flatMap((step) => decidedLines(`next pass: ${step.step}`, step)),
-  ];
-  const waits = waiting
-    .filter(({ reason }) => moves.every(({ state }) => state !== reason))
-    .map(({ reason, detail }) => `waiting: ${reason}: ${detail}`);
-  const rest = [...steps, ...waits];
-  return [
-    now,
-    ...place,
-    ...progressText(explained),
-    ...(rest.length === 0 ? ['next pass: nothing'] : rest),
-    ...(history.length === 0 ? [] : ['', historyTable(history)]),
-  ].join('\n');
 }

@@ -1,10 +1,12 @@
+import { causeText } from '../../../views/condition-text.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { pairsText, table, type Column } from '../../framework/output/output.ts';
-import type { AdminResult } from '../../../client/index.ts';
+import type { AdminClient, AdminParams, AdminResult } from '../../../client/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
+import { lacksQuorum } from '../../framework/without-quorum.ts';
 
 const COLUMNS: readonly Column<AdminResult<'resolve'>>[] = [
   { name: 'SHARD', cell: ({ shard }) => shard },
@@ -24,8 +26,24 @@ export function defineResolve(noun: CliCommand, environment: CliEnvironment): vo
     async ({ client, show }, { shard }: { shard?: number }, [resource = '', key]) => {
       if ((key === undefined) === (shard === undefined))
         throw new EvenkeelError('usage', 'give either a key or --shard');
-      const answer = await client.call('resolve', { ...resourceArgument(resource, undefined), key, shard });
+      const answer = await resolve(client, { ...resourceArgument(resource, undefined), key, shard });
+      const { condition } = answer;
+      if (condition?.condition === 'unknown')
+        environment.note(`warning: ${answer.leader} is the best guess: ${causeText(condition)}\n`);
       show({ data: answer, text: (wide) => table(COLUMNS, [answer], wide) });
     },
   );
+}
+
+/** An owner that needs no lease serves on without a quorum, so what one node last knew of it is worth having. */
+async function resolve(client: AdminClient, params: AdminParams<'resolve'>): Promise<AdminResult<'resolve'>> {
+  try {
+    return await client.call('resolve', params);
+  } catch (error) {
+    if (!lacksQuorum(error)) throw error;
+    const { kind, name } = params;
+    const { resource } = await client.call('resource.show', { kind, name, consistency: 'local' });
+    if (resource.exclusive !== false) throw error;
+    return client.call('resolve', { ...params, consistency: 'local' });
+  }
 }

@@ -8,7 +8,14 @@ import { poll } from '../wait/poll.ts';
 
 const POLL_MS = 1_000;
 /** Fields of an answer that change although the things in it do not. */
-const RESTLESS: ReadonlySet<string> = new Set(['revision', 'nowMs', 'heardAgoMs', 'waitingMs']);
+const RESTLESS: ReadonlySet<string> = new Set([
+  'revision',
+  'nowMs',
+  'heardAgoMs',
+  'waitingMs',
+  'forMs',
+  'leftMs',
+]);
 
 const HOME = '\u001b[H';
 const CLEAR_SCREEN = '\u001b[2J';

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { verifiedCertificate, verifiedChain } from '../handshake.ts';
 import type { ListenOptions, ListenTls, RefusalKind, TlsKeys } from '../net.ts';
-import { refuseSocket, type ListenerRefusal } from '../refusal.ts';
+import { CLIENT_CERTIFICATE, refuseSocket, type ListenerRefusal } from '../refusal.ts';
 import { SocketShares } from './socket-shares.ts';
 import { TrustAnchors } from '../../tls/anchors.ts';
 import { certificateProblem, serverOptions, UNTRUSTED } from '../../tls/tls.ts';
@@ -145,7 +145,7 @@ export class SocketGate {
     // A handshake that began before a CA was removed still trusts that CA.
     const problem = this.#isDistrusted(visitor, tls) ? UNTRUSTED : clientProblem(socket, tls);
     if (problem !== null) {
-      const reason = `the client certificate ${problem}`;
+      const reason = `${CLIENT_CERTIFICATE} ${problem}`;
       this.#options.onRefused?.({ kind: 'certificate', host: visitor.host, reason });
       refuseSocket(socket, { status: 403, reason });
       return;

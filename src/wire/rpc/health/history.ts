@@ -5,6 +5,7 @@ import type { ControlNode, RefusedBroker } from '../../../node/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
 import type { StateView } from '../../../state/index.ts';
 import { refusedStores, type RefusedStore } from '../../../views/records-aside.ts';
+import { fact } from './facts.ts';
 import { keptChecks } from './kept.ts';
 import { restoreChecks } from './restore.ts';
 import type { Finding } from './table.ts';
@@ -42,7 +43,9 @@ function refusalChecks(
       : `this cluster has formed empty, but brokers with records have called it: ${who}. Stop the nodes. Give them their ` +
         'old data directories, or empty the directories and run `evenkeel restore` on one node, with the last backup that has brokers';
   const detail = `${finding}. If you do not need those records, run \`evenkeel broker dismiss BROKER\``;
-  return [{ name: 'history', ok: false, detail }];
+  return [
+    { name: 'history', ok: false, detail, facts: refused.map((store) => fact('broker_refused', store)) },
+  ];
 }
 
 /** Other checks report a leader that does not respond. */

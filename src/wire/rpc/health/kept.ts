@@ -3,6 +3,7 @@ import { counted } from '../../../platform/text/counted.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
 import { assignmentWithId, type StateView } from '../../../state/index.ts';
 import { keptStores, refusedStores, type KeptOnStore } from '../../../views/records-aside.ts';
+import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 const MAX_NAMED = 5;
@@ -21,7 +22,8 @@ export function keptChecks(state: StateView): Finding[] {
       : []),
   ];
   const detail = `streams went on without records that may have been acknowledged: ${firstLines(lines, MAX_NAMED).join('; ')}. ${advice.join('. ')}`;
-  return [{ name: 'kept', ok: false, detail }];
+  const facts = stores.map(({ broker, kept }) => fact('records_kept', { broker, ...kept }));
+  return [{ name: 'kept', ok: false, detail, facts }];
 }
 
 /** Returns the findings about a broker that `broker dismiss` ends. */

@@ -1,6 +1,7 @@
 import { loadText } from '../../../../placement/layout/index.ts';
 import { counted } from '../../../platform/text/counted.ts';
 import type { LoadFigures } from '../../../views/index.ts';
+import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 /** Fails while a broker is overloaded, whether or not the policy levels load. It names the broker that is furthest above its share. */
@@ -20,5 +21,6 @@ export function loadChecks({ brokers, tolerance }: LoadFigures): Finding[] {
     tolerance === null
       ? 'load moves nothing until the policy has a loadTolerance'
       : `loadTolerance is ${tolerance} %, and evenkeel placement plan shows which hand-overs wait or why none helps`;
-  return [{ name: 'load', ok: false, detail: `${finding}${more}: ${advice}` }];
+  const facts = [worst, ...others].map((row) => fact('broker_overloaded', row));
+  return [{ name: 'load', ok: false, detail: `${finding}${more}: ${advice}`, facts }];
 }

@@ -4,6 +4,7 @@ import type { ControlNode, DiskStatus } from '../../../node/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { durationText } from '../../../views/index.ts';
 import type { MemberRow } from '../methods/cluster.ts';
+import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 /** The check of the state's size fails above this, %. */
@@ -63,10 +64,21 @@ function leaderCheck(node: ControlNode, members: readonly MemberRow[]): Finding 
     const detail =
       `${leaderId === null ? noLeader : 'no quorum'}: ${node.nodeId} reaches ${reached} of ${voters.length} voters, and a quorum is ${needed}; ` +
       'start or reconnect the others with their data directories; if those are lost, make a new quorum';
-    return { name, ok: false, detail, guide: 'backup' };
+    return {
+      name,
+      ok: false,
+      detail,
+      guide: 'backup',
+      facts: [fact('voters_unreached', { reached, voters: voters.length })],
+    };
   }
   if (leaderId !== null) return { name, ok: true, detail: `${leaderId} leads term ${term}` };
-  return { name, ok: false, detail: `${noLeader}; if no election ends soon, read the logs of the members` };
+  return {
+    name,
+    ok: false,
+    detail: `${noLeader}; if no election ends soon, read the logs of the members`,
+    facts: [fact('no_leader', { term })],
+  };
 }
 
 function membersCheck(members: readonly MemberRow[], hasQuorum: boolean): Finding {
@@ -81,7 +93,10 @@ function membersCheck(members: readonly MemberRow[], hasQuorum: boolean): Findin
               : `${id} ${hasQuorum ? 'is still catching up' : 'waits for a Raft leader'}`,
           )
           .join('; ');
-  return { name: 'members', ok: lacking.length === 0, detail };
+  const facts = lacking.map(({ id: member, address, role }) =>
+    fact(role === 'unreachable' ? 'member_unreachable' : 'member_not_ready', { member, address }),
+  );
+  return { name: 'members', ok: lacking.length === 0, detail, facts };
 }
 
 /** Limits a finding about the members to those that have answered. */
@@ -101,7 +116,8 @@ function applicantsCheck(node: ControlNode, members: readonly MemberRow[], hasQu
       : lost.map(({ id }) => `${id} has lost its data directory: ${advice(id)}`).join('; ');
   const replaceable = hasQuorum ? lost[0] : undefined;
   const command = replaceable && { command: `evenkeel member replace ${replaceable.id}` };
-  return { name: 'directories', ok: lost.length === 0, detail, ...command };
+  const facts = lost.map(({ id }) => fact('directory_lost', { member: id }));
+  return { name: 'directories', ok: lost.length === 0, detail, facts, ...command };
 }
 
 /** A member stops when its disk is full, so an operator has to make room before that. */
@@ -120,6 +136,10 @@ function disksCheck(disks: ReadonlyMap<string, DiskStatus>, members: readonly Me
     detail: ok
       ? exceptUnreached('disks have free space and sync in time', members)
       : problems.sort().join('; '),
+    facts: [...disks].flatMap(([member, disk]) => [
+      ...(disk.nearlyFull ? [fact('disk_nearly_full', { member, ...disk })] : []),
+      ...(disk.slow ? [fact('disk_slow', { member, ...disk })] : []),
+    ]),
   };
 }
 
@@ -132,6 +152,7 @@ function sizeCheck({ state, maxStateBytes }: ControlNode): Finding {
     name: 'stateSize',
     ok,
     detail: `the state fills ${percent} % of its ${maxStateBytes} bytes${advice}`,
+    facts: ok ? [] : [fact('state_nearly_full', { percent })],
   };
 }
 
@@ -150,7 +171,7 @@ function hashesCheck(members: readonly MemberRow[]): Finding {
         const detail =
           `${member.id} has another state than a member at the same ${point.at}; ` +
           'compare their hashes with evenkeel cluster status, and stop the member that differs from the others';
-        return { name: 'hashes', ok: false, detail };
+        return { name: 'hashes', ok: false, detail, facts: [fact('state_differs', { member: member.id })] };
       }
       byIndex.set(point.at, point.hash);
     }

@@ -4,12 +4,13 @@ import type { Concerns } from '../../../node/index.ts';
 import type { StateView } from '../../../state/index.ts';
 import { countLoads, emptyLoad, ledAloneText, modeLines, stopObstacles } from '../../../views/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
+import { fact, type Fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 /** The most findings in one check. */
 const MAX_LINES = 5;
 
-type Line = Pick<Finding, 'ok' | 'detail'>;
+type Line = Pick<Finding, 'ok' | 'detail'> & { readonly fact?: Fact };
 
 /**
  * Returns the checks `modes` and `settings`, each only if it has something to say. Modes and overrides are reminders.
@@ -39,7 +40,13 @@ export async function modeChecks(
           : (await stopObstacles(state, clock, id, silent)).map(
               ({ detail }) => `do not stop ${id}: ${detail}`,
             );
-      modes.push(...obstacles.map((detail) => ({ ok: false, detail })));
+      modes.push(
+        ...obstacles.map((detail) => ({
+          ok: false,
+          detail,
+          fact: fact('broker_cannot_stop', { broker: id }),
+        })),
+      );
     }
     if (registered !== undefined)
       settings.push({
@@ -48,7 +55,11 @@ export async function modeChecks(
       });
     if (copies > (maxShards ?? Infinity)) {
       const advice = 'if its copies have nowhere to go, add a broker or raise a cap';
-      settings.push({ ok: false, detail: `${id} has ${copies} of maxShards ${maxShards}: ${advice}` });
+      settings.push({
+        ok: false,
+        detail: `${id} has ${copies} of maxShards ${maxShards}: ${advice}`,
+        fact: fact('broker_over_cap', { broker: id, copies, maxShards }),
+      });
     }
   }
   return [...joined('modes', modes), ...joined('settings', settings)];
@@ -57,5 +68,12 @@ export async function modeChecks(
 function joined(name: Finding['name'], lines: readonly Line[]): Finding[] {
   if (lines.length === 0) return [];
   const details = lines.toSorted((a, b) => Number(a.ok) - Number(b.ok)).map(({ detail }) => detail);
-  return [{ name, ok: lines.every(({ ok }) => ok), detail: firstLines(details, MAX_LINES).join('; ') }];
+  return [
+    {
+      name,
+      ok: lines.every(({ ok }) => ok),
+      detail: firstLines(details, MAX_LINES).join('; '),
+      facts: lines.flatMap((line) => line.fact ?? []),
+    },
+  ];
 }

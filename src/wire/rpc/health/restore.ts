@@ -1,6 +1,7 @@
 import { awaitedBrokers, waitsForDisks } from '../../../command/index.ts';
 import type { StateView } from '../../../state/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
+import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 /**
@@ -26,7 +27,11 @@ export function restoreChecks(state: StateView, mute: readonly string[] = []): F
       ? `brokers have not returned since the restore: ${why}`
       : `shards wait since the restore (${firstOf(shards.sort())}): ${why}. ` +
         '`evenkeel shard adopt` lets one shard go on with the copy that you choose';
-  return [{ name: 'restore', ok: false, detail }];
+  const facts = [
+    fact('restore_unfinished', { shards: shards.length }),
+    ...[...mute, ...absent].map((broker) => fact('broker_awaited', { broker })),
+  ];
+  return [{ name: 'restore', ok: false, detail, facts }];
 }
 
 function absentText(brokers: readonly string[]): string {

@@ -1,5 +1,6 @@
 import type { RulesRow, ZoneBreach } from '../../../views/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
+import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 const MAX_NAMED = 3;
@@ -15,7 +16,8 @@ export function rulesChecks(rows: readonly RulesRow[]): Finding[] {
   const ledElsewhere = rows.reduce((sum, row) => sum + row.ledElsewhere, 0);
   const lines = ok ? ['every copy is where its constraints allow'] : firstLines(problems, MAX_NAMED);
   if (ledElsewhere > 0) lines.push(`leaders outside their first zone: ${ledElsewhere}`);
-  return [{ name: 'constraints', ok, detail: lines.join('; ') }];
+  const facts = rows.filter((row) => problemsOf(row).length > 0).map((row) => fact('constraints_unmet', row));
+  return [{ name: 'constraints', ok, detail: lines.join('; '), facts }];
 }
 
 function problemsOf({ resource, brokersLacking, misplaced }: RulesRow): string[] {
@@ -35,7 +37,8 @@ function problemsOf({ resource, brokersLacking, misplaced }: RulesRow): string[]
 export function zoneChecks(breaches: readonly ZoneBreach[] | null): Finding[] {
   if (breaches === null) return [];
   const detail = breaches.map(breachText).sort().join('; ');
-  return [{ name: 'zones', ok: detail === '', detail: detail || 'every shard keeps its zone policy' }];
+  const facts = breaches.map((breach) => fact('zone_policy_broken', { ...breach, ...breach.first }));
+  return [{ name: 'zones', ok: detail === '', detail: detail || 'every shard keeps its zone policy', facts }];
 }
 
 function breachText({ policy, shards, first: { shard, zone, inZone, copies } }: ZoneBreach): string {

@@ -11,28 +11,30 @@ import {
   type DueRow,
   type Failure,
 } from '../../../../placement/model/index.ts';
-import { waitsForDisks } from '../../../command/index.ts';
 import type { Concerns } from '../../../node/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../../state/index.ts';
+import { isMissing } from '../../../views/broker-modes.ts';
 import {
+  countCauses,
   countLoads,
   countReplication,
   countSpreads,
   durationText,
+  lackingCopies,
   listDue,
-  listServices,
   perRevisionInSlices,
   sumReplication,
-  unservedReason,
+  type Conditions,
   type Load,
-  type ServiceRow,
+  type ReplicationRow,
 } from '../../../views/index.ts';
 import { firstLines, firstOf } from '../../../platform/text/lists.ts';
 import { inSlices } from '../../../platform/slices.ts';
+import { brokerStateChecks } from './broker-states.ts';
+import { fact } from './facts.ts';
 import { modeChecks } from './modes.ts';
-import { conditionChecks } from './conditions.ts';
+import { serviceChecks } from './service.ts';
 import { stopChecks } from './stops.ts';
-import { workerChecks } from './workers.ts';
 import type { Finding } from './table.ts';
 import { counterSchema, stoppedMovesSchema } from '../schemas/common.ts';
 
@@ -41,6 +43,17 @@ const FAILING_MOVES = 2;
 /** The most brokers named in one line. */
 const MAX_NAMED = 5;
 const WAITING = 'waiting since the restore: see the check restore';
+
+/** By the code of a wait: completes a count of shards. */
+const BLOCKED: Readonly<Record<string, string>> = {
+  no_destination: 'with nowhere to go',
+  no_room: 'without room',
+  no_live_broker: 'without a live broker',
+  only_copy_unavailable: 'whose only copy is down',
+  brokers_unheard: 'whose brokers are not heard',
+  destination_failed: 'whose destination has failed',
+  leader_unconfirmed: 'whose leader does not confirm',
+};
 
 /** The result of `cluster.concerns`: facts for the health checks that only the Raft leader knows. */
 export const concernsSchema = z.object({
@@ -64,31 +77,24 @@ export const concernsSchema = z.object({
  * @param concerns - the Raft leader's facts, or a text that says why there are none.
  */
 export async function shardChecks(
-  state: StateView,
+  conditions: Conditions,
   clock: Clock,
   concerns: Concerns | string,
 ): Promise<readonly Finding[]> {
-  const services = await listServices(state, clock);
-  const unused = new Set(
-    services.flatMap(({ resource, isScaledToZero }) => (isScaledToZero ? [resource] : [])),
-  );
-  const replication = (await countReplication(state, clock)).filter(({ resource }) => !unused.has(resource));
-  const counts = sumReplication(replication);
-  // Workers keep no records, so `leaders` says all about their shards.
-  const ofWorkers = new Set(services.map(({ resource }) => resource));
-  const { short } = sumReplication(replication.filter(({ resource }) => !ofWorkers.has(resource)));
+  const { state } = conditions;
+  const counts = await countCauses(conditions, clock);
+  const lacking = lackingCopies(state, await countReplication(state, clock));
   const failing = await failingMoves(state, clock);
   const { resourcesOutOfLevel } = await countSpreads(state, clock);
   const known = typeof concerns === 'string' ? null : concerns;
-  const loads = await countLoads(state, clock);
-  const waiting = await countWaiting(state, clock);
-  const leaderless = counts.leaderless + (await countLapsed(state, clock, known));
+  const waiting = counts.reduce((sum, { cause, shards }) => sum + (cause === 'awaits_disks' ? shards : 0), 0);
+  const [leaders, ...ofService] = serviceChecks(conditions, counts);
   return [
-    leadersCheck({ ...counts, leaderless, waiting, services }, known, state, loads),
-    copiesCheck({ short, waiting }, state, loads),
-    ...(await conditionChecks(state, clock, known)),
+    leaders!,
+    copiesCheck({ lacking, waiting }, state, await countLoads(state, clock)),
+    ...ofService,
+    ...brokerStateChecks(state, known),
     brokersCheck(state, known, await listDue(state, clock, known?.nowMs ?? state.timeMs)),
-    ...workerChecks(state, services),
     ...(await modeChecks(state, clock, known)),
     movesCheck(failing, state, known?.nowMs ?? state.timeMs),
     pausedCheck(state, resourcesOutOfLevel),
@@ -97,102 +103,25 @@ export async function shardChecks(
   ];
 }
 
-/** Counts the shards that wait for the disks after a restore. No broker is at fault for those. */
-async function countWaiting(state: StateView, clock: Clock): Promise<number> {
-  let count = 0;
-  const rows = state.origin.restore === undefined ? [] : state.assignments.list();
-  await inSlices(rows, clock, (row) => void (count += Number(waitsForDisks(row))));
-  return count;
-}
-
-/** Counts the shards whose leader has no lease any more, and is not declared down yet. */
-async function countLapsed(state: StateView, clock: Clock, concerns: Concerns | null): Promise<number> {
-  const unheard = new Set(concerns?.unheard.map(({ broker }) => broker));
-  let count = 0;
-  await inSlices(unheard.size === 0 ? [] : state.assignments.list(), clock, (row) => {
-    if (unheard.has(row.leader) && unservedReason(row, (id) => state.brokers.get(id)?.lifecycle) === null)
-      count++;
-  });
-  return count;
-}
-
-function leadersCheck(
-  {
-    leaderless,
-    handingOver,
-    waiting,
-    services,
-  }: Record<'leaderless' | 'handingOver' | 'waiting', number> & { services: readonly ServiceRow[] },
-  concerns: Concerns | null,
-  state: StateView,
-  loads: ReadonlyMap<string, Load>,
-): Finding {
-  const name = 'leaders';
-  const longest = concerns?.stuck.longest ?? null;
-  const unserved = leaderless - handingOver;
-  const parts = [
-    leaderless === 0
-      ? 'every shard has a serving leader'
-      : `${shardsText(leaderless)} without a serving leader`,
-  ];
-  if (handingOver > 0) parts.push(`${handingOver} of them moving to a leader`);
-  if (waiting > 0) parts.push(`${waiting} of them ${WAITING}`);
-  if (longest !== null) {
-    const row = state.assignments.get(longest.shard);
-    const task = row?.state === 'draining' ? 'drain' : 'confirm';
-    const who = row?.leader ?? 'its leader';
-    const forText = durationText(longest.forMs);
-    parts.push(
-      `${concerns?.stuck.count} for too long: ${longest.shard} has waited ${forText} for ${who} to ${task}; check the log of ${who}`,
-    );
-  } else if (unserved > waiting) {
-    const gone = brokersWith(state, (row) => isMissing(row) && (loads.get(row.id)?.leaders ?? 0) > 0);
-    const unheard = (concerns?.unheard ?? []).map(({ broker }) => broker);
-    const isWorker = (id: string): boolean => hasWorkerLabel(state.brokers.get(id)?.labels);
-    const missing = [
-      ...gone.map(absenceText),
-      ...unheard.flatMap((id) => (isWorker(id) ? [] : [`${id} is not heard`])),
-    ];
-    const silent = unheard.filter(isWorker);
-    const advice = [
-      ...(missing.length > 0 ? [`start the brokers that have their copies: ${firstOf(missing)}`] : []),
-      ...(silent.length > 0
-        ? [`other workers take over once the leases of ${firstOf(silent)} have ended`]
-        : []),
-      ...(services.some(
-        ({ failing, workers, crashed }) => failing.length > 0 || (workers === 0 && crashed.length > 0),
-      )
-        ? ['see the check workers']
-        : []),
-    ];
-    parts.push(...(advice.length > 0 ? advice : ['evenkeel placement plan says what they wait for']));
-  }
-  const shards = unserved + Math.min(handingOver, concerns?.stuck.count ?? 0);
-  return { name, ok: unserved === 0 && longest === null, detail: parts.join('; '), shards };
-}
-
 function copiesCheck(
-  { short, waiting }: { short: number; waiting: number },
+  { lacking, waiting }: { lacking: readonly ReplicationRow[]; waiting: number },
   state: StateView,
   loads: ReadonlyMap<string, Load>,
 ): Finding {
   const name = 'copies';
+  const { short } = sumReplication(lacking);
+  const facts = lacking.map((row) => fact('copies_lacking', { ...row, shards: row.short }));
   if (short === 0) return { name, ok: true, detail: 'every shard has all its in-sync copies' };
   const behind = brokersWith(
     state,
     ({ id, labels }) => (loads.get(id)?.outOfSync ?? 0) > 0 && !hasWorkerLabel(labels),
   );
   const parts = [`${shardsText(short)} with too few in-sync copies`];
-  if (waiting > 0) return { name, ok: false, detail: `${parts[0]}; ${waiting} of them ${WAITING}` };
+  if (waiting > 0) return { name, ok: false, detail: `${parts[0]}; ${waiting} of them ${WAITING}`, facts };
   if (behind.length > 0) parts.push(firstOf(behind.map(absenceText)));
   if (behind.length === 0 || behind.some(({ maintenance }) => maintenance === undefined))
     parts.push('start missing brokers, or wait for new copies');
-  return { name, ok: false, detail: parts.join('; '), shards: short };
-}
-
-/** A worker that is gone is not missed: any other can take its shards. */
-function isMissing(row: BrokerRow): boolean {
-  return !isServing(row) && !hasWorkerLabel(row.labels);
+  return { name, ok: false, detail: parts.join('; '), shards: short, facts };
 }
 
 function brokersWith(state: StateView, matches: (row: BrokerRow) => boolean): BrokerRow[] {
@@ -236,7 +165,13 @@ function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly
     const others = gone.length === 0 ? '' : `; ${gone.length} without copies are gone`;
     return { name: 'brokers', ok: true, detail: `no broker with copies is missing${others}` };
   }
-  return { name: 'brokers', ok: false, detail: firstLines(lines, MAX_NAMED).join('; ') };
+  const facts = [
+    ...needed.map(({ id }) => fact('broker_gone', { broker: id, copies: state.copies.get(id) })),
+    ...(concerns?.unheard ?? []).map(({ broker, forMs }) =>
+      fact('broker_silent', { broker, forMs: Math.round(forMs) }),
+    ),
+  ];
+  return { name: 'brokers', ok: false, detail: firstLines(lines, MAX_NAMED).join('; '), facts };
 }
 
 function goneText(row: BrokerRow, state: StateView, nowMs: number): string {
@@ -289,7 +224,8 @@ function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs
   for (const id of sources)
     lines.push(`moves from ${id} failed at several brokers: check its log and its disk`);
   const barred = counting.filter(({ from, times }) => times >= MOST_TRIES && !sources.has(from));
-  for (const id of new Set([...shunned, ...barred.map(({ to }) => to)])) {
+  const avoided = new Set([...shunned, ...barred.map(({ to }) => to)]);
+  for (const id of avoided) {
     const shards = barred.filter(({ to }) => to === id).length;
     const avoid = shunned.has(id)
       ? 'no copies go to'
@@ -297,7 +233,11 @@ function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs
     lines.push(`${avoid} ${id}, where moves failed: check its log, then restart it to try again`);
   }
   const ok = lines.length === 0;
-  return { name: 'moves', ok, detail: ok ? 'no move keeps failing' : lines.join('; ') };
+  const facts = [
+    ...(worst === null ? [] : [fact('moves_failing', { shard: worst.shard, shards: count })]),
+    ...[...sources, ...avoided].map((broker) => fact('moves_fail_at', { broker })),
+  ];
+  return { name: 'moves', ok, detail: ok ? 'no move keeps failing' : lines.join('; '), facts };
 }
 
 /** An operator may pause placement. The check fails only if work waits for the end of the pause. */
@@ -318,14 +258,19 @@ function pausedCheck(state: StateView, resourcesOutOfLevel: number): Finding {
   if (waiting.length === 0)
     return { name, ok: true, detail: 'placement is paused, and no work waits for it' };
   const detail = `placement is paused; run evenkeel placement resume to ${waiting.join('; ')}`;
-  return { name, ok: false, detail };
+  return { name, ok: false, detail, facts: [fact('placement_paused', {})] };
 }
 
 /** Reports a planner in trouble, and shards that wait until an operator provides free capacity or a broker. */
 function placementCheck(concerns: Concerns | string): Finding {
   const name = 'placement';
   if (typeof concerns === 'string')
-    return { name, ok: false, detail: `the Raft leader did not report on placement: ${concerns}` };
+    return {
+      name,
+      ok: false,
+      detail: `the Raft leader did not report on placement: ${concerns}`,
+      facts: [fact('planner_in_trouble', { error: concerns })],
+    };
   if (concerns.planner !== undefined) {
     const { forMs, error } = concerns.planner;
     const what =
@@ -337,6 +282,7 @@ function placementCheck(concerns: Concerns | string): Finding {
       name,
       ok: false,
       detail: `${what}: lost leaders are replaced, but nothing is placed or moved; ${advice}`,
+      facts: [fact('planner_in_trouble', { error })],
     };
   }
   const { reasons, example } = concerns.blocked;
@@ -346,13 +292,17 @@ function placementCheck(concerns: Concerns | string): Finding {
       name,
       ok: true,
       detail: `optional moves (${moves}) wait for evenkeel placement approve ${layout}`,
+      facts: [fact('awaits_approval', { layout, moves })],
     };
   }
   if (example === null) return { name, ok: true, detail: 'no shard waits for free capacity or for a broker' };
-  const counts = Object.entries(reasons).map(([reason, count]) => `${count} ${reason}`);
+  const counts = Object.entries(reasons).map(
+    ([reason, count]) => `${count} ${BLOCKED[reason] ?? reason.replaceAll('_', ' ')}`,
+  );
   return {
     name,
     ok: false,
     detail: `shards wait for free capacity or for a broker: ${counts.join(', ')}; ${example}`,
+    facts: Object.entries(reasons).map(([reason, shards]) => fact('shards_blocked', { reason, shards })),
   };
 }

@@ -1,6 +1,7 @@
 import { stopText } from '../../../../placement/model/index.ts';
 import type { Concerns } from '../../../node/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
+import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 const MAX_NAMED = 5;
@@ -19,6 +20,7 @@ export function stopChecks(concerns: Concerns | null): Finding[] {
       name: 'stops',
       ok: stops.every(({ needed }) => needed === 0),
       detail: firstLines(lines, MAX_NAMED).join('; '),
+      facts: stops.map((stop) => fact('moves_stopped', stop)),
     },
   ];
 }

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { factSchema, type Fact } from './facts.ts';
 
 /**
  * What it means that a check fails, the worst first.
@@ -16,6 +17,9 @@ interface CheckRow {
   /** Shows more. It changes nothing. */
   readonly command: string;
 }
+
+/** The most findings of one check in an answer. */
+const MAX_FACTS = 20;
 
 const STATUS = 'evenkeel cluster status';
 const SHARDS = 'evenkeel shard list --unhealthy';
@@ -52,6 +56,7 @@ export const CHECKS = {
   stopping: { severity: 'planned', guide: 'brokers', command: BROKERS },
   modes: { severity: 'risk', guide: 'brokers', command: BROKERS },
   settings: { severity: 'risk', guide: 'brokers', command: BROKERS },
+  deploy: { severity: 'planned', guide: 'workers', command: BROKERS },
   load: { severity: 'risk', guide: 'load', command: 'evenkeel placement levels --by load' },
   // Placement
   moves: { severity: 'risk', guide: 'rebalancing', command: 'evenkeel move list' },
@@ -80,6 +85,8 @@ export interface Finding {
   readonly ok: boolean;
   readonly unknown?: true;
   readonly detail: string;
+  /** What it has found, as data. A check that fails has some, unless it is unknown. */
+  readonly facts?: readonly Fact[];
   /** How many shards a failed check is about. */
   readonly shards?: number;
   /** Replaces the guide of the table. */
@@ -93,6 +100,9 @@ export const checkSchema = z.object({
   ok: z.boolean().describe('whether it passed'),
   unknown: z.literal(true).optional().describe('present if this node cannot tell; `ok` is false then'),
   detail: z.string().describe('for people: the finding, and what to do'),
+  summary: z.string().optional().describe('the same without the path of the guide, if the check fails'),
+  findings: z.array(factSchema).optional().describe(`what it has found, as data: at most ${MAX_FACTS}`),
+  moreFindings: z.int().min(1).optional().describe('how many further findings there are'),
   shards: z
     .int()
     .min(0)
@@ -112,7 +122,7 @@ export type HealthCheck = z.output<typeof checkSchema>;
 
 /** Adds the table's row to a finding. The detail of a failed check ends with its guide. */
 export function asCheck(finding: Finding): HealthCheck {
-  const { name, ok, unknown, detail, shards } = finding;
+  const { name, ok, unknown, detail, shards, facts = [] } = finding;
   const row = CHECKS[name];
   const guide = finding.guide ?? (unknown ? 'troubleshooting' : row.guide);
   return {
@@ -120,6 +130,9 @@ export function asCheck(finding: Finding): HealthCheck {
     ok,
     ...(unknown && { unknown }),
     detail: ok ? detail : `${detail} (docs/guides/${guide}.md)`,
+    ...(!ok && { summary: detail }),
+    ...(facts.length > 0 && { findings: facts.slice(0, MAX_FACTS) }),
+    ...(facts.length > MAX_FACTS && { moreFindings: facts.length - MAX_FACTS }),
     ...(!ok && shards !== undefined && { shards }),
     severity: row.severity,
     guide,

@@ -1,5 +1,6 @@
 import type { StateView, TokenRow } from '../../../state/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
+import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 /** A token counts as ending in this last part of its lifetime. */
@@ -22,5 +23,12 @@ export function tokenChecks(state: StateView, wallNowMs: number): Finding[] {
     names.length === 0
       ? "no broker's token is about to expire"
       : `tokens of brokers, or the last admin tokens, expire soon or have expired (${firstOf(names)}): replace and revoke them`;
-  return [{ name: 'tokens', ok: names.length === 0, detail }];
+  return [
+    {
+      name: 'tokens',
+      ok: names.length === 0,
+      detail,
+      facts: names.map((token) => fact('token_ending', { token })),
+    },
+  ];
 }

@@ -1,4 +1,5 @@
 import { holdsAt, obstacles, surveyVersions, type ControlNode } from '../../../node/index.ts';
+import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 /**
@@ -19,5 +20,12 @@ export async function versionChecks(node: ControlNode, timeoutMs: number): Promi
     ...(isMixed ? [`members run mixed releases (${releases})`] : []),
     ...(canRise ? obstacles(survey, version) : []),
   ];
-  return [{ name: 'versions', ok: true, detail: `${findings.join('; ')} (docs/guides/upgrade.md)` }];
+  return [
+    {
+      name: 'versions',
+      ok: true,
+      detail: `${findings.join('; ')} (docs/guides/upgrade.md)`,
+      facts: [fact('upgrade_unfinished', { version })],
+    },
+  ];
 }

@@ -1,21 +1,24 @@
 import * as z from 'zod';
+import { worksOn } from '../../../../placement/model/broker/workers.ts';
 import {
   brokerRow,
   compareStrings,
-  isServing,
-  replacedAtMs,
   EvictionCost,
+  isServing,
+  releaseOf,
+  replacedAtMs,
   splitShard,
 } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound, noneNamed } from '../../../errors.ts';
 import type { BrokerContacts } from '../../../node/index.ts';
 import { type BrokerRow, inShardOrder } from '../../../state/index.ts';
-import { countLoads, emptyLoad, STOP_HARMS, stopObstacles } from '../../../views/index.ts';
+import { countLoads, emptyLoad, listDeploys, STOP_HARMS, stopObstacles } from '../../../views/index.ts';
 import { dismissibleOf } from '../health/kept.ts';
 import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas/common.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';
 import { inSlices, inTurns } from '../../../platform/slices.ts';
+import { deploysSchema } from '../schemas/conditions.ts';
 
 const brokerItem = brokerRowSchema
   .extend({
@@ -23,6 +26,8 @@ const brokerItem = brokerRowSchema
     copies: counterSchema.describe('how many copies it has, including those that a move is making'),
     outOfSync: counterSchema.describe('how many of its copies are not in sync'),
     keptRecords: counterSchema.optional().describe('how many records it keeps aside, if it has kept copies'),
+    keptShards: z.array(z.string()).optional().describe('the ids of some of those copies'),
+    waitsFor: deploysSchema.describe('the deploys that keep shards from this worker, if there are any'),
     ledAlone: z
       .object({
         count: counterSchema.describe('how many there are'),
@@ -58,13 +63,19 @@ async function viewer(
   const { policy } = state;
   const loads = await countLoads(state, clock);
   const heard = new Map(contacts?.brokers.map((contact) => [contact.id, contact]));
+  const deploys = listDeploys(state.brokers.values(), contacts?.nowMs ?? state.timeMs);
   return (row) => {
+    const waitsFor = deploys.filter(
+      ({ resource, release }) =>
+        isServing(row) && worksOn(row.labels, resource) && releaseOf(row) !== release,
+    );
     const load = loads.get(row.id) ?? emptyLoad();
     const contact = heard.get(row.id);
     return {
       ...brokerRow(row),
       ...load,
-      ...(row.kept && { keptRecords: row.kept.records }),
+      ...(row.kept && { keptRecords: row.kept.records, keptShards: [...row.kept.shards] }),
+      ...(waitsFor.length > 0 && { waitsFor }),
       addresses: row.addresses,
       labels: row.labels,
       connected: contacts === null ? null : contact?.connected === true,

@@ -1,8 +1,10 @@
 import * as z from 'zod';
 import type { ControlNode, NodeStatus, PlacementStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
+import { deploysNow } from '../leader-hint.ts';
 import { counterSchema } from '../schemas/common.ts';
 import { defineRead, type RpcContext } from '../method.ts';
+import { deploysSchema } from '../schemas/conditions.ts';
 import { applicantSchema } from './member.ts';
 import { VERSION } from '../../../version.ts';
 
@@ -105,6 +107,7 @@ const status = defineRead({
     members: z.array(memberRow).describe('sorted by id'),
     applicants: z.array(applicantSchema).describe('nodes that wait to become members'),
     placement: placementStatus.describe('the progress of placement'),
+    deploys: deploysSchema.describe('the deploys under way, if there are any'),
     state: z
       .object({
         bytes: counterSchema.describe('the size of its rows'),
@@ -114,7 +117,11 @@ const status = defineRead({
   },
   http: { verb: 'GET', path: '/cluster/status' },
   async handler(context) {
-    const [members, placement] = await Promise.all([askMembers(context), askPlacement(context)]);
+    const [members, placement, deploys] = await Promise.all([
+      askMembers(context),
+      askPlacement(context),
+      deploysNow(context),
+    ]);
     const { clusterId, state } = context.node;
     const { applicants } = context.node.raftStatus();
     return {
@@ -122,6 +129,7 @@ const status = defineRead({
       members,
       applicants,
       placement,
+      ...deploys,
       state: { bytes: state.bytes - state.history.bytes, maxBytes: context.node.maxStateBytes },
     };
   },

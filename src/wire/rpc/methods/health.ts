@@ -1,7 +1,9 @@
 import * as z from 'zod';
 import type { Concerns, ControlNode } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { countRules, findZoneBreaches, sumShardLoad } from '../../../views/index.ts';
+import { WITHOUT_QUORUM } from '../../../views/condition-text.ts';
+import { countRules, findZoneBreaches, sumShardLoad, type Conditions } from '../../../views/index.ts';
+import { conditionsNow } from '../leader-hint.ts';
 import { askMembers, MEMBER_TIMEOUT_MS } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health/shards.ts';
 import { certificateChecks } from '../health/certificates.ts';
@@ -28,7 +30,9 @@ const health = defineRead({
   http: { verb: 'GET', path: '/cluster/health' },
   async handler(context) {
     const isFile = context.node.file !== undefined;
-    const checks = await (isFile ? stateChecks(context, await askConcerns(context)) : clusterChecks(context));
+    const checks = await (isFile
+      ? stateChecks(context, await askConcerns(context), await conditionsNow(context))
+      : clusterChecks(context));
     return { healthy: checks.every(({ ok }) => ok), checks: checks.map(asCheck) };
   },
 });
@@ -36,7 +40,7 @@ const health = defineRead({
 async function clusterChecks(context: RpcContext): Promise<Finding[]> {
   const { node } = context;
   const timeoutMs = Math.min(MEMBER_TIMEOUT_MS, context.remainingMs());
-  const [members, disks, twins, certificates, history, versions, concerns] = await Promise.all([
+  const [members, disks, twins, certificates, history, versions, concerns, conditions] = await Promise.all([
     askMembers(context),
     askDisks(node, timeoutMs),
     twinChecks(node, timeoutMs),
@@ -44,6 +48,7 @@ async function clusterChecks(context: RpcContext): Promise<Finding[]> {
     historyChecks(node, timeoutMs),
     versionChecks(node, timeoutMs),
     askConcerns(context),
+    conditionsNow(context),
   ]);
   const ofMembers = memberChecks(node, members, disks);
   const hasQuorum = ofMembers.some(({ name, ok }) => name === 'leader' && ok);
@@ -54,7 +59,7 @@ async function clusterChecks(context: RpcContext): Promise<Finding[]> {
     ...history,
     ...versions,
     ...tokenChecks(node.state, context.clock.wallNow()),
-    ...(unknownChecks(node, hasQuorum) ?? (await stateChecks(context, concerns))),
+    ...(unknownChecks(node, hasQuorum) ?? (await stateChecks(context, concerns, conditions))),
   ];
 }
 
@@ -62,9 +67,10 @@ async function clusterChecks(context: RpcContext): Promise<Finding[]> {
 async function stateChecks(
   { node: { state }, clock }: RpcContext,
   concerns: Concerns | string,
+  conditions: Conditions,
 ): Promise<Finding[]> {
   return [
-    ...(await shardChecks(state, clock, concerns)),
+    ...(await shardChecks(conditions, clock, concerns)),
     ...zoneChecks(await findZoneBreaches(state, clock)),
     ...rulesChecks(await countRules(state, clock)),
     ...loadChecks(await sumShardLoad(state, clock)),
@@ -79,10 +85,7 @@ function unknownChecks(node: ControlNode, hasQuorum: boolean): Finding[] | null 
     name,
     ok: false,
     unknown: true,
-    detail:
-      name === 'leaders' && !hasQuorum
-        ? `${why}: brokers stop serving exclusive resources when their leases end`
-        : why,
+    detail: name === 'leaders' && !hasQuorum ? `${why}: ${WITHOUT_QUORUM}` : why,
   }));
 }
 

@@ -1,6 +1,7 @@
 import * as z from 'zod';
-import { dueLater } from '../leader-hint.ts';
+import { deploysNow, dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite } from '../method.ts';
+import { deploysSchema } from '../schemas/conditions.ts';
 import { laterSchema, waitSchema } from '../schemas/plan.ts';
 import { causesSchema, counterSchema, layoutSchema, stoppedMovesSchema } from '../schemas/common.ts';
 
@@ -44,6 +45,7 @@ const status = defineRead({
       .optional()
       .describe('the pauses of brokers and resources, and the cancellations, if there are any'),
     later: laterSchema,
+    deploys: deploysSchema.describe('the deploys under way, if there are any'),
     timeLeftMs: counterSchema
       .nullable()
       .describe(
@@ -54,6 +56,7 @@ const status = defineRead({
   handler: async (context) => ({
     ...(await context.askLeader('placement.progress', {})),
     later: await dueLater(context),
+    ...(await deploysNow(context)),
   }),
 });
 

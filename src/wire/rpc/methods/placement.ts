@@ -9,11 +9,14 @@ import { changedPolicy, commandProblem } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import {
   countBelowMinInSync,
+  countCauses,
   countLevels,
   countReplication,
   countRules,
   MoveCount,
+  sumConditions,
   sumShardLoad,
+  type CauseCount,
 } from '../../../views/index.ts';
 import {
   causesSchema,
@@ -23,8 +26,9 @@ import {
   resourceKeySchema,
   stopSchema,
 } from '../schemas/common.ts';
-import { dueLater } from '../leader-hint.ts';
+import { conditionsNow, dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
+import { conditionCountsSchema } from '../schemas/conditions.ts';
 import {
   conflictRowSchema,
   laterSchema,
@@ -123,6 +127,7 @@ const replicationRow = z.object({
   handingOver: counterSchema.describe(
     'those of them that a leader is opening, or that are fenced for a move',
   ),
+  conditions: conditionCountsSchema.optional().describe('its shards by what their clients see'),
   short: counterSchema.describe('shards with fewer in-sync copies than wanted'),
   refusingAppends: counterSchema
     .optional()
@@ -148,22 +153,35 @@ const replication = defineRead({
   },
   answer: { items: z.array(replicationRow).describe('sorted by resource') },
   http: { verb: 'GET', path: '/placement/replication' },
-  async handler({ node: { state }, clock, admitLarge }, { resource, omitLeaders }) {
+  async handler(context, { resource, omitLeaders }) {
+    const {
+      node: { state },
+      clock,
+      admitLarge,
+    } = context;
     await admitLarge();
+    const known = await conditionsNow(context);
     const { revision } = state;
     // All counts begin in this turn, so they are of the same revision.
-    const [levels, rows, ruled, { byResource: refusing }] = await Promise.all([
+    const [levels, rows, ruled, { byResource: refusing }, counts] = await Promise.all([
       omitLeaders ? null : countLevels(state, clock),
       countReplication(state, clock),
       countRules(state, clock),
       countBelowMinInSync(state, clock),
+      countCauses(known, clock),
     ]);
+    const causes = new Map<string, CauseCount[]>();
+    for (const count of counts) causes.set(count.resource, [...(causes.get(count.resource) ?? []), count]);
     const wanted = resource === undefined ? rows : rows.filter((row) => row.resource === resource);
     const rules = new Map(ruled.map((row) => [row.resource, row]));
     return {
       revision,
       items: await mapInSlices(wanted, clock, (row) => ({
         ...row,
+        conditions: sumConditions(
+          causes.get(row.resource) ?? [],
+          state.resources.get(row.resource)?.shards ?? 0,
+        ),
         ...(refusing.has(row.resource) && { refusingAppends: refusing.get(row.resource) }),
         leaders: levels?.leaders[row.resource] ?? {},
         ...rules.get(row.resource),

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { isServing } from '../../../../placement/model/broker/broker.ts';
-import { hasDeparted } from '../../../../placement/model/broker/shutdown.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { leaderOf } from '../../broker/resolve.ts';
+import { checkServed, leaderOf } from '../../broker/resolve.ts';
+import { conditionsNow } from '../leader-hint.ts';
 import { defineRead } from '../method.ts';
 import { counterSchema, idSchema, kindSchema, nameSchema, shardSchema } from '../schemas/common.ts';
+import { conditionSchema } from '../schemas/conditions.ts';
 
 const resolve = defineRead({
   role: 'view',
@@ -23,18 +23,22 @@ const resolve = defineRead({
     addresses: z.record(z.string(), z.string()).describe('its addresses, by name'),
     epoch: counterSchema.describe('the epoch of its leadership'),
     generation: counterSchema.describe('the generation of the assignment'),
+    condition: conditionSchema
+      .optional()
+      .describe('whether it is served; if that is unknown, the leader is the best guess'),
   },
   http: { verb: 'GET', path: '/resources/{kind}/{name}/resolve' },
-  handler({ node: { state } }, { kind, name, key = null, shard = null }) {
+  async handler(context, { kind, name, key = null, shard = null }) {
     if ((key === null) === (shard === null))
       throw new EvenkeelError('invalid_argument', 'resolve takes either a shard or a key');
-    const answer = leaderOf(state, { kind, name }, { key, shard });
-    const leader = state.brokers.get(answer.leader);
-    if (leader === undefined || !isServing(leader) || hasDeparted(leader)) {
-      const message = `nobody serves ${answer.shard}: its leader ${answer.leader} has stopped; retry`;
-      throw new EvenkeelError('unavailable', message);
-    }
-    return answer;
+    const find = (): ReturnType<typeof leaderOf> =>
+      leaderOf(context.node.state, { kind, name }, { key, shard });
+    const known = await conditionsNow(context, find().shard);
+    // The row may have changed meanwhile.
+    const answer = find();
+    const condition = known.of(answer.shard);
+    checkServed(answer, condition);
+    return { ...answer, condition };
   },
 });
 

@@ -15,12 +15,14 @@ import type { AnswerOf } from '../../../node/index.ts';
 import { inShardOrder, type AssignmentRow, type StateView } from '../../../state/index.ts';
 import {
   filterHistory,
-  worded,
   modeLines,
   SHARD_PROBLEMS,
   shardProblem,
+  worded,
+  type ShardCondition,
   type ShardProblem,
 } from '../../../views/index.ts';
+import { conditionsNow } from '../leader-hint.ts';
 import {
   assignmentRowSchema,
   counterSchema,
@@ -31,10 +33,10 @@ import {
   nameSchema,
   shardSchema,
 } from '../schemas/common.ts';
+import { conditionSchema } from '../schemas/conditions.ts';
 import { deprecatedOffsetFields } from '../schemas/deprecated.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { plannedMoveSchema, stepSchema, waitSchema } from '../schemas/plan.ts';
-import { leaderHint } from '../leader-hint.ts';
 import { mapInSlices, inSlices, inTurns } from '../../../platform/slices.ts';
 
 /** The most assignments in one result. `next` is then the shard after which the next call goes on. */
@@ -96,8 +98,13 @@ const list = defineRead({
     unhealthy: z
       .boolean()
       .default(false)
-      .describe('only shards that are not served or have too few copies in sync'),
-    affected: z.boolean().default(false).describe('only shards that are not served or refuse appends'),
+      .describe(
+        'only shards that are wanted and not known to be served, or that have too few copies in sync',
+      ),
+    affected: z
+      .boolean()
+      .default(false)
+      .describe('only shards that are wanted and not known to be served, or that refuse appends'),
     withProblems: z.boolean().default(false).describe('add `problems` and `refusingAppends` to the answer'),
     moving: z
       .boolean()
@@ -119,6 +126,10 @@ const list = defineRead({
   answer: {
     items: z.array(assignmentRowSchema).describe('sorted by resource and number'),
     next: z.string().nullable().describe('pass it as `after` to get more; `null` after the last row'),
+    conditions: z
+      .record(z.string(), conditionSchema)
+      .optional()
+      .describe('by shard: the condition of each item that is not served'),
     problems: z
       .record(z.string(), z.enum(SHARD_PROBLEMS))
       .optional()
@@ -132,24 +143,29 @@ const list = defineRead({
       .describe('with `unhealthy`: how many shards of the cluster have no assignment'),
   },
   http: { verb: 'GET', path: '/shard-assignments' },
-  async handler({ node: { state }, clock, admitLarge }, params) {
+  async handler(context, params) {
+    const {
+      node: { state },
+      clock,
+      admitLarge,
+    } = context;
     const { kind, resource, leader, broker, unhealthy, affected, withProblems, moving, top, limit, after } =
       params;
     const search = params.search?.toLowerCase();
     await admitLarge();
+    const known = await conditionsNow(context);
     const { revision } = state;
     const wanted = { kind, resource, after };
-    const problems = new Map<string, ShardProblem>();
     const matches = (row: AssignmentRow): boolean => {
       if (leader !== undefined && row.leader !== leader) return false;
       if (broker !== undefined && !row.replicas.includes(broker)) return false;
-      if (affected && !affectsClients(state, row)) return false;
       if (moving && row.move === null && row.aim === undefined) return false;
       if (search !== undefined && !row.shard.toLowerCase().includes(search)) return false;
       if (top !== undefined && row[top] === undefined) return false;
-      const problem = unhealthy ? shardProblem(state, row) : null;
-      if (problem !== null) problems.set(row.shard, problem);
-      return !unhealthy || problem !== null;
+      if (!unhealthy && !affected) return true;
+      const { condition } = known.of(row.shard, row);
+      if (condition !== 'served') return condition !== 'unwanted';
+      return !affected && shardProblem(state, row) !== null;
     };
     const isFiltered = unhealthy || affected || moving || (leader ?? broker ?? search ?? top) !== undefined;
     const found = isFiltered
@@ -159,29 +175,23 @@ const list = defineRead({
     const page: AssignmentRow[] = [];
     for (const row of rows) if (page.push(row) > limit) break;
     const next = page.length > limit ? (page[limit - 1]?.shard ?? null) : null;
-    const items = await mapInSlices<AssignmentRow, Assignment>(page.slice(0, limit), clock, assignmentRow);
-    const judged = withProblems ? problemsOf(state, page.slice(0, limit)) : {};
-    if (!unhealthy) return { revision, items, next, ...judged };
+    page.length = Math.min(page.length, limit);
+    const conditions: Record<string, ShardCondition> = {};
+    const items = await mapInSlices(page, clock, (row): Assignment => {
+      const found = known.of(row.shard, row);
+      if (found.cause !== null) conditions[row.shard] = found;
+      return assignmentRow(row);
+    });
+    const judged = withProblems || unhealthy ? problemsOf(state, page) : null;
+    const answer = { revision, items, next, conditions, ...(withProblems && judged) };
+    if (!unhealthy) return answer;
     const shards = [...state.resources.values()].reduce((sum, each) => sum + each.shards, 0);
-    const listed = Object.fromEntries(items.map(({ shard }) => [shard, problems.get(shard)]));
-    return {
-      revision,
-      items,
-      next,
-      ...judged,
-      problems: listed,
-      unplaced: Math.max(0, shards - state.assignments.size),
-    };
+    return { ...answer, problems: judged?.problems, unplaced: Math.max(0, shards - state.assignments.size) };
   },
 });
 
 function refusesAppends(state: StateView, { shard, inSync }: AssignmentRow): boolean {
   return tooFewInSync(inSync, state.resources.get(splitShard(shard).resource) ?? {}) !== null;
-}
-
-function affectsClients(state: StateView, row: AssignmentRow): boolean {
-  const problem = shardProblem(state, row);
-  return problem === 'too_few_in_sync' ? refusesAppends(state, row) : problem !== null;
 }
 
 function problemsOf(
@@ -247,12 +257,15 @@ const show = defineRead({
   params: { shard: shardSchema },
   answer: {
     assignment: assignmentRowSchema.describe('where the shard is'),
+    condition: conditionSchema.optional().describe('whether it is served'),
     decision: decision
       .nullable()
       .describe('the decision that last placed or moved it; `null` if it was imported'),
   },
   http: { verb: 'GET', path: '/shard-assignments/{shard}' },
-  handler({ node: { state } }, { shard }) {
+  async handler(context, { shard }) {
+    const known = await conditionsNow(context, shard);
+    const { state } = context.node;
     const row = state.assignments.get(shard);
     if (row === undefined) {
       const { resource, number } = splitShard(shard);
@@ -260,7 +273,7 @@ const show = defineRead({
       const unplaced = `${shard} is not placed yet; \`evenkeel shard explain ${shard}\` says why`;
       throw exists ? new EvenkeelError('not_found', unplaced) : notFound('shard', shard);
     }
-    return { assignment: assignmentRow(row), decision: row.decision };
+    return { assignment: assignmentRow(row), condition: known.of(shard, row), decision: row.decision };
   },
 });
 
@@ -274,6 +287,7 @@ const explain = defineRead({
   answer: {
     shard: shardSchema,
     assignment: assignmentRowSchema.nullable().describe('where the shard is; `null` if it is not placed yet'),
+    condition: conditionSchema.optional().describe('whether it is served'),
     decision: decision.nullable().describe('the decision that last placed or moved it'),
     place: z.array(z.string()).describe('why it is there, for people'),
     moves: z.array(plannedMoveSchema).describe('the moves between its row and its aim'),
@@ -294,11 +308,18 @@ const explain = defineRead({
   async handler(context, { shard }) {
     const explained = await context.askLeader('shard.explain', { shard });
     const history = filterHistory(context.node.state.history.list(), { shard }).slice(-EXPLAINED_EVENTS);
-    const nowMs = await leaderHint(context, 'cluster.time');
+    const known = await conditionsNow(context, shard);
+    const nowMs = known.observed?.nowMs ?? null;
     const { brokers } = context.node.state;
     const holders = (explained.assignment?.replicas ?? []).flatMap((id) => brokers.get(id) ?? []);
     const place = [...explained.place, ...holders.flatMap((row) => modeLines(row, nowMs))];
-    return { ...explained, offsets: withAge(explained.offsets, nowMs), place, history: history.map(worded) };
+    return {
+      ...explained,
+      condition: known.of(shard),
+      offsets: withAge(explained.offsets, nowMs),
+      place,
+      history: history.map(worded),
+    };
   },
 });
 

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Concerns } from '../../../../../src/node/index.ts';
 import type { AssignmentRow, BrokerRow } from '../../../../../src/state/index.ts';
+import { Conditions } from '../../../../../src/views/index.ts';
 import { shardChecks } from '../../../../../src/wire/rpc/health/shards.ts';
 import { HandState, NO_CONCERNS } from '../../../../support/fakes/hand-state.ts';
 import { staged } from '../../../../support/rows.ts';
@@ -20,7 +21,17 @@ beforeEach(() => {
   state.shard(S1, ['b2', 'b1']);
 });
 
-const checks = () => shardChecks(state.view, new VirtualClock(), concerns);
+function checks() {
+  const absent = concerns.unheard.map((each) => ({ ...each, presence: 'silent' }) as const);
+  const { longest } = concerns.stuck;
+  const observed = {
+    nowMs: NOW_MS,
+    absent,
+    reports: [],
+    waits: longest ? [[longest.shard, longest.forMs] as const] : [],
+  };
+  return shardChecks(new Conditions(state.view, observed), new VirtualClock(), concerns);
+}
 const s0 = (fields: Partial<AssignmentRow>) => state.shard(S0, ['b1', 'b2'], fields);
 const b1 = (fields: Partial<BrokerRow>) => state.broker('b1', fields);
 const gone = (fields: Partial<BrokerRow> = {}) =>
@@ -61,24 +72,29 @@ describeCheck('leaders', [
     /^1 shard without .*; 1 of them moving to a leader$/,
     () => s0({ state: 'draining' }),
   ],
-  ['a leader is down', false, /^1 shard without a serving leader; start the brokers/, gone],
+  [
+    'a leader is down',
+    false,
+    '1 shard without a serving leader; stream:s/0 (on b1, for 1 m 0 s): its owner is down: start b1',
+    gone,
+  ],
   [
     'the lease of a leader has run out',
     false,
-    /^1 shard without a serving leader; .*b1 is not heard$/,
+    /^1 shard without a serving leader; .*on b1, for 5.5 s.*its owner is not heard/,
     () => told({ unheard: [{ broker: 'b1', forMs: 5_500 }] }),
   ],
   ['two shards are not placed', false, /^2 shards without/, () => state.stream('t', 2)],
   [
     'a drain takes too long',
     false,
-    '3 for too long: stream:s/0 has waited 12 s for b1 to drain',
+    'stream:s/0 (on b1, for 12 s): its owner does not finish the hand-over: check the log of b1',
     () => [s0({ state: 'draining' }), told({ stuck })],
   ],
   [
     'a confirmation takes too long',
     false,
-    'for b1 to confirm',
+    'its owner does not confirm it',
     () => [s0({ state: 'assigning' }), told({ stuck })],
   ],
 ]);

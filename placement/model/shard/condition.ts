@@ -1,0 +1,144 @@
+// The one answer to "is this shard served?". Nodes, routers and the console only word it (docs/concepts/conditions.md).
+import { isServing, type Broker } from '../broker/broker.ts';
+import { hasDeparted } from '../broker/shutdown.ts';
+import { hasWorkerLabel, namedResources } from '../broker/workers.ts';
+import type { Assignment } from './assignment.ts';
+import { isFailing } from './failing.ts';
+
+/** What a client of a shard sees. */
+export const CONDITIONS = [
+  'served',
+  'starting',
+  'handing_over',
+  'refusing_appends',
+  'unserved',
+  'unwanted',
+  'unknown',
+] as const;
+export type Condition = (typeof CONDITIONS)[number];
+
+/** Why a shard is not simply served. `says` completes a sentence about one shard. The codes are stable. */
+export const SHARD_CAUSES = {
+  opening: { condition: 'starting', says: 'its owner has not confirmed it yet' },
+  activating: { condition: 'starting', says: 'its owner is still in onActivate' },
+  fenced: { condition: 'handing_over', says: 'its owner has stopped for a hand-over' },
+  too_few_in_sync: { condition: 'refusing_appends', says: 'fewer copies are in sync than minInSync' },
+  appends_stall: { condition: 'refusing_appends', says: 'its appends wait for a disk or for a copy' },
+  not_placed: { condition: 'unserved', says: 'it is not placed yet' },
+  no_worker: { condition: 'unserved', says: 'no worker runs its resource' },
+  awaits_disks: { condition: 'unserved', says: 'it waits for the disks of its brokers since the restore' },
+  owner_down: { condition: 'unserved', says: 'its owner is down' },
+  owner_silent: { condition: 'unserved', says: 'its owner is not heard, and its lease has ended' },
+  owner_lacks_records: { condition: 'unserved', says: 'its owner lacks acknowledged records' },
+  owner_restarted: {
+    condition: 'unserved',
+    says: 'its owner has restarted, and waits for the old lease to end',
+  },
+  resource_dropped: { condition: 'unserved', says: 'its owner no longer runs its resource' },
+  not_confirmed: { condition: 'unserved', says: 'its owner does not confirm it' },
+  not_drained: { condition: 'unserved', says: 'its owner does not finish the hand-over' },
+  slow_activation: { condition: 'unserved', says: 'its onActivate does not return' },
+  handler_fails: { condition: 'unserved', says: 'its handler fails' },
+  scaled_to_zero: { condition: 'unwanted', says: 'its resource has no workers, and none has crashed' },
+  owner_disconnected: { condition: 'unknown', says: 'its owner has lost its connection, and may have died' },
+  owner_cut_off: {
+    condition: 'unknown',
+    says: 'its owner is not heard, but needs no lease and may serve on',
+  },
+  unreported: { condition: 'unknown', says: 'its owner has more unserved shards than it can report' },
+  no_quorum: { condition: 'unknown', says: 'this node is out of touch with a quorum' },
+} as const satisfies Record<string, { readonly condition: Condition; readonly says: string }>;
+export type ShardCause = keyof typeof SHARD_CAUSES;
+export const SHARD_CAUSE_CODES = Object.keys(SHARD_CAUSES) as [ShardCause, ...ShardCause[]];
+
+/** What only the owner of a shard can know, and tells with its heartbeats. */
+export const REPORTED_CAUSES = ['activating', 'handler_fails', 'appends_stall'] as const;
+export type ReportedCause = (typeof REPORTED_CAUSES)[number];
+
+/** The broker or worker that a row names as its leader. */
+export interface ShardOwner {
+  /**
+   * - `disconnected`: its connection has closed, and its lease has not ended
+   * - `silent`: its lease has ended, and it is not declared down yet
+   * - `stopped`: it has said that it serves nothing, or was evicted
+   */
+  readonly presence: 'up' | 'disconnected' | 'silent' | 'down' | 'stopped';
+  /** The resources of a worker; `null` for a broker. */
+  readonly resources: ReadonlySet<string> | null;
+}
+
+/** What is known about one shard. Whoever lacks an optional fact gets the answer that the others allow. */
+export interface ShardFacts {
+  readonly resource: string;
+  readonly isExclusive: boolean;
+  /** What `rowCause` says of its row. */
+  readonly ofRow: ShardCause | null;
+  readonly owner: ShardOwner | null;
+  /** Present for a resource of workers of which none runs: whether the last ones crashed or stopped. */
+  readonly lastWorkers?: 'crashed' | 'stopped' | undefined;
+  readonly reported?: ReportedCause | 'unreported' | undefined;
+  /** Whether it has been starting or handing over for longer than that may take. */
+  readonly isOverdue?: boolean;
+  /** Whether the other facts may be out of date. */
+  readonly isStale?: boolean;
+}
+
+const WHEN_OVERDUE: Partial<Record<ShardCause, ShardCause>> = {
+  opening: 'not_confirmed',
+  fenced: 'not_drained',
+  activating: 'slow_activation',
+};
+
+/** Returns why a shard is not simply served, or `null` if it is. */
+export function causeOf(facts: ShardFacts): ShardCause | null {
+  if (facts.isStale === true) return 'no_quorum';
+  if (facts.lastWorkers === 'stopped') return 'scaled_to_zero';
+  const cause = ownerCause(facts) ?? facts.ofRow ?? facts.reported ?? null;
+  if (cause === null) return null;
+  if (facts.lastWorkers === 'crashed' && cause !== 'owner_cut_off') return 'no_worker';
+  return (facts.isOverdue === true ? WHEN_OVERDUE[cause] : undefined) ?? cause;
+}
+
+export function conditionFor(cause: ShardCause | null): Condition {
+  return cause === null ? 'served' : SHARD_CAUSES[cause].condition;
+}
+
+/** Whether a request should go to the shard's owner. One that may still serve is the best guess. */
+export function isWorthTrying(cause: ShardCause | null): boolean {
+  const condition = conditionFor(cause);
+  return condition === 'served' || condition === 'unknown' || condition === 'refusing_appends';
+}
+
+/** Returns what a row alone says against its shard. */
+export function rowCause(
+  row: Pick<Assignment, 'leader' | 'inSync' | 'state' | 'epoch' | 'failed'> | undefined,
+  minInSync = 1,
+): ShardCause | null {
+  if (row === undefined) return 'not_placed';
+  if (!row.inSync.includes(row.leader)) return 'owner_lacks_records';
+  if (row.state !== 'active') return row.state === 'assigning' ? 'opening' : 'fenced';
+  if (isFailing(row)) return 'handler_fails';
+  return row.inSync.length < minInSync ? 'too_few_in_sync' : null;
+}
+
+/** Returns an owner as far as its row tells. */
+export function shardOwnerOf(broker: Broker): ShardOwner {
+  const { labels } = broker;
+  return {
+    presence: isServing(broker) ? 'up' : hasDeparted(broker) ? 'stopped' : 'down',
+    resources: hasWorkerLabel(labels)
+      ? new Set(namedResources(labels).map(({ resource }) => resource))
+      : null,
+  };
+}
+
+function ownerCause({ resource, isExclusive, ofRow, owner }: ShardFacts): ShardCause | null {
+  if (ofRow === 'not_placed' || ofRow === 'awaits_disks') return null;
+  if (owner === null || owner.presence === 'stopped') return 'owner_down';
+  if (owner.resources?.has(resource) === false) return 'resource_dropped';
+  const mayServeOn = !isExclusive && ofRow === null;
+  if (owner.presence === 'down') return mayServeOn ? 'owner_cut_off' : 'owner_down';
+  if (owner.presence === 'silent') return mayServeOn ? 'owner_cut_off' : 'owner_silent';
+  if (owner.presence === 'disconnected' && ofRow === null) return 'owner_disconnected';
+  return ofRow === 'owner_lacks_records' && owner.resources !== null ? 'owner_restarted' : null;
+}

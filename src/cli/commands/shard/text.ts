@@ -1,0 +1,123 @@
+import type { Assignment, Step } from '../../../../placement/model/index.ts';
+import { WAITS } from '../../../../placement/model/layout/plan.ts';
+import type { AdminResult } from '../../../client/index.ts';
+import { causeText, conditionText } from '../../../views/condition-text.ts';
+import { counted, table, type Column } from '../../framework/output/output.ts';
+import { historyTable } from '../history/table.ts';
+
+export type ShardList = Omit<AdminResult<'shard.list'>, 'next'>;
+
+/** `found` is absent for a shard that is served, and in the answers of release 0.3.0. */
+type Row = Assignment & { readonly found: AdminResult<'shard.show'>['condition'] };
+
+const COLUMNS: readonly Column<Row>[] = [
+  { name: 'SHARD', cell: ({ shard }) => shard },
+  { name: 'LEADER', cell: ({ leader }) => leader },
+  { name: 'REPLICAS', cell: ({ replicas }) => replicas.join(',') },
+  {
+    name: 'IN SYNC',
+    cell: ({ inSync }) => inSync.join(','),
+    tone: ({ inSync, replicas }) => (inSync.length < replicas.length ? 'warning' : null),
+  },
+  {
+    name: 'STATE',
+    cell: stateText,
+    tone: (row) => (stateText(row) === 'unserved' ? 'bad' : stateText(row) === 'active' ? null : 'warning'),
+  },
+  { name: 'MOVE', cell: ({ move }) => move && `${move.role} to ${move.to} (${move.step})` },
+  { name: 'GENERATION', wide: true, cell: ({ generation }) => generation },
+  { name: 'EPOCH', wide: true, cell: ({ epoch }) => epoch },
+  { name: 'FAILED MOVES', wide: true, cell: ({ failedMoves }) => failedMoves },
+];
+
+/** The state of the row, unless a client sees otherwise. */
+function stateText({ state, found }: Row): string {
+  const { condition = 'served', cause } = found ?? {};
+  return condition === 'served' || cause === 'opening' || cause === 'fenced' ? state : condition;
+}
+
+export function listText(
+  { items, conditions = {}, problems, unplaced = 0 }: ShardList,
+  wide: boolean,
+): string {
+  const rows = items.map((row): Row => ({ ...row, found: conditions[row.shard] }));
+  const problem: Column<Row> = {
+    name: 'PROBLEM',
+    cell: ({ shard, found }) =>
+      found ? causeText(found) : (problems?.[shard]?.replaceAll('_', ' ') ?? null),
+    tone: () => 'bad',
+  };
+  const hasProblems = problems !== undefined || rows.some((row) => stateText(row) !== row.state);
+  const rest = `\n\nnot placed yet: ${counted(unplaced, 'shard')} of the cluster; \`evenkeel placement plan\` says why`;
+  return table([...COLUMNS, ...(hasProblems ? [problem] : [])], rows, wide) + (unplaced === 0 ? '' : rest);
+}
+
+type Shown = Pick<AdminResult<'shard.show'>, 'assignment' | 'decision' | 'condition'>;
+
+export function shownText({ assignment, decision, condition }: Shown): string {
+  const why =
+    decision === null
+      ? 'imported: this cluster has not moved it yet'
+      : `${decision.step} (${decision.reason}, ${decision.rule}) at revision ${decision.revision}: ${decision.detail}`;
+  const seen = condition === undefined ? [] : [`it is ${conditionText(condition)}`];
+  return [table(COLUMNS, [{ ...assignment, found: condition }], true), '', ...seen, why].join('\n');
+}
+
+/** Returns how far each copy is that is not in sync yet. */
+function progressText({ assignment, offsets, copies }: AdminResult<'shard.explain'>): string[] {
+  const behind = (assignment?.replicas ?? []).filter((id) => assignment?.inSync.includes(id) === false);
+  if (behind.length === 0) return [];
+  if (offsets === null && copies === undefined)
+    return ['the progress of its copies is not known yet to this Raft leader'];
+  const own = new Map(Object.entries(copies ?? {}));
+  // A broker that has registered since the leader's report may have other data.
+  const isCurrent = offsets !== null && offsets.generation === assignment?.generation;
+  const reported = new Map(Object.entries(isCurrent ? offsets.followers : {}));
+  const last = offsets === null ? '' : `; the leader last reported ${offsets.leaderOffset}`;
+  return behind.map((id) => {
+    const end = own.get(id);
+    if (end !== undefined) return `${id} has ${counted(end, 'record')}${last}`;
+    if (reported.has(id)) return `${id} has ${reported.get(id)} of ${offsets?.leaderOffset} records`;
+    return `${id} has an unknown number of records${last}`;
+  });
+}
+
+const MOVE_STATES = { ...WAITS, in_flight: 'it is in flight', starts: 'the next pass starts it' };
+
+function decidedLines(
+  head: string,
+  { from, to, reason, why }: Pick<Step, 'from' | 'to' | 'reason' | 'why'>,
+): string[] {
+  return [
+    `${head} ${from ?? '-'} -> ${to ?? '-'} (${reason}, ${why.rule}): ${why.detail}`,
+    ...why.rejected.map(({ broker, by }) => `  not ${broker}: ${by}`),
+    ...(why.runnerUp === null ? [] : [`  runner-up ${why.runnerUp}`]),
+  ];
+}
+
+export function explainedText(explained: AdminResult<'shard.explain'>): string {
+  const { shard, assignment, decision, condition, place, moves, next, waiting, history } = explained;
+  const now = assignment === null ? `${shard} is not placed` : shownText({ assignment, decision, condition });
+  const aim = assignment?.aim;
+  const steps = [
+    ...(aim === undefined
+      ? []
+      : [`aim: ${aim.leader} leads, copies on ${aim.replicas.join(',')} (${aim.reason})`]),
+    ...moves.flatMap((move) => [...decidedLines(`move: ${move.role}`, move), `  ${MOVE_STATES[move.state]}`]),
+    // The lines above have the step that starts a move.
+    ...next
+      .filter(() => moves.every(({ state }) => state !== 'starts'))
+      .flatMap((step) => decidedLines(`next pass: ${step.step}`, step)),
+  ];
+  const waits = waiting
+    .filter(({ reason }) => moves.every(({ state }) => state !== reason))
+    .map(({ reason, detail }) => `waiting: ${reason}: ${detail}`);
+  const rest = [...steps, ...waits];
+  return [
+    now,
+    ...place,
+    ...progressText(explained),
+    ...(rest.length === 0 ? ['next pass: nothing'] : rest),
+    ...(history.length === 0 ? [] : ['', historyTable(history)]),
+  ].join('\n');
+}

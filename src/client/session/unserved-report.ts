@@ -1,0 +1,47 @@
+import type { ReportedCause } from '../../../placement/model/shard/condition.ts';
+import {
+  MAX_ERROR_CHARS,
+  MAX_UNSERVED_GROUPS,
+  MAX_UNSERVED_SHARDS,
+  type UnservedMessage,
+} from '../../protocol/index.ts';
+
+/** A shard that this broker leads and does not serve. */
+export interface UnservedShard {
+  /** Its id. */
+  readonly shard: string;
+  readonly cause: ReportedCause;
+  readonly forMs: number;
+  /** What its handler has thrown. Only the beginning of the first line is sent. */
+  readonly error?: string | undefined;
+}
+
+/** Groups that are left for shards whose errors have no room: one for each cause. */
+const GROUPS_WITHOUT_ERROR = 3;
+
+/** Returns the fields of a heartbeat that name these shards, within the limits of the protocol. */
+export function unservedFields(shards: Iterable<UnservedShard>): {
+  unserved?: UnservedMessage[];
+  moreUnserved?: true;
+} {
+  const groups = new Map<string, UnservedMessage & { shards: Record<string, number> }>();
+  let count = 0;
+  for (const { shard, cause, forMs, error: whole = '' } of shards) {
+    if (++count > MAX_UNSERVED_SHARDS) return { unserved: [...groups.values()], moreUnserved: true };
+    const line = firstLineOf(whole);
+    const hasRoom = groups.has(cause + line) || groups.size < MAX_UNSERVED_GROUPS - GROUPS_WITHOUT_ERROR;
+    const error = hasRoom ? line : '';
+    const group = groups.get(cause + error) ?? { cause, ...(error !== '' && { error }), shards: {} };
+    groups.set(cause + error, group);
+    group.shards[shard] = Math.round(forMs);
+  }
+  return count === 0 ? {} : { unserved: [...groups.values()] };
+}
+
+function firstLineOf(text: string): string {
+  const [line = ''] = text.trimStart().split(/[\r\n]/, 1);
+  // A cut must not leave half of a surrogate pair.
+  return line.length <= MAX_ERROR_CHARS
+    ? line
+    : `${line.slice(0, MAX_ERROR_CHARS - 1).replace(/[\ud800-\udbff]$/, '')}…`;
+}

@@ -1,0 +1,68 @@
+import { isServing } from '../../placement/model/index.ts';
+import type { Observations, ParamsOf } from '../node/index.ts';
+import { assignmentWithId, type BrokerRow, type StateView } from '../state/index.ts';
+import type { BrokerTimings } from './brokers/timings.ts';
+import type { LeaderTerm } from './leader-term.ts';
+
+/** The most waits in an answer. The oldest are among them, so a shard that waits too long is never overlooked. */
+const MAX_WAITS = 5_000;
+/** The most shards that an answer passes on from heartbeats. The other shards of those owners are unknown. */
+const MAX_REPORTED = 50_000;
+/** An owner with a closed connection has missed a heartbeat after this many intervals. */
+const MISSED_BEAT = 1.25;
+
+type Report = Observations['reports'][number];
+
+/** Returns what the Raft leader knows about shards beyond their rows: about all, or about one. */
+export function observe(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  timings: BrokerTimings,
+  { shard }: ParamsOf<'shard.observations'>,
+): Observations {
+  const nowMs = leaderTerm.nowMs();
+  const ids = shard === undefined ? state.brokers.keys() : [state.assignments.get(shard)?.leader ?? ''];
+  const owners = [...ids].flatMap((id) => state.brokers.get(id) ?? []).filter(isServing);
+  const reports: Report[] = [];
+  let room = MAX_REPORTED;
+  for (const owner of owners) {
+    const report = reportOf(leaderTerm, state, owner, room > 0);
+    if (report === null) continue;
+    reports.push(report);
+    room -= report.unserved.reduce((sum, { shards }) => sum + shards.length, 0);
+  }
+  const { unserved } = leaderTerm;
+  const waits: [string, number][] = [];
+  for (const wait of shard === undefined ? unserved.list() : [unserved.get(shard) ?? []].flat()) {
+    // The row of the owner says since when it is down.
+    if (wait.cause !== 'owner_down' && waits.push([wait.shard, nowMs - wait.sinceMs]) === MAX_WAITS) break;
+  }
+  return { nowMs, absent: owners.flatMap((owner) => absenceOf(leaderTerm, owner, timings)), reports, waits };
+}
+
+function absenceOf({ liveness }: LeaderTerm, row: BrokerRow, timings: BrokerTimings): Observations['absent'] {
+  if (row.imported || liveness.sessionLives(row)) return [];
+  const forMs = Math.round(liveness.silentForMs(row.id, row.incarnation));
+  if (forMs < MISSED_BEAT * timings.heartbeatMs) return [];
+  return [{ broker: row.id, presence: forMs > timings.leaseMs ? 'silent' : 'disconnected', forMs }];
+}
+
+function reportOf(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  owner: BrokerRow,
+  hasRoom: boolean,
+): Report | null {
+  const report = leaderTerm.ownerReports.of(owner);
+  if (report === undefined) return null;
+  const ageMs = leaderTerm.nowMs() - report.atMs;
+  const unserved = (hasRoom ? report.unserved : []).map(({ shards, ...why }) => ({
+    ...why,
+    shards: Object.entries(shards).flatMap(([id, forMs]): [string, number][] => {
+      const row = assignmentWithId(state, id);
+      return row?.leader === owner.id ? [[row.shard, forMs + ageMs]] : [];
+    }),
+  }));
+  const isPartial = report.moreUnserved || unserved.length < report.unserved.length;
+  return { broker: owner.id, unserved, isPartial, lastError: report.lastError ?? null };
+}

@@ -1,0 +1,78 @@
+import {
+  compareShards,
+  compareStrings,
+  CONDITIONS,
+  splitShard,
+  type Condition,
+  type ShardCause,
+} from '../../placement/model/index.ts';
+import type { Clock } from '../platform/clock.ts';
+import { inSlices } from '../platform/slices.ts';
+import { Conditions, type ShardCondition } from './conditions.ts';
+import { perRevisionInSlices } from './per-revision.ts';
+
+/** The shards of one resource that are not served for one cause, with the one that has been so for longest. */
+export interface CauseCount extends ShardCondition {
+  readonly cause: ShardCause;
+  readonly resource: string;
+  readonly shards: number;
+  readonly shard: string;
+  /** The owner of that shard; `null` if it is not placed. */
+  readonly broker: string | null;
+}
+
+/** What the rows of a revision say: the shards that are not served, and by resource those that have no row. */
+const scanRows = perRevisionInSlices(async (state, clock) => {
+  const byRows = Conditions.byRows(state);
+  const unplaced = new Map(Array.from(state.resources, ([key, { shards }]) => [key, shards]));
+  const doubtful: string[] = [];
+  await inSlices(state.assignments.list(), clock, (row) => {
+    const { resource } = splitShard(row.shard);
+    unplaced.set(resource, (unplaced.get(resource) ?? 0) - 1);
+    if (byRows.of(row.shard, row).cause !== null) doubtful.push(row.shard);
+  });
+  return { doubtful, unplaced: [...unplaced].filter(([, shards]) => shards > 0) };
+});
+
+/** Counts the shards that are not served, sorted by resource and cause. */
+export async function countCauses(conditions: Conditions, clock: Clock): Promise<CauseCount[]> {
+  const { state, observed } = conditions;
+  const counts = new Map<string, CauseCount>();
+  const add = (shard: string, shards: number): void => {
+    const { resource } = splitShard(shard);
+    const { cause, ...found } = conditions.of(shard);
+    if (cause === null || !state.resources.has(resource)) return;
+    const broker = state.assignments.get(shard)?.leader ?? null;
+    const next = { ...found, cause, resource, shard, broker, shards };
+    const known = counts.get(`${resource} ${cause}`);
+    const example = known === undefined || compareWaits(next, known) < 0 ? next : known;
+    counts.set(`${resource} ${cause}`, { ...example, shards: shards + (known?.shards ?? 0) });
+  };
+  if (observed === null) for (const [key, { shards }] of state.resources) add(`${key}/0`, shards);
+  else {
+    const { doubtful, unplaced } = await scanRows(state, clock);
+    await inSlices([...new Set([...doubtful, ...conditions.observedShards()])], clock, (shard) =>
+      add(shard, 1),
+    );
+    for (const [key, shards] of unplaced) {
+      let number = 0;
+      while (state.assignments.get(`${key}/${number}`) !== undefined) number++;
+      // The rest may have been placed during the count.
+      if (number < (state.resources.get(key)?.shards ?? 0)) add(`${key}/${number}`, shards);
+    }
+  }
+  return [...counts].sort(([a], [b]) => compareStrings(a, b)).map(([, count]) => count);
+}
+
+/** The longest first. */
+export function compareWaits(a: CauseCount, b: CauseCount): number {
+  return (b.forMs ?? 0) - (a.forMs ?? 0) || compareShards(a.shard, b.shard);
+}
+
+/** Returns how many of `shards` are in each condition. */
+export function sumConditions(counts: readonly CauseCount[], shards: number): Record<Condition, number> {
+  const sums = Object.fromEntries(CONDITIONS.map((condition) => [condition, 0])) as Record<Condition, number>;
+  for (const count of counts) sums[count.condition] += count.shards;
+  sums.served = Math.max(0, shards - counts.reduce((sum, count) => sum + count.shards, 0));
+  return sums;
+}

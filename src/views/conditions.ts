@@ -1,0 +1,132 @@
+// Gathers the facts that `causeOf` needs, from the state and from what the Raft leader has observed.
+import { worksOn } from '../../placement/model/broker/workers.ts';
+import {
+  causeOf,
+  conditionFor,
+  fenceTimeoutOf,
+  hasDeparted,
+  hasWorkerLabel,
+  isServing,
+  rowCause,
+  shardOwnerOf,
+  splitShard,
+  type Condition,
+  type ReportedCause,
+  type ShardCause,
+  type ShardOwner,
+} from '../../placement/model/index.ts';
+import { waitsForDisks } from '../command/index.ts';
+import type { Observations } from '../node/index.ts';
+import type { AssignmentRow, StateView } from '../state/index.ts';
+
+/** What a client of a shard sees. */
+export interface ShardCondition {
+  readonly condition: Condition;
+  /** `null` if it is served. */
+  readonly cause: ShardCause | null;
+  /** For how long it has been so, ms; `null` if it is served, or if that is not known. */
+  readonly forMs: number | null;
+  /** The first line of what its handler has thrown. */
+  readonly error?: string;
+}
+
+interface Reported {
+  readonly cause: ReportedCause;
+  readonly forMs: number;
+  readonly error: string | undefined;
+}
+
+const SERVED: ShardCondition = { condition: 'served', cause: null, forMs: null };
+
+/** The conditions of shards at one moment. Make one for each question. */
+export class Conditions {
+  readonly state: StateView;
+  /** `null`: no Raft leader has answered, so the state may be out of date. */
+  readonly observed: Observations | null;
+  readonly #absent: ReadonlyMap<string, Observations['absent'][number]>;
+  readonly #waits: ReadonlyMap<string, number>;
+  readonly #reported = new Map<string, Reported>();
+  /** The owners that have more unserved shards than they have named. */
+  readonly #partial = new Set<string>();
+  readonly #owners = new Map<string, ShardOwner | null>();
+  readonly #lastWorkers = new Map<string, 'crashed' | 'stopped' | undefined>();
+
+  constructor(state: StateView, observed: Observations | null) {
+    this.state = state;
+    this.observed = observed;
+    this.#absent = new Map(observed?.absent.map((each) => [each.broker, each]));
+    this.#waits = new Map(observed?.waits);
+    for (const { broker, unserved, isPartial } of observed?.reports ?? []) {
+      if (isPartial) this.#partial.add(broker);
+      for (const { cause, error, shards } of unserved)
+        for (const [shard, forMs] of shards) this.#reported.set(shard, { cause, error, forMs });
+    }
+  }
+
+  /** Returns the conditions as far as the rows alone tell them. */
+  static byRows(state: StateView): Conditions {
+    return new Conditions(state, { nowMs: state.timeMs, absent: [], reports: [], waits: [] });
+  }
+
+  /** Yields the shards of which the Raft leader may know worse than their rows say. */
+  *observedShards(): Iterable<string> {
+    yield* this.#reported.keys();
+    for (const broker of [...this.#absent.keys(), ...this.#partial]) yield* this.state.shardsOn(broker);
+  }
+
+  of(shard: string, row: AssignmentRow | undefined = this.state.assignments.get(shard)): ShardCondition {
+    const { resource } = splitShard(shard);
+    const { exclusive, minInSync } = this.state.resources.get(resource) ?? {};
+    const leader = row?.leader ?? '';
+    const owner = this.#ownerOf(leader);
+    const ofRow = row && waitsForDisks(row) ? 'awaits_disks' : rowCause(row, minInSync);
+    const reported = this.#reported.get(shard);
+    const waitedMs = ofRow === null ? reported?.forMs : this.#waits.get(shard);
+    const isRun = owner?.presence === 'up' && owner.resources?.has(resource) !== false;
+    const cause = causeOf({
+      resource,
+      isExclusive: exclusive !== false,
+      ofRow,
+      owner,
+      lastWorkers: isRun ? undefined : this.#lastWorkersOf(resource),
+      reported: reported?.cause ?? (this.#partial.has(leader) ? 'unreported' : undefined),
+      isOverdue:
+        waitedMs !== undefined &&
+        waitedMs >= fenceTimeoutOf(this.state.brokers.get(leader), this.state.policy),
+      isStale: this.observed === null,
+    });
+    if (cause === null) return SERVED;
+    const error = cause === 'handler_fails' ? reported?.error : undefined;
+    const ownMs = cause === reported?.cause ? reported.forMs : waitedMs;
+    const forMs = this.observed && (this.#absentForMs(leader, this.observed.nowMs) ?? ownMs ?? null);
+    return { condition: conditionFor(cause), cause, forMs, ...(error !== undefined && { error }) };
+  }
+
+  #absentForMs(id: string, nowMs: number): number | undefined {
+    const downSinceMs = this.state.brokers.get(id)?.downSinceMs ?? null;
+    return downSinceMs === null ? this.#absent.get(id)?.forMs : Math.max(0, nowMs - downSinceMs);
+  }
+
+  #ownerOf(id: string): ShardOwner | null {
+    const known = this.#owners.get(id);
+    if (known !== undefined) return known;
+    const row = this.state.brokers.get(id);
+    const presence = isServing(row) ? this.#absent.get(id)?.presence : undefined;
+    const owner = row === undefined ? null : { ...shardOwnerOf(row), ...(presence && { presence }) };
+    this.#owners.set(id, owner);
+    return owner;
+  }
+
+  #lastWorkersOf(resource: string): 'crashed' | 'stopped' | undefined {
+    if (!this.#lastWorkers.has(resource))
+      this.#lastWorkers.set(resource, lastWorkersOf(this.state, resource));
+    return this.#lastWorkers.get(resource);
+  }
+}
+
+function lastWorkersOf(state: StateView, resource: string): 'crashed' | 'stopped' | undefined {
+  if (!hasWorkerLabel(state.resources.get(resource)?.constraints?.brokers)) return undefined;
+  const workers = [...state.brokers.values()].filter(({ labels }) => worksOn(labels, resource));
+  if (workers.some(isServing)) return undefined;
+  return workers.some((row) => !hasDeparted(row) && state.copies.has(row.id)) ? 'crashed' : 'stopped';
+}

@@ -1,0 +1,65 @@
+import { namedResources } from '../../placement/model/broker/workers.ts';
+import { isServing, type Broker } from '../../placement/model/broker/broker.ts';
+import { deployAmong, isReplacedBy } from '../../placement/model/broker/deploy.ts';
+import { compareStrings } from '../../placement/model/fields/order.ts';
+import { printable } from '../platform/text/printable.ts';
+import { durationText } from './duration.ts';
+
+/** A service whose workers are being replaced by those of another release. */
+export interface DeployRow {
+  readonly resource: string;
+  /** The release that gets the shards; empty for workers that name none. */
+  readonly release: string;
+  /** How many of its workers run that release, and how many another. */
+  readonly arrived: number;
+  readonly replaced: number;
+  /** The time until all releases share the shards, unless another worker of that release joins. */
+  readonly leftMs: number;
+}
+
+/**
+ * Returns the deploys that are under way, sorted by resource.
+ *
+ * @param nowMs cluster time
+ */
+export function listDeploys(brokers: Iterable<Broker>, nowMs: number): DeployRow[] {
+  const services = new Map<string, Broker[]>();
+  for (const worker of brokers) {
+    for (const { resource } of namedResources(worker.labels)) {
+      if (!services.has(resource)) services.set(resource, []);
+      services.get(resource)!.push(worker);
+    }
+  }
+  return [...services]
+    .sort(([a], [b]) => compareStrings(a, b))
+    .flatMap(([resource, workers]) => {
+      const deploy = deployAmong(workers, nowMs);
+      if (deploy === null) return [];
+      const running = workers.filter(isServing);
+      const replaced = running.filter((worker) => isReplacedBy(deploy, worker)).length;
+      const { release, endsAtMs } = deploy;
+      return {
+        resource,
+        release,
+        arrived: running.length - replaced,
+        replaced,
+        leftMs: Math.round(endsAtMs - nowMs),
+      };
+    });
+}
+
+export function releaseText(release: string): string {
+  return release === '' ? 'the workers that name no release' : `release "${printable(release)}"`;
+}
+
+export function deployText({ resource, release, arrived, replaced, leftMs }: DeployRow): string {
+  return (
+    `${resource} is being deployed to ${releaseText(release)}, with ${arrived} of ${arrived + replaced} workers; ` +
+    `the others get no shards for ${durationText(leftMs)} more`
+  );
+}
+
+/** Says why a worker gets no shards of a resource. */
+export function deployWaitText({ resource, release, leftMs }: DeployRow): string {
+  return `it gets no shards of ${resource} for ${durationText(leftMs)} more: they go to ${releaseText(release)}`;
+}

@@ -1,0 +1,51 @@
+import { compareStrings } from '../../../../placement/model/index.ts';
+import { evictionProblem } from '../../../command/index.ts';
+import type { Concerns } from '../../../node/index.ts';
+import { firstLines } from '../../../platform/text/lists.ts';
+import type { StateView } from '../../../state/index.ts';
+import { fact, type Fact } from './facts.ts';
+import type { Finding } from './table.ts';
+
+/** The most brokers named in one line. */
+const MAX_NAMED = 5;
+
+/** Returns the checks of evictions, brokers' disks and shutdowns. Each is listed only while it applies. */
+export function brokerStateChecks(state: StateView, concerns: Concerns | null): Finding[] {
+  const brokers = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
+  const nowMs = concerns?.nowMs ?? state.timeMs;
+  const found: Record<'evicted' | 'unresponsive' | 'storage' | 'stopping', [Fact, string][]> = {
+    evicted: brokers
+      .filter(({ evicted }) => evicted !== undefined)
+      .map((row) => [
+        fact('broker_evicted', { broker: row.id }),
+        `${evictionProblem(row, nowMs)?.message ?? `broker ${row.id} was evicted and has not returned: start it`}, or remove it`,
+      ]),
+    unresponsive: (concerns?.spared ?? []).map(({ broker, why }) => [
+      fact('broker_unresponsive', { broker }),
+      `${broker} does not confirm or drain its shards, and is not evicted: ${why}`,
+    ]),
+    storage: brokers
+      .filter(({ disk }) => disk !== undefined)
+      .map(({ id, disk }) => [
+        fact('broker_disk', { broker: id, disk }),
+        `${id} reports a ${disk} disk and gets no leaderships: check the disk`,
+      ]),
+    stopping: brokers
+      .filter(({ shutdown }) => shutdown === 'stopping')
+      .map(({ id }) => [
+        fact('broker_stopping', { broker: id }),
+        `${id} hands its leaderships over before it stops`,
+      ]),
+  };
+  return (Object.keys(found) as (keyof typeof found)[])
+    .filter((name) => found[name].length > 0)
+    .map((name) => ({
+      name,
+      ok: name === 'stopping',
+      detail: firstLines(
+        found[name].map(([, text]) => text),
+        MAX_NAMED,
+      ).join('; '),
+      facts: found[name].map(([each]) => each),
+    }));
+}

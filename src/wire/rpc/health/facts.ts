@@ -1,0 +1,73 @@
+// What checks have found, as data. Programs and the console read these, and never the sentence beside them.
+import * as z from 'zod';
+import { SHARD_CAUSE_CODES, type ShardCause } from '../../../../placement/model/index.ts';
+
+/** The fields of a finding whose code is the cause of some shards' condition. */
+const OF_SHARDS = ['resource', 'shards', 'shard', 'broker', 'forMs', 'error'] as const;
+
+/** By code: the fields. Both are stable. */
+export const FACTS = {
+  voters_unreached: ['reached', 'voters'],
+  no_leader: ['term'],
+  member_unreachable: ['member', 'address'],
+  member_not_ready: ['member'],
+  directory_lost: ['member'],
+  disk_nearly_full: ['member', 'freeBytes'],
+  disk_slow: ['member', 'syncMs'],
+  state_differs: ['member'],
+  state_nearly_full: ['percent'],
+  certificate_problem: ['member', 'problem'],
+  token_ending: ['token'],
+  twin_cluster: ['member', 'address'],
+  upgrade_unfinished: ['version'],
+  broker_refused: ['broker'],
+  broker_awaited: ['broker'],
+  restore_unfinished: ['shards'],
+  records_kept: ['broker', 'copies', 'records'],
+  copies_lacking: ['resource', 'shards'],
+  broker_gone: ['broker', 'copies'],
+  broker_silent: ['broker', 'forMs'],
+  broker_evicted: ['broker'],
+  broker_unresponsive: ['broker'],
+  broker_disk: ['broker', 'disk'],
+  broker_stopping: ['broker'],
+  broker_cannot_stop: ['broker'],
+  broker_over_cap: ['broker', 'copies', 'maxShards'],
+  broker_overloaded: ['broker', 'times'],
+  worker_failing: ['broker', 'error'],
+  deploy: ['resource', 'release', 'arrived', 'replaced', 'leftMs'],
+  moves_failing: ['shard', 'shards'],
+  moves_fail_at: ['broker'],
+  placement_paused: [],
+  moves_stopped: ['needed'],
+  planner_in_trouble: ['error'],
+  shards_blocked: ['reason', 'shards'],
+  awaits_approval: ['layout', 'moves'],
+  zone_policy_broken: ['policy', 'shards', 'shard', 'zone'],
+  constraints_unmet: ['resource', 'brokersLacking', 'misplaced'],
+  ...(Object.fromEntries(SHARD_CAUSE_CODES.map((cause) => [cause, OF_SHARDS])) as Record<
+    ShardCause,
+    typeof OF_SHARDS
+  >),
+} as const satisfies Readonly<Record<string, readonly string[]>>;
+
+type Code = keyof typeof FACTS;
+
+export const factSchema = z
+  .object({
+    code: z.string().describe('a stable code, such as `broker_gone`'),
+    fields: z
+      .record(z.string(), z.union([z.string(), z.number(), z.null()]))
+      .describe('its subject and figures, such as `broker`; `null` where one is not known'),
+  })
+  .meta({ id: 'Finding' });
+export type Fact = z.output<typeof factSchema>;
+
+/** Returns a finding with the fields that its code has. Other properties of `from` are left out. */
+export function fact<C extends Code>(
+  code: C,
+  from: Readonly<Partial<Record<(typeof FACTS)[C][number], string | number | null | undefined>>>,
+): Fact {
+  const names: readonly (typeof FACTS)[C][number][] = FACTS[code];
+  return { code, fields: Object.fromEntries(names.map((name) => [name, from[name] ?? null])) };
+}

@@ -1,0 +1,162 @@
+// The checks of what clients see. They only word the conditions of the shards.
+import {
+  compareStrings,
+  hasFailingHandlers,
+  hasWorkerLabel,
+  isServing,
+  type ShardCause,
+} from '../../../../placement/model/index.ts';
+import { counted } from '../../../platform/text/counted.ts';
+import { firstLines, firstOf } from '../../../platform/text/lists.ts';
+import type { StateView } from '../../../state/index.ts';
+import { compareWaits, type CauseCount } from '../../../views/condition-counts.ts';
+import { causeText } from '../../../views/condition-text.ts';
+import type { Conditions } from '../../../views/conditions.ts';
+import { deployText, listDeploys } from '../../../views/deploys.ts';
+import { durationText } from '../../../views/index.ts';
+import { fact } from './facts.ts';
+import type { Finding } from './table.ts';
+
+const MAX_LINES = 5;
+
+const readTheLog = ({ broker }: CauseCount): string => `check the log of ${broker}`;
+const startOrWait = ({ broker }: CauseCount, { brokers }: StateView): string =>
+  hasWorkerLabel(brokers.get(broker ?? '')?.labels)
+    ? 'another worker takes over once the lease has ended'
+    : `start ${broker}, or another broker with a copy in sync`;
+
+/** By cause: what to do. */
+const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: StateView) => string>> = {
+  not_placed: () => 'evenkeel placement plan says what it waits for',
+  no_worker: () => 'start a worker',
+  awaits_disks: () => 'see the check restore',
+  owner_down: startOrWait,
+  owner_silent: startOrWait,
+  owner_lacks_records: () => 'start a broker with a copy in sync',
+  owner_cut_off: ({ broker }) => `start ${broker}, or check its way to the nodes`,
+  not_confirmed: readTheLog,
+  not_drained: readTheLog,
+  slow_activation: readTheLog,
+  unreported: readTheLog,
+  too_few_in_sync: () => 'start missing brokers, or lower minInSync',
+  appends_stall: ({ broker }) => `check the disks and links of ${broker} and its followers`,
+};
+
+/** Returns the checks `leaders`, `appends`, `workers` and `deploy`. All but the first are listed only while they apply. */
+export function serviceChecks(conditions: Conditions, counts: readonly CauseCount[]): Finding[] {
+  const { state, observed } = conditions;
+  const refusing = counts.filter(({ condition }) => condition === 'refusing_appends');
+  const deploys = listDeploys(state.brokers.values(), observed?.nowMs ?? state.timeMs);
+  const appends: Finding = {
+    name: 'appends',
+    ok: false,
+    detail: linesOf(refusing, state).join('; '),
+    shards: sum(refusing),
+    facts: refusing.map(factOf),
+  };
+  const deploy: Finding = {
+    name: 'deploy',
+    ok: true,
+    detail: firstLines(deploys.map(deployText), MAX_LINES).join('; '),
+    facts: deploys.map((row) => fact('deploy', row)),
+  };
+  return [
+    leadersCheck(counts, state),
+    ...[appends, workersCheck(conditions, counts), deploy].filter(({ detail }) => detail !== ''),
+  ];
+}
+
+function leadersCheck(counts: readonly CauseCount[], state: StateView): Finding {
+  const among = (...wanted: string[]): CauseCount[] =>
+    counts.filter(({ condition }) => wanted.includes(condition));
+  const [unserved, unknown, moving] = [
+    among('unserved'),
+    among('unknown'),
+    among('starting', 'handing_over'),
+  ];
+  const leaderless = sum(unserved) + sum(moving);
+  const parts = [
+    ...(leaderless > 0 ? [`${counted(leaderless, 'shard')} without a serving leader`] : []),
+    ...(moving.length > 0 ? [`${sum(moving)} of them moving to a leader`] : []),
+    ...(unknown.length > 0 ? [`${counted(sum(unknown), 'shard')} may not be served`] : []),
+    ...linesOf([...unserved, ...unknown], state),
+  ];
+  const all = among('unwanted').length === 0 ? 'every shard' : 'every shard that is wanted';
+  return {
+    name: 'leaders',
+    ok: unserved.length + unknown.length === 0,
+    ...(unserved.length === 0 && unknown.length > 0 && { unknown: true }),
+    detail: parts.join('; ') || `${all} has a serving leader`,
+    shards: sum(unserved.length > 0 ? unserved : unknown),
+    facts: [...unserved, ...unknown].map(factOf),
+  };
+}
+
+function workersCheck({ state, observed }: Conditions, counts: readonly CauseCount[]): Finding {
+  const errors = new Map(observed?.reports.map(({ broker, lastError }) => [broker, lastError]));
+  const sick = [...state.brokers.values()]
+    .filter((row) => isServing(row) && hasFailingHandlers(row))
+    .map(({ id }) => ({ broker: id, error: errors.get(id) ?? null }))
+    .sort((a, b) => compareStrings(a.broker, b.broker));
+  const example = sick.find(({ error }) => error !== null);
+  const failing = counts.filter(({ cause }) => cause === 'handler_fails');
+  const crashed = counts.filter(({ cause }) => cause === 'no_worker');
+  const unused = counts.filter(({ cause }) => cause === 'scaled_to_zero');
+  const problems = [
+    ...failing.map((count) => failingText(count, state)),
+    ...crashed.map(
+      ({ resource }) => `no worker of ${resource} runs, and the last did not stop cleanly: start a worker`,
+    ),
+  ];
+  if (sick.length > 0) {
+    const error = example ? ` (on ${example.broker}: ${example.error})` : '';
+    problems.push(
+      `handlers have failed on ${firstOf(sick.map(({ broker }) => broker))}${error}: read the log of each, and restart it once it is mended`,
+    );
+  }
+  const notes = unused.map(({ resource }) => `${resource} has no workers, and none has crashed`);
+  return {
+    name: 'workers',
+    ok: problems.length === 0,
+    detail: firstLines([...problems, ...notes], MAX_LINES).join('; '),
+    facts: [
+      ...[...failing, ...crashed, ...unused].map(factOf),
+      ...sick.map((row) => fact('worker_failing', row)),
+    ],
+  };
+}
+
+function failingText({ resource, shards, shard, broker }: CauseCount, { assignments }: StateView): string {
+  if (shards > 1) return `the handlers of ${shards} shards of ${resource} fail`;
+  const on = assignments.get(shard)?.failed?.on ?? [];
+  return on.length > 1
+    ? `the handler of ${shard} has failed on ${on.join(', ')}, so the fault may be the shard's`
+    : `the handler of ${shard} fails on ${broker}`;
+}
+
+/** Returns a line for each cause, which names the shard that has waited longest. */
+function linesOf(counts: readonly CauseCount[], state: StateView): string[] {
+  const longestFirst = counts.toSorted(compareWaits);
+  const lines = [...new Set(longestFirst.map(({ cause }) => cause))].map((cause) => {
+    const same = longestFirst.filter((count) => count.cause === cause);
+    const first = same[0]!;
+    const where = [
+      first.broker && `on ${first.broker}`,
+      first.forMs !== null && `for ${durationText(first.forMs)}`,
+    ].filter(Boolean);
+    const subject =
+      first.shard +
+      (where.length > 0 ? ` (${where.join(', ')})` : '') +
+      (sum(same) > 1 ? `, like ${sum(same) - 1} more` : '');
+    return [subject, causeText(first), ADVICE[cause]?.(first, state) ?? []].flat().join(': ');
+  });
+  return firstLines(lines, MAX_LINES);
+}
+
+function factOf(count: CauseCount): ReturnType<typeof fact> {
+  return fact(count.cause, count);
+}
+
+function sum(counts: readonly CauseCount[]): number {
+  return counts.reduce((all, { shards }) => all + shards, 0);
+}
