@@ -69,3 +69,10 @@ export function findingLines({ keptRecords, keptShards = [], waitsFor = [] }: No
     ...waitsFor.map(deployWaitText),
   ];
 }
+
+/** Completes a sentence about a broker that is away. */
+export function maintenanceText(row: Broker | undefined): string {
+  if (row?.maintenance === undefined) return '';
+  const { reason } = row.maintenance;
+  return ` during planned maintenance${reason === '' ? '' : ` (${reason})`}`;
+}

@@ -40,7 +40,7 @@ it('a shard is worded as the node has found it, unless that answer is out of dat
   expect(shardStateOf(failing)).toEqual({
     text: 'not served',
     tone: 'bad',
-    why: 'for 3.0 s: its handler fails: `no_room`',
+    why: 'for 3 s: its handler fails: `no_room`',
   });
   expect(
     [{}, { lacksCopy: true }, { isStale: true }].map((how) => shardStateOf(undefined, how).text),

@@ -5,6 +5,7 @@ import * as model from '../../placement/model/index.ts';
 import { tableOf } from '../support/field-docs.ts';
 import { methodReference, methodTable } from './api-reference.ts';
 import { commandReference, connectionOptions, serveOptions } from './command-reference.ts';
+import { causeTable, findingTable } from './condition-reference.ts';
 import { historyEvents, layoutEvents } from './event-reference.ts';
 import { finalActTable } from './final-act-reference.ts';
 import { LIMITS, limitTable } from './limit-reference.ts';
@@ -33,6 +34,8 @@ const SECTIONS: readonly Section[] = [
   ['cli.md', 'connection', connectionOptions],
   ['cli.md', 'final acts', finalActTable],
   ['cli.md', 'commands', commandReference],
+  ['../concepts/conditions.md', 'causes', causeTable],
+  ['../concepts/conditions.md', 'findings', findingTable],
   ['configuration.md', 'options', serveOptions],
   ['configuration.md', 'policy', () => tableOf(model.policyFields)],
   ['events.md', 'layout events', layoutEvents],

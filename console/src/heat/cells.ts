@@ -1,6 +1,6 @@
 import type { ShareRole, ShareRow } from '../../../placement/layout/index.ts';
 import type { Broker } from '../../../placement/model/index.ts';
-import { isGone, modesOf } from '../brokers/state.ts';
+import { isGone, isWorker, modesOf } from '../brokers/state.ts';
 import { href } from '../data/route.ts';
 import { compareNames, numberText, shortName } from '../ui/text.ts';
 
@@ -31,8 +31,11 @@ export interface HeatRow {
   readonly cell: (column: Column) => Cell;
 }
 
-/** Groups brokers by zone. `ids` is the order of the lists in each row. */
-export function columnsOf(ids: readonly string[], brokers: readonly Broker[]): Column[] {
+/** Groups brokers by zone, without the workers that have left and have no shards. `ids` is the order of the lists in each row. */
+export function columnsOf(
+  ids: readonly string[],
+  brokers: readonly (Broker & { readonly copies?: number })[],
+): Column[] {
   const rows = new Map(brokers.map((broker) => [broker.id, broker]));
   return ids
     .map((id, index): Column => {
@@ -40,6 +43,7 @@ export function columnsOf(ids: readonly string[], brokers: readonly Broker[]): C
       if (row === undefined) return { id, index, zone: null, mode: null, isGone: false };
       return { id, index, zone: row.zone, mode: modesOf(row)[0] ?? null, isGone: isGone(row) };
     })
+    .filter(({ id, ...column }) => !(column.isGone && isWorker(rows.get(id)!) && rows.get(id)?.copies === 0))
     .sort((a, b) => compareNames(a.zone ?? '', b.zone ?? '') || compareNames(a.id, b.id));
 }
 

@@ -267,4 +267,9 @@ export function Legend({ texts }: { readonly texts: Readonly<Record<string, stri
   );
 }
 
-export const COUNT_LEGEND = { under: 'below its floor', level: 'at its share', over: 'above its ceiling' };
+export const COUNT_LEGEND = {
+  under: 'below its floor',
+  level: 'at its share',
+  over: 'above its ceiling',
+  unserved: 'its leader is gone',
+};

@@ -29,7 +29,7 @@ export interface OwnedShard<Name extends string = string> {
   readonly signal: AbortSignal;
   /**
    * Always `true` if the resource is exclusive. Otherwise it says whether the worker has a lease and an open connection at
-   * the moment when you read it; if not, another worker may serve the shard too.
+   * the moment when you read it. That excludes nobody: during a failover, two workers can both be sure of one shard.
    */
   readonly sure: boolean;
 }

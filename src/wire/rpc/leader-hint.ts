@@ -30,9 +30,12 @@ export async function dueLater(context: RpcContext): Promise<DueRow[]> {
 }
 
 /** Returns the conditions of all shards, or of one. They are unknown unless a Raft leader replies soon. */
-export async function conditionsNow(context: RpcContext, shard?: string): Promise<Conditions> {
+export async function conditionsNow(
+  context: RpcContext,
+  shard?: string,
+  timeoutMs = Math.min(OBSERVE_MS, context.remainingMs() / 2),
+): Promise<Conditions> {
   const { node } = context;
-  const timeoutMs = Math.min(OBSERVE_MS, context.remainingMs() / 2);
   return new Conditions(node.state, await askObservations(node, timeoutMs, shard));
 }
 

@@ -208,7 +208,7 @@ describe('abandoning a log', () => {
 describe('explainShard', () => {
   it('describes where a shard is, what comes next and what it waits for', () => {
     const explained = explainShard(at({ inSync: ['b1'] }, { factor: 4 }), NO_REPORTS, 'stream:s/0');
-    expect(explained?.place[0]).toContain('b1 leads and serves it: it leads 1 of stream:s');
+    expect(explained?.place[0]).toContain('b1 leads and has confirmed it: it leads 1 of stream:s');
     expect(explained?.place).toContainEqual(
       expect.stringContaining('b2 (live, zone b) has a copy out of sync'),
     );

@@ -243,7 +243,7 @@ n1  127.0.0.1:7501  yes
     admin.node.serve('cluster.concerns', async () => concerns({ blocked }));
     const { out } = await run('cluster health');
     expect(out).toContain(
-      '[-] placement: shards wait for free capacity or for a broker: 1 no_destination, 2 no_room; stream:a/0: 2 copies (docs/guides/troubleshooting.md)\n',
+      '[-] placement: shards wait for free capacity or for a broker: 1 with nowhere to go, 2 without room; stream:a/0: 2 copies (docs/guides/troubleshooting.md)\n',
     );
   });
 
@@ -262,7 +262,7 @@ n1  127.0.0.1:7501  yes
         'b2 has not been heard for 5 s and counts as down in 1.5 s (docs/guides/brokers.md)\n',
     );
     expect(out).toContain(
-      '[-] leaders: 2 shards without a serving leader; start the brokers that have their copies: b3 is down, b2 is not heard (docs/guides/troubleshooting.md)\n',
+      '[-] leaders: 2 shards without a serving leader; stream:perf-quorum/2 (on b3, for 40 s): its owner is down: start b3, or another broker with a copy in sync; cache:kv/0 (on b2, for 5 s): its owner is not heard',
     );
     harness.ok({ type: 'setPolicy', expectedRevision: null, patch: { paused: true } });
     expect((await run('cluster health')).out).toMatch(
@@ -280,7 +280,7 @@ n1  127.0.0.1:7501  yes
     const { code, out } = await run('cluster health');
     expect(code).toBe(10);
     expect(out).toContain(
-      '2 for too long: stream:perf-quorum/0 has waited 42 s for b1 to confirm; check the log of b1 (docs/guides/troubleshooting.md)\n',
+      'stream:perf-quorum/0 (on b1, for 42 s): its owner does not confirm it: check the log of b1 (docs/guides/troubleshooting.md)\n',
     );
   });
 
@@ -330,7 +330,7 @@ describe('formats', () => {
     const { out } = await run('shard list --broker b2 -o json');
     const { revision, items, ...rest } = JSON.parse(out) as { revision: number; items: { shard: string }[] };
     expect(revision).toBe(2);
-    expect(rest).toEqual({ command: 'shard list', term: 3, leaderId: 'n1' });
+    expect(rest).toEqual({ command: 'shard list', term: 3, leaderId: 'n1', conditions: {} });
     expect(items.map(({ shard }) => shard)).toEqual(['cache:kv/0', 'stream:perf-quorum/0']);
     expect(items[1]).toEqual(assignment('stream:perf-quorum/0', ['b1', 'b2']));
   });
@@ -573,6 +573,7 @@ describe('writes', () => {
     }));
     const { out } = await run('shard explain perf-quorum/0');
     expect(out.split('\n').slice(3)).toEqual([
+      'it is served',
       'imported: this cluster has not moved it yet',
       'b1 leads and serves it: it leads 2 of stream:perf-quorum',
       'b2 has 1050 of 4000 records',

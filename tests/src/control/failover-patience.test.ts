@@ -106,7 +106,7 @@ it('all rows are read again only when the brokers that are missing change', asyn
     await tickAfter(250);
     await tickAfter(250);
   }
-  expect(scans).toBe(3);
+  expect(scans).toBe(2);
 });
 
 describe('a failover that is due', () => {

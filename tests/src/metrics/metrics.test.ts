@@ -113,10 +113,16 @@ describe('the alert rules', () => {
     const known = Object.keys(await series());
     const rules = readFileSync(join(DEPLOY, 'alerts.yml'), 'utf8');
     for (const [all, name, labels = ''] of rules.matchAll(/evenkeel_(\w+)(?:\{(.*?)\})?/g)) {
-      expect(
-        known.some((one) => one.startsWith(`${name}{`) && one.includes(labels)),
-        all,
-      ).toBe(true);
+      const [label, choices] = labels.split('=~');
+      const wanted = choices
+        ?.slice(1, -1)
+        .split('|')
+        .map((value) => `${label}="${value}"`) ?? [labels];
+      for (const each of wanted)
+        expect(
+          known.some((one) => one.startsWith(`${name}{`) && one.includes(each)),
+          all,
+        ).toBe(true);
     }
   });
 });

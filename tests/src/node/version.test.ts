@@ -108,6 +108,7 @@ it('the version comes back from a snapshot, and health shows a hold', async () =
     name: 'versions',
     ok: true,
     detail: expect.stringContaining('on hold at version 1'),
+    findings: [{ code: 'upgrade_unfinished', fields: { version: 1 } }],
   });
   await call('cluster.version.raise');
   await call('raft.snapshot', { member: 'n1' });

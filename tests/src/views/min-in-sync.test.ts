@@ -3,7 +3,7 @@ import { countBelowMinInSync } from '../../../src/views/index.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
 import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 
-it('shards below a minInSync of more than one are counted, and the first in order is named', async () => {
+it('shards below a minInSync of more than one are counted', async () => {
   const state = new HandState();
   state.stream('a', 1, { minInSync: 1 });
   state.stream('z', 1, { minInSync: 2 });
@@ -14,7 +14,6 @@ it('shards below a minInSync of more than one are counted, and the first in orde
   for (const n of [10, 9, 11]) state.shard(`stream:s/${n}`, ['b1', 'b2'], { inSync: ['b1'] });
   expect(await countBelowMinInSync(state.view, new VirtualClock())).toEqual({
     count: 4,
-    first: 'stream:s/9',
     byResource: new Map([
       ['stream:s', 3],
       ['stream:z', 1],

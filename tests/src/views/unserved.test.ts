@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PASSING, unservedReason } from '../../../src/views/unserved.ts';
+import { unservedReason } from '../../../src/views/unserved.ts';
 
 const served = { leader: 'b1', inSync: ['b1', 'b2'], state: 'active', epoch: 2 } as const;
 
@@ -12,6 +12,5 @@ it.each([
   ['not confirmed by its leader yet', { ...served, state: 'assigning' }, 'live', 'opening'],
   ['fenced for a hand-over', { ...served, state: 'draining' }, 'live', 'fenced'],
 ] as const)('a shard that is %s', (_, row, lifecycle, reason) => {
-  expect(unservedReason(row, (broker) => (broker === 'b1' ? lifecycle : 'live'))).toBe(reason);
-  if (reason !== null) expect(PASSING.has(reason)).toBe(['opening', 'fenced'].includes(reason));
+  expect(unservedReason(row, lifecycle && { lifecycle })).toBe(reason);
 });

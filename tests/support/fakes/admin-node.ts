@@ -91,6 +91,11 @@ export class HarnessNode implements ControlNode {
   async askLeader(method: string, params: unknown): Promise<never> {
     if (this.leaderId === null) throw new EvenkeelError('no_leader', 'no leader is known');
     const service = this.services.get(method);
+    // A test that gives concerns stands for a leader of release 0.3.0. Otherwise the leader has observed nothing.
+    if (service === undefined && method === 'shard.observations') {
+      if (this.services.has('cluster.concerns')) throw new EvenkeelError('unknown_method', method);
+      return { nowMs: this.state.timeMs, absent: [], reports: [], waits: [] } as never;
+    }
     if (service === undefined) throw new EvenkeelError('unavailable', `nobody serves ${method} here`);
     return (await service(params as never)) as never;
   }

@@ -9,6 +9,7 @@ import {
 import { counted } from '../../../platform/text/counted.ts';
 import { firstLines, firstOf } from '../../../platform/text/lists.ts';
 import type { StateView } from '../../../state/index.ts';
+import { maintenanceText } from '../../../views/broker-modes.ts';
 import { compareWaits, type CauseCount } from '../../../views/condition-counts.ts';
 import { causeText } from '../../../views/condition-text.ts';
 import type { Conditions } from '../../../views/conditions.ts';
@@ -141,7 +142,7 @@ function linesOf(counts: readonly CauseCount[], state: StateView): string[] {
     const same = longestFirst.filter((count) => count.cause === cause);
     const first = same[0]!;
     const where = [
-      first.broker && `on ${first.broker}`,
+      first.broker && `on ${first.broker}${maintenanceText(state.brokers.get(first.broker))}`,
       first.forMs !== null && `for ${durationText(first.forMs)}`,
     ].filter(Boolean);
     const subject =

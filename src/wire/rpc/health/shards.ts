@@ -13,7 +13,7 @@ import {
 } from '../../../../placement/model/index.ts';
 import type { Concerns } from '../../../node/index.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../../state/index.ts';
-import { isMissing } from '../../../views/broker-modes.ts';
+import { isMissing, maintenanceText } from '../../../views/broker-modes.ts';
 import {
   countCauses,
   countLoads,
@@ -132,12 +132,6 @@ function brokersWith(state: StateView, matches: (row: BrokerRow) => boolean): Br
 function absenceText(row: BrokerRow): string {
   const gone = row.lifecycle === 'left' ? 'has left' : 'is down';
   return `${row.id} ${isServing(row) ? 'is behind' : gone}${maintenanceText(row)}`;
-}
-
-function maintenanceText(row: BrokerRow | undefined): string {
-  if (row?.maintenance === undefined) return '';
-  const { reason } = row.maintenance;
-  return ` during planned maintenance${reason === '' ? '' : ` (${reason})`}`;
 }
 
 const shardsText = (count: number): string => (count === 1 ? '1 shard' : `${count} shards`);

@@ -48,7 +48,7 @@ async function clusterChecks(context: RpcContext): Promise<Finding[]> {
     historyChecks(node, timeoutMs),
     versionChecks(node, timeoutMs),
     askConcerns(context),
-    conditionsNow(context),
+    conditionsNow(context, undefined, timeoutMs),
   ]);
   const ofMembers = memberChecks(node, members, disks);
   const hasQuorum = ofMembers.some(({ name, ok }) => name === 'leader' && ok);

@@ -80,7 +80,7 @@ describe('a decision explains', () => {
     expect(steps[0]?.why).toMatchObject({
       rule: 'surplus',
       detail:
-        'it has more copies than its replication factor (objective unmet); ' +
+        'it has more copies than its replication factor; ' +
         'b3 has 3 of stream:x (floor 2, ceiling 2) and 3 in all (2 to 2)',
     });
   });
@@ -97,9 +97,7 @@ describe('a decision explains', () => {
     expect(steps).toMatchObject([{ step: 'join', to: 'b1' }]);
     expect(steps[0]?.why).toEqual({
       rule: 'zone',
-      detail: expect.stringContaining(
-        'too many of its copies are in one zone (objective zoneViolations); a2 has 1 of',
-      ),
+      detail: expect.stringContaining('too many of its copies are in one zone; a2 has 1 of'),
       rejected: [
         { broker: 'a3', by: 'zone a is at its limit of 1' },
         { broker: 'a1', by: 'has a copy' },

@@ -117,7 +117,7 @@ it('the life of a shard is told in these words', () => {
     "shards_placed | stream:s | 0
     out_of_sync | b2 | stream:s | 0 | the copy on b2, as b1 reports
     in_sync | b2 | stream:s | 0 | the copy on b2, as b1 reports
-    layout_made | b1 | layout 1: leader moves 0, copies 0 | broker_drained b1
+    layout_made | b1 | layout 1: leader moves 0, copies 0 | broker drained b1
     move_started | b1,b2 | stream:s | 0 | leader b1 -> b2 | drain, layout 1: by the test
     move_abandoned | b1,b2 | stream:s | 0 | leader b1 -> b2 | by the test
     move_started | b1,b2 | stream:s | 0 | leader b1 -> b2

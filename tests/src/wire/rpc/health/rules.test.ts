@@ -34,6 +34,16 @@ it.each<[string, boolean, Partial<RulesRow>[], RegExp]>([
 ])('if %s, the health check of constraints is ok: %s', (_, ok, rows, detail) => {
   const kept = { brokersLacking: 0, misplaced: 0, ledElsewhere: 0 };
   expect(rulesChecks(rows.map((row, n) => ({ resource: `r${n}`, ...kept, ...row })))).toEqual([
-    { name: 'constraints', ok, detail: expect.stringMatching(detail) as string },
+    {
+      name: 'constraints',
+      ok,
+      detail: expect.stringMatching(detail) as string,
+      facts: rows
+        .filter(({ misplaced }) => misplaced > 0)
+        .map((row) => ({
+          code: 'constraints_unmet',
+          fields: expect.objectContaining({ misplaced: row.misplaced }),
+        })),
+    },
   ]);
 });

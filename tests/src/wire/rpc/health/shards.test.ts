@@ -242,7 +242,7 @@ describeCheck('placement', [
   [
     'shards are blocked too',
     false,
-    '2 no_room, 1 zones; stream:s/0: full',
+    '2 without room, 1 zones; stream:s/0: full',
     () => told({ unapproved, blocked }),
   ],
   [
@@ -289,10 +289,10 @@ describeCheck('appends', [
   [
     'a shard is below minInSync',
     false,
-    /^stream:s\/0 has too few/,
+    /^stream:s\/0 .*: fewer copies are in sync/,
     () => [needsTwo(), s0({ inSync: ['b1'] })],
   ],
-  ['two shards are', false, /^stream:s\/0 and 1 more have/, () => [state.shards(2, ['b1']), needsTwo()]],
+  ['two shards are', false, /^stream:s\/0 .*like 1 more: fewer/, () => [state.shards(2, ['b1']), needsTwo()]],
 ]);
 
 const evicted = (agoMs: number) => gone({ evicted: 'unresponsive', downSinceMs: NOW_MS - agoMs });

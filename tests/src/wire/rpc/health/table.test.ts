@@ -23,6 +23,7 @@ it('a failed check carries its row, whatever command its detail quotes', () => {
     name: 'brokers',
     ok: false,
     detail: `${detail} (docs/guides/brokers.md)`,
+    summary: detail,
     severity: 'risk',
     guide: 'brokers',
     command: 'evenkeel broker list',
