@@ -100,7 +100,7 @@ export interface RunningNode extends DeprecatedNames {
   readonly address: string;
   readonly peerAddress: string;
   /** Returns what `GET /metrics` answers. */
-  metricsText(): Promise<string>;
+  metricsText?(): Promise<string>;
   /** Reads the TLS files now, and logs the outcome. The node also does that within a second of a change. */
   reloadKeys(): Promise<void>;
   /** Transfers the leadership if it has it, sends its clients to other nodes and closes everything. */

@@ -27,7 +27,7 @@ export async function watchTruth(
   const checks = new TruthChecks();
 
   const request = (view: PlacementView, row: AssignmentRow): Promise<boolean> => {
-    if (service?.has(row.shard) === true) return service.request(row.shard, REQUEST_MS);
+    if (service?.has(row.shard) === true) return service.request(row, REQUEST_MS);
     const [id, value] = [shardIdOf(row), `probe ${Math.round(world.nowMs)}`];
     const waitMs = row.inSync.reduce((sum, each) => sum + cluster.disk(each).longestSyncMs, REQUEST_MS);
     const address = view.addressOf(id);

@@ -80,7 +80,7 @@ async function bootNode(context: BootContext): Promise<Member> {
     raft,
     clock: process.clock,
     copies,
-    metricsText: () => running.metricsText(),
+    metricsText: () => running.metricsText!(),
   });
 }
 

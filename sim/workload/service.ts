@@ -3,6 +3,7 @@ import { connectRouter, joinCluster, type Router, type Target, type Worker } fro
 import { shardOf } from '../../src/client/keys.ts';
 import { EvenkeelError } from '../../src/errors.ts';
 import { sleep } from '../../src/platform/waits.ts';
+import type { AssignmentRow } from '../../src/state/index.ts';
 import { OwnerChecks, type Claim } from '../checks/owners.ts';
 import type { VirtualCluster } from '../cluster.ts';
 import { CACHE, SERVICE } from '../scenario.ts';
@@ -31,6 +32,9 @@ interface Traits {
 }
 
 /** By shard: a key of it. */
+/** How long a request that skips the router may take. */
+const STRAIGHT_MS = 100;
+
 const KEYS = new Map(Array.from({ length: 20 * SHARDS }, (_, n) => [shardOf(`k${n}`, SHARDS), `k${n}`]));
 
 interface Life {
@@ -72,22 +76,26 @@ export class Service {
     return [SERVICE, CACHE].some((name) => shard.startsWith(`stream:${name}/`));
   }
 
-  /** Sends a request to a shard through a router, which no fault hits. Returns whether a worker has done the work. */
-  async request(shard: string, timeoutMs: number): Promise<boolean> {
+  /**
+   * Sends a request to a shard through a router, which no fault hits. Returns whether a worker has done the work.
+   * A router judges shards as the nodes do, so if it fails, the request goes straight to the owner in the row.
+   */
+  async request({ shard, leader: owner }: AssignmentRow, timeoutMs: number): Promise<boolean> {
     const router = await (this.#router ??= this.#connect());
     if (router === null) this.#router = null;
     const { resource, number } = splitShard(shard);
     const key = KEYS.get(number)!;
-    const attempt = async ({ leader }: Target): Promise<true> => {
+    const attempt = async ({ leader }: Pick<Target, 'leader'>): Promise<true> => {
       const life = this.#lives.get(leader.slice('w-'.length));
       if (life?.process.stalled === true) await new Promise(() => {});
       if (life?.process.alive !== true || life.worker === null)
         throw new EvenkeelError('unavailable', 'nothing listens');
       return life.worker.run(resource, key, () => true);
     };
-    return (
-      (await router?.send(resource, key, attempt, { timeoutMs, idempotent: true }).catch(refused)) ?? false
-    );
+    if (await router?.send(resource, key, attempt, { timeoutMs, idempotent: true }).catch(refused))
+      return true;
+    const straight = attempt({ leader: owner }).catch(refused);
+    return (await Promise.race([straight, this.#cluster.world.pause(STRAIGHT_MS)])) === true;
   }
 
   #connect(): Promise<Router | null> {

@@ -2,6 +2,7 @@ import { isServing } from '../../placement/model/index.ts';
 import type { Observations, ParamsOf } from '../node/index.ts';
 import { assignmentWithId, type BrokerRow, type StateView } from '../state/index.ts';
 import type { BrokerTimings } from './brokers/timings.ts';
+import type { Unserved } from './brokers/unserved-shards.ts';
 import type { LeaderTerm } from './leader-term.ts';
 
 /** The most waits in an answer. The oldest are among them, so a shard that waits too long is never overlooked. */
@@ -32,12 +33,21 @@ export function observe(
     room -= report.unserved.reduce((sum, { shards }) => sum + shards.length, 0);
   }
   const { unserved } = leaderTerm;
-  const waits: [string, number][] = [];
-  for (const wait of shard === undefined ? unserved.list() : [unserved.get(shard) ?? []].flat()) {
-    // The row of the owner says since when it is down.
-    if (wait.cause !== 'owner_down' && waits.push([wait.shard, nowMs - wait.sinceMs]) === MAX_WAITS) break;
-  }
+  const waits = waitsOf(shard === undefined ? unserved.list() : [unserved.get(shard) ?? []].flat(), nowMs);
   return { nowMs, absent: owners.flatMap((owner) => absenceOf(leaderTerm, owner, timings)), reports, waits };
+}
+
+/** Shards that are opening come first, because their time decides their condition. */
+function waitsOf(unserved: Iterable<Unserved>, nowMs: number): [string, number][] {
+  const opening: [string, number][] = [];
+  const others: [string, number][] = [];
+  for (const { shard, cause, sinceMs } of unserved) {
+    // The row of the owner says since when it is down.
+    if (cause === 'owner_down') continue;
+    const list = cause === 'opening' ? opening : others;
+    if (list.length < MAX_WAITS) list.push([shard, nowMs - sinceMs]);
+  }
+  return [...opening, ...others].slice(0, MAX_WAITS);
 }
 
 function absenceOf({ liveness }: LeaderTerm, row: BrokerRow, timings: BrokerTimings): Observations['absent'] {

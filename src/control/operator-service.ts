@@ -18,7 +18,7 @@ import type {
   BrokerContacts,
 } from '../node/index.ts';
 import { ERRORS, EvenkeelError, notFound, type ErrorCode } from '../errors.ts';
-import type { StateView } from '../state/index.ts';
+import { shardIdOf, type AssignmentRow, type StateView } from '../state/index.ts';
 import { adopt } from './adopt.ts';
 import { cancelAll } from './cancel-all.ts';
 import { observe } from './observations.ts';
@@ -219,7 +219,7 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
     shard,
     assignment: row === undefined ? null : assignmentRow(row),
     decision: row?.decision ?? null,
-    place: answer.place,
+    place: [...answer.place, ...(row ? keptCopiesOf(state, row) : [])],
     moves: answer.moves,
     offsets: leaderTerm.reports.offsets(shard),
     ...(copies.length > 0 && { copies: Object.fromEntries(copies.map(({ broker, end }) => [broker, end])) }),
@@ -256,4 +256,10 @@ function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContact
       heardAgoMs: Math.round(liveness.silentForMs(row.id, row.incarnation)),
     }));
   return { nowMs: leaderTerm.nowMs(), brokers };
+}
+
+function keptCopiesOf({ brokers }: StateView, row: AssignmentRow): string[] {
+  return [...brokers.values()]
+    .filter(({ kept }) => kept?.shards.includes(shardIdOf(row)))
+    .map(({ id }) => `${id} keeps a copy aside, which may have acknowledged records that the shard lacks`);
 }

@@ -72,7 +72,6 @@ export interface RegisterAnswer {
   readonly marginMs: number;
   readonly lifecycle: Lifecycle;
   readonly revision: number;
-  readonly leaseFromRevision?: number;
   /** For the node that has the connection. It is not sent to the broker. */
   readonly session: SessionRef;
 }
@@ -94,6 +93,7 @@ export interface HeartbeatAnswer {
   readonly leaseMs: number;
   readonly term: number;
   readonly loadReportMs?: number;
+  readonly leaseFromRevision?: number;
 }
 
 export interface ShardReportParams extends OffsetReport {

@@ -199,8 +199,6 @@ export type ShardResult = 'accepted' | 'stale' | 'not_leader' | 'unknown_shard';
 /** The fields of each response, by request. */
 export interface BrokerAnswers {
   readonly register: {
-    /** With `revivable`: a heartbeat renews the lease only once the broker's watch has reached this revision. */
-    readonly leaseFromRevision?: number;
     /** Tells this cluster from others with the same id. `null`: it has none before its next new registration. */
     readonly lineage: number | null;
     readonly incarnation: number;
@@ -221,6 +219,8 @@ export interface BrokerAnswers {
     readonly term: number;
     /** How often to report loads and sizes, ms. Absent: this cluster takes none. */
     readonly loadReportMs?: number;
+    /** A `revivable` worker whose lease has ended takes a new one only once its watch has reached this revision. */
+    readonly leaseFromRevision?: number;
   };
   readonly watch: { readonly watchId: number; readonly revision: number };
   readonly unwatch: Readonly<Record<string, never>>;

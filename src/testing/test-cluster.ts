@@ -216,7 +216,7 @@ class LocalCluster implements TestCluster {
     for (let after: string | null | undefined; after !== null;) {
       const page: AdminResult<'shard.list'> = await this.admin.call('shard.list', after ? { after } : {});
       for (const row of page.items) {
-        const why = this.#whyNotServed(row);
+        const why = this.#whyNotServed(row, page.conditions?.[row.shard]?.cause);
         if (why !== null) return why;
       }
       after = page.next;
@@ -224,11 +224,11 @@ class LocalCluster implements TestCluster {
     return placement.paused || placement.level === true ? null : 'the shards are not balanced yet';
   }
 
-  #whyNotServed({ shard, leader, state, epoch, move }: Row): string | null {
+  #whyNotServed({ shard, leader, state, epoch, move }: Row, cause: string | null = null): string | null {
     if (state !== 'active' || move !== null) return `${shard} is still being handed over`;
     // Of a worker in another process, only the cluster's word is known.
     const worker = this.#workers.get(leader);
-    if (worker === undefined) return null;
+    if (worker === undefined) return cause && `${shard} is not served by ${leader}: ${cause}`;
     if (!worker.isPresent) return `${shard} is assigned to ${leader}, which has stopped or is cut off`;
     return worker.active.get(shard) === epoch ? null : `${leader} has not activated ${shard}`;
   }

@@ -9,6 +9,7 @@ export const SHARD_PROBLEMS = [
   'fenced',
   'too_few_in_sync',
   'handler_failed',
+  'see_condition',
 ] as const;
 export type ShardProblem = (typeof SHARD_PROBLEMS)[number];
 

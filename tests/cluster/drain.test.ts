@@ -68,7 +68,7 @@ describe('a drain on a real quorum', () => {
     expect(drain.running).toBe(true);
     const health = await stage.cluster.cli('cluster', 'health');
     expect(health.code).toBe(10);
-    expect(health.stdout).toMatch(/^\[-\] placement: .*: 2 no_room; stream:s\/\d: .*missing/m);
+    expect(health.stdout).toMatch(/^\[-\] placement: .*: 2 without room; stream:s\/\d: .*missing/m);
     await stage.join({ id: 'b4' });
     expect((await drain.exited).code).toBe(0);
     expect(drain.stderr).toMatch(/waiting, no_room: .*maxShards.*missing/);

@@ -43,7 +43,7 @@ describe('reference brokers under load', () => {
     const { shard } = (await rig.rows()).find(({ replicas }) => replicas.includes('b1'))!;
     const { code, stderr } = await rig.cluster.cli('broker', 'append', shard, 'x');
     expect([code, stderr]).toEqual([5, expect.stringContaining('too_few_in_sync')]);
-    expect(await health()).toContain('and 2 more have too few copies in sync');
+    expect(await health()).toContain('like 2 more: fewer copies are in sync than minInSync');
     await metric(/^evenkeel_placement_below_min_in_sync\S* 3$/m);
     await rig.startBroker('b1');
     expect(await rig.verify()).toEqual([]);

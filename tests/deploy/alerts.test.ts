@@ -17,7 +17,7 @@ it('the alerts fire in their cases, and only then', () => {
 
 it.each(SCENES)('with the metrics of a real node, these alerts fire when $name: $alerts', async (scene) => {
   const world = await played(scene);
-  const samples = (await world.outcome(world.nodes[0]!.running.metricsText())).matchAll(
+  const samples = (await world.outcome(world.nodes[0]!.running.metricsText!())).matchAll(
     /^(evenkeel_\w+)\{(.*)\} ([\d.]+)$/gm,
   );
   const series = [

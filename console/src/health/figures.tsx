@@ -43,11 +43,19 @@ function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly pla
   const unwanted = sum(scaledToZero.map(({ fields }) => Number(fields['shards'])));
   const unhealthy = href('shards', { unhealthy: 'yes' });
   const affected = href('shards', { affected: 'yes' });
+  const refusals = refusing > 0 && (
+    <Figure label="Refusing appends" value={numberText(refusing)} tone="bad" href={affected}>
+      shards lack copies in sync, or stall
+    </Figure>
+  );
   if (!checks.some(({ name, unknown }) => name === 'leaders' && unknown !== true))
     return (
-      <Figure label="Shards served" value="unknown" tone="warn">
-        {numberText(placed)} are placed
-      </Figure>
+      <>
+        <Figure label="Shards served" value="unknown" tone="warn">
+          {numberText(placed)} are placed
+        </Figure>
+        {refusals}
+      </>
     );
   return (
     <>
@@ -68,11 +76,7 @@ function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly pla
               : 'all of them'}
         </Figure>
       )}
-      {refusing > 0 && (
-        <Figure label="Refusing appends" value={numberText(refusing)} tone="bad" href={affected}>
-          shards lack copies in sync, or stall
-        </Figure>
-      )}
+      {refusals}
       <Figure
         label="Shards that lack a copy"
         value={numberText(short)}

@@ -1,5 +1,5 @@
 import type { ShareRole, ShareRow } from '../../../placement/layout/index.ts';
-import type { Broker } from '../../../placement/model/index.ts';
+import { hasDeparted, type Broker } from '../../../placement/model/index.ts';
 import { isGone, isWorker, modesOf } from '../brokers/state.ts';
 import { href } from '../data/route.ts';
 import { compareNames, numberText, shortName } from '../ui/text.ts';
@@ -13,6 +13,8 @@ export interface Column {
   /** Why it has no usual share, if so. */
   readonly mode: string | null;
   readonly isGone: boolean;
+  /** It is gone, and not because its service was scaled down. */
+  readonly isLost: boolean;
 }
 
 export interface Cell {
@@ -34,14 +36,15 @@ export interface HeatRow {
 /** Groups brokers by zone, without the workers that have left and have no shards. `ids` is the order of the lists in each row. */
 export function columnsOf(
   ids: readonly string[],
-  brokers: readonly (Broker & { readonly copies?: number })[],
+  brokers: readonly (Broker & { readonly copies?: number | undefined })[],
 ): Column[] {
   const rows = new Map(brokers.map((broker) => [broker.id, broker]));
   return ids
     .map((id, index): Column => {
       const row = rows.get(id);
-      if (row === undefined) return { id, index, zone: null, mode: null, isGone: false };
-      return { id, index, zone: row.zone, mode: modesOf(row)[0] ?? null, isGone: isGone(row) };
+      if (row === undefined) return { id, index, zone: null, mode: null, isGone: false, isLost: false };
+      const isLost = isGone(row) && !(isWorker(row) && hasDeparted(row));
+      return { id, index, zone: row.zone, mode: modesOf(row)[0] ?? null, isGone: isGone(row), isLost };
     })
     .filter(({ id, ...column }) => !(column.isGone && isWorker(rows.get(id)!) && rows.get(id)?.copies === 0))
     .sort((a, b) => compareNames(a.zone ?? '', b.zone ?? '') || compareNames(a.id, b.id));
@@ -72,11 +75,10 @@ function countCell(row: ShareRow, role: ShareRole, column: Column): Cell {
   const count = row.counts[index] ?? 0;
   const text = numberText(count);
   const has = `${id} ${role === 'leaders' ? 'leads' : 'has'} ${text}`;
-  // Nobody serves the shards that a lost broker still leads.
   if (column.isGone)
     return {
       text,
-      look: role === 'leaders' && count > 0 ? 'unserved' : 'gone',
+      look: role === 'leaders' && count > 0 && column.isLost ? 'lost' : 'gone',
       description: `${has}, and is gone`,
     };
   const offset = offsetOf(row, index);

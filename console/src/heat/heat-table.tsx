@@ -271,5 +271,5 @@ export const COUNT_LEGEND = {
   under: 'below its floor',
   level: 'at its share',
   over: 'above its ceiling',
-  unserved: 'its leader is gone',
+  lost: 'its leader is gone',
 };

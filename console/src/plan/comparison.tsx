@@ -37,7 +37,10 @@ export interface Sides {
 export function Comparison({ before, after, more }: Sides): JSX.Element {
   return (
     <>
-      <div class="comparison" style={{ '--brokers': after.brokers.length }}>
+      <div
+        class="comparison"
+        style={{ '--brokers': after.brokers.length, '--column': after.size || after.load ? '84px' : '50px' }}
+      >
         <Half title="Now" side={before} isLinked />
         <Half title="After" side={after} isLinked={false} />
       </div>

@@ -6,7 +6,7 @@ import { Table } from '../ui/table.tsx';
 import { counted, numberText } from '../ui/text.ts';
 
 const CAUSES: Readonly<Record<CopyCause, string>> = {
-  drain: 'Needed: they leave a broker',
+  drain: 'Needed: one for each copy on a broker that drains',
   repair: 'Needed: they replace lost copies',
   zones: 'Optional: they mend a zone rule',
   levelling: 'Optional: they level counts or disks',

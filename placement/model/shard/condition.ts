@@ -46,7 +46,7 @@ export const SHARD_CAUSES = {
     says: 'its owner is not heard, but needs no lease and may serve on',
   },
   unreported: { condition: 'unknown', says: 'its owner has more unserved shards than it can report' },
-  no_quorum: { condition: 'unknown', says: 'this node is out of touch with a quorum' },
+  no_quorum: { condition: 'unknown', says: 'this node gets no answer from a Raft leader' },
 } as const satisfies Record<string, { readonly condition: Condition; readonly says: string }>;
 export type ShardCause = keyof typeof SHARD_CAUSES;
 export const SHARD_CAUSE_CODES = Object.keys(SHARD_CAUSES) as [ShardCause, ...ShardCause[]];

@@ -37,6 +37,7 @@ export class BrokerClient {
   readonly view: BrokerView;
   readonly #id: string;
   readonly #seesOtherBrokers: boolean;
+  readonly #isRevivable: boolean;
   readonly #clock: Clock;
   readonly #handlers: BrokerClientHandlers;
   readonly #unserved: () => Iterable<UnservedShard>;
@@ -55,6 +56,7 @@ export class BrokerClient {
     const subprotocol = given.encoding === 'json' ? JSON_SUBPROTOCOL : MSGPACK_SUBPROTOCOL;
     this.#id = registration.id;
     this.#seesOtherBrokers = given.otherBrokers ?? true;
+    this.#isRevivable = given.revivable === true;
     this.#clock = connecting.clock;
     this.#handlers = handlers;
     this.#unserved = given.unserved ?? (() => []);
@@ -313,7 +315,7 @@ export class BrokerClient {
       lease: this.#lease,
       registered,
       fields: () => unservedFields(this.#unserved()),
-      seen: () => this.view.revision,
+      lags: (revision) => this.#isRevivable && this.view.revision < revision,
       onAnswer: (answer) => {
         this.#lifecycle = answer.lifecycle;
         this.#handlers.onHeartbeat?.(answer);

@@ -16,8 +16,8 @@ interface HeartbeatOptions {
   readonly registered: BrokerAnswers['register'];
   /** Returns the further fields of a heartbeat. */
   readonly fields: () => object;
-  /** The revision that the broker's view has reached. */
-  readonly seen: () => number;
+  /** Whether the broker's view is too old for a lease from this revision on. */
+  readonly lags: (revision: number) => boolean;
   readonly onAnswer: (answer: BrokerAnswers['heartbeat']) => void;
   /** This connection renews no lease any more. */
   readonly onUseless: () => void;
@@ -27,16 +27,16 @@ interface HeartbeatOptions {
 export class Heartbeats {
   readonly #options: HeartbeatOptions;
   #unanswered = 0;
-  #answeredAtMs: number;
-  /** An answer has renewed no lease, because the view may have had shards that the broker has lost. */
-  #awaitsView = false;
+  #renewedAtMs: number;
+  /** Set while answers renew no lease, because the view may have shards that the broker has lost. */
+  #awaitedRevision: number | null = null;
   /** Set from `start` to `stop`. */
   readonly #timer: ResettableTimer;
 
   constructor(options: HeartbeatOptions) {
     this.#options = options;
     this.#timer = new ResettableTimer(options.clock);
-    this.#answeredAtMs = options.clock.now();
+    this.#renewedAtMs = options.clock.now();
   }
 
   start(): void {
@@ -49,22 +49,18 @@ export class Heartbeats {
 
   /** Call this when the view has changed. */
   viewChanged(): void {
-    if (!this.#awaitsView || !this.#mayRenew) return;
-    this.#awaitsView = false;
+    if (this.#awaitedRevision === null || this.#options.lags(this.#awaitedRevision)) return;
+    this.#awaitedRevision = null;
     this.#beat();
   }
 
-  get #mayRenew(): boolean {
-    return this.#options.seen() >= (this.#options.registered.leaseFromRevision ?? 0);
-  }
-
   #beat(): void {
-    const { clock, connection, lease, registered, onAnswer, onUseless } = this.#options;
+    const { clock, connection, lease, registered, lags, onAnswer, onUseless } = this.#options;
     const { incarnation, heartbeatMs, leaseMs, marginMs } = registered;
     this.#timer.set(() => this.#beat(), heartbeatMs);
-    // Change to another node if this one is silent, or has not reached a leader for a whole lease.
+    // Change to another node if this one is silent, or has brought no renewal for a whole lease.
     const deafMs = clock.now() - connection.heardAtMs;
-    if (deafMs > leaseMs / 2 || clock.now() - this.#answeredAtMs > leaseMs) {
+    if (deafMs > leaseMs / 2 || clock.now() - this.#renewedAtMs > leaseMs) {
       onUseless();
       return;
     }
@@ -74,9 +70,13 @@ export class Heartbeats {
     const answered = (answer: BrokerAnswers['heartbeat']): void => {
       if (!this.#timer.isSet) return;
       this.#unanswered--;
-      this.#answeredAtMs = clock.now();
-      this.#awaitsView = !this.#mayRenew;
-      if (!this.#awaitsView) lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs });
+      // Nobody is declared down while its lease runs.
+      const from = lease.isValid() ? 0 : (answer.leaseFromRevision ?? 0);
+      this.#awaitedRevision = lags(from) ? from : null;
+      if (this.#awaitedRevision === null) {
+        this.#renewedAtMs = clock.now();
+        lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs });
+      }
       onAnswer(answer);
     };
     const refused = (error: unknown): void => {

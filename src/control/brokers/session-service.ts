@@ -1,4 +1,4 @@
-import { hasFeature, mayRevive } from '../../../placement/model/index.ts';
+import { hasFeature, hasWorkerLabel, mayRevive } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type {
@@ -260,6 +260,8 @@ export async function heartbeat(
     leaseMs: timings.leaseMs,
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
+    // It may have been revived, and the shards that it lost before that are older than its row.
+    ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),
   };
 }
 
@@ -331,7 +333,7 @@ function currentRow(state: StateView, broker: string, incarnation: number): Brok
 /** Opens a session of a registered broker, and returns what the broker needs to know. */
 function openSession(
   leaderTerm: LeaderTerm,
-  { row, params: { nonExclusive, revivable } }: { readonly row: BrokerRow; readonly params: RegisterParams },
+  { row, params: { nonExclusive } }: { readonly row: BrokerRow; readonly params: RegisterParams },
   timings: BrokerTimings,
   { revision, origin }: Pick<StateView, 'revision' | 'origin'>,
 ): RegisterAnswer {
@@ -348,8 +350,6 @@ function openSession(
     lifecycle: row.lifecycle,
     revision,
     lineage: origin.lineage ?? null,
-    // An earlier attempt may have revived it, and the shards that it lost before that are older than its row.
-    ...(revivable && { leaseFromRevision: row.revision }),
     session,
   };
 }

@@ -17,6 +17,8 @@ export interface Unserved {
   /** A fence and the opening after it count as one wait, `opening`. */
   readonly cause: ShardCause;
   readonly sinceMs: number;
+  /** Whether its row is `active`. While it is not, `sinceMs` stays, whatever the causes are. */
+  readonly isActive: boolean;
   /** When a failover stops waiting for the planner; `null` while no step is possible. */
   failoverAtMs: number | null;
 }
@@ -74,8 +76,11 @@ export class UnservedShards {
     // Each restart of a leader opens an epoch, but the outage is still the same.
     const isSameOutage = same?.epoch === epoch || (same?.leader === leader && isAsked);
     const failoverAtMs = (isSameOutage ? same?.failoverAtMs : null) ?? null;
-    const entry = { shard, leader, epoch, cause, sinceMs: same?.sinceMs ?? this.#nowMs(), failoverAtMs };
-    if (same === undefined) this.#all.delete(shard);
+    const isActive = state === 'active';
+    // An owner that crashes again and again gets no more time to confirm.
+    const sinceMs = (isActive || known?.isActive !== false ? same : known)?.sinceMs ?? this.#nowMs();
+    const entry = { shard, leader, epoch, cause, sinceMs, isActive, failoverAtMs };
+    if (sinceMs !== known?.sinceMs) this.#all.delete(shard);
     this.#all.set(shard, entry);
     if (isVacant(this.#state, row)) this.#vacant.set(shard, entry);
     else this.#vacant.delete(shard);

@@ -150,7 +150,7 @@ describe("operators' requests to the leader", () => {
       shard,
       assignment: { leader: row()?.leader },
       decision: { rule: expect.any(String), detail: expect.any(String) },
-      place: [expect.stringMatching(/leads and serves it/), expect.any(String), expect.any(String)],
+      place: [expect.stringMatching(/leads and has confirmed it/), expect.any(String), expect.any(String)],
       next: [],
       waiting: [],
     });

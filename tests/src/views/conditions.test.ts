@@ -52,7 +52,7 @@ describe('every surface says the same', () => {
     expect([leaders?.ok, leaders?.unknown]).toEqual([isWell, condition === 'unknown' || undefined]);
     if (!isWell && cause !== 'no_quorum')
       expect(leaders?.findings).toMatchObject([{ code: cause, fields: { shards } }]);
-    expect(await world.outcome(world.nodes[0]!.running.metricsText())).toContain(
+    expect(await world.outcome(world.nodes[0]!.running.metricsText!())).toContain(
       `evenkeel_shards{condition="${condition}",node="n1"} ${shards}\n`,
     );
 
@@ -184,4 +184,12 @@ it('a deploy is named by status and health, and by the worker that it keeps shar
   expect((await world.call('cluster.health', {})).checks).toContainEqual(
     expect.objectContaining({ name: 'deploy', ok: true, findings: [{ code: 'deploy', fields: deploy }] }),
   );
+});
+
+it('without a quorum, resolve still names no owner that has stopped', async () => {
+  const world = await played(SCENES.find(({ cause }) => cause === 'scaled_to_zero')!);
+  world.nodes.slice(1).forEach((life) => world.kill(life));
+  await world.advance(10_000);
+  const asked = world.call('resolve', { name: 'jobs', key: 'k', ...LOCAL });
+  await expect(asked).rejects.toMatchObject({ code: 'unavailable' });
 });

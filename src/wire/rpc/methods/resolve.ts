@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { EvenkeelError } from '../../../errors.ts';
+import { Conditions } from '../../../views/index.ts';
 import { checkServed, leaderOf } from '../../broker/resolve.ts';
 import { conditionsNow } from '../leader-hint.ts';
 import { defineRead } from '../method.ts';
@@ -37,7 +38,8 @@ const resolve = defineRead({
     // The row may have changed meanwhile.
     const answer = find();
     const condition = known.of(answer.shard);
-    checkServed(answer, condition);
+    // Without a quorum, the rows may still rule the owner out.
+    checkServed(answer, known.observed ? condition : Conditions.byRows(known.state).of(answer.shard));
     return { ...answer, condition };
   },
 });

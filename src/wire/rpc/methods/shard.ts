@@ -182,13 +182,17 @@ const list = defineRead({
       if (found.cause !== null) conditions[row.shard] = found;
       return assignmentRow(row);
     });
-    const judged = withProblems || unhealthy ? problemsOf(state, page) : null;
+    const judged = withProblems || unhealthy ? problemsOf(state, page, conditions) : null;
     const answer = { revision, items, next, conditions, ...(withProblems && judged) };
     if (!unhealthy) return answer;
     const shards = [...state.resources.values()].reduce((sum, each) => sum + each.shards, 0);
     return { ...answer, problems: judged?.problems, unplaced: Math.max(0, shards - state.assignments.size) };
   },
 });
+
+function isUnhealthy(found: ShardCondition | undefined): boolean {
+  return found !== undefined && found.condition !== 'unwanted';
+}
 
 function refusesAppends(state: StateView, { shard, inSync }: AssignmentRow): boolean {
   return tooFewInSync(inSync, state.resources.get(splitShard(shard).resource) ?? {}) !== null;
@@ -197,11 +201,12 @@ function refusesAppends(state: StateView, { shard, inSync }: AssignmentRow): boo
 function problemsOf(
   state: StateView,
   rows: readonly AssignmentRow[],
+  conditions: Readonly<Record<string, ShardCondition>>,
 ): { problems: Record<string, ShardProblem>; refusingAppends: string[] } {
   const problems: Record<string, ShardProblem> = {};
   const refusingAppends: string[] = [];
   for (const row of rows) {
-    const problem = shardProblem(state, row);
+    const problem = shardProblem(state, row) ?? (isUnhealthy(conditions[row.shard]) ? 'see_condition' : null);
     if (problem === null) continue;
     problems[row.shard] = problem;
     if (refusesAppends(state, row)) refusingAppends.push(row.shard);

@@ -158,8 +158,8 @@ describe('a worker that crashes', () => {
     again.process.kill();
     await world.advance(8_000);
     expect(await health(world)).toEqual({
-      leaders: expect.stringContaining('see the check workers'),
-      workers: expect.stringContaining('a did not stop cleanly: start a worker'),
+      leaders: expect.stringContaining('no worker runs its resource: start a worker'),
+      workers: expect.stringContaining('the last did not stop cleanly: start a worker'),
     });
   });
 });

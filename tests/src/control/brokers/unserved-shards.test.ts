@@ -91,3 +91,10 @@ it('a scan finds the shards of a broker that has gone or returned, although thei
     expect(table.vacant()).toHaveLength(vacant);
   }
 });
+
+it('a shard that is not active keeps its time, whatever the causes are meanwhile', () => {
+  write(1_000, S0, OPENING);
+  write(5_000, S0, { ...OPENING, inSync: ['b2'] });
+  write(9_000, S0, { ...OPENING, epoch: 2 });
+  expect(table.get(S0)).toMatchObject({ cause: 'opening', sinceMs: 1_000 });
+});

@@ -35,7 +35,7 @@ it('maintenance keeps the copies of a broker that is down, and off --wait waits 
   );
   expect(await shown('b2')).toMatchObject({ leaders: 1, copies: 3, outOfSync: 0 });
   expect(await run('shard explain orders/1')).toMatch(
-    /comes home[^]*b2 leads and serves|b2 leads and serves[^]*comes home/,
+    /comes home[^]*b2 leads and has confirmed|b2 leads and has confirmed[^]*comes home/,
   );
   expect(await run('export')).not.toMatch('home');
 });
