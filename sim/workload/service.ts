@@ -150,7 +150,7 @@ export class Service {
   #join(process: SimProcess, { release, sickness }: Traits): Promise<Worker> {
     const { plan, network } = this.#cluster;
     const { host, clock, random } = process;
-    return joinCluster<string, undefined>({
+    return joinCluster<string>({
       id: `w-${host}`,
       resources: {
         [SERVICE]: { shards: SHARDS },

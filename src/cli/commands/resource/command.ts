@@ -66,7 +66,9 @@ function addReads(noun: CliCommand, environment: CliEnvironment): void {
 }
 
 function viewOf(data: object, rows: readonly ResourceItem[]): View {
-  const used = RARE_COLUMNS.filter(({ cell, usual = null }) => rows.some((row) => cell(row) !== usual));
+  const used = RARE_COLUMNS.filter((column) =>
+    rows.some((row) => column.cell(row) !== (column.usual ?? null)),
+  );
   return { data, names: rows.map(resourceKey), text: (wide) => table([...COLUMNS, ...used], rows, wide) };
 }
 

@@ -60,13 +60,13 @@ describe('a leader that has not confirmed', () => {
   });
 });
 
-it('a fence and the opening after it are one wait, and the time without an owner is another', () => {
+it('a fence and the opening after it are one wait, also while its owner is down', () => {
   write(0, S0, { state: 'draining' });
   write(4_000, S0, { ...OPENING, epoch: 2 });
   expect(table.get(S0)).toMatchObject({ cause: 'opening', sinceMs: 0 });
   state.broker('b1', { lifecycle: 'down' });
   write(5_000, S0, { ...OPENING, epoch: 2 });
-  expect([table.get(S0), table.vacant().length]).toMatchObject([{ cause: 'owner_down', sinceMs: 5_000 }, 1]);
+  expect([table.get(S0), table.vacant().length]).toMatchObject([{ cause: 'owner_down', sinceMs: 0 }, 1]);
 });
 
 it('a scan reads earlier rows in slices, takes each as it is then, and names at most 1,000 as overdue', async () => {
