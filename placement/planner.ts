@@ -20,12 +20,15 @@ import {
   advanceMove,
   handOverFailing,
   handOverForShutdown,
+  keepBound,
   mayLead,
   Pass,
   place,
   promote,
   settlingOf,
+  spreadSuspects,
   startMoves,
+  startTrials,
   vacancies,
   type Cluster,
   type MoveQueue,
@@ -106,6 +109,7 @@ export class Planner {
       if (!vacant.has(row.shard) || !row.replicas.some((id) => mayLead(pass, row, id)))
         advanceMove(pass, row);
     }
+    spreadSuspects(pass, vacant);
     const { adopted, preview, memo } = this.#replan(pass, vacant);
     this.#memo = memo;
     const header = adopted?.decided.header ?? cluster.facts.layout;
@@ -113,9 +117,11 @@ export class Planner {
     const events = adopted === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
     const { dueAtMs: atMs, isOutdated } = settlingOf(cluster, events, pass.nowMs);
     const hold = holdOn(pass, header, isOutdated);
+    startTrials(pass);
     handOverForShutdown(pass, adopted?.decided.aims ?? []);
     handOverFailing(pass);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
+    keepBound(pass, events[0]?.atMs ?? Infinity);
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
     const stops = pass.stopped.count(queue);
     const result = {

@@ -2,7 +2,7 @@
  * What the callers of a sharded service see when workers or nodes start, stop and fail, beside Effect cluster.
  *   npm run bench -- service [--effect DIR] [--jobs 1] [--away-s 60] [--limit-s 45]
  *     [--systems evenkeel,non-exclusive,effect,effect-tuned,brokers]
- *     [--scenes start,join,sigterm,kill,sigstop,deploy,away,node]
+ *     [--scenes start,join,sigterm,kill,sigstop,deploy,away,database,throws,hangs,poison,node]
  *     [--workers 4] [--shards 24] [--crowd 200]
  * `--effect` names the folder in which Effect is installed, and `--jobs` says how many systems run side by side.
  * docs/reference/benchmarks.md explains the scenes and the columns.
@@ -46,6 +46,10 @@ const SCENES: Readonly<Record<string, string>> = {
   sigstop: 'SIGSTOP of an owner',
   deploy: `deploy, ${DEPLOY.loadMs / 1_000} s to load a shard`,
   away: `control plane away for ${values['away-s']} s`,
+  database: 'the database is away for 5 s',
+  throws: 'a release that throws',
+  hangs: 'a release that hangs',
+  poison: 'a shard crashes its workers',
   node: `kill -9 of a node, ${values.crowd} workers`,
 };
 
@@ -86,13 +90,13 @@ function canRun(system: string): boolean {
   return missing === null;
 }
 
-function cellsOf({ levelMs, gapMs, requests, failed, moves, fewestMoves }: Result): string[] {
+function cellsOf({ levelMs, gapMs, requests, failed, moves, fewestMoves, note }: Result): string[] {
   const time = (ms: number): string => (ms < 999.5 ? `${ms.toFixed(0)} ms` : `${(ms / 1_000).toFixed(1)} s`);
   const level = levelMs === null ? `over ${values['limit-s']} s` : levelMs ? time(levelMs) : '–';
   return [
     level,
     time(gapMs),
-    `${failed} of ${requests.toLocaleString('en-US')}`,
+    `${failed} of ${requests.toLocaleString('en-US')}${note === undefined ? '' : ` (${note})`}`,
     `${moves} (${fewestMoves})`,
   ];
 }

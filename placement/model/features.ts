@@ -107,6 +107,12 @@ export const FEATURES = {
     enables: 'workers that keep their shards when they return from a silence',
     changes: 'the entry that declares a broker gone may also declare a worker `live` again',
   },
+  containment: {
+    since: 5,
+    enables: 'parked shards, trials of releases, and failures that count against nobody',
+    changes:
+      '`parked` of an assignment, and `untried` and `redeployed` of a worker, with their entries and events. The Raft leader, and not the report of a failing shard, decides which worker is damped',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

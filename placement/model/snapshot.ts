@@ -5,6 +5,7 @@ import type { LayoutHeader } from './layout/layout.ts';
 import type { Policy } from './policy.ts';
 import type { Resource } from './resource/resource.ts';
 import type { Stop } from './layout/stop.ts';
+import type { Suspicion } from './shard/blame.ts';
 
 /** The state that the planner reads. The order of rows does not matter. All times are cluster time, ms. */
 export interface PlacementSnapshot {
@@ -51,6 +52,10 @@ export interface Reports {
   readonly unconfirmed: ReadonlyMap<string, 'never' | 'before' | 'leader'>;
   /** Brokers that have lately missed a deadline to confirm. They get nothing new that others can take. Default: none. */
   readonly late?: ReadonlySet<string>;
+  /** The failing shards that should go to another worker. Default: all that have not failed on three. */
+  readonly mayLeave?: ReadonlySet<string>;
+  /** By shard key: those that have been in several crashes of workers. Default: none. */
+  readonly suspects?: ReadonlyMap<string, Suspicion>;
 }
 
 /** What the leader of one shard last reported. */

@@ -1,6 +1,8 @@
+import { namedResources } from '../model/broker/workers.ts';
 import {
   afterMove,
   compareShards,
+  compareStrings,
   DEFAULT_POLICY,
   hasOwnPace,
   isFailing,
@@ -9,8 +11,8 @@ import {
   splitShard,
   type Assignment,
   type Broker,
-  type Resource,
   type PlacementSnapshot,
+  type Resource,
 } from '../model/index.ts';
 import { MoveQueue } from './queue.ts';
 
@@ -47,10 +49,11 @@ export class Cluster {
   readonly #leaderships = new Map<string, number>();
   /** The same by resource, and then by broker. Only for resources that `leadershipsIn` was asked about. */
   readonly #leadershipsIn = new Map<string, Map<string, number>>();
-  /** These three depend on brokers and resources. `null`: built at the next use. */
+  /** These four depend on brokers and resources. `null`: built at the next use. */
   #unserved: Map<string, Assignment> | null = null;
   #ofStopping: Map<string, Rows> | null = null;
   #queue: MoveQueue | null = null;
+  #workersOf: Map<string, Broker[]> | null = null;
   #updates = 0;
   #shards = 0;
 
@@ -98,6 +101,16 @@ export class Cluster {
   /** By shard: the rows whose handler fails on their owner. */
   get failing(): ReadonlyMap<string, Assignment> {
     return this.#failing;
+  }
+
+  /** By resource: the workers that name it, including those that are gone. Both are sorted. */
+  get workersOf(): ReadonlyMap<string, readonly Broker[]> {
+    if (this.#workersOf !== null) return this.#workersOf;
+    const found = new Map<string, Broker[]>();
+    for (const worker of [...this.#brokers.values()].sort((a, b) => compareStrings(a.id, b.id)))
+      for (const { resource } of namedResources(worker.labels))
+        if (found.get(resource)?.push(worker) === undefined) found.set(resource, [worker]);
+    return (this.#workersOf = new Map([...found].sort(([a], [b]) => compareStrings(a, b))));
   }
 
   /** The moves to the layout that stands. */
@@ -161,6 +174,7 @@ export class Cluster {
     if (isNamed && isServing(before) !== isServing(row)) this.#unserved = null;
     if (isNamed && isStopping(before) !== isStopping(row)) this.#ofStopping = null;
     this.#queue = null;
+    this.#workersOf = null;
     this.version++;
   }
 
@@ -228,7 +242,8 @@ export class Cluster {
   }
 }
 
-function comingLeader(row: Assignment): string {
+/** The leader of a shard once its move in flight has finished. */
+export function comingLeader(row: Assignment): string {
   return (row.move === null ? row : afterMove(row)).leader;
 }
 

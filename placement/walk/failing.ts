@@ -1,5 +1,5 @@
-import { compareShards, failsEverywhere, splitShard } from '../model/index.ts';
-import { startMove } from './moves.ts';
+import { compareShards, failsEverywhere } from '../model/index.ts';
+import { handOver } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { Successors } from './successors.ts';
 
@@ -8,24 +8,20 @@ import { Successors } from './successors.ts';
  * them, so no pause, approval or settle time holds these moves back.
  */
 export function handOverFailing(pass: Pass): void {
-  const { cluster, ephemeralSlots, written } = pass;
+  const { cluster, reports, written } = pass;
   const successors = new Successors(pass);
   for (const row of [...cluster.failing.values()].sort((a, b) => compareShards(a.shard, b.shard))) {
     const { shard, leader: from, failed } = row;
-    if (ephemeralSlots.isSpent) return;
+    if (pass.ephemeralSlots.isSpent) return;
     if (row.move !== null || written.has(shard) || !pass.isHeard(from)) continue;
-    const to = failsEverywhere(row, (id) => pass.serves(id)) ? undefined : successors.choose(row, undefined);
+    const mayLeave = reports.mayLeave?.has(shard) ?? !failsEverywhere(row, (id) => pass.serves(id));
+    const to = mayLeave ? successors.choose(row, undefined) : undefined;
     if (to === undefined || failed?.on.includes(to) === true) {
-      pass.wait(
-        row,
-        'handler_failed',
-        `its handler has failed on ${failed?.on.join(', ')}, so it stays on ${from}`,
-      );
-    } else if (ephemeralSlots.allows(splitShard(shard).resource, { copied: false, from, to })) {
-      successors.count(row, to);
-      const drops = row.replicas.includes(to) ? null : from;
-      const move = { role: 'leader', from, to, drops, copied: false, reason: 'failover' } as const;
-      startMove(pass, row, move, byRule('handler_failed', `its handler keeps failing on ${from}`));
+      const detail = `its handler has failed on ${failed?.on.join(', ')}, and no other worker is likely to do better`;
+      pass.wait(row, 'handler_failed', `${detail}, so it stays on ${from}`);
+    } else {
+      const why = byRule('handler_failed', `its handler keeps failing on ${from}`);
+      handOver(pass, row, { to, reason: 'failover' }, why);
     }
   }
 }

@@ -1,6 +1,7 @@
 import {
   isFailing,
   prepareMsOf,
+  splitShard,
   type Assignment,
   type DecidedAssignment,
   type Move,
@@ -28,6 +29,26 @@ export function startMove(pass: Pass, row: Assignment, start: NewMove, why: Why)
   if (pass.cluster.hasOwnPace(row.shard)) pass.ephemeralSlots.noteStart();
   const state = fences ? 'draining' : row.state;
   return pass.write(row, { ...move, drops: null }, { replicas, inSync, state, move }, facts);
+}
+
+/** Starts a hand-over that no layout has planned. For a resource with its own pace, it does so only if a slot is free. */
+export function handOver(
+  pass: Pass,
+  row: Assignment,
+  { to, reason }: Pick<Move, 'to' | 'reason'>,
+  why: Why,
+): void {
+  const { shard, leader: from, replicas } = row;
+  const move = {
+    role: 'leader',
+    from,
+    to,
+    drops: replicas.includes(to) ? null : from,
+    copied: false,
+    reason,
+  } as const;
+  if (!pass.cluster.hasOwnPace(shard) || pass.ephemeralSlots.allows(splitShard(shard).resource, move))
+    startMove(pass, row, move, why);
 }
 
 /**

@@ -4,6 +4,7 @@ import {
   isLive,
   isServing,
   MoveSlots,
+  splitShard,
   writeStep,
   type Assignment,
   type DecidedAssignment,
@@ -17,8 +18,9 @@ import {
   type WaitingRow,
   type Why,
 } from '../model/index.ts';
-import type { Cluster } from './cluster.ts';
+import { comingLeader, type Cluster } from './cluster.ts';
 import { EphemeralSlots } from './ephemeral-slots.ts';
+import { Service } from './service.ts';
 import { Stopped } from './stopped.ts';
 
 /** A step without the parts that follow from its row. */
@@ -45,6 +47,9 @@ export class Pass {
   readonly ephemeralSlots: EphemeralSlots;
   nextDeadlineMs: number | null = null;
   readonly #added = new Map<string, number>();
+  /** By resource, or `null` for all, and then by broker: the leaderships that the steps give it, less those that they take. */
+  readonly #gained = new Map<string | null, Map<string, number>>();
+  readonly #services = new Map<string, Service>();
   readonly #needs = new Map<string, Step['requires'][number]>();
 
   constructor(cluster: Cluster, nowMs: number, reports: Reports) {
@@ -55,6 +60,16 @@ export class Pass {
     this.stopped = new Stopped(cluster.facts.stops);
     this.ephemeralSlots = new EphemeralSlots(cluster);
     for (const { shard, move } of cluster.moving) this.#countMove(shard, move, 1);
+  }
+
+  service(resource: string): Service {
+    if (!this.#services.has(resource)) this.#services.set(resource, new Service(this, resource));
+    return this.#services.get(resource)!;
+  }
+
+  /** By how many the steps so far change the shards that a broker is going to lead: of one resource, or with `null` of all. */
+  gained(resource: string | null, id: string): number {
+    return this.#gained.get(resource)?.get(id) ?? 0;
   }
 
   isLive(id: string): boolean {
@@ -171,7 +186,9 @@ export class Pass {
     this.#countMove(shard, move, 1);
     this.#count(row.replicas, -1);
     this.add(step);
-    this.written.set(shard, writeStep(row, step, { maxGeneration: 0 }));
+    const written = writeStep(row, step, { maxGeneration: 0 });
+    this.written.set(shard, written);
+    this.#countLeader(shard, comingLeader(row), comingLeader(written));
     return step;
   }
 
@@ -189,6 +206,15 @@ export class Pass {
   /** Asks for another pass at `atMs` (cluster time), even if nothing else changes. */
   wakeAt(atMs: number): void {
     if (atMs > this.nowMs && atMs < (this.nextDeadlineMs ?? Infinity)) this.nextDeadlineMs = atMs;
+  }
+
+  #countLeader(shard: string, from: string, to: string): void {
+    if (from === to) return;
+    for (const resource of [splitShard(shard).resource, null]) {
+      const gained = this.#gained.get(resource) ?? new Map<string, number>();
+      gained.set(from, (gained.get(from) ?? 0) - 1).set(to, (gained.get(to) ?? 0) + 1);
+      this.#gained.set(resource, gained);
+    }
   }
 
   #countMove(shard: string, move: Move | null, by: 1 | -1): void {

@@ -22,7 +22,7 @@ export function vacancies(pass: Pass): Map<string, Assignment> {
   for (const shard of [...cluster.unserved.keys(), ...reports.unconfirmed.keys()]) {
     const row = cluster.assignments.get(shard);
     // A drained leader hands over even if its broker is gone: the move finishes in this pass.
-    if (row === undefined || canCutOver(pass, row)) continue;
+    if (row === undefined || row.parked !== undefined || canCutOver(pass, row)) continue;
     if (cluster.leaderServes(row) && !mayReplace(pass, row)) continue;
     const hasDrained = row.move?.step === 'fenced' && pass.report(row)?.drained === true;
     if (hasDrained || !isLeased(pass, row, row.leader)) vacant.set(shard, row);

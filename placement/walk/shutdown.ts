@@ -6,7 +6,7 @@ import {
   type Assignment,
 } from '../model/index.ts';
 import { ANY_OWNER } from './cluster.ts';
-import { startMove } from './moves.ts';
+import { handOver } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { Successors } from './successors.ts';
 
@@ -35,18 +35,19 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
     if (!mayStart(from)) continue;
     const to = successors.choose(row, aimedAt.get(shard) ?? row.aim?.leader, mayStart);
     if (to === undefined || !mayStart(to)) continue;
+    const dueAtMs = pass.service(splitShard(shard).resource).verdictDueAtMs;
+    if (pass.nowMs < dueAtMs && cluster.brokers.get(to)?.untried !== true) {
+      pass.wakeAt(dueAtMs);
+      continue;
+    }
     successors.count(row, to);
-    const hasCopy = row.replicas.includes(to);
-    const move = {
-      role: 'leader',
-      from,
-      to,
-      drops: hasCopy ? null : from,
-      copied: false,
-      reason: 'shutdown',
-    } as const;
-    const why = hasCopy ? 'has a copy in sync' : 'works on the same resource';
-    startMove(pass, row, move, byRule('shutdown', `${from} is stopping, and ${to} ${why}`));
+    const why = row.replicas.includes(to) ? 'has a copy in sync' : 'works on the same resource';
+    handOver(
+      pass,
+      row,
+      { to, reason: 'shutdown' },
+      byRule('shutdown', `${from} is stopping, and ${to} ${why}`),
+    );
   }
 }
 

@@ -1,49 +1,44 @@
 import { worksOn } from '../model/broker/workers.ts';
 import {
+  compareRanks,
   compareStrings,
-  deployAmong,
-  isReplacedBy,
   isSuccessor,
   splitShard,
+  successorRank,
   successorsOf,
-  whyNoNewLeaders,
   type Assignment,
-  type Broker,
-  type Deploy,
+  type Rank,
 } from '../model/index.ts';
 import type { Pass } from './pass.ts';
 import { portionsOf, type Portion } from './portions.ts';
+import type { Service } from './service.ts';
 
-/** What one pass knows about the workers of a resource. */
+/** How far one pass has come with the shards of a resource's stopping workers. */
 interface Crew {
-  readonly workers: readonly Broker[];
-  readonly deploy: Deploy | null;
+  readonly service: Service;
   /** Who is to get the shards of its stopping workers, the next one last; `null` until the first of them asks. */
   portions: Portion[] | null;
-  /** By worker: the shards of this resource that the pass has given to it. */
-  readonly given: Map<string, number>;
   /** Some portion is left for a later pass, because its worker has too many moves in flight. */
   awaitsSlot: boolean;
   /** No worker is left that could be a successor. */
   isEmpty: boolean;
 }
 
-/** Chooses the brokers that take over, and counts what this pass has given to each. */
+/** Chooses the brokers that take over. */
 export class Successors {
   readonly #pass: Pass;
-  readonly #given = new Map<string, number>();
+  /** The owners of failing shards. */
+  readonly #failing: ReadonlySet<string>;
   /** By resource. */
   readonly #crews = new Map<string, Crew>();
 
   constructor(pass: Pass) {
     this.#pass = pass;
+    this.#failing = new Set(Array.from(pass.cluster.failing.values(), ({ leader }) => leader));
   }
 
   count({ shard }: Assignment, id: string): void {
-    this.#given.set(id, (this.#given.get(id) ?? 0) + 1);
-    const { given, portions } = this.#crewOf(shard);
-    given.set(id, (given.get(id) ?? 0) + 1);
-    const portion = portions?.findLast((each) => each.id === id);
+    const portion = this.#crewOf(shard).portions?.findLast((each) => each.id === id);
     if (portion !== undefined) portion.left--;
   }
 
@@ -52,11 +47,14 @@ export class Successors {
     const { brokers } = this.#pass.cluster;
     const crew = this.#crewOf(row.shard);
     const isAimed =
-      crew.deploy === null && aim !== undefined && isSuccessor(row, aim, brokers) && this.#mayTake(row, aim);
+      crew.service.deploy === null &&
+      aim !== undefined &&
+      isSuccessor(row, aim, brokers) &&
+      this.#mayTake(row, aim);
     // Nothing ranks before such an aim, so the other workers need no look.
     if (isAimed && this.#drawbacks(row, aim).every((drawback) => drawback === 0)) return aim;
     if (isAimed || !this.#isLikeAny(row)) return this.#best(row, isAimed ? aim : undefined);
-    const portions = (crew.portions ??= this.#portions(row, crew));
+    const portions = (crew.portions ??= this.#portions(row, crew.service));
     for (let next = portions.at(-1); next !== undefined; next = portions.at(-1)) {
       if (next.left > 0 && this.#mayTake(row, next.id)) {
         if (hasSlot(next.id)) return next.id;
@@ -84,10 +82,9 @@ export class Successors {
    * Divides all shards of a resource's stopping workers. A worker then passes its shards to few others, and each message
    * of the hand-over carries many of them.
    */
-  #portions(row: Assignment, crew: Crew): Portion[] {
+  #portions(row: Assignment, service: Service): Portion[] {
     const pass = this.#pass;
     const { cluster } = pass;
-    const { resource } = splitShard(row.shard);
     const ranked = this.#candidates(row).map((id) => ({ id, drawbacks: this.#drawbacks(row, id) }));
     const least = leastOf(ranked.map(({ drawbacks }) => drawbacks));
     const takers = ranked
@@ -95,15 +92,20 @@ export class Successors {
       .map(({ id }) => ({
         id,
         weight: cluster.brokers.get(id)?.weight ?? 1,
-        has: cluster.leadershipsIn(resource, id) + (crew.given.get(id) ?? 0),
+        has: service.shardsOf(id),
         total: this.#leaderships(id),
-        free: pass.freeCapacity(id),
+        free: Math.min(pass.freeCapacity(id), this.#roomOn(service, id)),
       }));
-    const shards = crew.workers
+    const shards = service.workers
       .filter(({ shutdown }) => shutdown === 'stopping')
-      .reduce((sum, { id }) => sum + cluster.leadershipsIn(resource, id), 0);
-    const given = [...crew.given.values()].reduce((sum, count) => sum + count, 0);
-    return portionsOf(takers, Math.max(0, shards - given)).reverse();
+      .reduce((sum, { id }) => sum + service.shardsOf(id), 0);
+    return portionsOf(takers, shards).reverse();
+  }
+
+  /** Only a deploy prefers a worker so much that it could pass the bound. */
+  #roomOn(service: Service, id: string): number {
+    if (service.deploy === null) return Infinity;
+    return Math.max(0, service.boundOf(this.#pass.cluster.brokers.get(id)!) - service.shardsOf(id));
   }
 
   #best(row: Assignment, aim: string | undefined): string | undefined {
@@ -130,49 +132,32 @@ export class Successors {
     return pass.isHeard(id) && (row.replicas.includes(id) || (pass.mayHold(row, id) && pass.hasCapacity(id)));
   }
 
-  /** What speaks against a broker, the weightiest first. */
-  #drawbacks(row: Assignment, id: string): number[] {
+  #drawbacks(row: Assignment, id: string): Rank {
     const pass = this.#pass;
-    const broker = pass.cluster.brokers.get(id);
-    return [
-      Number(row.failed?.on.includes(id) === true),
-      pass.failures(row).find(({ to }) => to === id)?.times ?? 0,
-      Number(pass.isLate(id)),
-      // A failover would give the shard to a cordoned or damped broker too, if no other has it.
-      Number(whyNoNewLeaders(broker) !== null),
-      Number(isReplacedBy(this.#crewOf(row.shard).deploy, broker)),
-    ];
+    const { service } = this.#crewOf(row.shard);
+    return successorRank(pass.cluster.brokers.get(id)!, {
+      deploy: service.deploy,
+      hasFailedThere: row.failed?.on.includes(id) === true,
+      failedMoves: pass.failures(row).find(({ to }) => to === id)?.times ?? 0,
+      isLate: pass.isLate(id),
+      isFailing: row.failed !== undefined && this.#failing.has(id),
+      isFull: this.#roomOn(service, id) === 0,
+    });
   }
 
   #crewOf(shard: string): Crew {
-    const { cluster, nowMs } = this.#pass;
     const { resource } = splitShard(shard);
     let crew = this.#crews.get(resource);
     if (crew === undefined) {
-      const workers = [...cluster.brokers.values()].filter(({ labels }) => worksOn(labels, resource));
-      crew = {
-        workers,
-        deploy: deployAmong(workers, nowMs),
-        portions: null,
-        given: new Map(),
-        awaitsSlot: false,
-        isEmpty: false,
-      };
+      crew = { service: this.#pass.service(resource), portions: null, awaitsSlot: false, isEmpty: false };
       this.#crews.set(resource, crew);
     }
     return crew;
   }
 
   #leaderships(id: string): number {
-    return this.#pass.cluster.leadershipsOf(id) + (this.#given.get(id) ?? 0);
+    return this.#pass.cluster.leadershipsOf(id) + this.#pass.gained(null, id);
   }
-}
-
-type Rank = readonly number[];
-
-function compareRanks(a: Rank, b: Rank): number {
-  const at = a.findIndex((value, i) => value !== b[i]);
-  return at < 0 ? 0 : (a[at] ?? 0) - (b[at] ?? 0);
 }
 
 function leastOf(ranks: readonly Rank[]): Rank {

@@ -7,6 +7,8 @@ import { OPERATOR_MS, type Injector } from './injector.ts';
 export const QUORUM_RESTORED = 'quorumRestored';
 /** A run of its own, without any other fault (`sim/mistakes/`). */
 export const OPERATOR_MISTAKES = 'operatorMistakes';
+/** Another run of its own (`sim/services/`). */
+export const SERVICE_TROUBLES = 'serviceTroubles';
 /** By then the founder's directory is written. */
 const DOWN_MS = 1_000;
 const ASK_EVERY_MS = 300;
@@ -25,7 +27,8 @@ export function drawRestore(
   { members }: DrawBasis,
   only: readonly string[],
 ): DrawnFaults<RestoreAction> {
-  if (only.includes(OPERATOR_MISTAKES)) return { faults: [OPERATOR_MISTAKES], actions: [] };
+  const ownRun = [OPERATOR_MISTAKES, SERVICE_TROUBLES].find((kind) => only.includes(kind));
+  if (ownRun !== undefined) return { faults: [ownRun], actions: [] };
   if (!only.includes(QUORUM_RESTORED)) return { faults: [], actions: [] };
   const random = new SimRandom(seed, 'restore');
   const atMs = Math.round(random.between(3_000, 12_000));
@@ -37,7 +40,7 @@ export function drawRestore(
 }
 
 export const RESTORE: Family<RestoreAction> = {
-  ownKinds: [QUORUM_RESTORED, OPERATOR_MISTAKES],
+  ownKinds: [QUORUM_RESTORED, OPERATOR_MISTAKES, SERVICE_TROUBLES],
   inject: {
     restoreQuorum({ afterMs, founder }, injector) {
       injector.operate(async (placement) => {

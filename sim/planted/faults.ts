@@ -703,4 +703,97 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  // Containment
+  {
+    name: 'outage-blames-workers',
+    fault: 'a failure that all workers share counts against each',
+    target: 'server',
+    seeds: 60,
+    only: 'serviceTroubles',
+    edits: [
+      {
+        file: 'placement/model/shard/blame.ts',
+        find: "if (!hasWitness && !failure.hasIdleWorker) return 'nobody';",
+        replace: "if (!hasWitness) return 'worker';",
+      },
+    ],
+  },
+  {
+    name: 'poison-never-parked',
+    fault: 'a shard that crashes its workers goes on failing over',
+    target: 'server',
+    seeds: 20,
+    only: 'serviceTroubles',
+    edits: [
+      {
+        file: 'placement/model/shard/blame.ts',
+        find: "return isEnough && isIndependent && isAlone ? 'shard' : 'worker';",
+        replace: "return 'worker';",
+      },
+    ],
+  },
+  {
+    name: 'parked-on-suspicion',
+    fault: 'the first shard of a second crash is parked',
+    target: 'server',
+    seeds: 20,
+    only: 'serviceTroubles',
+    edits: [
+      {
+        file: 'placement/model/shard/blame.ts',
+        find: "return isEnough && isIndependent && isAlone ? 'shard' : 'worker';",
+        replace: "return suspicion.crashes > 1 ? 'shard' : 'worker';",
+      },
+    ],
+  },
+  {
+    name: 'release-never-tried',
+    fault: 'a new release is ready before it has served a shard',
+    target: 'server',
+    seeds: 20,
+    only: 'serviceTroubles',
+    edits: [{ file: 'src/client/worker/session.ts', find: 'trials: true,', replace: 'trials: false,' }],
+  },
+  {
+    name: 'bound-not-kept',
+    fault: 'a deploy keeps shards from idle workers without limit',
+    target: 'server',
+    seeds: 60,
+    only: 'serviceTroubles',
+    edits: [
+      {
+        file: 'placement/walk/service.ts',
+        find: 'const MOST_SHARES = 2;',
+        replace: 'const MOST_SHARES = 99;',
+      },
+    ],
+  },
+  {
+    name: 'closing-worker-loads',
+    fault: 'a worker that is closing loads the shards that reach it',
+    target: 'server',
+    seeds: 60,
+    only: 'serviceTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/shards.ts',
+        find: 'this.#isClosing = this.#preparations === null;',
+        replace: '',
+      },
+    ],
+  },
+  {
+    name: 'no-time-to-save',
+    fault: 'a worker that is losing its lease aborts its shards at once',
+    target: 'server',
+    seeds: 20,
+    only: 'serviceTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/session.ts',
+        find: 'isLeaseEnding: () => this.#reserveTimer.isSet &&',
+        replace: 'isLeaseEnding: () => false &&',
+      },
+    ],
+  },
 ];

@@ -31,10 +31,10 @@ interface Traits {
   readonly sickness: (typeof SICKNESSES)[number] | null;
 }
 
-/** By shard: a key of it. */
 /** How long a request that skips the router may take. */
 const STRAIGHT_MS = 100;
 
+/** By shard: a key of it. */
 const KEYS = new Map(Array.from({ length: 20 * SHARDS }, (_, n) => [shardOf(`k${n}`, SHARDS), `k${n}`]));
 
 interface Life {

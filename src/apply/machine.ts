@@ -28,9 +28,11 @@ import { adoptShard } from './adopt.ts';
 import { registerBroker, removeBroker, setDrain, setLifecycle } from './brokers/lifecycle.ts';
 import { endModes, overrideBroker, setMode } from './brokers/modes.ts';
 import { dismissRecords, noteRefusal } from './brokers/stranded.ts';
+import { judgeWorker } from './brokers/verdicts.ts';
 import { epochFloorAt } from './epochs.ts';
 import { noteGroup, record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
+import { parkShard, unparkShard } from './park.ts';
 import { takeInventory } from './restore/inventory.ts';
 import { resumeShards } from './restore/waiting.ts';
 import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts';
@@ -222,6 +224,9 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'readmitBroker':
     case 'noteRefusal':
     case 'dismissRecords':
+    case 'judgeWorker':
+    case 'parkShard':
+    case 'unparkShard':
     case 'abandonShard':
     case 'adoptShard':
     case 'importPart':
@@ -263,6 +268,8 @@ const WRITES_ASSIGNMENTS: ReadonlySet<Command['type']> = new Set([
   'report',
   'confirm',
   'adoptShard',
+  'parkShard',
+  'unparkShard',
   'takeInventory',
   'resumeShards',
   'renameResource',
@@ -303,6 +310,12 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return noteRefusal(state, command);
     case 'dismissRecords':
       return dismissRecords(state, command);
+    case 'judgeWorker':
+      return judgeWorker(state, command);
+    case 'parkShard':
+      return parkShard(state, command);
+    case 'unparkShard':
+      return unparkShard(state, command);
     case 'setDrain':
       return setDrain(state, command);
     case 'setMode':

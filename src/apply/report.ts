@@ -1,7 +1,7 @@
 import {
   confirmed,
-  dampingAfterFailure,
   failedOnLeader,
+  hasFeature,
   inSyncEvent,
   isFailing,
   synced,
@@ -9,6 +9,7 @@ import {
 } from '../../placement/model/index.ts';
 import type { CommandOf, RowResult } from '../command/index.ts';
 import type { AssignmentRow, ClusterState } from '../state/index.ts';
+import { damp, trustRelease } from './brokers/verdicts.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { rewrite, servingIn } from './row.ts';
 
@@ -107,16 +108,16 @@ function reportShard(state: ClusterState, broker: string, reported: Reported): R
   return accepted(shard);
 }
 
-/** A shard's first failure counts against its worker. If it fails on the next one too, the fault may be the shard's. */
 function reportHandler(state: ClusterState, row: AssignmentRow, fails: boolean): RowResult {
   const { shard, leader } = row;
   if (row.state !== 'active') return { shard, result: 'stale', detail: 'it is not active' };
   const { failed: before, ...working } = row;
+  const worker = state.brokers.get(leader)!;
+  if (!fails) trustRelease(state, worker);
   if (fails && !isFailing(row)) {
     const failed = failedOnLeader(row, servingIn(state));
-    const worker = state.brokers.get(leader)!;
-    const damping = failed.on.length === 1 ? dampingAfterFailure(worker, state.timeMs, state.policy) : {};
-    if (damping.damping !== undefined) state.putBroker({ ...worker, ...damping });
+    // In earlier versions, a shard's first failure always counts against its worker.
+    if (failed.on.length === 1 && !hasFeature(state, 'containment')) damp(state, worker);
     rewrite(state, { ...row, failed }, {});
   } else if (!fails && before !== undefined) rewrite(state, working, {});
   return accepted(shard);

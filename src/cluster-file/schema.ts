@@ -70,7 +70,7 @@ const moveSchema = z.strictObject(fileFields(moveFields)).nullable().default(nul
 export const assignmentSchema = z
   .strictObject({ ...fileFields(assignmentFields), move: moveSchema, moved: ignored })
   .transform((row): Assignment => {
-    const { move, aim, home, failures, failed } = row;
+    const { move, aim, home, failures, failed, parked } = row;
     const inSync = row.inSync ?? row.replicas;
     const assignment: Assignment = {
       shard: row.shard,
@@ -94,6 +94,7 @@ export const assignmentSchema = z
       ...(home === undefined ? {} : { home }),
       ...(failures === undefined ? {} : { failures }),
       ...(failed === undefined ? {} : { failed }),
+      ...(parked === undefined ? {} : { parked }),
     };
     return withMeasures(assignment, row);
   });

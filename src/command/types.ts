@@ -6,6 +6,7 @@ import {
   modeChangeFields,
   newResourceFields,
   overrideFields,
+  parkedFields,
   patchOf,
   pauseFields,
   policyFields,
@@ -142,6 +143,8 @@ const SINGLE_COMMANDS = {
     silentSinceMs: { ...counter, optional: true, since: versionOf('failingWorkers') },
     /** The worker that has crashed, and whose place it takes. */
     follows: { ...broker, optional: true, since: versionOf('failingWorkers') },
+    /** The worker reports when a shard works, so its release can be tried. */
+    trials: { ...flag, optional: true, since: versionOf('containment') },
   },
   setLifecycle: {
     broker,
@@ -183,6 +186,21 @@ const SINGLE_COMMANDS = {
   }),
   /** An operator gives up the records of a broker that health names. */
   dismissRecords: since(versionOf('strandedStores'), { broker }),
+  /** `fails` damps a worker for its failing shards. `works` ends the trial of its release. */
+  judgeWorker: since(versionOf('containment'), {
+    broker,
+    incarnation: counter,
+    verdict: { type: 'oneOf', of: ['fails', 'works'] },
+  }),
+  /** `forMs` is `null` if an operator asks. */
+  parkShard: since(versionOf('containment'), {
+    shard,
+    reason: text,
+    crashes: counter,
+    on: parkedFields.on,
+    forMs: { ...counter, nullable: true },
+  }),
+  unparkShard: since(versionOf('containment'), { shard, expectedGeneration: { ...counter, nullable: true } }),
   setDrain: { broker, drain: flag },
   setMode: modeChangeFields,
   /** Removes the modes of brokers, and the pauses, that are over at the time of the entry. */

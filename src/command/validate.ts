@@ -94,6 +94,11 @@ export function commandProblem(command: Command): Problem | null {
       return pauseProblem(command);
     case 'setPolicy':
       return policyProblem(command.patch);
+    case 'parkShard':
+      return parseShard(command.shard) === null
+        ? invalid(notAShard(command.shard))
+        : reasonProblem(`${command.shard}:`, command.reason);
+    case 'unparkShard':
     case 'abandonShard':
     case 'adoptShard':
       return parseShard(command.shard) === null ? invalid(notAShard(command.shard)) : null;
@@ -132,6 +137,7 @@ export function commandProblem(command: Command): Problem | null {
     case 'setCondition':
     case 'readmitBroker':
     case 'dismissRecords':
+    case 'judgeWorker':
     case 'removeBroker':
     case 'deleteResource':
     case 'abortImport':

@@ -10,6 +10,7 @@ import { leasedUntil, Liveness } from './brokers/liveness.ts';
 import { OwnerReports } from './brokers/owner-reports.ts';
 import { Returns } from './brokers/returns.ts';
 import { UnservedShards } from './brokers/unserved-shards.ts';
+import { Containment } from './containment/containment.ts';
 import { Failover } from './failover.ts';
 import { LoadRecorder } from './load/recorder.ts';
 import type { ControlOptions } from './options.ts';
@@ -61,6 +62,7 @@ export class LeaderTerm {
   readonly refusedBrokers: RefusedBrokers;
   readonly ownerReports = new OwnerReports();
   readonly returns = new Returns();
+  readonly containment: Containment;
   readonly #batcher: Batcher;
   readonly #restartLoops: RestartLoops;
   readonly #options: ControlOptions;
@@ -86,6 +88,7 @@ export class LeaderTerm {
       },
     );
     this.unserved = new UnservedShards(node.state, clock, () => this.nowMs());
+    this.containment = new Containment(this, options);
     this.reports = new ReportBook(this.nowMs());
     this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
     this.rounds = new QuorumRounds(() => node.confirmLeadership(timings.leaseMs));
@@ -284,6 +287,7 @@ export class LeaderTerm {
       unheard: new Set(this.liveness.unheard(state.brokers.values())),
       unconfirmed,
       late: this.unresponsive.late(unconfirmed.keys(), nowMs),
+      ...this.containment.reports,
     });
   }
 
@@ -318,6 +322,7 @@ export class LeaderTerm {
 
   #note(change: Change): void {
     this.#restartLoops.note(change);
+    this.containment.note(change);
     if (change.kind === 'assignment') {
       const row = change.assignment;
       if (change.previous !== null) this.unresponsive.changed(change.previous, row, this.nowMs());

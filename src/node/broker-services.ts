@@ -43,6 +43,8 @@ export interface RegisterParams {
   readonly nonExclusive?: true;
   /** The worker understands `leaseFromRevision`, so it may resume a registration that was declared down. */
   readonly revivable?: true;
+  /** The worker reports when a shard works while its own row has `untried`. */
+  readonly trials?: true;
 }
 
 /** One part of an inventory, and the store that it is of. */

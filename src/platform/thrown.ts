@@ -3,6 +3,23 @@ export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
 
+/** Like `messageOf`, for what a user's code has thrown. It adds the cause, which is all that `fetch` and `AggregateError` tell. */
+export function describeThrown(thrown: unknown): string {
+  const [inner] =
+    thrown instanceof AggregateError ? (thrown.errors as unknown[]) : [fieldOf(thrown, 'cause')];
+  const [own, cause = ''] = [thrown, ...(inner === undefined ? [] : [inner])].map(textOf);
+  return own?.includes(cause) === true ? own : [own, cause].filter(Boolean).join(': ');
+}
+
+function textOf(thrown: unknown): string {
+  const message = fieldOf(thrown, 'message');
+  return typeof message === 'string' ? message : String(thrown);
+}
+
+function fieldOf(thrown: unknown, key: string): unknown {
+  return typeof thrown === 'object' && thrown !== null ? (thrown as Record<string, unknown>)[key] : undefined;
+}
+
 /** Returns a thrown value as an `Error`. */
 export function asError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));

@@ -56,17 +56,19 @@ export function isMissing(broker: Broker): boolean {
 
 /** What `broker.list` says about a broker beyond its row. */
 interface Noted {
+  readonly untried?: boolean | undefined;
   readonly keptRecords?: number | undefined;
   readonly keptShards?: readonly string[] | undefined;
   readonly waitsFor?: readonly DeployRow[] | undefined;
 }
 
 /** Returns a sentence for the records that a broker keeps aside, and for each deploy that keeps shards from a worker. */
-export function findingLines({ keptRecords, keptShards = [], waitsFor = [] }: Noted): string[] {
+export function findingLines({ keptRecords, keptShards = [], waitsFor = [], untried }: Noted): string[] {
   const of = keptShards.length === 0 ? '' : `, of ${firstOf(keptShards)}`;
   return [
     ...(keptRecords === undefined ? [] : [`it keeps ${counted(keptRecords, 'record')} aside${of}`]),
     ...waitsFor.map(deployWaitText),
+    ...(untried === true ? ['it is not ready, because its release has not served a shard yet'] : []),
   ];
 }
 

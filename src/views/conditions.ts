@@ -18,6 +18,7 @@ import {
 import { waitsForDisks } from '../command/index.ts';
 import type { Observations } from '../node/index.ts';
 import type { AssignmentRow, StateView } from '../state/index.ts';
+import { parkedText } from './condition-text.ts';
 
 /** What a client of a shard sees. */
 export interface ShardCondition {
@@ -26,7 +27,7 @@ export interface ShardCondition {
   readonly cause: ShardCause | null;
   /** For how long it has been so, ms; `null` if it is served, or if that is not known. */
   readonly forMs: number | null;
-  /** The first line of what its handler has thrown. */
+  /** The first line of what its handler has thrown, or why it is parked. */
   readonly error?: string;
 }
 
@@ -96,6 +97,15 @@ export class Conditions {
       isStale: this.observed === null,
     });
     if (cause === null) return SERVED;
+    if (cause === 'parked' && row?.parked !== undefined) {
+      const { nowMs } = this.observed!;
+      return {
+        condition: 'unserved',
+        cause,
+        forMs: Math.max(0, nowMs - row.parked.atMs),
+        error: parkedText(row.parked, nowMs),
+      };
+    }
     const error = cause === 'handler_fails' ? reported?.error : undefined;
     const ownMs = cause === reported?.cause ? reported.forMs : waitedMs;
     const forMs = this.observed && (this.#absentForMs(leader, this.observed.nowMs) ?? ownMs ?? null);

@@ -1,3 +1,4 @@
+import { releaseOf } from '../../placement/model/broker/traits.ts';
 import { namedResources } from '../../placement/model/broker/workers.ts';
 import { isServing, type Broker } from '../../placement/model/broker/broker.ts';
 import { deployAmong, isReplacedBy } from '../../placement/model/broker/deploy.ts';
@@ -13,7 +14,7 @@ export interface DeployRow {
   /** How many of its workers run that release, and how many another. */
   readonly arrived: number;
   readonly replaced: number;
-  /** The time until all releases share the shards, unless another worker of that release joins. */
+  /** The time until all releases share the shards, unless that release replaces another worker. */
   readonly leftMs: number;
 }
 
@@ -35,7 +36,7 @@ export function listDeploys(brokers: Iterable<Broker>, nowMs: number): DeployRow
     .flatMap(([resource, workers]) => {
       const deploy = deployAmong(workers, nowMs);
       if (deploy === null) return [];
-      const running = workers.filter(isServing);
+      const running = workers.filter((worker) => isServing(worker) && worker.untried !== true);
       const replaced = running.filter((worker) => isReplacedBy(deploy, worker)).length;
       const { release, endsAtMs } = deploy;
       return {
@@ -46,6 +47,31 @@ export function listDeploys(brokers: Iterable<Broker>, nowMs: number): DeployRow
         leftMs: Math.round(endsAtMs - nowMs),
       };
     });
+}
+
+/** A release that has not served a shard yet. */
+interface TrialRow {
+  readonly release: string;
+  readonly workers: number;
+  /** How many of them have failed or crashed. */
+  readonly damped: number;
+}
+
+export function listTrials(brokers: Iterable<Broker>): TrialRow[] {
+  const untried = [...brokers].filter((row) => row.untried === true && isServing(row));
+  return [...new Set(untried.map(releaseOf))].sort(compareStrings).map((release) => {
+    const own = untried.filter((row) => releaseOf(row) === release);
+    return {
+      release,
+      workers: own.length,
+      damped: own.filter(({ damping }) => damping !== undefined).length,
+    };
+  });
+}
+
+export function trialText({ release, workers, damped }: TrialRow): string {
+  const failed = damped === 0 ? '' : `, and ${damped} of them failed`;
+  return `no shard has worked yet on ${releaseText(release)}, so its workers (${workers}) are not ready${failed}`;
 }
 
 export function releaseText(release: string): string {

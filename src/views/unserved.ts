@@ -18,6 +18,7 @@ const PROBLEMS: Partial<Record<ShardCause, ShardProblem>> = {
   opening: 'opening',
   fenced: 'fenced',
   handler_fails: 'handler_failed',
+  parked: 'see_condition',
 };
 
 /** Returns why a placed shard has no serving leader, or null. */

@@ -74,6 +74,8 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['shard show s/99', 3, /s\/99.*\(not_found\)/],
   ['shard explain s/99', 3, /stream:s\/99; .*\(not_found\)/],
   ['shard explain none/0', 3, /stream:none\/0; .*\(not_found\)/],
+  ['shard park s/0', 4, /stream:s\/0 is a shard of brokers.*\(refused\)/],
+  ['shard resume s/99', 3, /s\/99.*\(not_found\)/],
   ['shard abandon s/99', 3, /s\/99.*\(not_found\)/],
   ['shard abandon s/0 --yes', 4, /stream:s\/0: b1.* \(refused\)/],
   [`shard show s/${HUGE}`, 3, /\(invalid_argument\)/],

@@ -15,14 +15,18 @@ export async function restartNodes(cluster: Cluster): Promise<void> {
 }
 
 /** Starts three nodes and a router. The first worker creates the resource. */
-export async function startEvenkeel(resource: { shards: number; exclusive?: false }): Promise<System> {
+export async function startEvenkeel(
+  resource: { shards: number; exclusive?: false },
+  { hasFaults = false } = {},
+): Promise<System> {
   const cluster = await Cluster.start();
   await cluster.leader();
   const { endpoints } = cluster;
   const router = await connectRouter({ endpoints, resources: ['jobs'], onError: () => undefined });
   return {
     keys: keysOf(resource.shards, (key) => shardOf(key, resource.shards)),
-    spawnWorker: async (settings) => spawnProgram('evenkeel-worker.ts', { ...settings, endpoints, resource }),
+    spawnWorker: async (settings) =>
+      spawnProgram('evenkeel-worker.ts', { ...settings, endpoints, resource, hasFaults }),
     async request(key) {
       const { statusCode, body } = await router.send(
         'jobs',

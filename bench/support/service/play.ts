@@ -2,6 +2,7 @@
 import { playBrokers } from './brokers.ts';
 import { startEffect, TUNED } from './effect.ts';
 import { startEvenkeel } from './evenkeel.ts';
+import { FAULT_SCENES } from './faults.ts';
 import { nodeScene, SCENES } from './scenes.ts';
 import { Service } from './service.ts';
 import type { Options, Report, System } from './system.ts';
@@ -22,6 +23,7 @@ async function play(scenes: typeof SCENES, start: () => Promise<System>): Promis
 
 async function playEvenkeel(settings: { exclusive?: false }): Promise<void> {
   await play(SCENES, () => startEvenkeel({ shards: options.shards, ...settings }));
+  await play(FAULT_SCENES, () => startEvenkeel({ shards: options.shards, ...settings }, { hasFaults: true }));
   await play({ node: nodeScene }, () => startEvenkeel({ shards: options.crowd, ...settings }));
 }
 

@@ -7,7 +7,7 @@ export const DEPLOY = { loadMs: 1_000, stepMs: 2_000, graceMs: 30_000 };
 /** How long a scene watches for needless moves. It is longer than evenkeel needs to declare a worker down. */
 export const WATCH_MS = 10_000;
 
-type Scene = (service: Service, options: Options) => Promise<Result>;
+export type Scene = (service: Service, options: Options) => Promise<Result>;
 
 /** Adds workers until there are enough, and waits until they are level. */
 async function fill(service: Service, { workers }: Options): Promise<Result> {
@@ -16,7 +16,7 @@ async function fill(service: Service, { workers }: Options): Promise<Result> {
 }
 
 /** Makes a scene begin with a level service. */
-function whenLevel(scene: Scene): Scene {
+export function whenLevel(scene: Scene): Scene {
   return async (service, options) => {
     if (service.members.length < options.workers && (await fill(service, options)).levelMs === null)
       throw new Error('the workers did not become level before the scene');

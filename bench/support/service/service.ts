@@ -31,11 +31,16 @@ export class Service {
   /** Starts processes that have not joined yet, so that no scene measures how long Node loads modules. */
   prepare(
     processes: number,
-    { workersEach = 1, release = 'v1', loadMs = 0 }: { workersEach?: number } & Partial<WorkerSettings> = {},
+    {
+      workersEach = 1,
+      release = 'v1',
+      loadMs = 0,
+      fault,
+    }: { workersEach?: number } & Partial<WorkerSettings> = {},
   ): Promise<WorkerProcess[]> {
     const prepareOne = async (): Promise<WorkerProcess> => {
       const ids = Array.from({ length: workersEach }, () => `w${this.#nextId++}`);
-      const process = await this.system.spawnWorker({ ids, release, loadMs });
+      const process = await this.system.spawnWorker({ ids, release, loadMs, fault });
       this.#spawned.push(process);
       await process.line(/^loaded$/);
       return { ids, process };
@@ -75,6 +80,18 @@ export class Service {
     while (!hasSettled() && !isLate()) await sleep(50);
     const levelMs = hasSettled() ? Math.max(0, traffic.changedAtMs - this.#beganAtMs) : null;
     return { levelMs, gapMs: traffic.gapMs, ...traffic.counts, fewestMoves };
+  }
+
+  /** Runs an event after which the shards are not level. */
+  async watch(event: () => Promise<void>): Promise<Result> {
+    this.#traffic.reset();
+    await event();
+    return { gapMs: this.#traffic.gapMs, ...this.#traffic.counts, fewestMoves: 0 };
+  }
+
+  /** How many keys have had a failed request in this scene. */
+  get failedKeys(): number {
+    return this.#traffic.failedKeys.size;
   }
 
   /** Counts the time until level from now on. */

@@ -1,3 +1,4 @@
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Process } from '../../../tests/support/processes/cluster.ts';
 
@@ -13,6 +14,8 @@ export interface WorkerSettings {
   readonly release: string;
   /** How long a worker needs to load a shard. */
   readonly loadMs: number;
+  /** What `onActivate` of a broken release does. */
+  readonly fault?: 'throws' | 'hangs' | undefined;
 }
 
 /** A running control plane of evenkeel or of a peer, so that the scenes can treat both alike. */
@@ -39,6 +42,8 @@ export interface Result {
   readonly failed: number;
   readonly moves: number;
   readonly fewestMoves: number;
+  /** What else the scene has found. */
+  readonly note?: string;
 }
 
 export interface Options {
@@ -60,6 +65,11 @@ export type Report = (scene: string, result: Result) => void;
 export function spawnProgram(file: string, settings: object): Process {
   const env = file.endsWith('.ts') ? { NODE_OPTIONS: `--import ${import.meta.resolve('tsx')}` } : {};
   return new Process([JSON.stringify(settings)], env, join(import.meta.dirname, file));
+}
+
+/** While this file exists, the handlers of evenkeel's workers have no database, or shard 5 ends their processes. */
+export function faultFile(fault: 'database' | 'poison'): string {
+  return join(tmpdir(), `fault-${fault}`);
 }
 
 /** Returns one key of each shard. */

@@ -19,6 +19,7 @@ export class Traffic {
   counts: Counts = { requests: 0, failed: 0, moves: 0 };
   /** By key: the worker that has answered last. */
   readonly owners = new Map<string, string>();
+  readonly failedKeys = new Set<string>();
   /** When a key last got a new owner, or an answer after a long wait. */
   changedAtMs = 0;
   readonly #system: System;
@@ -58,6 +59,7 @@ export class Traffic {
   reset(): void {
     this.counts = { requests: 0, failed: 0, moves: 0 };
     this.#gapMs = 0;
+    this.failedKeys.clear();
   }
 
   async #call(key: string, pauseMs: number): Promise<void> {
@@ -66,8 +68,10 @@ export class Traffic {
       this.#waitingSinceMs.set(key, sinceMs);
       const owner = await this.#system.request(key).catch(() => null);
       this.counts.requests++;
-      if (owner === null) this.counts.failed++;
-      else this.#answered(key, owner, performance.now() - sinceMs);
+      if (owner === null) {
+        this.counts.failed++;
+        this.failedKeys.add(key);
+      } else this.#answered(key, owner, performance.now() - sinceMs);
       await sleep(pauseMs);
     }
   }

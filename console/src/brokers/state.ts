@@ -57,6 +57,7 @@ export function modesOf(broker: Broker & { readonly copies?: number | undefined 
     broker.shutdown,
     broker.maintenance && 'maintenance',
     broker.cordon && 'cordoned',
+    broker.untried && 'release untried',
     broker.damping && (hasFailingHandlers(broker) ? 'handlers fail' : 'damped'),
   ].filter((mode) => typeof mode === 'string');
 }

@@ -5,8 +5,8 @@ import {
   deployAmong,
   hashText,
   hasWorkerLabel,
+  holdOf,
   isLive,
-  isReplacedBy,
   isServing,
   mayHold,
   whyLeadsNothing,
@@ -27,6 +27,12 @@ export const VACANT = 1;
 
 /** The order in which brokers are chosen to lead. Below these, a rank is a position in `leaderZones`. */
 export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 21 } as const;
+
+const HOLD_WORDS = {
+  untried: 'of a release that has not served a shard yet',
+  damping: 'damping',
+  deploy: 'of the release that a deploy replaces',
+} as const;
 
 /** What ranks brokers besides their rows. */
 interface Circumstances {
@@ -65,7 +71,7 @@ export class BrokerTable {
   readonly takes: Uint8Array;
   /**
    * 1 if the broker keeps what it has, and is the last to get more. It has missed a deadline to confirm, or it is a worker
-   * that is damped or that a deploy is about to replace.
+   * with a hold.
    */
   readonly late: Uint8Array;
   /** The live brokers that are not late. */
@@ -241,7 +247,7 @@ export class BrokerTable {
 
   #whyLate(row: Broker): string | null {
     if (this.#circumstances.late?.has(row.id) === true) return 'late to confirm';
-    if (row.damping !== undefined && hasWorkerLabel(row.labels)) return 'damping';
-    return isReplacedBy(this.deploy, row) ? 'of the release that a deploy replaces' : null;
+    const hold = holdOf(row, this.deploy);
+    return hold && HOLD_WORDS[hold];
   }
 }

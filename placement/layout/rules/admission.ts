@@ -60,7 +60,7 @@ export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionR
     return goneAtMs < (arrivals.get(shards.resource(s))?.beganAtMs ?? -Infinity);
   };
   shards.rows.forEach((row, s) => {
-    if (row === undefined || state[s] !== IDLE) return;
+    if (row === undefined || state[s] !== IDLE || row.parked !== undefined) return;
     if (shards.resource(s).durable) listUnavailable(cluster, s, waits);
     else if (awaitsNewFleet(s)) waitFor(arrivals.get(shards.resource(s))!, s);
     else if (heardOf(cluster.pool(s)).length > 0 && !isTight) state[s] = EMPTY;

@@ -1,3 +1,4 @@
+import { versionOf } from '../features.ts';
 import { patchOf, type FieldTable, type RowOf } from '../fields/field.ts';
 import { inOrder } from '../fields/order.ts';
 
@@ -143,6 +144,18 @@ export const brokerFields = {
     optional: true,
     meaning:
       'for each of `zone`, `maxShards`, `weight` and `labels` that an operator overrides: the value that it registered with',
+  },
+  untried: {
+    type: 'boolean',
+    optional: true,
+    since: versionOf('containment'),
+    meaning: 'it is a worker whose release has not served a shard yet, while another release runs',
+  },
+  redeployed: {
+    type: 'boolean',
+    optional: true,
+    since: versionOf('containment'),
+    meaning: 'it is a worker, and the process before it under its id ran another release',
   },
 } as const satisfies FieldTable;
 

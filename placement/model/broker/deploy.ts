@@ -3,20 +3,20 @@ import { isServing, type Broker } from './broker.ts';
 import { releaseOf } from './traits.ts';
 import { compareStrings } from '../fields/order.ts';
 
-/** Once no worker of the new release has joined for this long, all releases share the shards as equals, ms. */
+/** Once no worker of the new release has taken the place of another for this long, all releases share the shards, ms. */
 const CANARY_MS = 120_000;
 
 /** Workers of one release are taking the place of others. Shards go only to these, and moves for balance wait. */
 export interface Deploy {
   readonly release: string;
-  /** When it ends unless another worker of that release joins, cluster time in ms. */
+  /** When it ends unless that release replaces another worker, cluster time in ms. */
   readonly endsAtMs: number;
 }
 
 /** When the workers of one release have come and gone, cluster time in ms; 0 for never. */
 interface Times {
   readonly release: string;
-  /** Among those that can take shards. A damped worker has crashed or failed, and does not count. */
+  /** Among those that can take shards. Damped and untried workers do not count. */
   firstJoinMs: number;
   lastJoinMs: number;
   lastStopMs: number;
@@ -29,11 +29,14 @@ interface Times {
  * @param workers the rows of a resource's workers, including those that are gone
  */
 export function deployAmong(workers: readonly Broker[], nowMs: number): Deploy | null {
-  const serving = workers.filter(isServing);
+  const serving = workers.filter(
+    (worker) => isServing(worker) && (worker.untried ?? worker.shutdown) === undefined,
+  );
   if (serving.every((worker) => releaseOf(worker) === releaseOf(serving[0]))) return null;
   const shrankAtMs = ({ lastStopMs, lastJoinMs }: Times): number =>
     lastStopMs > lastJoinMs ? lastStopMs : 0;
-  const [newest] = timesOf(workers, nowMs)
+  const times = timesOf(workers, nowMs);
+  const [newest] = times
     .filter(({ lastJoinMs }) => lastJoinMs > 0)
     .sort(
       (a, b) =>
@@ -42,20 +45,26 @@ export function deployAmong(workers: readonly Broker[], nowMs: number): Deploy |
         compareStrings(a.release, b.release),
     );
   // The export of a cluster at rest has no time, which reads as 0.
-  if (newest === undefined || nowMs === 0 || nowMs >= newest.lastJoinMs + CANARY_MS) return null;
-  return { release: newest.release, endsAtMs: newest.lastJoinMs + CANARY_MS };
+  if (newest === undefined || nowMs === 0) return null;
+  // A second Deployment that only grows replaces nobody.
+  const lastStopMs = Math.max(
+    ...times.map((each) => (each === newest ? 0 : each.lastStopMs)),
+    ...serving.map(({ redeployed, registeredAtMs }) => (redeployed === true ? registeredAtMs : 0)),
+  );
+  const endsAtMs = Math.max(newest.firstJoinMs, Math.min(newest.lastJoinMs, lastStopMs)) + CANARY_MS;
+  return nowMs < endsAtMs ? { release: newest.release, endsAtMs } : null;
 }
 
 function timesOf(workers: readonly Broker[], nowMs: number): Times[] {
   const byRelease = new Map<string, Times>();
   for (const worker of workers) {
-    const { registeredAtMs, downSinceMs, shutdown, drain, damping } = worker;
+    const { registeredAtMs, downSinceMs, shutdown, drain, damping, untried } = worker;
     const release = releaseOf(worker);
     const times = byRelease.get(release) ?? { release, firstJoinMs: Infinity, lastJoinMs: 0, lastStopMs: 0 };
     byRelease.set(release, times);
     if (shutdown !== undefined || hasDeparted(worker))
       times.lastStopMs = Math.max(times.lastStopMs, downSinceMs ?? nowMs);
-    else if (isServing(worker) && !drain && damping === undefined) {
+    else if (isServing(worker) && !drain && (damping ?? untried) === undefined) {
       times.firstJoinMs = Math.min(times.firstJoinMs, registeredAtMs);
       times.lastJoinMs = Math.max(times.lastJoinMs, registeredAtMs);
     }

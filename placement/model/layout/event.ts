@@ -118,9 +118,17 @@ export function brokerEvent(before: Broker | undefined, after: Broker): Cause | 
   const mode = MODES.find((name) => (before[name] === undefined) !== (after[name] === undefined));
   if (mode !== undefined)
     return { event: `${mode}_${after[mode] === undefined ? 'ended' : 'began'}`, broker };
-  if (differs(before, after, ['zone', 'weight', 'maxShards']) || !hasSameLabels(before, after))
+  if (
+    differs(before, after, ['zone', 'weight', 'maxShards']) ||
+    endsTrial(before, after) ||
+    !hasSameLabels(before, after)
+  )
     return { event: 'broker_changed', broker };
   return differs(before, after, ['incarnation', 'lifecycle']) ? { event: 'broker_registered', broker } : null;
+}
+
+function endsTrial(before: Broker, after: Broker): boolean {
+  return before.incarnation === after.incarnation && before.untried !== after.untried;
 }
 
 function departureEvent(before: Broker, after: Broker): Cause['event'] | null {

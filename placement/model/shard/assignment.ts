@@ -96,6 +96,29 @@ export const failedFields = {
   epoch: { type: 'counter', meaning: 'the epoch at which it failed last' },
 } as const satisfies FieldTable;
 
+/** The most crashed workers that a parked shard names. */
+export const MOST_NAMED_CRASHES = 8;
+
+/** Why a shard has no owner. */
+export const parkedFields = {
+  atMs: { type: 'counter', meaning: 'when it was parked' },
+  untilMs: {
+    type: 'counter',
+    nullable: true,
+    meaning: 'when it is tried again; `null` if an operator has parked it',
+  },
+  reason: { type: 'text', meaning: 'what the operator has said' },
+  crashes: { type: 'counter', meaning: 'how many workers have crashed while they had it' },
+  on: { type: 'list', of: id, max: MOST_NAMED_CRASHES, meaning: 'the last of those workers, latest last' },
+  incarnation: {
+    type: 'counter',
+    optional: true,
+    meaning: 'that of its leader, if it could serve the shard then',
+  },
+} as const satisfies FieldTable;
+
+export interface Parked extends RowOf<typeof parkedFields> {}
+
 /** Where the layout wants a shard. */
 export const aimFields = {
   leader: { ...id, meaning: 'the broker that is to lead the shard' },
@@ -184,6 +207,14 @@ export const assignmentFields = {
     since: versionOf('failingWorkers'),
     meaning:
       '`on`, `epoch`: the workers on which its handler has failed since it last worked. While `epoch` is that of the assignment, nobody serves the shard. `import` drops it',
+  },
+  parked: {
+    type: 'record',
+    of: parkedFields,
+    optional: true,
+    since: versionOf('containment'),
+    meaning:
+      '`atMs`, `untilMs`, `reason`, `crashes`, `on`, `incarnation`: it has no owner, by the word of an operator or because it crashes its workers. `import` drops it',
   },
 } as const satisfies FieldTable;
 

@@ -39,11 +39,12 @@ export const SHARD_CAUSES = {
   not_drained: { condition: 'unserved', says: 'its owner does not finish the hand-over' },
   slow_activation: { condition: 'unserved', says: 'its onActivate does not return' },
   handler_fails: { condition: 'unserved', says: 'its handler fails' },
+  parked: { condition: 'unserved', says: 'it is parked' },
   scaled_to_zero: { condition: 'unwanted', says: 'its resource has no workers, and none has crashed' },
   owner_disconnected: { condition: 'unknown', says: 'its owner has lost its connection, and may have died' },
   owner_cut_off: {
     condition: 'unknown',
-    says: 'its owner is not heard, but needs no lease and may serve on',
+    says: 'its owner is not heard: it has died, or serves on without a lease',
   },
   unreported: { condition: 'unknown', says: 'its owner has more unserved shards than it can report' },
   no_quorum: { condition: 'unknown', says: 'this node gets no answer from a Raft leader' },
@@ -93,6 +94,7 @@ const WHEN_OVERDUE: Partial<Record<ShardCause, ShardCause>> = {
 export function causeOf(facts: ShardFacts): ShardCause | null {
   if (facts.isStale === true) return 'no_quorum';
   if (facts.lastWorkers === 'stopped') return 'scaled_to_zero';
+  if (facts.ofRow === 'parked') return 'parked';
   const cause = ownerCause(facts) ?? facts.ofRow ?? facts.reported ?? null;
   if (cause === null) return null;
   if (facts.lastWorkers === 'crashed' && cause !== 'owner_cut_off') return 'no_worker';
@@ -111,10 +113,11 @@ export function isWorthTrying(cause: ShardCause | null): boolean {
 
 /** Returns what a row alone says against its shard. */
 export function rowCause(
-  row: Pick<Assignment, 'leader' | 'inSync' | 'state' | 'epoch' | 'failed'> | undefined,
+  row: Pick<Assignment, 'leader' | 'inSync' | 'state' | 'epoch' | 'failed' | 'parked'> | undefined,
   minInSync = 1,
 ): ShardCause | null {
   if (row === undefined) return 'not_placed';
+  if (row.parked !== undefined) return 'parked';
   if (!row.inSync.includes(row.leader)) return 'owner_lacks_records';
   if (row.state !== 'active') return row.state === 'assigning' ? 'opening' : 'fenced';
   if (isFailing(row)) return 'handler_fails';

@@ -10,6 +10,7 @@ import {
   modesOf,
   overridesOver,
   policyOfLog,
+  releaseOf,
   reopened,
   silenced,
   withDrain,
@@ -36,11 +37,12 @@ import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from '../outcome.
 import { rewrite, rowsOn, servedBefore, servingIn, type RowPatch } from '../row.ts';
 import { noneNamed } from '../../errors.ts';
 import { changeStore } from './stranded.ts';
+import { isUntried } from './verdicts.ts';
 
 /** Registers a broker as a new incarnation (`docs/reference/protocol.md`). */
 export function* registerBroker(
   state: ClusterState,
-  { broker, lineage, silentSinceMs, follows }: CommandOf<'registerBroker'>,
+  { broker, lineage, silentSinceMs, follows, trials }: CommandOf<'registerBroker'>,
 ): Sliced<Outcome> {
   const before = state.brokers.get(broker.id);
   const barred = evictionProblem(before, state.timeMs);
@@ -73,6 +75,10 @@ export function* registerBroker(
     ...modesOnRegistration(state, broker, follows),
     ...(hasFeature(state, 'failingWorkers') && earlierLease(before, silentSinceMs)),
     ...(kept !== undefined && { kept }),
+    ...(trials === true && isUntried(state, broker) && { untried: true }),
+    ...(hasFeature(state, 'containment') &&
+      before &&
+      releaseOf(before) !== releaseOf(broker) && { redeployed: true }),
     ...(store === 'went_back' ? { storeId: null, starts: null } : {}),
     lifecycle: drain ? 'draining' : 'live',
     drain,

@@ -24,6 +24,12 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
     { event: 'broker_refused', brokers: [broker], detail: ['given', refusal.why] },
   ],
   dismissRecords: ({ command: { broker } }) => [{ event: 'records_dismissed', brokers: [broker] }],
+  judgeWorker: rowChanges,
+  parkShard: ({ command: { shard, on, reason } }) => [
+    { event: 'shard_parked', shard, brokers: [...new Set(on)], detail: ['given', reason] },
+  ],
+  unparkShard: ({ command: { shard }, changes }) =>
+    changes.length > 0 ? [{ event: 'shard_resumed', shard }] : [],
   setDrain: rowChanges,
   removeBroker: rowChanges,
   createResource: rowChanges,

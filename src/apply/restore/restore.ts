@@ -126,5 +126,7 @@ function reopened(state: ClusterState, row: AssignmentRow): Omit<AssignmentRow, 
   const rule = (waitsForDisks(row) && row.decision?.rule) || RESTORED;
   const waiting = withMeasures(waitingRow(state, { ...row, generation: state.maxGeneration }, rule), row);
   const resource = state.resources.get(splitShard(row.shard).resource);
-  return resource?.durable === false ? { ...waiting, inSync: row.inSync, decision: null } : waiting;
+  return resource?.durable === false
+    ? { ...waiting, inSync: row.inSync, decision: null, ...(row.parked && { parked: row.parked }) }
+    : waiting;
 }

@@ -73,6 +73,8 @@ const WRITES: Readonly<Record<WriteMethod, true>> = {
   'security.token.revoke': true,
   'session.open': true,
   'shard.abandon': true,
+  'shard.park': true,
+  'shard.resume': true,
   'shard.adopt': true,
 };
 

@@ -90,6 +90,8 @@ export class Sending {
       if (isClosed()) throw new EvenkeelError('refused', 'the router is closed');
       if (watch.covers(this.#resource) && !watch.routes.has(this.#resource)) throw noResource(this.#resource);
       let target = this.#target();
+      if (target === null && watch.routes.causeOf(this.#resource, this.#key) === 'parked')
+        throw this.#parked(failure);
       if (target !== null) {
         const outcome = await this.#try(attempt, target);
         if ('value' in outcome) return outcome.value;
@@ -161,6 +163,14 @@ export class Sending {
 
   #target(): Target | null {
     return this.#host.watch.routes.find(this.#resource, this.#key);
+  }
+
+  #parked({ isUncertain }: Failure): EvenkeelError {
+    const message = `the shard of this key of ${this.#resource} is parked: see evenkeel cluster health`;
+    return new EvenkeelError('unavailable', message, {
+      ...(isUncertain && { outcome: 'unknown' }),
+      shardCause: 'parked',
+    });
   }
 
   #late({ why, isUncertain, cause }: Failure): EvenkeelError {

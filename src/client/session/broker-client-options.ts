@@ -23,6 +23,8 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly nonExclusive?: boolean | undefined;
   /** A worker that was declared down for its silence goes on as the same incarnation, with the shards that it still has. */
   readonly revivable?: boolean | undefined;
+  /** A worker reports `failing: false` for a shard that works while its own row has `untried`, so its release can be tried. */
+  readonly trials?: boolean | undefined;
   /** Called before each heartbeat. Returns the shards that the broker leads and does not serve. */
   readonly unserved?: (() => Iterable<UnservedShard>) | undefined;
   /** `false`: `view.brokers` has only this broker. That suits a worker, which copies from no other. Default: `true`. */
@@ -40,6 +42,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   store: OBJECT,
   nonExclusive: FLAG,
   revivable: FLAG,
+  trials: FLAG,
   unserved: FUNCTION,
   otherBrokers: { expected: 'true or false', accepts: (value) => typeof value === 'boolean' },
   encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },

@@ -83,7 +83,8 @@ export class Heartbeats {
       if (!this.#timer.isSet) return;
       this.#unanswered--;
       const code = error instanceof EvenkeelError ? error.code : null;
-      if (code === 'must_register' || code === 'stale_incarnation') onUseless();
+      // A broker that is leaving has ended its registration itself, and waits for the answer on this connection.
+      if (!lease.isGivenUp && (code === 'must_register' || code === 'stale_incarnation')) onUseless();
     };
     // The two callbacks are separate, so that an error thrown by a handler does not count as a refusal.
     unawaited(

@@ -11,7 +11,7 @@ import { UnansweredRegistrations } from './unanswered-registrations.ts';
 
 interface RegistrarOptions extends Pick<
   BrokerClientOptions,
-  'clusterId' | 'registration' | 'store' | 'nonExclusive' | 'revivable'
+  'clusterId' | 'registration' | 'store' | 'nonExclusive' | 'revivable' | 'trials'
 > {
   readonly clock: Clock;
   readonly lease: Lease;
@@ -115,6 +115,7 @@ export class Registrar {
       ...(this.#seen !== null && { seen: this.#seen }),
       ...(inventoryFor !== undefined && { inventoryFor }),
       ...(this.#options.nonExclusive === true && { nonExclusive: true }),
+      ...(this.#options.trials === true && { trials: true }),
       ...(this.#options.revivable === true && resumes !== null && !lease.isGivenUp && { revivable: true }),
       ...(lineage === null && store?.hasRecords !== undefined && { hasRecords: store.hasRecords }),
     };

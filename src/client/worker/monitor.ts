@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
-import { messageOf } from '../../platform/thrown.ts';
+import { describeThrown } from '../../platform/thrown.ts';
 
 /**
  * - `joining`: the worker has not had a lease yet. Only events show this state, because `joinCluster` resolves after it.
@@ -76,6 +76,8 @@ export class WorkerMonitor<Name extends string> {
     leases_lost_total: 0,
   };
   #state: WorkerState = 'joining';
+  /** The last time that `onDeactivate` threw, or did not return in time. */
+  lastFailedSave: EvenkeelError | null = null;
 
   constructor(options: MonitorOptions<Name>) {
     this.#options = options;
@@ -135,13 +137,18 @@ export class WorkerMonitor<Name extends string> {
     this.#counts.requests_refused_total++;
   }
 
-  handlerFailed({ resource, shard }: Omit<ShardAt<Name>, 'epoch'>, what: string, cause: unknown): void {
-    const why = messageOf(cause);
+  handlerFailed(
+    { resource, shard }: Omit<ShardAt<Name>, 'epoch'>,
+    what: string,
+    cause: unknown,
+  ): EvenkeelError {
+    const why = describeThrown(cause);
     const message = `the handler of ${resource}/${shard} ${what}: ${why}`;
     const error = new EvenkeelError('internal', message, { resource, shard });
     if (cause !== undefined) error.cause = cause;
     this.#counts.handler_failures_total++;
     this.report(error);
+    return error;
   }
 
   handOverTimedOut(error: EvenkeelError): void {

@@ -188,14 +188,15 @@ export class Ownership<Name extends string, State> {
     try {
       await this.#host.handlers.onDeactivate?.(this.#forWork());
     } catch (cause) {
-      this.#failedWhileEnding(cause);
+      const { monitor } = this.#host;
+      monitor.lastFailedSave = this.#failedWhileEnding(cause) ?? monitor.lastFailedSave;
     }
     this.#taskEnded();
   }
 
-  #failedWhileEnding(cause: unknown): void {
-    if (cause instanceof Error && cause.name === 'AbortError') return;
-    this.#host.monitor.handlerFailed(this.shard, 'failed while it stopped', cause);
+  #failedWhileEnding(cause: unknown): EvenkeelError | null {
+    if (cause instanceof Error && cause.name === 'AbortError') return null;
+    return this.#host.monitor.handlerFailed(this.shard, 'failed while it stopped', cause);
   }
 
   #stopWaiting(): void {
@@ -204,7 +205,9 @@ export class Ownership<Name extends string, State> {
     const message =
       `a handler or request of ${resource}/${shard} has not returned ${handOverMs} ms after its signal aborted; ` +
       'the shard no longer waits for it';
-    monitor.handOverTimedOut(new EvenkeelError('deadline_exceeded', message, { resource, shard }));
+    const error = new EvenkeelError('deadline_exceeded', message, { resource, shard });
+    monitor.handOverTimedOut(error);
+    if (this.#host.handlers.onDeactivate !== undefined) monitor.lastFailedSave = error;
     this.#finish();
   }
 

@@ -2,6 +2,7 @@ import { traitLabels } from '../../../placement/model/broker/traits.ts';
 import { workerLabel } from '../../../placement/model/broker/workers.ts';
 import { EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { counted } from '../../platform/text/counted.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
 import { SERVICE_ADDRESS, type Registration } from '../../protocol/index.ts';
@@ -24,11 +25,12 @@ import { WorkerShards, type Standing } from './shards.ts';
 const DEFAULT_JOIN_MS = 10_000;
 /** Half of the default `fenceTimeoutMs`. */
 const DEFAULT_HAND_OVER_MS = 5_000;
-/** Half of the time that `close` takes at most by default. */
 const DEFAULT_PREPARE_MS = 10_000;
 const DEFAULT_ACTIVATE_MS = 60_000;
-/** Signals abort when this part of the lease is left. */
-const LEASE_RESERVE = 1 / 8;
+/** How long the hand-overs of `close` may take by default: the least, and what it allows beyond `prepareMs` and `handOverMs`, ms. */
+const CLOSE_MS = { least: 20_000, spare: 5_000 };
+/** Shards begin to end in order when the first of these parts of the lease is left. At the second, all signals abort. */
+const LEASE_RESERVE = { inOrder: 1 / 8, atOnce: 1 / 64 };
 /** A timer that is this late shows that the process did not run, ms. */
 const BLOCKED_MS = 250;
 /** Refusals that may pass while a worker joins: the process before it has just ended, or the cluster has just started. */
@@ -53,7 +55,7 @@ type Phase =
 
 /** A worker's membership of the cluster. It decides from its registration and lease whether shards may be served. */
 export class WorkerSession<Name extends string, State> {
-  /** Resolves when the worker has stopped: with `null` after `close`, else with the cause. */
+  /** Resolves when the worker has stopped: with `null` after a `close` that has saved every shard, else with the cause. */
   readonly stopped: Promise<EvenkeelError | null>;
   readonly #options: WorkerOptions<Name, State>;
   readonly #resources: readonly WorkerResource<Name>[];
@@ -69,6 +71,8 @@ export class WorkerSession<Name extends string, State> {
   #onStopped: (cause: EvenkeelError | null) => void = () => {};
   /** Set while enough of the lease is left to serve. */
   readonly #leaseTimer: ResettableTimer;
+  /** Set while enough of the lease is left to end shards in order. */
+  readonly #reserveTimer: ResettableTimer;
   /** What has gone wrong since the last heartbeat. */
   #trouble: EvenkeelError | null = null;
   #isCreating = false;
@@ -82,6 +86,7 @@ export class WorkerSession<Name extends string, State> {
     this.#joined = new Promise((resolve, reject) => (this.#phase = { name: 'joining', resolve, reject }));
     this.stopped = new Promise((resolve) => (this.#onStopped = resolve));
     this.#leaseTimer = new ResettableTimer(this.#connecting.clock);
+    this.#reserveTimer = new ResettableTimer(this.#connecting.clock);
     this.#client = new BrokerClient({
       ...this.#connecting,
       random: options.random,
@@ -89,6 +94,7 @@ export class WorkerSession<Name extends string, State> {
       registration: registrationOf(options, this.#resources),
       nonExclusive: statesNonExclusive(this.#resources),
       revivable: true,
+      trials: true,
       unserved: () => this.#shards.unserved(),
       otherBrokers: false,
       handlers: {
@@ -123,7 +129,8 @@ export class WorkerSession<Name extends string, State> {
       activateMs: options.activateMs ?? DEFAULT_ACTIVATE_MS,
       handlers: options,
       monitor: this.#monitor,
-      onLeaseOver: () => this.#update([]),
+      onLeaseOver: () => this.#update('all'),
+      isLeaseEnding: () => this.#reserveTimer.isSet && this.#client.hasLease(),
     });
     this.#loads = new LoadReporter({
       clock: this.#connecting.clock,
@@ -140,6 +147,11 @@ export class WorkerSession<Name extends string, State> {
     const servesAll =
       standing === 'serving' || (standing === 'nonExclusiveOnly' && this.#shards.needLease === 'none');
     return servesAll ? 'serving' : 'withoutLease';
+  }
+
+  get isReady(): boolean {
+    const isRefused = this.#trouble?.retriable === false && this.state === 'withoutLease';
+    return this.#phase.name === 'member' && !isRefused && this.#shards.areSound;
   }
 
   /** Whether the worker is a member, with a lease and an open connection. */
@@ -219,19 +231,29 @@ export class WorkerSession<Name extends string, State> {
   /** Stops at once, without a word to the cluster. */
   stop(cause: EvenkeelError | null = null): void {
     this.#leaseTimer.clear();
+    this.#reserveTimer.clear();
     this.#client.stop();
     this.#loads.close();
     this.#enter('stopped');
     this.#onStopped(cause);
   }
 
-  async #leave(timeoutMs: number | undefined): Promise<void> {
-    const { handOverMs = DEFAULT_HAND_OVER_MS } = this.#options;
+  async #leave(givenMs: number | undefined): Promise<void> {
+    const { clock } = this.#connecting;
+    const { handOverMs = DEFAULT_HAND_OVER_MS, prepareMs = DEFAULT_PREPARE_MS, onPrepare } = this.#options;
+    const timeoutMs =
+      givenMs ?? Math.max(CLOSE_MS.least, (onPrepare ? prepareMs : 0) + handOverMs + CLOSE_MS.spare);
+    const endMs = clock.now() + timeoutMs;
+    const earlierFailure = this.#monitor.lastFailedSave;
     const quiesce = (): boolean => {
+      const left =
+        this.#phase.name === 'closing' && timeoutMs > 0 && clock.now() >= endMs ? this.shards().length : 0;
+      if (left > 0) this.#monitor.report(cutShort(left, timeoutMs));
       this.#enter('quiescing');
       this.#shards.quiesce();
       return this.#shards.isIdle;
     };
+    this.#shards.close();
     this.#enter('closing');
     try {
       // Each shard ends the wait for its work itself, and reports it.
@@ -240,7 +262,8 @@ export class WorkerSession<Name extends string, State> {
       if (!(error instanceof EvenkeelError)) throw error;
       this.#monitor.report(error);
     } finally {
-      this.stop();
+      const { lastFailedSave } = this.#monitor;
+      this.stop(lastFailedSave === earlierFailure ? null : lastFailedSave);
     }
   }
 
@@ -271,11 +294,15 @@ export class WorkerSession<Name extends string, State> {
   }
 
   #renewed(leaseMs: number): void {
-    const usableMs = this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE;
+    const usableMs = this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE.inOrder;
     if (usableMs <= 0) return;
     const dueAtMs = this.#connecting.clock.now() + usableMs;
     this.#trouble = null;
     this.#leaseTimer.set(() => this.#expiring(this.#connecting.clock.now() - dueAtMs), usableMs);
+    this.#reserveTimer.set(
+      () => this.#update('all'),
+      this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE.atOnce,
+    );
     this.#update([]);
   }
 
@@ -327,6 +354,11 @@ export class WorkerSession<Name extends string, State> {
     this.#failed(error);
     this.stop(error);
   }
+}
+
+function cutShort(shards: number, timeoutMs: number): EvenkeelError {
+  const message = `close: ${counted(shards, 'shard')} had not moved after ${timeoutMs} ms (timeoutMs), and the next owners get no time to prepare`;
+  return new EvenkeelError('deadline_exceeded', message);
 }
 
 /** A message may count down, such as the time for which a worker stays evicted. The cause is still the same. */

@@ -1,6 +1,6 @@
 import { Backoff } from '../../platform/backoff.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
-import { messageOf } from '../../platform/thrown.ts';
+import { describeThrown } from '../../platform/thrown.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
 import { Ownership, type OwnershipHost } from './ownership.ts';
 
@@ -10,6 +10,8 @@ const BACKOFF = { firstMs: 500, maxMs: 30_000 };
 const FAILURES_PER_RELEASE = 3;
 /** A handler that has failed counts as working once it has run this long, ms, and twice as long as before its last failure. */
 const RECOVERY_MS = 1_000;
+/** How often `verify` looks whether an activation has ended, ms. */
+const ACTIVATION_POLL_MS = 100;
 /** A shorter activation is not worth a word to the cluster, ms. */
 const QUIET_ACTIVATION_MS = 1_000;
 
@@ -69,6 +71,16 @@ export class ShardRunner<Name extends string, State> {
     return this.#isFailing;
   }
 
+  /** Whether the shard is served, by a handler that has not failed or has recovered. */
+  get works(): boolean {
+    return this.#ownership?.isActive === true && (this.#failures === 0 || this.#isFailing === false);
+  }
+
+  /** Whether it was last told to serve the shard. */
+  get isWanted(): boolean {
+    return this.#epoch !== null;
+  }
+
   /** Why the shard is not served although it should be, or `null`. */
   get trouble(): Omit<UnservedShard, 'shard'> | null {
     if (this.#epoch === null || (this.#ownership?.isActive === true && this.#isFailing !== true)) return null;
@@ -78,18 +90,18 @@ export class ShardRunner<Name extends string, State> {
   }
 
   /**
-   * Watches whether the handler of a shard that has failed works now.
+   * Watches whether the handler works: that of a shard that has failed, or of a release on trial.
    *
-   * @param hasFailedHere if not, nobody waits for the verdict, so the handler must run as long as for a clean record
+   * @param isAwaited if not, nobody waits for the verdict, so the handler must run as long as for a clean record
    */
-  verify(hasFailedHere: boolean): void {
+  verify(isAwaited: boolean): void {
     if (this.#epoch === null || this.#isFailing === false) return;
     const watched = this.#ownership?.isActive === true ? this.#ownership : null;
-    const forMs =
-      hasFailedHere || watched === null ? Math.max(RECOVERY_MS, 2 * this.#lastRanMs) : BACKOFF.maxMs;
+    const runMs = isAwaited ? Math.max(RECOVERY_MS, 2 * this.#lastRanMs) : BACKOFF.maxMs;
+    const forMs = watched === null ? ACTIVATION_POLL_MS : runMs;
     this.#trial.set(
       () => {
-        if (watched?.isActive !== true) return this.verify(hasFailedHere);
+        if (watched?.isActive !== true) return this.verify(isAwaited);
         this.#isFailing = false;
         this.#host.onVerdict();
       },
@@ -166,7 +178,7 @@ export class ShardRunner<Name extends string, State> {
       this.#backoff.reset();
     }
     if (this.#failures === 0) this.#sinceMs = this.#host.clock.now();
-    this.#error = messageOf(cause);
+    this.#error = describeThrown(cause);
     this.#lastRanMs = ranMs;
     const delayMs = this.#backoff.next();
     this.#retry.set(() => this.#queueIfDue(), delayMs);

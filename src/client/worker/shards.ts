@@ -1,7 +1,8 @@
+import { hasFailingHandlers } from '../../../placement/model/broker/damping.ts';
 import { splitShard } from '../../../placement/model/fields/names.ts';
 import { isFailing } from '../../../placement/model/shard/failing.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
+import type { ShardReportMessage, WatchedAssignment, WatchedBroker } from '../../protocol/index.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import { shardOf } from '../keys.ts';
 import type { Owner } from '../owner.ts';
@@ -25,6 +26,8 @@ interface ShardsOptions<Name extends string, State> extends Omit<
   readonly prepareMs: number;
   /** The lease has turned out to be over. The callback must change the standing. */
   readonly onLeaseOver: () => void;
+  /** Whether enough of a lease that is no longer renewed is left to end shards in order. */
+  readonly isLeaseEnding: () => boolean;
 }
 
 /** What the worker may do with the rows of its view. */
@@ -59,6 +62,7 @@ export class WorkerShards<Name extends string, State> {
   readonly #preparations: Preparations<Name> | null;
   readonly #starts: StartQueue;
   #standing: Standing = 'outdated';
+  #isClosing = false;
   #isQuiescing = false;
   #onIdle = (): void => {};
 
@@ -120,6 +124,20 @@ export class WorkerShards<Name extends string, State> {
     return needs.includes(false) ? 'some' : 'all';
   }
 
+  /** Whether the worker's release has served a shard, and the worker does not fail on all that it gets. */
+  get areSound(): boolean {
+    const own = this.#own;
+    if (own?.untried === true) return false;
+    const runners = [...this.#runners.values()];
+    const hasFailed =
+      (own && hasFailingHandlers(own)) === true || runners.some((runner) => runner.isFailing === true);
+    return !hasFailed || runners.some(({ works }) => works);
+  }
+
+  get #own(): WatchedBroker | undefined {
+    return this.#options.client.view.brokers.get(this.#options.id);
+  }
+
   /** Returns the ownership of a key, if the worker may serve it at this moment. */
   ownershipOf(resource: string, key: string): Ownership<Name, State> | null {
     const table = this.#table(resource);
@@ -161,6 +179,11 @@ export class WorkerShards<Name extends string, State> {
     for (const id of isAll ? all() : shards) this.#follow(id);
   }
 
+  /** A shard that arrives from now on is not loaded, because it will soon move on. With `onPrepare`, that may take long. */
+  close(): void {
+    this.#isClosing = this.#preparations === null;
+  }
+
   /** Ends every ownership in order, and begins no other. */
   quiesce(): void {
     if (this.#isQuiescing) return;
@@ -182,12 +205,22 @@ export class WorkerShards<Name extends string, State> {
     // A shard of a resource that the worker does not name is from an earlier process, and moves away.
     const table = row && this.#tables.get(splitShard(row.name ?? id).resource);
     if (row !== undefined) table?.exclusivity.see(row);
-    if (row === undefined || table === undefined || !this.#stands(table)) this.#runners.get(id)?.interrupt();
-    else if (row.state === 'active' && !this.#isQuiescing) this.#runnerOf(row, table).serve(row.epoch);
-    else this.#runners.get(id)?.serve(null);
+    const runner = this.#runners.get(id);
+    const mayStart = !this.#isQuiescing && (!this.#isClosing || runner?.isWanted === true);
+    if (row === undefined || table === undefined || !this.#stands(table)) {
+      // No other worker can have a shard that is parked, or for which the lease still lasts.
+      const hasTime =
+        row === undefined
+          ? seen?.parked !== undefined && this.#standing === 'serving'
+          : this.#options.isLeaseEnding();
+      if (hasTime) runner?.serve(null);
+      else runner?.interrupt();
+    } else if (row.state === 'active' && mayStart) this.#runnerOf(row, table).serve(row.epoch);
+    else runner?.serve(null);
     if (row?.state === 'assigning') this.#confirmations.add(id);
     if (row?.state === 'draining' && this.#isIdle(id)) this.#drains.add(id);
-    if (row?.failed !== undefined) this.#runners.get(id)?.verify(isFailing(row));
+    const isOnTrial = this.#own?.untried === true;
+    if (row && (row.failed ?? isOnTrial)) this.#runners.get(id)?.verify(isOnTrial || isFailing(row));
     if (row !== undefined && this.#verdictOn(row) !== null) this.#verdicts.add(id);
   }
 
@@ -195,7 +228,9 @@ export class WorkerShards<Name extends string, State> {
   #verdictOn(row: WatchedAssignment): ShardReportMessage | null {
     const failing = this.#runners.get(row.shard)?.isFailing;
     if (failing === true && !isFailing(row)) return { ...reportOf(row), failing, release: true };
-    return failing === false && row.failed !== undefined ? { ...reportOf(row), failing } : null;
+    return failing === false && (row.failed ?? this.#own?.untried) !== undefined
+      ? { ...reportOf(row), failing }
+      : null;
   }
 
   /** Returns the row if this registration leads the shard. A new one is not in sync until the old lease is over. */

@@ -9,11 +9,16 @@ import { WorkerSession } from './session.ts';
 /** A process that owns some shards of its resources. `joinCluster` returns it. */
 export interface Worker<Name extends string = string, State = undefined> {
   readonly id: string;
-  /** What the worker is doing at this moment. A readiness probe should pass only in `serving`. */
+  /** What the worker is doing at this moment. */
   readonly state: WorkerState;
   /**
+   * The answer for a readiness probe. It is `false` until the worker's release has served a shard, while the worker fails on
+   * all that it gets, while the cluster refuses it, and from `close` on. It stays `true` while the nodes are out of reach.
+   */
+  readonly ready: boolean;
+  /**
    * Resolves when the worker has stopped for good: with `null` after `close`, or with `stale_incarnation` if another process
-   * has replaced it. A replaced process should exit.
+   * has replaced it. A replaced process should exit. If `onDeactivate` has failed during `close`, it resolves with that error.
    */
   readonly stopped: Promise<EvenkeelError | null>;
   /**
@@ -54,7 +59,8 @@ export interface Worker<Name extends string = string, State = undefined> {
    * Hands the shards over to the other workers, waits for the handlers and requests, and leaves the cluster. Keep answering requests
    * until it resolves, which it does even if the cluster is out of reach.
    *
-   * @param options `timeoutMs`: how long the hand-overs may take, 20,000 ms by default.
+   * @param options `timeoutMs`: how long the hand-overs may take. By default 20,000 ms, or 5,000 more than `prepareMs` and
+   *   `handOverMs` together.
    */
   close(options?: { readonly timeoutMs?: number | undefined }): Promise<void>;
 }
@@ -93,6 +99,9 @@ export function workerOf<Name extends string, State>(
     id,
     get state() {
       return session.state;
+    },
+    get ready() {
+      return session.isReady;
     },
     stopped: session.stopped,
     run: (resource, key, work) => session.run(resource, key, work),

@@ -1,5 +1,11 @@
 import { successorsOf } from '../../../placement/model/broker/shutdown.ts';
-import { splitShard } from '../../../placement/model/index.ts';
+import {
+  compareRanks,
+  compareStrings,
+  splitShard,
+  successorRank,
+  type Rank,
+} from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
@@ -12,9 +18,14 @@ import { startMove } from '../operator-service.ts';
 export async function release(leaderTerm: LeaderTerm, state: StateView, row: AssignmentRow): Promise<void> {
   const { shard, leader, generation } = row;
   if (state.resources.get(splitShard(shard).resource)?.durable !== false) return;
-  const others = successorsOf(row, state.brokers).sort();
-  // A shard that fails on several workers should not swing between two of them.
-  const to = others.find((id) => id > leader) ?? others[0];
+  // Among equals it goes round, so a shard that fails on several workers does not swing between two of them.
+  const rankOf = (id: string): Rank => [
+    ...successorRank(state.brokers.get(id)!, { deploy: null }),
+    Number(id < leader),
+  ];
+  const [to] = successorsOf(row, state.brokers).sort(
+    (a, b) => compareRanks(rankOf(a), rankOf(b)) || compareStrings(a, b),
+  );
   if (to === undefined) return;
   const move = { shard, role: 'leader', from: leader, to, dryRun: false } as const;
   try {

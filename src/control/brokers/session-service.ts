@@ -88,6 +88,7 @@ export async function register(
       broker,
       ...(state.origin.lineage === undefined && { lineage: leaderTerm.newLineage() }),
       ...(hasFeature(state, 'failingWorkers') && predecessorOf(leaderTerm, state, broker)),
+      ...(params.trials === true && hasFeature(state, 'containment') && { trials: true }),
     },
     { onUnknown: (resolved) => leaderTerm.pendingRegistrations.add({ broker, before, resolved }) },
   );

@@ -17,8 +17,8 @@ export interface Unserved {
   /** A fence and the opening after it count as one wait, `opening`. */
   readonly cause: ShardCause;
   readonly sinceMs: number;
-  /** Whether its row is `active`. While it is not, `sinceMs` stays, whatever the causes are. */
-  readonly isActive: boolean;
+  /** Whether its row waits to become `active`. Meanwhile `sinceMs` stays, whatever the causes are. */
+  readonly isOpening: boolean;
   /** When a failover stops waiting for the planner; `null` while no step is possible. */
   failoverAtMs: number | null;
 }
@@ -69,17 +69,17 @@ export class UnservedShards {
     const cause = this.#causeOf(row);
     if (cause === null) return this.forget(shard);
     const known = this.#all.get(shard);
-    const isAsked = state === 'assigning' && !waitsForDisks(row);
+    const isAsked = state === 'assigning' && !waitsForDisks(row) && cause !== 'parked';
     if (!isAsked || (known?.epoch !== epoch && !restarted)) this.#askedAtMs.delete(shard);
     if (isAsked && !this.#askedAtMs.has(shard)) this.#askedAtMs.set(shard, this.#nowMs());
     const same = known?.cause === cause ? known : undefined;
     // Each restart of a leader opens an epoch, but the outage is still the same.
     const isSameOutage = same?.epoch === epoch || (same?.leader === leader && isAsked);
     const failoverAtMs = (isSameOutage ? same?.failoverAtMs : null) ?? null;
-    const isActive = state === 'active';
+    const isOpening = state !== 'active' && cause !== 'parked';
     // An owner that crashes again and again gets no more time to confirm.
-    const sinceMs = (isActive || known?.isActive !== false ? same : known)?.sinceMs ?? this.#nowMs();
-    const entry = { shard, leader, epoch, cause, sinceMs, isActive, failoverAtMs };
+    const sinceMs = (isOpening && known?.isOpening === true ? known : same)?.sinceMs ?? this.#nowMs();
+    const entry = { shard, leader, epoch, cause, sinceMs, isOpening, failoverAtMs };
     if (sinceMs !== known?.sinceMs) this.#all.delete(shard);
     this.#all.set(shard, entry);
     if (isVacant(this.#state, row)) this.#vacant.set(shard, entry);
@@ -124,7 +124,7 @@ export class UnservedShards {
 
   #causeOf(row: AssignmentRow): ShardCause | null {
     const { brokers, resources } = this.#state;
-    if (!isServing(brokers.get(row.leader))) return 'owner_down';
+    if (row.parked === undefined && !isServing(brokers.get(row.leader))) return 'owner_down';
     const lacksCopies = row.inSync.length < row.replicas.length;
     const cause = rowCause(row, lacksCopies ? resources.get(splitShard(row.shard).resource)?.minInSync : 1);
     return cause === 'fenced' ? 'opening' : cause;

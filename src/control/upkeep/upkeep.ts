@@ -73,6 +73,7 @@ export class BrokerUpkeep {
     }
     this.#endLongShutdowns();
     this.#silence.tick();
+    this.#leaderTerm.containment.tick();
     for (const [broker, incarnation] of leaving) {
       if (!this.#leaderTerm.isNamed(broker)) this.#declare(broker, incarnation, 'left');
     }

@@ -42,6 +42,8 @@ export const MAJOR_EVENTS = [
   'copy_kept',
   'shard_abandoned',
   'shard_adopted',
+  'shard_parked',
+  'shard_resumed',
   'version_raised',
   'layout_approved',
   'layout_discarded',

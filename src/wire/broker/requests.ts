@@ -42,6 +42,7 @@ export type BrokerRequest =
       readonly inventoryFor?: number;
       readonly nonExclusive?: true;
       readonly revivable?: true;
+      readonly trials?: true;
       readonly broker: BrokerRegistration;
     }
   | { readonly type: 'lastStart'; readonly broker: string; readonly storeId: string }
@@ -186,6 +187,7 @@ function readRegister(f: Fields): BrokerRequest {
     ...(inventoryFor !== null && { inventoryFor }),
     ...(optional(f, 'nonExclusive', boolean) === true && { nonExclusive: true }),
     ...(optional(f, 'revivable', boolean) === true && { revivable: true }),
+    ...(optional(f, 'trials', boolean) === true && { trials: true }),
     broker: readBroker(map(f, 'broker')),
   };
 }

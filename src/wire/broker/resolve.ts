@@ -33,7 +33,8 @@ export async function resolve(
 /** @throws EvenkeelError `unavailable` if the shard's leader is not worth a request, now or in a moment */
 export function checkServed({ shard, leader }: BrokerAnswers['resolve'], found: ShardCondition): void {
   if (found.condition !== 'unserved' && found.condition !== 'unwanted') return;
-  const message = `nobody serves ${shard}, which is assigned to ${leader}: ${causeText(found)}; retry`;
+  const mayPass = found.condition === 'unserved' && found.cause !== 'parked';
+  const message = `nobody serves ${shard}, which is assigned to ${leader}: ${causeText(found)}${mayPass ? '; retry' : ''}`;
   throw new EvenkeelError('unavailable', message, { shardCause: found.cause });
 }
 

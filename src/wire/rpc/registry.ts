@@ -9,6 +9,7 @@ import { HISTORY_METHODS } from './methods/history.ts';
 import { IMPORT_METHODS } from './methods/import.ts';
 import { MEMBER_METHODS } from './methods/member.ts';
 import { MOVE_METHODS } from './methods/move.ts';
+import { PARK_METHODS } from './methods/park.ts';
 import { PLACEMENT_METHODS } from './methods/placement.ts';
 import { RAFT_METHODS } from './methods/raft.ts';
 import { RESOLVE_METHODS } from './methods/resolve.ts';
@@ -31,6 +32,7 @@ const ADMIN_METHODS = [
   ...BROKER_MODE_METHODS,
   ...RESOURCE_METHODS,
   ...SHARD_METHODS,
+  ...PARK_METHODS,
   ...RESOLVE_METHODS,
   ...MOVE_METHODS,
   ...PLACEMENT_METHODS,

@@ -53,7 +53,11 @@ describe('a test cluster', () => {
     const [w1, w2] = [await join('w1'), await join('w2')];
     await world.outcome(cluster.settled());
     const reconnect = cluster.cutOff('w1');
-    expect([await shares(w1, w2), w1.state, log.includes('w1 lost')]).toEqual([[0, 6], 'withoutLease', true]);
+    expect([await shares(w1, w2), w1.state, log.includes('w1 lost')]).toEqual([
+      [0, 6],
+      'withoutLease',
+      false,
+    ]);
     reconnect();
     expect(await shares(w1, w2)).toEqual([3, 3]);
   });

@@ -166,7 +166,12 @@ describe('workers that return from a silence', () => {
 it('a deploy is named by status and health, and by the worker that it keeps shards from', async () => {
   const world = await ServiceWorld.start();
   await world.workers(['w1', 'w2'], { release: 'v1' });
-  await world.worker('w3', { release: 'v2' });
+  const fresh = await world.worker('w3', { release: 'v2' });
+  expect((await world.call('cluster.health', {})).checks.flatMap(({ findings }) => findings)).toContainEqual({
+    code: 'release_untried',
+    fields: { release: 'v2', workers: 1, damped: 0 },
+  });
+  await world.until('the end of the trial', () => fresh.ready);
   const deploy = {
     resource: 'stream:jobs',
     release: 'v2',

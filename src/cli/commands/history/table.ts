@@ -9,6 +9,7 @@ const WARNINGS: ReadonlySet<HistoryEvent['event']> = new Set([
   'out_of_sync',
   'shard_abandoned',
   'shard_adopted',
+  'shard_parked',
 ]);
 /** A narrow table shows this many ranges of shards. */
 const MOST_RANGES = 4;

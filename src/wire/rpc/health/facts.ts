@@ -36,6 +36,7 @@ export const FACTS = {
   broker_overloaded: ['broker', 'times'],
   worker_failing: ['broker', 'error'],
   deploy: ['resource', 'release', 'arrived', 'replaced', 'leftMs'],
+  release_untried: ['release', 'workers', 'damped'],
   moves_failing: ['shard', 'shards'],
   moves_fail_at: ['broker'],
   placement_paused: [],

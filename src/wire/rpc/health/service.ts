@@ -13,7 +13,7 @@ import { maintenanceText } from '../../../views/broker-modes.ts';
 import { compareWaits, type CauseCount } from '../../../views/condition-counts.ts';
 import { causeText } from '../../../views/condition-text.ts';
 import type { Conditions } from '../../../views/conditions.ts';
-import { deployText, listDeploys } from '../../../views/deploys.ts';
+import { deployText, listDeploys, listTrials, trialText } from '../../../views/deploys.ts';
 import { durationText } from '../../../views/index.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
@@ -39,6 +39,7 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: StateView) =
   not_drained: readTheLog,
   slow_activation: readTheLog,
   unreported: readTheLog,
+  parked: ({ shard }) => `mend the cause, then run evenkeel shard resume ${shard}`,
   too_few_in_sync: () => 'start missing brokers, or lower minInSync',
   appends_stall: ({ broker }) => `check the disks and links of ${broker} and its followers`,
 };
@@ -48,6 +49,7 @@ export function serviceChecks(conditions: Conditions, counts: readonly CauseCoun
   const { state, observed } = conditions;
   const refusing = counts.filter(({ condition }) => condition === 'refusing_appends');
   const deploys = listDeploys(state.brokers.values(), observed?.nowMs ?? state.timeMs);
+  const trials = listTrials(state.brokers.values());
   const appends: Finding = {
     name: 'appends',
     ok: false,
@@ -58,8 +60,11 @@ export function serviceChecks(conditions: Conditions, counts: readonly CauseCoun
   const deploy: Finding = {
     name: 'deploy',
     ok: true,
-    detail: firstLines(deploys.map(deployText), MAX_LINES).join('; '),
-    facts: deploys.map((row) => fact('deploy', row)),
+    detail: firstLines([...trials.map(trialText), ...deploys.map(deployText)], MAX_LINES).join('; '),
+    facts: [
+      ...trials.map((row) => fact('release_untried', row)),
+      ...deploys.map((row) => fact('deploy', row)),
+    ],
   };
   return [
     leadersCheck(counts, state),

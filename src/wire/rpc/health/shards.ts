@@ -156,7 +156,7 @@ function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly
     );
   }
   if (lines.length === 0) {
-    const others = gone.length === 0 ? '' : `; ${gone.length} without copies are gone`;
+    const others = gone.length === 0 ? '' : `; ${gone.length} that kept no records are gone`;
     return { name: 'brokers', ok: true, detail: `no broker with copies is missing${others}` };
   }
   const facts = [

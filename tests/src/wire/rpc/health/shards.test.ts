@@ -110,7 +110,7 @@ describeCheck('brokers', [
   [
     'one without copies is gone',
     true,
-    '; 1 without copies are gone',
+    '; 1 that kept no records are gone',
     () => state.broker('b3', { lifecycle: 'left' }),
   ],
   ['one is down', false, 'b1 has been down for 1 m 0 s; its 2 copies are replaced in 4 m 0 s unless', gone],

@@ -1,0 +1,67 @@
+import { compareRanks, compareStrings, holdOf, isFailing, isSound, type Broker } from '../model/index.ts';
+import { handOver } from './moves.ts';
+import { byRule, type Pass } from './pass.ts';
+import type { Service } from './service.ts';
+import { settledAtMs } from './settling.ts';
+
+/** A worker takes part only this long after it has registered, so that a layout or a deploy comes first, ms. */
+const GRACE_MS = 3_000;
+
+/**
+ * Keeps the bound that stands above every hold: no worker keeps more than twice its share while a sound one has less than
+ * its own. A damped worker keeps only its share. Where nothing holds shards back, the layout decides, and may weigh loads.
+ *
+ * @param settlingSinceMs the time of the first event that no layout has answered; `Infinity` if there is none
+ */
+export function keepBound(pass: Pass, settlingSinceMs: number): void {
+  const { cluster, policy } = pass;
+  if (policy.paused || policy.approval === 'rebalance') return;
+  for (const [key, workers] of cluster.workersOf) {
+    const resource = cluster.resources.get(key);
+    if (resource === undefined || !cluster.hasOwnPace(`${key}/0`)) continue;
+    const service = pass.service(key);
+    // If loads count, the standing layout may have left a worker with few shards on purpose.
+    const sinceMs =
+      cluster.assignments.get(`${key}/0`)?.load === undefined && settlingSinceMs < Infinity
+        ? 0
+        : settlingSinceMs;
+    const isSettling = (to: Broker): boolean =>
+      to.registeredAtMs >= sinceMs || settledAtMs(cluster, resource, to.id, pass.nowMs) > pass.nowMs;
+    if (workers.some((worker) => holdOf(worker, service.deploy) !== null || isSettling(worker)))
+      relieve(pass, service, isSettling);
+  }
+}
+
+function relieve(pass: Pass, service: Service, isSettling: (to: Broker) => boolean): void {
+  const { workers, deploy } = service;
+  const isOver = (worker: Broker): boolean => {
+    const share = service.shareOf(worker);
+    const most = worker.damping === undefined ? service.boundOf(worker) : Math.ceil(share);
+    return share > 0 && worker.cordon === undefined && service.shardsOf(worker.id) > most;
+  };
+  const isUnder = (worker: Broker): boolean =>
+    service.shardsOf(worker.id) < service.shareOf(worker) && pass.hasCapacity(worker.id);
+  if (!workers.some(isOver)) return;
+  const takers = workers.filter((worker) => {
+    if (!isSound(worker) || !isUnder(worker) || pass.isLate(worker.id)) return false;
+    // Without this, no row might change until the worker can take part.
+    pass.wakeAt(Math.max(worker.registeredAtMs + GRACE_MS, pass.nowMs + pass.policy.passIntervalMs));
+    return pass.isHeard(worker.id) && pass.nowMs >= worker.registeredAtMs + GRACE_MS;
+  });
+  const rankOf = (to: Broker): number[] => [
+    Number(holdOf(to, deploy) !== null),
+    service.shardsOf(to.id) / to.weight,
+  ];
+  for (const row of takers.length === 0 ? [] : service.movable()) {
+    if (pass.ephemeralSlots.isSpent) return;
+    const from = pass.cluster.brokers.get(row.leader)!;
+    if (isFailing(row) || !isOver(from)) continue;
+    const isHeld = deploy !== null || holdOf(from, deploy) !== null;
+    const [to] = takers
+      .filter((each) => (isHeld || isSettling(each)) && isUnder(each) && pass.mayHold(row, each.id))
+      .sort((a, b) => compareRanks(rankOf(a), rankOf(b)) || compareStrings(a.id, b.id));
+    if (to === undefined || pass.stopped.by({ row, from: from.id, to: to.id, drops: from.id })) continue;
+    const why = byRule('bound', `${from.id} has too many shards, and ${to.id} has less than its share`);
+    handOver(pass, row, { to: to.id, reason: 'balance' }, why);
+  }
+}

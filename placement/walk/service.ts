@@ -1,0 +1,71 @@
+import { deployAmong, isLive, isSound, type Assignment, type Broker, type Deploy } from '../model/index.ts';
+import type { Pass } from './pass.ts';
+
+/** No hold lets a worker keep more than this many equal shares. */
+const MOST_SHARES = 2;
+/** How long after its registration a worker's trial may keep stopping workers waiting, ms. */
+const VERDICT_MS = 5_000;
+
+/** A resource and its workers, as one pass sees them. */
+export class Service {
+  readonly resource: string;
+  /** Including those that are gone. Empty for a resource of brokers. */
+  readonly workers: readonly Broker[];
+  readonly deploy: Deploy | null;
+  /** Until when a stopping worker keeps its shards for a release on trial, so that they move once; cluster time in ms. */
+  readonly verdictDueAtMs: number;
+  readonly #pass: Pass;
+  #sharing: { readonly workers: ReadonlySet<Broker>; readonly weight: number } | null = null;
+
+  constructor(pass: Pass, resource: string) {
+    this.#pass = pass;
+    this.resource = resource;
+    this.workers = pass.cluster.workersOf.get(resource) ?? [];
+    this.deploy = deployAmong(this.workers, pass.nowMs);
+    this.verdictDueAtMs = this.workers
+      .filter((worker) => worker.untried === true && isLive(worker) && worker.damping === undefined)
+      .reduce((latest, { registeredAtMs }) => Math.max(latest, registeredAtMs + VERDICT_MS), 0);
+  }
+
+  /** The shards that a worker owns once the moves in flight, and the steps of this pass, have finished. */
+  shardsOf(id: string): number {
+    return this.#pass.cluster.leadershipsIn(this.resource, id) + this.#pass.gained(this.resource, id);
+  }
+
+  /** A worker's equal share of the shards, by weight; 0 if it has no part in them. */
+  shareOf(worker: Broker): number {
+    const { workers, weight } = (this.#sharing ??= this.#whoShares());
+    const { shards = 0 } = this.#pass.cluster.resources.get(this.resource) ?? {};
+    return workers.has(worker) ? (shards * worker.weight) / weight : 0;
+  }
+
+  /** The most shards that a worker may keep while a sound one has less than its share. */
+  boundOf(worker: Broker): number {
+    return Math.max(1, Math.floor(MOST_SHARES * this.shareOf(worker)));
+  }
+
+  /** Yields the rows that could start a move now. It reads every row of the resource. */
+  *movable(): Iterable<Assignment> {
+    const { cluster, written } = this.#pass;
+    for (let number = (cluster.resources.get(this.resource)?.shards ?? 0) - 1; number >= 0; number--) {
+      const row = cluster.assignments.get(`${this.resource}/${number}`);
+      if (row?.state !== 'active' || row.move !== null || written.has(row.shard)) continue;
+      if (cluster.leaderServes(row) && this.#pass.isHeard(row.leader)) yield row;
+    }
+  }
+
+  /** The sound workers, and the others that have shards. Where zones are preferred, only those of the best zone. */
+  #whoShares(): { workers: Set<Broker>; weight: number } {
+    const { cluster, policy } = this.#pass;
+    const zones = cluster.resources.get(this.resource)?.leaderZones ?? policy.leaderZones ?? [];
+    const staying = this.workers.filter(
+      (worker) =>
+        isLive(worker) &&
+        worker.shutdown === undefined &&
+        (isSound(worker) || cluster.leadershipsIn(this.resource, worker.id) > 0),
+    );
+    const best = zones.find((zone) => staying.some((worker) => worker.zone === zone));
+    const workers = best === undefined ? staying : staying.filter(({ zone }) => zone === best);
+    return { workers: new Set(workers), weight: workers.reduce((sum, { weight }) => sum + weight, 0) };
+  }
+}

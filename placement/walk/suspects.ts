@@ -1,0 +1,48 @@
+import {
+  compareRanks,
+  compareShards,
+  compareStrings,
+  isIndependentOf,
+  splitShard,
+  whyNoNewCopies,
+  type Assignment,
+  type Broker,
+} from '../model/index.ts';
+import { byRule, type Pass } from './pass.ts';
+import { mayLead, promote } from './promote.ts';
+
+/**
+ * Deals the shards that have been in several crashes out to as many workers as possible, so that the next crash narrows
+ * them down. The last suspect goes where a crash costs least. Removes those that get an owner from `vacant`.
+ */
+export function spreadSuspects(pass: Pass, vacant: Map<string, Assignment>): void {
+  const suspects = [...(pass.reports.suspects ?? [])]
+    .filter(([shard]) => vacant.has(shard) && !pass.written.has(shard))
+    .sort(([a, x], [b, y]) => y.crashes - x.crashes || compareShards(a, b));
+  /** By the number of crashes, and then by worker. */
+  const dealt = new Map<number, Map<string, number>>();
+  suspects.forEach(([shard, suspicion], at) => {
+    const { crashes, independent } = suspicion;
+    const row = vacant.get(shard)!;
+    const service = pass.service(splitShard(shard).resource);
+    const equals = dealt.get(crashes) ?? new Map<string, number>();
+    const isLast = at === 0 && suspects[1]?.[1].crashes !== crashes;
+    const rankOf = (worker: Broker): number[] => [
+      Number(worker.untried === true),
+      // So far, the crashes may all be those of one machine.
+      Number(worker.damping !== undefined && independent < 2),
+      Number(isLast && !isIndependentOf(suspicion, worker)),
+      [...dealt].filter(([others, counts]) => others > crashes && counts.has(worker.id)).length,
+      equals.get(worker.id) ?? 0,
+      service.shardsOf(worker.id),
+    ];
+    const [to] = service.workers
+      .filter((each) => mayLead(pass, row, each.id) && pass.mayHold(row, each.id) && !whyNoNewCopies(each))
+      .sort((a, b) => compareRanks(rankOf(a), rankOf(b)) || compareStrings(a.id, b.id));
+    if (to === undefined) return;
+    const why = byRule('suspect', `${crashes} workers have crashed while they had it`);
+    promote(pass, row, { to: to.id, keeps: [] }, why);
+    dealt.set(crashes, equals.set(to.id, (equals.get(to.id) ?? 0) + 1));
+    vacant.delete(shard);
+  });
+}

@@ -1,0 +1,52 @@
+import {
+  compareRanks,
+  isServing,
+  releaseOf,
+  whyNoNewLeaders,
+  type Assignment,
+  type Broker,
+} from '../model/index.ts';
+import { handOver } from './moves.ts';
+import { byRule, type Pass } from './pass.ts';
+import type { Service } from './service.ts';
+
+/** With this many of its workers damped, a release gets no further trial. One could be a bad machine. */
+const DAMPED_TO_HALT = 2;
+
+/**
+ * Gives one shard of each resource to a release that has not served any. A rollout waits for the outcome, so no pause,
+ * approval or settle time holds this move back.
+ */
+export function startTrials(pass: Pass): void {
+  for (const [resource, workers] of pass.cluster.workersOf) {
+    const untried = workers.filter((worker) => worker.untried === true);
+    for (const release of new Set(untried.filter(isServing).map(releaseOf))) {
+      const own = untried.filter((worker) => releaseOf(worker) === release);
+      startTrial(pass, pass.service(resource), own);
+    }
+  }
+}
+
+function startTrial(pass: Pass, service: Service, untried: readonly Broker[]): void {
+  const damped = untried.filter((worker) => isServing(worker) && worker.damping !== undefined);
+  if (damped.length >= DAMPED_TO_HALT || untried.some(({ id }) => service.shardsOf(id) > 0)) return;
+  const able = untried.filter(
+    (worker) => pass.isHeard(worker.id) && whyNoNewLeaders(worker) === null && pass.hasCapacity(worker.id),
+  );
+  const row = able.length === 0 ? undefined : trialShardOf(pass, service);
+  const to = row && able.find(({ id }) => pass.mayHold(row, id));
+  if (row === undefined || to === undefined) return;
+  const why = byRule('trial', `the release of ${to.id} has not served a shard yet`);
+  handOver(pass, row, { to: to.id, reason: 'balance' }, why);
+}
+
+/** Prefers a shard that is known to work, and that would move anyway. */
+function trialShardOf({ cluster }: Pass, service: Service): Assignment | undefined {
+  let best: { row: Assignment; rank: number[] } | undefined;
+  for (const row of service.movable()) {
+    const owner = cluster.brokers.get(row.leader)!;
+    const rank = [Number(row.failed !== undefined), Number(!owner.shutdown), -service.shardsOf(owner.id)];
+    if (!owner.untried && (best === undefined || compareRanks(rank, best.rank) < 0)) best = { row, rank };
+  }
+  return best?.row;
+}

@@ -1,0 +1,122 @@
+import { joinCluster, type Worker } from '../../src/client/index.ts';
+import { sleep } from '../../src/platform/waits.ts';
+import type { Machines } from '../mistakes/machines.ts';
+import type { SimRandom } from '../world/random.ts';
+
+export const RESOURCE = 'jobs';
+export const SHARDS = 24;
+/** How long a supervisor waits before it restarts a process, ms. */
+const RESTART_MS = 1_000;
+const POLL_MS = 300;
+const SAVE_MS = 100;
+
+export interface Release {
+  readonly name: string;
+  /** What its `onActivate` does instead of returning. */
+  readonly fault?: 'throws' | 'hangs' | 'crashes';
+}
+
+/** A place in a Deployment. Its supervisor keeps a process in it until it is stopped. */
+export interface Pod {
+  readonly release: Release;
+  /** The id of its present worker, which is also its host. */
+  id: string;
+  /** `null` while no process has joined. */
+  worker: Worker | null;
+  isStopping: boolean;
+}
+
+/** The workers of one service, and what can go wrong inside them. */
+export class Fleet {
+  /** The oldest first. */
+  readonly pods: Pod[] = [];
+  /** The shards that end each process that runs them. */
+  readonly poison = new Set<number>();
+  isDatabaseAway = false;
+  poisonCrashes = 0;
+  readonly #machines: Machines;
+  readonly #random: SimRandom;
+  readonly #endpoints: readonly string[];
+  readonly #keepsIds: boolean;
+  #ids = 0;
+
+  constructor(machines: Machines, nodes: readonly string[], random: SimRandom) {
+    this.#machines = machines;
+    this.#random = random;
+    this.#endpoints = nodes.map((id) => `${id}:7401`);
+    this.#keepsIds = random.chance(0.5);
+  }
+
+  /** The pods that have a process, and are not stopping. */
+  get running(): Pod[] {
+    return this.pods.filter(({ worker, isStopping }) => worker !== null && !isStopping);
+  }
+
+  add(release: Release): Pod {
+    const pod = { release, id: `w${++this.#ids}`, worker: null, isStopping: false };
+    this.pods.push(pod);
+    this.#machines.world.guard(this.#start(pod));
+    return pod;
+  }
+
+  /** Sends SIGTERM, and SIGKILL after 30 s. */
+  async stop(pod: Pod): Promise<void> {
+    if (pod.isStopping) return;
+    pod.isStopping = true;
+    await Promise.race([pod.worker?.close(), this.#machines.world.pause(30_000)]);
+    this.#machines.kill(pod.id);
+    this.pods.splice(this.pods.indexOf(pod), 1);
+  }
+
+  crash(pod: Pod): void {
+    if (pod.worker === null) return;
+    const { world } = this.#machines;
+    this.#machines.kill(pod.id);
+    pod.worker = null;
+    world.schedule(RESTART_MS, 'supervisor', () => {
+      if (pod.isStopping) return;
+      if (!this.#keepsIds) pod.id = `w${++this.#ids}`;
+      world.guard(this.#start(pod));
+    });
+  }
+
+  async #start(pod: Pod): Promise<void> {
+    const { world } = this.#machines;
+    const { clock, random, net } = this.#machines.begin(pod.id);
+    const { name, fault } = pod.release;
+    /** By shard: the epoch of its last activation. */
+    const epochs = new Map<number, number>();
+    const query = (): void => {
+      if (this.isDatabaseAway) throw new Error('the database is away');
+    };
+    const worker = await joinCluster({
+      ...{ id: pod.id, release: name, endpoints: this.#endpoints, clock, random, net },
+      resources: { [RESOURCE]: { shards: SHARDS } },
+      onError: () => {},
+      onActivate: async ({ shard, epoch }): Promise<undefined> => {
+        const isRetry = epochs.get(shard) === epoch;
+        epochs.set(shard, epoch);
+        if (pod.worker?.state === 'closing' && !isRetry)
+          world.fail(new Error(`bound: ${pod.id} loads a shard while it is closing`));
+        await sleep(clock, this.#random.between(0, 50));
+        if (fault === 'throws') throw new Error('a wrong setting');
+        if (fault === 'crashes') this.crash(pod);
+        if (fault !== undefined) await new Promise(() => {});
+        query();
+      },
+      onShard: async ({ shard, signal }) => {
+        for (await sleep(clock, POLL_MS); !signal.aborted; await sleep(clock, POLL_MS)) {
+          query();
+          if (!this.poison.has(shard) || pod.worker === null) continue;
+          this.poisonCrashes++;
+          this.crash(pod);
+        }
+      },
+      onDeactivate: async ({ signal }) => {
+        await sleep(clock, SAVE_MS);
+        if (signal.aborted) world.fail(new Error(`unsafe: ${pod.id} had no time to save a shard`));
+      },
+    });
+    pod.worker = worker;
+  }
+}

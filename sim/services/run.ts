@@ -1,0 +1,84 @@
+import { AdminClient } from '../../src/client/index.ts';
+import { Machines } from '../mistakes/machines.ts';
+import { Nodes } from '../mistakes/nodes.ts';
+import { SimRandom } from '../world/random.ts';
+import { guarded, type SimWorld } from '../world/world.ts';
+import { FleetChecks } from './checks.ts';
+import { DEPLOYS, TROUBLES, type Stage } from './events.ts';
+import { Fleet, RESOURCE, SHARDS } from './fleet.ts';
+
+const ROUNDS = 3;
+const LOOK_EVERY_MS = 250;
+/** After the last event of a round, every sound shard is served within this time, ms. A poison shard must be parked first. */
+const SERVED_MS = { usual: 20_000, withPoison: 90_000 };
+/** By then, no crash and no failure of a round counts any longer, ms. */
+const REST_MS = 130_000;
+/** The most crashes that a poison shard may cause, if nothing else happens and at least three workers run. */
+const MOST_CRASHES = 4;
+const LONGEST_MS = 7_200_000;
+
+/** Plays the life of a service: rounds in which deploys, poison shards, outages, crashes and autoscaling come together. */
+export async function playService(world: SimWorld, seed: number): Promise<void> {
+  const taken: string[] = [];
+  let isDone = false;
+  world.guard(play(world, new SimRandom(seed, 'service'), taken).then(() => void (isDone = true)));
+  try {
+    await world.run({ untilMs: LONGEST_MS, until: () => isDone });
+    if (!isDone) throw new Error('no progress: the rounds are not done after two hours');
+  } catch (error) {
+    if (error instanceof Error) error.message += `\n  rounds: ${taken.join('; ')}`;
+    throw error;
+  }
+}
+
+async function play(world: SimWorld, random: SimRandom, taken: string[]): Promise<void> {
+  const machines = new Machines(world);
+  const { net, clock } = machines.begin('operator');
+  const admin = new AdminClient({ endpoints: ['n1:7401'], net, clock });
+  const nodes = new Nodes(machines, ['n1'], admin);
+  await nodes.formEmpty();
+  const fleet = new Fleet(machines, nodes.ids, random);
+  const stage: Stage = { machines, nodes: nodes.ids, fleet, random, current: { name: 'v1' }, releases: 1 };
+  for (let count = 4 + random.below(5); count > 0; count--) fleet.add(stage.current);
+  const checks = new FleetChecks(fleet);
+  const look = (): void => {
+    guarded(world, () => checks.look(nodes.node.state, world.nowMs));
+    world.schedule(LOOK_EVERY_MS, 'service', look);
+  };
+  look();
+  await world.pause(10_000);
+  for (let round = 0; round < ROUNDS; round++) {
+    const events = drawEvents(random);
+    const names = events.map(([name]) => name).join(' ');
+    taken.push(names);
+    const epochs = (): string =>
+      nodes.node.state.assignments
+        .list()
+        .map(({ epoch }) => epoch)
+        .join();
+    const before = epochs();
+    await Promise.all(
+      events.map(([, event]) => world.pause(random.between(0, 8_000)).then(() => event(stage))),
+    );
+    await world.pause(fleet.poison.size > 0 ? SERVED_MS.withPoison : SERVED_MS.usual);
+    const unserved = checks.unserved(nodes.node.state);
+    if (unserved.length > 0) throw new Error(`unserved: the sound shards ${unserved.join(', ')}`);
+    if (names === 'outage' && epochs() !== before)
+      throw new Error('bound: an outage of the database has moved shards');
+    if (names === 'poison' && fleet.poisonCrashes > MOST_CRASHES)
+      throw new Error(`bound: one shard of ${SHARDS} has caused ${fleet.poisonCrashes} crashes`);
+    for (const shard of fleet.poison) {
+      const { wasParked } = await admin.call('shard.resume', { shard: `${RESOURCE}/${shard}` });
+      if (!wasParked) throw new Error(`unserved: the poison shard ${shard} is not parked`);
+    }
+    fleet.poison.clear();
+    fleet.poisonCrashes = 0;
+    await world.pause(REST_MS);
+  }
+}
+
+function drawEvents(random: SimRandom): [string, (stage: Stage) => Promise<void>][] {
+  const troubles = Object.entries(TROUBLES);
+  if (random.chance(0.3)) return [random.pick(troubles)];
+  return [random.pick(Object.entries(DEPLOYS)), ...troubles.filter(() => random.chance(0.35))];
+}

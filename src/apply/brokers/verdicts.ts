@@ -1,0 +1,54 @@
+import { namedResources, worksOn } from '../../../placement/model/broker/workers.ts';
+import {
+  compareStrings,
+  dampingAfterFailure,
+  isServing,
+  releaseOf,
+  type Broker,
+} from '../../../placement/model/index.ts';
+import type { CommandOf } from '../../command/index.ts';
+import type { BrokerRow, ClusterState } from '../../state/index.ts';
+import { done, refuse, type Outcome } from '../outcome.ts';
+
+type Worker = Pick<Broker, 'id' | 'labels'>;
+
+/** Writes what the Raft leader has concluded about a worker. */
+export function judgeWorker(
+  state: ClusterState,
+  { broker, incarnation, verdict }: CommandOf<'judgeWorker'>,
+): Outcome {
+  const row = state.brokers.get(broker);
+  if (row?.incarnation !== incarnation || !isServing(row))
+    return refuse('stale_incarnation', `incarnation ${incarnation} of worker ${broker} has ended`);
+  if (verdict === 'works') trustRelease(state, row);
+  else damp(state, row);
+  return done({});
+}
+
+export function damp(state: ClusterState, worker: BrokerRow): void {
+  const damping = dampingAfterFailure(worker, state.timeMs, state.policy);
+  if (damping.damping !== undefined) state.putBroker({ ...worker, ...damping });
+}
+
+/** Whether a worker that registers brings a new release to a service that another one runs. */
+export function isUntried(state: ClusterState, worker: Worker): boolean {
+  const tried = colleaguesOf(state, worker).filter((row) => isServing(row) && row.untried !== true);
+  return (
+    tried.some(({ id }) => id !== worker.id) && tried.every((row) => releaseOf(row) !== releaseOf(worker))
+  );
+}
+
+/** Ends the trial of a worker's release. */
+export function trustRelease(state: ClusterState, worker: BrokerRow): void {
+  if (worker.untried !== true) return;
+  for (const { untried, ...row } of colleaguesOf(state, worker).sort((a, b) => compareStrings(a.id, b.id)))
+    if (untried === true && releaseOf(row) === releaseOf(worker)) state.putBroker(row);
+}
+
+/** The workers that share a resource with this one, including its own row. */
+function colleaguesOf({ brokers }: ClusterState, { labels }: Worker): BrokerRow[] {
+  const resources = namedResources(labels);
+  return [...brokers.values()].filter((row) =>
+    resources.some(({ resource }) => worksOn(row.labels, resource)),
+  );
+}

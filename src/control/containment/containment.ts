@@ -1,0 +1,73 @@
+import { hasFeature, type Reports } from '../../../placement/model/index.ts';
+import type { Command } from '../../command/index.ts';
+import type { Change, StateView } from '../../state/index.ts';
+import type { LeaderTerm } from '../leader-term.ts';
+import type { ControlOptions } from '../options.ts';
+import { UpkeepProposals } from '../upkeep/proposals.ts';
+import { HandlerFailures } from './handler-failures.ts';
+import { Suspects } from './suspects.ts';
+import { StalledTrials } from './stalled-trials.ts';
+
+/**
+ * Keeps the failures of workers from spreading. It gathers the evidence for `blameFor`, proposes what follows for workers
+ * and parked shards, and tells the planner which shards should move. A new Raft leader gathers its own evidence.
+ */
+export class Containment {
+  readonly #leaderTerm: LeaderTerm;
+  readonly #state: StateView;
+  readonly #failures: HandlerFailures;
+  readonly #suspects: Suspects;
+  readonly #trials: StalledTrials;
+  readonly #proposals: UpkeepProposals;
+
+  constructor(leaderTerm: LeaderTerm, { node: { state }, log }: ControlOptions) {
+    this.#leaderTerm = leaderTerm;
+    this.#state = state;
+    this.#failures = new HandlerFailures(leaderTerm, state);
+    this.#suspects = new Suspects(state);
+    this.#trials = new StalledTrials(state);
+    this.#proposals = new UpkeepProposals(leaderTerm, log, 'could not contain a failure');
+  }
+
+  get reports(): Pick<Reports, 'mayLeave' | 'suspects'> {
+    return this.#isOn ? { mayLeave: this.#failures.mayLeave, suspects: this.#suspects.repeated() } : {};
+  }
+
+  /** Call this for every change, before the planner hears of it. A shard is then parked before it can get its next owner. */
+  note(change: Change): void {
+    if (this.#isOn) this.#propose(this.#suspects.note(change, this.#leaderTerm.nowMs()));
+  }
+
+  tick(): void {
+    if (!this.#isOn) return;
+    const { unserved, passes } = this.#leaderTerm;
+    const nowMs = this.#leaderTerm.nowMs();
+    const before = this.#failures.mayLeave;
+    const waiting = [...unserved.list()];
+    this.#propose(
+      this.#failures.judge(
+        waiting.filter(({ cause }) => cause === 'handler_fails'),
+        nowMs,
+      ),
+    );
+    this.#propose(
+      this.#suspects.retries(
+        waiting.filter(({ cause }) => cause === 'parked'),
+        nowMs,
+      ),
+    );
+    this.#propose(this.#trials.verdicts(nowMs));
+    if ([...this.#failures.mayLeave].some((shard) => !before.has(shard))) passes.wake();
+  }
+
+  get #isOn(): boolean {
+    return hasFeature(this.#state, 'containment');
+  }
+
+  #propose(commands: Iterable<Extract<Command, { broker: string } | { shard: string }>>): void {
+    for (const command of commands) {
+      const subject = 'broker' in command ? { broker: command.broker } : { shard: command.shard };
+      if (!this.#proposals.has(subject.broker ?? subject.shard)) this.#proposals.propose(command, subject);
+    }
+  }
+}

@@ -1,0 +1,147 @@
+import { worksOn } from '../../../placement/model/broker/workers.ts';
+import {
+  blameFor,
+  hasFailingHandlers,
+  isFailing,
+  isLive,
+  isServing,
+  isSound,
+  policyInForce,
+  releaseOf,
+  splitShard,
+  type Blame,
+} from '../../../placement/model/index.ts';
+import type { CommandOf } from '../../command/index.ts';
+import { shardIdOf, type AssignmentRow, type BrokerRow, type StateView } from '../../state/index.ts';
+import type { Unserved } from '../brokers/unserved-shards.ts';
+import type { LeaderTerm } from '../leader-term.ts';
+
+/** A failure is judged only after this time, in which the heartbeats of the other workers tell whether they share it, ms. */
+const PATIENCE_MS = 750;
+/** After an outage, workers recover one by one, because each waits up to 30 s to try again. The first is no witness, ms. */
+const RECOVERING_MS = 40_000;
+
+type Verdict = CommandOf<'judgeWorker' | 'setMode'>;
+
+/** How one running worker fares with the shards of one resource. */
+interface Standing {
+  readonly worker: BrokerRow;
+  readonly hasShards: boolean;
+  readonly serves: boolean;
+  /** Some shard fails on it that has failed nowhere else. */
+  readonly fails: boolean;
+}
+
+/** Judges the shards whose handlers keep failing. */
+export class HandlerFailures {
+  /** The failing shards that should go to another worker. */
+  mayLeave: ReadonlySet<string> = new Set();
+  readonly #leaderTerm: LeaderTerm;
+  readonly #state: StateView;
+  /** By resource and worker: when a shard last kept failing there, and nowhere else; cluster time in ms. */
+  readonly #failedAtMs = new Map<string, number>();
+  /** By damped worker: the shards that it was damped for. */
+  readonly #dampedFor = new Map<string, Set<string>>();
+
+  constructor(leaderTerm: LeaderTerm, state: StateView) {
+    this.#leaderTerm = leaderTerm;
+    this.#state = state;
+  }
+
+  /** Returns the entries that damp workers, and that clear those whose shards have turned out to be at fault. */
+  judge(failing: readonly Unserved[], nowMs: number): Verdict[] {
+    const { assignments, brokers, policy } = this.#state;
+    this.#remember(failing, nowMs);
+    const standings = new Map<string, Standing[]>();
+    const verdicts = new Map<string, Verdict>();
+    const mayLeave = new Set<string>();
+    for (const { shard, sinceMs } of failing) {
+      const row = assignments.get(shard);
+      const owner = row && brokers.get(row.leader);
+      if (row === undefined || owner === undefined || nowMs - sinceMs < PATIENCE_MS) continue;
+      const { resource } = splitShard(shard);
+      if (!standings.has(resource)) standings.set(resource, this.#standingsIn(resource));
+      const blame = this.#blame(row, owner, standings.get(resource)!, nowMs - sinceMs);
+      if (blame === 'shard') for (const verdict of this.#clear(row)) verdicts.set(verdict.broker, verdict);
+      if (blame === 'shard' || blame === 'nobody') continue;
+      mayLeave.add(shard);
+      if (blame === 'undecided' || policyInForce(policy).dampForMs === 0) continue;
+      const { id: broker, incarnation } = owner;
+      if (!hasFailingHandlers(owner)) {
+        if (!verdicts.has(broker)) this.#dampedFor.set(broker, new Set());
+        verdicts.set(broker, { type: 'judgeWorker', broker, incarnation, verdict: 'fails' });
+      }
+      this.#dampedFor.get(broker)?.add(shard);
+    }
+    this.mayLeave = mayLeave;
+    return [...verdicts.values()];
+  }
+
+  #remember(failing: readonly Unserved[], nowMs: number): void {
+    const { assignments, brokers } = this.#state;
+    for (const [key, atMs] of this.#failedAtMs)
+      if (nowMs - atMs > RECOVERING_MS) this.#failedAtMs.delete(key);
+    for (const id of this.#dampedFor.keys()) if (!isServing(brokers.get(id))) this.#dampedFor.delete(id);
+    for (const { shard, leader } of failing)
+      if (assignments.get(shard)?.failed?.on.length === 1)
+        this.#failedAtMs.set(`${splitShard(shard).resource} ${leader}`, nowMs);
+  }
+
+  #blame({ shard, failed }: AssignmentRow, owner: BrokerRow, all: readonly Standing[], forMs: number): Blame {
+    const { resource } = splitShard(shard);
+    const others = all.filter(({ worker }) => worker.id !== owner.id);
+    const unfailed = others.filter(({ worker }) => failed?.on.includes(worker.id) !== true);
+    /** By release: its failing owners less its other owners. */
+    const margins = new Map<string, number>();
+    for (const { worker, hasShards, fails } of all)
+      if (hasShards) margins.set(releaseOf(worker), (margins.get(releaseOf(worker)) ?? 0) + (fails ? 1 : -1));
+    return blameFor({
+      kind: 'handler',
+      isUntried: owner.untried === true,
+      forMs,
+      failedOn: 1 + others.length - unfailed.length,
+      notFailedOn: unfailed.length,
+      isOnlyOwner: !others.some(({ hasShards }) => hasShards),
+      isShared: [...margins.values()].every((margin) => margin > 0),
+      hasWitness: others.some(
+        ({ worker, serves, fails }) => serves && !fails && !this.#failedAtMs.has(`${resource} ${worker.id}`),
+      ),
+      hasIdleWorker: unfailed.some(
+        ({ worker, hasShards }) => !hasShards && isLive(worker) && isSound(worker),
+      ),
+    });
+  }
+
+  #standingsIn(resource: string): Standing[] {
+    const { liveness, ownerReports } = this.#leaderTerm;
+    const { assignments, brokers, shardsOn } = this.#state;
+    const running = [...brokers.values()].filter((row) => isServing(row) && worksOn(row.labels, resource));
+    const unheard = new Set(liveness.unheard(running));
+    return running.map((worker) => {
+      const reported = ownerReports.of(worker)?.unserved ?? [];
+      const standing = { worker, hasShards: false, serves: false, fails: false };
+      for (const shard of shardsOn(worker.id)) {
+        const row = shard.startsWith(`${resource}/`) ? assignments.get(shard) : undefined;
+        if (row?.leader !== worker.id || row.parked !== undefined) continue;
+        const cause = reported.find(({ shards }) => shardIdOf(row) in shards)?.cause;
+        const hasFailedElsewhere = row.failed?.on.some((id) => id !== worker.id) === true;
+        standing.hasShards = true;
+        standing.fails ||= (isFailing(row) || cause === 'handler_fails') && !hasFailedElsewhere;
+        standing.serves ||= row.state === 'active' && row.failed === undefined && cause === undefined;
+        // Nothing further on can change the standing of a worker that reports nothing.
+        if (standing.serves && reported.length === 0 && !this.#failedAtMs.has(`${resource} ${worker.id}`))
+          break;
+      }
+      return { ...standing, serves: standing.serves && !unheard.has(worker.id) };
+    });
+  }
+
+  *#clear({ shard, failed }: AssignmentRow): Iterable<CommandOf<'setMode'>> {
+    for (const broker of failed?.on ?? []) {
+      const shards = this.#dampedFor.get(broker);
+      const row = this.#state.brokers.get(broker);
+      if (shards?.delete(shard) === true && shards.size === 0 && row && hasFailingHandlers(row))
+        yield { type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' };
+    }
+  }
+}

@@ -1,0 +1,148 @@
+import { worksOn } from '../../../placement/model/broker/workers.ts';
+import {
+  blameFor,
+  CRASHES_TO_PARK,
+  hasDeparted,
+  hasFailingHandlers,
+  hasWorkerLabel,
+  INDEPENDENT_TO_PARK,
+  isIndependentOf,
+  isServing,
+  MOST_NAMED_CRASHES,
+  policyInForce,
+  splitShard,
+  type Parked,
+  type Suspicion,
+} from '../../../placement/model/index.ts';
+import type { CommandOf } from '../../command/index.ts';
+import { rowsWithCopyOn, type BrokerRow, type Change, type StateView } from '../../state/index.ts';
+import type { Unserved } from '../brokers/unserved-shards.ts';
+
+/** A shard that has been in no crash for this long is no longer suspected, ms. */
+const SUSPECTED_MS = 120_000;
+/** How long a shard stays parked at first, and at most. Each relapse doubles the time, ms. */
+const PARKED_MS = { first: 600_000, most: 86_400_000 };
+/** If more than this part of a resource would be parked, the cause is hardly in the shards. One may always be. */
+const MOST_PARKED_PART = 0.25;
+
+interface Suspect extends Suspicion {
+  /** How long it was parked before this series of crashes, ms. */
+  readonly parkedMs?: number | undefined;
+}
+
+/** Finds the shard that the crashes of workers have in common. */
+export class Suspects {
+  readonly #state: StateView;
+  /** By shard, the least recent first. */
+  readonly #suspects = new Map<string, Suspect>();
+
+  constructor(state: StateView) {
+    this.#state = state;
+  }
+
+  /** Those that have been in more than one crash. The shards of a single crash fail over as usual. */
+  repeated(): Map<string, Suspicion> {
+    return new Map([...this.#suspects].filter(([, { crashes }]) => crashes > 1));
+  }
+
+  /** Returns the entries that park a shard and clear its workers, if this change convicts one. */
+  note(change: Change, nowMs: number): CommandOf<'parkShard' | 'setMode'>[] {
+    if (change.kind === 'removed') this.#suspects.delete(change.shard);
+    if (change.kind === 'assignment' && change.previous?.parked && !change.assignment.parked)
+      this.#resumed(change.assignment.shard, change.previous.parked, nowMs);
+    if (change.kind !== 'broker' || change.previous === undefined) return [];
+    const isOn = policyInForce(this.#state.policy).dampForMs > 0;
+    return isOn && hasCrashed(change.previous, change.broker)
+      ? this.#crashed(change.previous, change.broker.downSinceMs ?? nowMs)
+      : [];
+  }
+
+  /** Returns the entries that resume the shards whose time is over. */
+  retries(parked: readonly Unserved[], nowMs: number): CommandOf<'unparkShard'>[] {
+    for (const [shard, { atMs }] of this.#suspects) {
+      if (nowMs - atMs < SUSPECTED_MS) break;
+      this.#suspects.delete(shard);
+    }
+    return parked.flatMap(({ shard }) => {
+      const row = this.#state.assignments.get(shard);
+      const isDue = row !== undefined && (row.parked?.untilMs ?? Infinity) <= nowMs;
+      return isDue ? [{ type: 'unparkShard', shard, expectedGeneration: row.generation }] : [];
+    });
+  }
+
+  /** One more crash parks it again. */
+  #resumed(shard: string, { crashes, on, atMs, untilMs }: Parked, nowMs: number): void {
+    this.#suspects.delete(shard);
+    if (untilMs === null) return;
+    const evidence = { crashes: Math.max(crashes, CRASHES_TO_PARK), independent: INDEPENDENT_TO_PARK, on };
+    this.#suspects.set(shard, { ...evidence, atMs: nowMs, parkedMs: untilMs - atMs });
+  }
+
+  /** @param atMs when it was last heard: its successor may have registered before the crash is noticed */
+  #crashed(worker: BrokerRow, atMs: number): CommandOf<'parkShard' | 'setMode'>[] {
+    const crashes = rowsWithCopyOn(this.#state, worker.id)
+      .filter(({ leader, parked }) => leader === worker.id && parked === undefined)
+      .map(({ shard }) => {
+        const before = this.#suspects.get(shard);
+        const isIndependent = before === undefined || isIndependentOf(before, worker);
+        const suspicion: Suspect = {
+          crashes: (before?.crashes ?? 0) + 1,
+          independent: (before?.independent ?? 0) + Number(isIndependent),
+          on: [...(before?.on ?? []), worker.id].slice(-MOST_NAMED_CRASHES),
+          atMs,
+          parkedMs: before?.parkedMs,
+        };
+        return { shard, suspicion, isIndependent, lastAtMs: before?.atMs };
+      })
+      .sort((a, b) => b.suspicion.crashes - a.suspicion.crashes);
+    const [first, ...others] = crashes;
+    if (first === undefined) return [];
+    // A lead of one crash may be a coincidence, unless the other shard has sat the last crash out.
+    const isAlone = others.every(
+      ({ suspicion, lastAtMs }) =>
+        first.suspicion.crashes - suspicion.crashes > Number(lastAtMs === first.lastAtMs),
+    );
+    const blame = blameFor({ kind: 'crash', ...first, isAlone, isUntried: worker.untried === true });
+    if (blame === 'release') return [];
+    if (blame === 'shard' && this.#mayPark(first.shard)) return this.#park(first.shard, first.suspicion);
+    for (const { shard, suspicion } of crashes) {
+      this.#suspects.delete(shard);
+      this.#suspects.set(shard, suspicion);
+    }
+    return [];
+  }
+
+  #mayPark(shard: string): boolean {
+    const { resource } = splitShard(shard);
+    const { shards = 0 } = this.#state.resources.get(resource) ?? {};
+    let parked = 0;
+    for (let number = 0; number < shards; number++)
+      parked += Number(this.#state.assignments.get(`${resource}/${number}`)?.parked?.untilMs != null);
+    return parked === 0 || parked + 1 <= MOST_PARKED_PART * shards;
+  }
+
+  /** The crashes are explained now. They count neither against the other shards, nor against the workers. */
+  #park(shard: string, { crashes, on, parkedMs }: Suspect): CommandOf<'parkShard' | 'setMode'>[] {
+    const { resource } = splitShard(shard);
+    for (const [other, suspect] of this.#suspects)
+      if (suspect.on.every((id) => on.includes(id))) this.#suspects.delete(other);
+    this.#suspects.delete(shard);
+    const forMs = Math.min(parkedMs === undefined ? PARKED_MS.first : 2 * parkedMs, PARKED_MS.most);
+    const damped = [...this.#state.brokers.values()].filter(
+      (row) => row.damping && !hasFailingHandlers(row) && !row.untried && worksOn(row.labels, resource),
+    );
+    return [
+      { type: 'parkShard', shard, reason: '', crashes, on, forMs },
+      ...damped.map(
+        ({ id }) => ({ type: 'setMode', broker: id, mode: 'damping', forMs: null, reason: '' }) as const,
+      ),
+    ];
+  }
+}
+
+/** Whether a worker's process has ended, or fallen silent, without notice. */
+function hasCrashed(before: BrokerRow, after: BrokerRow): boolean {
+  const wasRunning = hasWorkerLabel(before.labels) && isServing(before) && !before.imported;
+  if (!wasRunning || (before.shutdown ?? before.maintenance) !== undefined) return false;
+  return after.incarnation !== before.incarnation || (!isServing(after) && !hasDeparted(after));
+}

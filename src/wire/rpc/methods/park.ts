@@ -1,0 +1,35 @@
+import * as z from 'zod';
+import { defineWrite } from '../method.ts';
+import { shardSchema } from '../schemas/common.ts';
+
+const park = defineWrite({
+  role: 'operate',
+  name: 'shard.park',
+  summary: "Takes a worker's shard from its owner, and gives it to no other until `shard.resume`",
+  params: { shard: shardSchema, reason: z.string().default('').describe('why, for people') },
+  answer: { shard: shardSchema },
+  http: { verb: 'POST', path: '/shard-assignments/{shard}/park' },
+  async handler(context, { shard, reason }) {
+    const command = { type: 'parkShard', shard, reason, crashes: 0, on: [], forMs: null } as const;
+    return { revision: (await context.propose(command)).revision, shard };
+  },
+});
+
+const resume = defineWrite({
+  role: 'operate',
+  name: 'shard.resume',
+  summary: 'Lets a parked shard have an owner again',
+  params: { shard: shardSchema },
+  answer: { shard: shardSchema, wasParked: z.boolean().describe('if not, nothing has changed') },
+  http: { verb: 'POST', path: '/shard-assignments/{shard}/resume' },
+  async handler(context, { shard }) {
+    const { revision, value } = await context.propose({
+      type: 'unparkShard',
+      shard,
+      expectedGeneration: null,
+    });
+    return { revision, shard, wasParked: (value as { wasParked: boolean }).wasParked };
+  },
+});
+
+export const PARK_METHODS = [park, resume];

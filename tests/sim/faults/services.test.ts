@@ -1,0 +1,8 @@
+import { expect, it } from 'vitest';
+import { drawPlan, runPlan, SERVER_TARGET } from '../../../sim/index.ts';
+
+it.each([1, 2, 3])('no bad shard, release or outage takes a service down, in seed %i', async (seed) => {
+  const result = await runPlan(drawPlan(seed, { brokers: true, only: ['serviceTroubles'] }), SERVER_TARGET);
+  expect(result.failure).toBeNull();
+  expect(result.virtualMs).toBeGreaterThan(400_000);
+});
