@@ -109,8 +109,7 @@ export class Planner {
       if (!vacant.has(row.shard) || !row.replicas.some((id) => mayLead(pass, row, id)))
         advanceMove(pass, row);
     }
-    spreadSuspects(pass, vacant);
-    const { adopted, preview, memo } = this.#replan(pass, vacant);
+    const { adopted, preview, memo } = this.#replan(pass, vacant, spreadSuspects(pass, vacant));
     this.#memo = memo;
     const header = adopted?.decided.header ?? cluster.facts.layout;
     const queue = adopted?.queue ?? cluster.queue;
@@ -140,16 +139,20 @@ export class Planner {
     return { result, queue, preview };
   }
 
-  /** Computes a layout if something may ask for one, and gives leaders to the shards that lack one. */
-  #replan(pass: Pass, vacant: ReadonlyMap<string, Assignment>): Replanning {
+  /**
+   * Computes a layout if something may ask for one, and gives leaders to the shards that lack one.
+   *
+   * @param promoted how many shards have got a leader in this pass already
+   */
+  #replan(pass: Pass, vacant: ReadonlyMap<string, Assignment>, promoted: number): Replanning {
     const { cluster } = pass;
     const { layout: standing, events } = cluster.facts;
     const vacancyKey = vacancyKeyOf(pass, vacant, this.#memo?.awaitsWorkers === true);
-    if (this.#memo !== null && !isDue(pass) && isCurrent(this.#memo, pass, vacancyKey))
+    if (this.#memo !== null && promoted === 0 && !isDue(pass) && isCurrent(this.#memo, pass, vacancyKey))
       return { adopted: null, preview: null, memo: this.#memo };
     this.#reasons = null;
     const snapshot = afterSteps(pass);
-    const beside = besideStanding(pass, snapshot);
+    const beside = promoted > 0 ? null : besideStanding(pass, snapshot);
     const because = causesOf(pass);
     // Only free capacity has changed, so the event is the same. Other leaders might undo moves that it has caused.
     const keepsLeaders = standing !== null && because.length + vacant.size === 0 && cluster.unplaced > 0;
@@ -157,7 +160,7 @@ export class Planner {
     const made =
       beside ?? this.#previewed(inputKey, pass.nowMs) ?? layout(snapshot, pass.reports, { keepsLeaders });
     if (beside === null) this.#reasons = made.reasons;
-    const filled = this.#fill(pass, made, vacant);
+    const filled = promoted + this.#fill(pass, made, vacant);
     if (filled > 0 && standing !== null && !because.some(({ event }) => EVENTS[event].replaces))
       because.push({ event: 'leader_needed' });
     const next = replan(pass, made, beside === null ? because : []);

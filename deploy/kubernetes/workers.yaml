@@ -1,5 +1,5 @@
 # A sharded service as an autoscaled Deployment (docs/guides/workers.md). IMAGE is the image of your service. It passes
-# WORKER_ID, WORKER_ADDRESS and RELEASE to joinCluster, and answers /readyz on port 8080.
+# WORKER_ID, WORKER_ADDRESS and RELEASE to joinCluster, and answers /readyz on port 8080 by worker.ready.
 # The nodes need the rule sub=system:serviceaccount:NAMESPACE:carts=broker:{kubernetes.io.pod.name} (docs/guides/secure.md).
 apiVersion: v1
 kind: ServiceAccount
@@ -14,6 +14,8 @@ metadata:
 spec:
   selector:
     matchLabels: { app.kubernetes.io/name: carts }
+  # A release that fails a few seconds after its trial stops the rollout too.
+  minReadySeconds: 10
   strategy:
     rollingUpdate: { maxSurge: 25%, maxUnavailable: 0 }
   template:

@@ -1,8 +1,9 @@
-import { compareRanks, compareStrings, holdOf, isFailing, isSound, type Broker } from '../model/index.ts';
+import { bestOf, holdOf, isFailing, isSound, successorRank, type Broker, type Rank } from '../model/index.ts';
 import { handOver } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import type { Service } from './service.ts';
 import { settledAtMs } from './settling.ts';
+import { watchedUntilMs } from './suspects.ts';
 
 /** A worker takes part only this long after it has registered, so that a layout or a deploy comes first, ms. */
 const GRACE_MS = 3_000;
@@ -48,19 +49,27 @@ function relieve(pass: Pass, service: Service, isSettling: (to: Broker) => boole
     pass.wakeAt(Math.max(worker.registeredAtMs + GRACE_MS, pass.nowMs + pass.policy.passIntervalMs));
     return pass.isHeard(worker.id) && pass.nowMs >= worker.registeredAtMs + GRACE_MS;
   });
-  const rankOf = (to: Broker): number[] => [
-    Number(holdOf(to, deploy) !== null),
+  const hasSlot = (from: string, to: string): boolean =>
+    pass.ephemeralSlots.allows(service.resource, { copied: false, from, to });
+  const rankOf = (to: Broker): Rank => [
+    ...successorRank(to, { deploy }),
     service.shardsOf(to.id) / to.weight,
   ];
+  /** The workers for which no taker is left in this pass. */
+  const stuck = new Set<string>();
   for (const row of takers.length === 0 ? [] : service.movable()) {
     if (pass.ephemeralSlots.isSpent) return;
     const from = pass.cluster.brokers.get(row.leader)!;
-    if (isFailing(row) || !isOver(from)) continue;
+    if (stuck.has(from.id) || isFailing(row) || !isOver(from) || watchedUntilMs(pass, row) > pass.nowMs)
+      continue;
     const isHeld = deploy !== null || holdOf(from, deploy) !== null;
-    const [to] = takers
-      .filter((each) => (isHeld || isSettling(each)) && isUnder(each) && pass.mayHold(row, each.id))
-      .sort((a, b) => compareRanks(rankOf(a), rankOf(b)) || compareStrings(a.id, b.id));
-    if (to === undefined || pass.stopped.by({ row, from: from.id, to: to.id, drops: from.id })) continue;
+    const mayTake = (to: Broker): boolean =>
+      (isHeld || isSettling(to)) && isUnder(to) && hasSlot(from.id, to.id) && pass.mayHold(row, to.id);
+    const to = bestOf(takers.filter(mayTake), rankOf);
+    if (to === undefined || pass.stopped.by({ row, from: from.id, to: to.id, drops: from.id })) {
+      stuck.add(from.id);
+      continue;
+    }
     const why = byRule('bound', `${from.id} has too many shards, and ${to.id} has less than its share`);
     handOver(pass, row, { to: to.id, reason: 'balance' }, why);
   }

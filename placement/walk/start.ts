@@ -15,6 +15,7 @@ import { isLeased } from './promote.ts';
 import type { QueuedMove, MoveQueue } from './queue.ts';
 import { settledAtMs } from './settling.ts';
 import { stopWait } from './stopped.ts';
+import { watchedUntilMs } from './suspects.ts';
 
 /**
  * Starts the moves that slots and capacity allow, in the order of the queue.
@@ -118,7 +119,9 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
     return pass.mayDrop(row, drops ?? '') ? null : unheard(pass);
   }
   if (!pass.mayHold(row, to) || isClosedTo(entry, pass.cluster.brokers.get(to))) return 'settling';
-  const fromMs = isOptional(entry.reason) ? settledAtMs(pass.cluster, resource, to, pass.nowMs) : 0;
+  const fromMs = isOptional(entry.reason)
+    ? Math.max(settledAtMs(pass.cluster, resource, to, pass.nowMs), watchedUntilMs(pass, row))
+    : 0;
   if (pass.nowMs < fromMs) {
     pass.wakeAt(fromMs);
     return 'settling';

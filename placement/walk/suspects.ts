@@ -1,7 +1,6 @@
 import {
-  compareRanks,
+  bestOf,
   compareShards,
-  compareStrings,
   isIndependentOf,
   splitShard,
   whyNoNewCopies,
@@ -11,11 +10,22 @@ import {
 import { byRule, type Pass } from './pass.ts';
 import { mayLead, promote } from './promote.ts';
 
+/** How long after a crash balance leaves a suspect where it was put, ms. */
+const WATCHED_MS = 20_000;
+
+/** Until when a move for balance could bring suspects together again, cluster time in ms. */
+export function watchedUntilMs({ reports }: Pass, { shard }: Assignment): number {
+  const suspicion = reports.suspects?.get(shard);
+  return suspicion === undefined ? 0 : suspicion.atMs + WATCHED_MS;
+}
+
 /**
  * Deals the shards that have been in several crashes out to as many workers as possible, so that the next crash narrows
- * them down. The last suspect goes where a crash costs least. Removes those that get an owner from `vacant`.
+ * them down. The last suspect goes where a crash costs least. Removes those that get an owner from `vacant`, and
+ * returns their number.
  */
-export function spreadSuspects(pass: Pass, vacant: Map<string, Assignment>): void {
+export function spreadSuspects(pass: Pass, vacant: Map<string, Assignment>): number {
+  const vacancies = vacant.size;
   const suspects = [...(pass.reports.suspects ?? [])]
     .filter(([shard]) => vacant.has(shard) && !pass.written.has(shard))
     .sort(([a, x], [b, y]) => y.crashes - x.crashes || compareShards(a, b));
@@ -36,13 +46,15 @@ export function spreadSuspects(pass: Pass, vacant: Map<string, Assignment>): voi
       equals.get(worker.id) ?? 0,
       service.shardsOf(worker.id),
     ];
-    const [to] = service.workers
-      .filter((each) => mayLead(pass, row, each.id) && pass.mayHold(row, each.id) && !whyNoNewCopies(each))
-      .sort((a, b) => compareRanks(rankOf(a), rankOf(b)) || compareStrings(a.id, b.id));
+    const able = service.workers.filter(
+      (each) => mayLead(pass, row, each.id) && pass.mayHold(row, each.id) && !whyNoNewCopies(each),
+    );
+    const to = bestOf(able, rankOf);
     if (to === undefined) return;
     const why = byRule('suspect', `${crashes} workers have crashed while they had it`);
     promote(pass, row, { to: to.id, keeps: [] }, why);
     dealt.set(crashes, equals.set(to.id, (equals.get(to.id) ?? 0) + 1));
     vacant.delete(shard);
   });
+  return vacancies - vacant.size;
 }

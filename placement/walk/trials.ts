@@ -1,5 +1,5 @@
 import {
-  compareRanks,
+  bestOf,
   isServing,
   releaseOf,
   whyNoNewLeaders,
@@ -42,11 +42,13 @@ function startTrial(pass: Pass, service: Service, untried: readonly Broker[]): v
 
 /** Prefers a shard that is known to work, and that would move anyway. */
 function trialShardOf({ cluster }: Pass, service: Service): Assignment | undefined {
-  let best: { row: Assignment; rank: number[] } | undefined;
-  for (const row of service.movable()) {
-    const owner = cluster.brokers.get(row.leader)!;
-    const rank = [Number(row.failed !== undefined), Number(!owner.shutdown), -service.shardsOf(owner.id)];
-    if (!owner.untried && (best === undefined || compareRanks(rank, best.rank) < 0)) best = { row, rank };
-  }
-  return best?.row;
+  const ownerOf = ({ leader }: Assignment): Broker => cluster.brokers.get(leader)!;
+  return bestOf(
+    [...service.movable()].filter((row) => ownerOf(row).untried !== true),
+    (row) => [
+      Number(row.failed !== undefined),
+      Number(!ownerOf(row).shutdown),
+      -service.shardsOf(row.leader),
+    ],
+  );
 }

@@ -60,7 +60,13 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
     await Promise.all(
       events.map(([, event]) => world.pause(random.between(0, 8_000)).then(() => event(stage))),
     );
-    await world.pause(fleet.poison.size > 0 ? SERVED_MS.withPoison : SERVED_MS.usual);
+    const isParked = (shard: number): boolean =>
+      nodes.node.state.assignments.get(`stream:${RESOURCE}/${shard}`)?.parked !== undefined;
+    const isContained = (): boolean =>
+      [...fleet.poison].every(isParked) && checks.unserved(nodes.node.state).length === 0;
+    const endMs = world.nowMs + SERVED_MS.withPoison;
+    await world.pause(SERVED_MS.usual);
+    while (fleet.poison.size > 0 && !isContained() && world.nowMs < endMs) await world.pause(LOOK_EVERY_MS);
     const unserved = checks.unserved(nodes.node.state);
     if (unserved.length > 0) throw new Error(`unserved: the sound shards ${unserved.join(', ')}`);
     if (names === 'outage' && epochs() !== before)

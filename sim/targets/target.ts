@@ -60,7 +60,10 @@ export interface Member {
   readonly placement: PlacementView | null;
 }
 
-export type OperatorCommand = Extract<Command, { type: 'setMode' | 'overrideBroker' | 'setPause' }>;
+export type OperatorCommand = Extract<
+  Command,
+  { type: 'setMode' | 'overrideBroker' | 'setPause' | 'unparkShard' }
+>;
 
 /** Where the shards are, by the state that one node has applied. It knows shards by their ids. */
 export interface PlacementView {

@@ -119,7 +119,12 @@ function reportHandler(state: ClusterState, row: AssignmentRow, fails: boolean):
     // In earlier versions, a shard's first failure always counts against its worker.
     if (failed.on.length === 1 && !hasFeature(state, 'containment')) damp(state, worker);
     rewrite(state, { ...row, failed }, {});
-  } else if (!fails && before !== undefined) rewrite(state, working, {});
+  } else if (!fails && before !== undefined) {
+    rewrite(state, working, {});
+    // It has moved for its failure. If no worker is damped for that, nothing else would ask for a layout.
+    if (!before.on.includes(leader) && hasFeature(state, 'containment'))
+      state.noteEvent({ event: 'aim_missed', shard });
+  }
   return accepted(shard);
 }
 

@@ -52,3 +52,13 @@ export function compareRanks(a: Rank, b: Rank): number {
   const at = a.findIndex((value, i) => value !== b[i]);
   return at < 0 ? 0 : (a[at] ?? 0) - (b[at] ?? 0);
 }
+
+/** Returns the first of the candidates with the lowest rank. */
+export function bestOf<T>(candidates: Iterable<T>, rankOf: (candidate: T) => Rank): T | undefined {
+  let best: { readonly candidate: T; readonly rank: Rank } | undefined;
+  for (const candidate of candidates) {
+    const rank = rankOf(candidate);
+    if (best === undefined || compareRanks(rank, best.rank) < 0) best = { candidate, rank };
+  }
+  return best?.candidate;
+}

@@ -14,6 +14,8 @@ export type Blame = 'shard' | 'worker' | 'release' | 'nobody' | 'undecided';
 const SHARED_MS = 10_000;
 /** A shard is parked after this many crashes at the least. */
 export const CRASHES_TO_PARK = 4;
+/** Each crash that it was not in asks for one more, up to this many in all: something else crashes workers too. */
+const MOST_CRASHES_TO_PARK = 8;
 /** So many of them must be independent: fewer could be one bad machine and a coincidence. */
 export const INDEPENDENT_TO_PARK = 3;
 
@@ -32,6 +34,8 @@ export interface HandlerFailure {
   readonly isShared: boolean;
   /** Whether another worker serves shards, and has had no failure lately. */
   readonly hasWitness: boolean;
+  /** Whether another worker serves any shard. */
+  readonly othersServe: boolean;
   /** Whether a sound worker has no shard. */
   readonly hasIdleWorker: boolean;
 }
@@ -41,6 +45,8 @@ export interface Suspicion {
   readonly crashes: number;
   /** Those that cannot be the same machine again: another worker, which ran before the last crash. */
   readonly independent: number;
+  /** The crashes of other workers of its resource in between. */
+  readonly missed: number;
   /** The workers of the last few crashes, the latest last. */
   readonly on: readonly string[];
   /** Cluster time of the last crash, ms. */
@@ -62,11 +68,13 @@ export function blameFor(failure: HandlerFailure | Crash): Blame {
   if (failure.kind === 'crash') {
     const { isUntried, suspicion, isIndependent, isAlone } = failure;
     if (isUntried) return 'release';
-    const isEnough = suspicion.crashes >= CRASHES_TO_PARK && suspicion.independent >= INDEPENDENT_TO_PARK;
+    const needed = Math.min(CRASHES_TO_PARK + suspicion.missed, MOST_CRASHES_TO_PARK);
+    const isEnough = suspicion.crashes >= needed && suspicion.independent >= INDEPENDENT_TO_PARK;
     return isEnough && isIndependent && isAlone ? 'shard' : 'worker';
   }
   const { isUntried, forMs, failedOn, notFailedOn, isOnlyOwner, isShared, hasWitness } = failure;
-  if (isUntried && (hasWitness || isOnlyOwner)) return 'release';
+  if (isUntried && (hasWitness || isOnlyOwner || (failure.othersServe && forMs >= SHARED_MS)))
+    return 'release';
   if (failedOn >= MOST_FAILED_OWNERS || (failedOn > 1 && notFailedOn === 0)) return 'shard';
   if (!hasWitness && !failure.hasIdleWorker) return 'nobody';
   if ((isShared || !hasWitness) && !isOnlyOwner && forMs < SHARED_MS) return 'nobody';

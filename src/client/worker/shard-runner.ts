@@ -41,6 +41,7 @@ export class ShardRunner<Name extends string, State> {
   readonly #trial: ResettableTimer;
   #epoch: number | null = null;
   #ownership: Ownership<Name, State> | null = null;
+  #lastEpoch: number | null = null;
   #isQueued = false;
   #failures = 0;
   #lastRanMs = 0;
@@ -79,6 +80,11 @@ export class ShardRunner<Name extends string, State> {
   /** Whether it was last told to serve the shard. */
   get isWanted(): boolean {
     return this.#epoch !== null;
+  }
+
+  /** Whether it was last told to serve the shard at this epoch, even if it has been stopped since. */
+  hasServed(epoch: number): boolean {
+    return this.#lastEpoch === epoch;
   }
 
   /** Why the shard is not served although it should be, or `null`. */
@@ -125,6 +131,7 @@ export class ShardRunner<Name extends string, State> {
 
   #turnTo(epoch: number | null): void {
     this.#epoch = epoch;
+    this.#lastEpoch = epoch ?? this.#lastEpoch;
     this.#sinceMs = this.#host.clock.now();
     this.#isFailing = null;
     // A shard that returns must be reported as soon as the first time.

@@ -13,6 +13,7 @@ import { Exclusivity } from './exclusivity.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import type { Ownership, OwnershipHost } from './ownership.ts';
 import { Preparations } from './preparations.ts';
+import { ResourceRecord } from './resource-record.ts';
 import { ShardRunner } from './shard-runner.ts';
 import { StartQueue } from './start-queue.ts';
 
@@ -44,6 +45,7 @@ export type Standing =
 interface Table<Name extends string, State> extends WorkerResource<Name> {
   readonly runners: Map<number, ShardRunner<Name, State>>;
   readonly exclusivity: Exclusivity;
+  readonly record: ResourceRecord;
 }
 
 /** Follows the rows that name a worker: confirms new shards, runs their handlers, and drains those that are fenced. */
@@ -72,7 +74,8 @@ export class WorkerShards<Name extends string, State> {
     this.#starts = new StartQueue(clock);
     for (const resource of options.resources) {
       const exclusivity = new Exclusivity(resource, (error) => options.monitor.report(error));
-      const table = { ...resource, runners: new Map(), exclusivity };
+      const runners = new Map<number, ShardRunner<Name, State>>();
+      const table = { ...resource, runners, exclusivity, record: new ResourceRecord(runners) };
       this.#tables.set(resource.given, table).set(resource.key, table);
     }
     this.#confirmations = new SendQueue(client, clock, (ids) =>
@@ -124,14 +127,13 @@ export class WorkerShards<Name extends string, State> {
     return needs.includes(false) ? 'some' : 'all';
   }
 
-  /** Whether the worker's release has served a shard, and the worker does not fail on all that it gets. */
+  /** Whether the worker's release has served a shard, and the worker does not fail on all that it gets of some resource. */
   get areSound(): boolean {
     const own = this.#own;
-    if (own?.untried === true) return false;
-    const runners = [...this.#runners.values()];
-    const hasFailed =
-      (own && hasFailingHandlers(own)) === true || runners.some((runner) => runner.isFailing === true);
-    return !hasFailed || runners.some(({ works }) => works);
+    const isDamped = own !== undefined && hasFailingHandlers(own);
+    return (
+      own?.untried !== true && [...this.#tables.values()].every(({ record }) => !record.failsOnAll(isDamped))
+    );
   }
 
   get #own(): WatchedBroker | undefined {
@@ -206,7 +208,9 @@ export class WorkerShards<Name extends string, State> {
     const table = row && this.#tables.get(splitShard(row.name ?? id).resource);
     if (row !== undefined) table?.exclusivity.see(row);
     const runner = this.#runners.get(id);
-    const mayStart = !this.#isQuiescing && (!this.#isClosing || runner?.isWanted === true);
+    const mayStart =
+      !this.#isQuiescing &&
+      (!this.#isClosing || (row !== undefined && runner?.hasServed(row.epoch) === true));
     if (row === undefined || table === undefined || !this.#stands(table)) {
       // No other worker can have a shard that is parked, or for which the lease still lasts.
       const hasTime =
@@ -228,9 +232,12 @@ export class WorkerShards<Name extends string, State> {
   #verdictOn(row: WatchedAssignment): ShardReportMessage | null {
     const failing = this.#runners.get(row.shard)?.isFailing;
     if (failing === true && !isFailing(row)) return { ...reportOf(row), failing, release: true };
-    return failing === false && (row.failed ?? this.#own?.untried) !== undefined
-      ? { ...reportOf(row), failing }
-      : null;
+    // The report ends the trial, so it waits until every resource has passed.
+    const isNews =
+      this.#own?.untried === true
+        ? [...this.#tables.values()].every(({ record }) => record.hasPassed)
+        : row.failed !== undefined;
+    return failing === false && isNews ? { ...reportOf(row), failing } : null;
   }
 
   /** Returns the row if this registration leads the shard. A new one is not in sync until the old lease is over. */
@@ -305,7 +312,10 @@ export class WorkerShards<Name extends string, State> {
           if (this.#led(id)?.state === 'draining') this.#drains.add(id);
           this.#onIdle();
         },
-        onVerdict: () => this.#verdicts.add(id),
+        onVerdict: () => {
+          table.record.note();
+          this.#verdicts.add(id);
+        },
         takePrepared: () => this.#preparations?.take(id),
       });
     this.#runners.set(id, runner);

@@ -1,11 +1,5 @@
 import { successorsOf } from '../../../placement/model/broker/shutdown.ts';
-import {
-  compareRanks,
-  compareStrings,
-  splitShard,
-  successorRank,
-  type Rank,
-} from '../../../placement/model/index.ts';
+import { bestOf, splitShard, successorRank, type Rank } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
@@ -23,9 +17,7 @@ export async function release(leaderTerm: LeaderTerm, state: StateView, row: Ass
     ...successorRank(state.brokers.get(id)!, { deploy: null }),
     Number(id < leader),
   ];
-  const [to] = successorsOf(row, state.brokers).sort(
-    (a, b) => compareRanks(rankOf(a), rankOf(b)) || compareStrings(a, b),
-  );
+  const to = bestOf(successorsOf(row, state.brokers).sort(), rankOf);
   if (to === undefined) return;
   const move = { shard, role: 'leader', from: leader, to, dryRun: false } as const;
   try {

@@ -8,6 +8,9 @@ import { HandlerFailures } from './handler-failures.ts';
 import { Suspects } from './suspects.ts';
 import { StalledTrials } from './stalled-trials.ts';
 
+/** A look reads every shard that is not served, so the next one waits this long for each of them, ms. */
+const PAUSE_PER_SHARD_MS = 0.05;
+
 /**
  * Keeps the failures of workers from spreading. It gathers the evidence for `blameFor`, proposes what follows for workers
  * and parked shards, and tells the planner which shards should move. A new Raft leader gathers its own evidence.
@@ -19,6 +22,7 @@ export class Containment {
   readonly #suspects: Suspects;
   readonly #trials: StalledTrials;
   readonly #proposals: UpkeepProposals;
+  #dueAtMs = 0;
 
   constructor(leaderTerm: LeaderTerm, { node: { state }, log }: ControlOptions) {
     this.#leaderTerm = leaderTerm;
@@ -42,8 +46,10 @@ export class Containment {
     if (!this.#isOn) return;
     const { unserved, passes } = this.#leaderTerm;
     const nowMs = this.#leaderTerm.nowMs();
+    if (nowMs < this.#dueAtMs) return;
     const before = this.#failures.mayLeave;
     const waiting = [...unserved.list()];
+    this.#dueAtMs = nowMs + waiting.length * PAUSE_PER_SHARD_MS;
     this.#propose(
       this.#failures.judge(
         waiting.filter(({ cause }) => cause === 'handler_fails'),

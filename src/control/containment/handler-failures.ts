@@ -32,6 +32,14 @@ interface Standing {
   readonly fails: boolean;
 }
 
+/** The running workers of one resource, by how they fare. */
+interface Evidence extends Record<
+  'running' | 'owners' | 'serving' | 'witnesses' | 'idle',
+  ReadonlySet<string>
+> {
+  readonly isShared: boolean;
+}
+
 /** Judges the shards whose handlers keep failing. */
 export class HandlerFailures {
   /** The failing shards that should go to another worker. */
@@ -52,7 +60,7 @@ export class HandlerFailures {
   judge(failing: readonly Unserved[], nowMs: number): Verdict[] {
     const { assignments, brokers, policy } = this.#state;
     this.#remember(failing, nowMs);
-    const standings = new Map<string, Standing[]>();
+    const evidence = new Map<string, Evidence>();
     const verdicts = new Map<string, Verdict>();
     const mayLeave = new Set<string>();
     for (const { shard, sinceMs } of failing) {
@@ -60,8 +68,8 @@ export class HandlerFailures {
       const owner = row && brokers.get(row.leader);
       if (row === undefined || owner === undefined || nowMs - sinceMs < PATIENCE_MS) continue;
       const { resource } = splitShard(shard);
-      if (!standings.has(resource)) standings.set(resource, this.#standingsIn(resource));
-      const blame = this.#blame(row, owner, standings.get(resource)!, nowMs - sinceMs);
+      if (!evidence.has(resource)) evidence.set(resource, this.#evidenceOf(resource));
+      const blame = blameOf(row, owner, evidence.get(resource)!, nowMs - sinceMs);
       if (blame === 'shard') for (const verdict of this.#clear(row)) verdicts.set(verdict.broker, verdict);
       if (blame === 'shard' || blame === 'nobody') continue;
       mayLeave.add(shard);
@@ -87,29 +95,24 @@ export class HandlerFailures {
         this.#failedAtMs.set(`${splitShard(shard).resource} ${leader}`, nowMs);
   }
 
-  #blame({ shard, failed }: AssignmentRow, owner: BrokerRow, all: readonly Standing[], forMs: number): Blame {
-    const { resource } = splitShard(shard);
-    const others = all.filter(({ worker }) => worker.id !== owner.id);
-    const unfailed = others.filter(({ worker }) => failed?.on.includes(worker.id) !== true);
+  #evidenceOf(resource: string): Evidence {
+    const all = this.#standingsIn(resource);
+    const idsOf = (fits: (each: Standing) => boolean): Set<string> =>
+      new Set(all.filter(fits).map(({ worker }) => worker.id));
     /** By release: its failing owners less its other owners. */
     const margins = new Map<string, number>();
     for (const { worker, hasShards, fails } of all)
       if (hasShards) margins.set(releaseOf(worker), (margins.get(releaseOf(worker)) ?? 0) + (fails ? 1 : -1));
-    return blameFor({
-      kind: 'handler',
-      isUntried: owner.untried === true,
-      forMs,
-      failedOn: 1 + others.length - unfailed.length,
-      notFailedOn: unfailed.length,
-      isOnlyOwner: !others.some(({ hasShards }) => hasShards),
-      isShared: [...margins.values()].every((margin) => margin > 0),
-      hasWitness: others.some(
+    return {
+      running: idsOf(() => true),
+      owners: idsOf(({ hasShards }) => hasShards),
+      serving: idsOf(({ serves }) => serves),
+      witnesses: idsOf(
         ({ worker, serves, fails }) => serves && !fails && !this.#failedAtMs.has(`${resource} ${worker.id}`),
       ),
-      hasIdleWorker: unfailed.some(
-        ({ worker, hasShards }) => !hasShards && isLive(worker) && isSound(worker),
-      ),
-    });
+      idle: idsOf(({ worker, hasShards }) => !hasShards && isLive(worker) && isSound(worker)),
+      isShared: [...margins.values()].every((margin) => margin > 0),
+    };
   }
 
   #standingsIn(resource: string): Standing[] {
@@ -144,4 +147,23 @@ export class HandlerFailures {
         yield { type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' };
     }
   }
+}
+
+function blameOf({ failed }: AssignmentRow, owner: BrokerRow, evidence: Evidence, forMs: number): Blame {
+  const { running, owners, serving, witnesses, idle, isShared } = evidence;
+  const failedOn = (failed?.on ?? []).filter((id) => running.has(id));
+  const hasOthers = (ids: ReadonlySet<string>, than = [owner.id]): boolean =>
+    ids.size > than.filter((id) => ids.has(id)).length;
+  return blameFor({
+    kind: 'handler',
+    isUntried: owner.untried === true,
+    forMs,
+    failedOn: failedOn.length,
+    notFailedOn: running.size - failedOn.length,
+    isOnlyOwner: !hasOthers(owners),
+    isShared,
+    hasWitness: hasOthers(witnesses),
+    othersServe: hasOthers(serving),
+    hasIdleWorker: hasOthers(idle, failedOn),
+  });
 }

@@ -1,4 +1,4 @@
-import { worksOn } from '../../../placement/model/broker/workers.ts';
+import { namedResources, worksOn } from '../../../placement/model/broker/workers.ts';
 import {
   blameFor,
   CRASHES_TO_PARK,
@@ -20,14 +20,16 @@ import type { Unserved } from '../brokers/unserved-shards.ts';
 
 /** A shard that has been in no crash for this long is no longer suspected, ms. */
 const SUSPECTED_MS = 120_000;
-/** How long a shard stays parked at first, and at most. Each relapse doubles the time, ms. */
-const PARKED_MS = { first: 600_000, most: 86_400_000 };
+/** How long a shard stays parked at first: if other crashes cast doubt on the finding, and if not. Each relapse doubles it, ms. */
+const PARKED_MS = { inDoubt: 60_000, first: 600_000, most: 86_400_000 };
 /** If more than this part of a resource would be parked, the cause is hardly in the shards. One may always be. */
 const MOST_PARKED_PART = 0.25;
 
 interface Suspect extends Suspicion {
   /** How long it was parked before this series of crashes, ms. */
   readonly parkedMs?: number | undefined;
+  /** The number of its last crash among those of its resource. */
+  readonly serial: number;
 }
 
 /** Finds the shard that the crashes of workers have in common. */
@@ -35,6 +37,8 @@ export class Suspects {
   readonly #state: StateView;
   /** By shard, the least recent first. */
   readonly #suspects = new Map<string, Suspect>();
+  /** By resource: how many of its workers have crashed. */
+  readonly #serials = new Map<string, number>();
 
   constructor(state: StateView) {
     this.#state = state;
@@ -75,17 +79,31 @@ export class Suspects {
     this.#suspects.delete(shard);
     if (untilMs === null) return;
     const evidence = { crashes: Math.max(crashes, CRASHES_TO_PARK), independent: INDEPENDENT_TO_PARK, on };
-    this.#suspects.set(shard, { ...evidence, atMs: nowMs, parkedMs: untilMs - atMs });
+    this.#suspects.set(shard, {
+      ...evidence,
+      missed: 0,
+      serial: this.#serialOf(shard),
+      atMs: nowMs,
+      parkedMs: untilMs - atMs,
+    });
   }
 
   /** @param atMs when it was last heard: its successor may have registered before the crash is noticed */
   #crashed(worker: BrokerRow, atMs: number): CommandOf<'parkShard' | 'setMode'>[] {
-    const crashes = rowsWithCopyOn(this.#state, worker.id)
-      .filter(({ leader, parked }) => leader === worker.id && parked === undefined)
+    const rows = rowsWithCopyOn(this.#state, worker.id).filter(
+      ({ leader, parked }) => leader === worker.id && parked === undefined,
+    );
+    if (worker.untried !== true)
+      for (const { resource } of namedResources(worker.labels))
+        this.#serials.set(resource, (this.#serials.get(resource) ?? 0) + 1);
+    const crashes = rows
       .map(({ shard }) => {
         const before = this.#suspects.get(shard);
         const isIndependent = before === undefined || isIndependentOf(before, worker);
+        const serial = this.#serialOf(shard);
         const suspicion: Suspect = {
+          serial,
+          missed: before === undefined ? 0 : before.missed + serial - before.serial - 1,
           crashes: (before?.crashes ?? 0) + 1,
           independent: (before?.independent ?? 0) + Number(isIndependent),
           on: [...(before?.on ?? []), worker.id].slice(-MOST_NAMED_CRASHES),
@@ -112,6 +130,10 @@ export class Suspects {
     return [];
   }
 
+  #serialOf(shard: string): number {
+    return this.#serials.get(splitShard(shard).resource) ?? 0;
+  }
+
   #mayPark(shard: string): boolean {
     const { resource } = splitShard(shard);
     const { shards = 0 } = this.#state.resources.get(resource) ?? {};
@@ -122,12 +144,13 @@ export class Suspects {
   }
 
   /** The crashes are explained now. They count neither against the other shards, nor against the workers. */
-  #park(shard: string, { crashes, on, parkedMs }: Suspect): CommandOf<'parkShard' | 'setMode'>[] {
+  #park(shard: string, { crashes, missed, on, parkedMs }: Suspect): CommandOf<'parkShard' | 'setMode'>[] {
     const { resource } = splitShard(shard);
     for (const [other, suspect] of this.#suspects)
       if (suspect.on.every((id) => on.includes(id))) this.#suspects.delete(other);
     this.#suspects.delete(shard);
-    const forMs = Math.min(parkedMs === undefined ? PARKED_MS.first : 2 * parkedMs, PARKED_MS.most);
+    const firstMs = missed > 0 ? PARKED_MS.inDoubt : PARKED_MS.first;
+    const forMs = Math.min(parkedMs === undefined ? firstMs : 2 * parkedMs, PARKED_MS.most);
     const damped = [...this.#state.brokers.values()].filter(
       (row) => row.damping && !hasFailingHandlers(row) && !row.untried && worksOn(row.labels, resource),
     );

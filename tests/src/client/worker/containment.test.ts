@@ -63,9 +63,9 @@ async function supervised(workers: number, shards: number, { newIds = false } = 
   await run(5_000);
   const slotOf = (shard: number): number =>
     running.findIndex((each) => each.shards().some((own) => own.shard === shard));
-  const poison = (bad: number): void => {
-    fleet.isDeadly = (shard) => shard === bad;
-    kill(slotOf(bad));
+  const poison = (...bad: number[]): void => {
+    fleet.isDeadly = (shard) => bad.includes(shard);
+    bad.map(slotOf).forEach(kill);
   };
   return Object.assign(fleet, { run, kill, alive, poison });
 }
@@ -91,6 +91,19 @@ describe('a shard that crashes its workers', () => {
       });
     },
   );
+
+  it('is parked beside a second one', async () => {
+    const fleet = await supervised(4, 16);
+    fleet.poison(5, 6);
+    let most = 0;
+    for (let step = 0; step < 30 && most < 2; step++) {
+      await fleet.run(5_000);
+      const shards = await parked(fleet.world);
+      expect(['stream:jobs/5', 'stream:jobs/6']).toEqual(expect.arrayContaining(shards));
+      most = shards.length;
+    }
+    expect(most).toBe(2);
+  });
 
   it('is tried again after ten minutes at the cost of one crash, and then after twenty', async () => {
     const fleet = await supervised(4, 16);
@@ -214,6 +227,27 @@ describe('a new release', () => {
       expect(worker.ready).toBe(id !== 'new0');
       await world.until('readiness', () => worker.ready, withinMs);
     }
+  });
+
+  it('is not ready while it throws on one of its two resources', async () => {
+    const world = await ServiceWorld.start();
+    const resources = { jobs: { shards: 8 }, mail: { shards: 8 } };
+    await world.workers(ids('old', 2), { resources, release: 'v1' });
+    const onActivate: Options['onActivate'] = ({ resource }) => (resource === 'mail' ? fail() : undefined);
+    const fresh = await world.worker('new', { resources, release: 'v2', onActivate });
+    await expect(world.until('readiness', () => fresh.ready, 150_000)).rejects.toThrow('in vain');
+  });
+
+  it('gives its shard back, although the only old worker has a failing shard too', async () => {
+    const world = await ServiceWorld.start();
+    const old = await world.worker('old', {
+      release: 'v1',
+      onActivate: ({ shard }) => (shard === 0 ? fail() : undefined),
+    });
+    await world.advance(5_000);
+    await world.worker('new', { release: 'v2', onActivate: fail });
+    await world.advance(15_000);
+    expect(old.shards().filter(({ shard }) => shard > 0)).toHaveLength(7);
   });
 
   it('takes over from one that fails everywhere', async () => {
