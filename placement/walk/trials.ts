@@ -40,15 +40,11 @@ function startTrial(pass: Pass, service: Service, untried: readonly Broker[]): v
   handOver(pass, row, { to: to.id, reason: 'balance' }, why);
 }
 
-/** Prefers a shard that is known to work, and that would move anyway. */
+/** Prefers a shard that is known to work, and that would move soon anyway: a rollout tends to stop the oldest worker first. */
 function trialShardOf({ cluster }: Pass, service: Service): Assignment | undefined {
   const ownerOf = ({ leader }: Assignment): Broker => cluster.brokers.get(leader)!;
   return bestOf(
     [...service.movable()].filter((row) => ownerOf(row).untried !== true),
-    (row) => [
-      Number(row.failed !== undefined),
-      Number(!ownerOf(row).shutdown),
-      -service.shardsOf(row.leader),
-    ],
+    (row) => [Number(row.failed !== undefined), Number(!ownerOf(row).shutdown), ownerOf(row).registeredAtMs],
   );
 }

@@ -1,4 +1,3 @@
-import type { Parked } from '../../placement/model/shard/assignment.ts';
 import { SHARD_CAUSES } from '../../placement/model/shard/condition.ts';
 import type { ShardCondition } from './conditions.ts';
 import { durationText } from './duration.ts';
@@ -20,15 +19,4 @@ export function conditionText(found: Worded): string {
 export function causeText({ cause, error }: Pick<Worded, 'cause' | 'error'>): string {
   if (cause === null) return 'its owner serves it';
   return SHARD_CAUSES[cause].says + (error === undefined ? '' : `: ${error}`);
-}
-
-/** Returns `4 workers have crashed while they had it (w1, w2, w3, w1); it is tried again in 9 min`. */
-export function parkedText({ untilMs, reason, crashes, on }: Parked, nowMs: number): string {
-  const evidence =
-    crashes === 0 ? [] : [`${crashes} workers have crashed while they had it (${on.join(', ')})`];
-  const byHand = reason === '' ? 'an operator has parked it' : `an operator says "${reason}"`;
-  return [
-    ...evidence,
-    untilMs === null ? byHand : `it is tried again in ${durationText(Math.max(0, untilMs - nowMs))}`,
-  ].join('; ');
 }

@@ -18,7 +18,7 @@ import {
 import { waitsForDisks } from '../command/index.ts';
 import type { Observations } from '../node/index.ts';
 import type { AssignmentRow, StateView } from '../state/index.ts';
-import { parkedText } from './condition-text.ts';
+import { parkedText } from './parked-text.ts';
 
 /** What a client of a shard sees. */
 export interface ShardCondition {

@@ -73,8 +73,8 @@ export function blameFor(failure: HandlerFailure | Crash): Blame {
     return isEnough && isIndependent && isAlone ? 'shard' : 'worker';
   }
   const { isUntried, forMs, failedOn, notFailedOn, isOnlyOwner, isShared, hasWitness } = failure;
-  if (isUntried && (hasWitness || isOnlyOwner || (failure.othersServe && forMs >= SHARED_MS)))
-    return 'release';
+  const isOwnFault = hasWitness || isOnlyOwner || (failure.othersServe && (!isShared || forMs >= SHARED_MS));
+  if (isUntried && isOwnFault) return 'release';
   if (failedOn >= MOST_FAILED_OWNERS || (failedOn > 1 && notFailedOn === 0)) return 'shard';
   if (!hasWitness && !failure.hasIdleWorker) return 'nobody';
   if ((isShared || !hasWitness) && !isOnlyOwner && forMs < SHARED_MS) return 'nobody';

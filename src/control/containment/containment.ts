@@ -1,22 +1,28 @@
 import { hasFeature, type Reports } from '../../../placement/model/index.ts';
 import type { Command } from '../../command/index.ts';
 import type { Change, StateView } from '../../state/index.ts';
-import type { LeaderTerm } from '../leader-term.ts';
+import type { UnservedShards } from '../brokers/unserved-shards.ts';
 import type { ControlOptions } from '../options.ts';
-import { UpkeepProposals } from '../upkeep/proposals.ts';
-import { HandlerFailures } from './handler-failures.ts';
+import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
+import { HandlerFailures, type Heard } from './handler-failures.ts';
 import { Suspects } from './suspects.ts';
 import { StalledTrials } from './stalled-trials.ts';
 
 /** A look reads every shard that is not served, so the next one waits this long for each of them, ms. */
 const PAUSE_PER_SHARD_MS = 0.05;
 
+interface Term extends Proposer, Heard {
+  readonly unserved: UnservedShards;
+  readonly passes: { wake(): void };
+  nowMs(): number;
+}
+
 /**
  * Keeps the failures of workers from spreading. It gathers the evidence for `blameFor`, proposes what follows for workers
  * and parked shards, and tells the planner which shards should move. A new Raft leader gathers its own evidence.
  */
 export class Containment {
-  readonly #leaderTerm: LeaderTerm;
+  readonly #leaderTerm: Term;
   readonly #state: StateView;
   readonly #failures: HandlerFailures;
   readonly #suspects: Suspects;
@@ -24,7 +30,7 @@ export class Containment {
   readonly #proposals: UpkeepProposals;
   #dueAtMs = 0;
 
-  constructor(leaderTerm: LeaderTerm, { node: { state }, log }: ControlOptions) {
+  constructor(leaderTerm: Term, { node: { state }, log }: ControlOptions) {
     this.#leaderTerm = leaderTerm;
     this.#state = state;
     this.#failures = new HandlerFailures(leaderTerm, state);

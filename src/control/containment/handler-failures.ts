@@ -14,7 +14,8 @@ import {
 import type { CommandOf } from '../../command/index.ts';
 import { shardIdOf, type AssignmentRow, type BrokerRow, type StateView } from '../../state/index.ts';
 import type { Unserved } from '../brokers/unserved-shards.ts';
-import type { LeaderTerm } from '../leader-term.ts';
+import type { Liveness } from '../brokers/liveness.ts';
+import type { OwnerReports } from '../brokers/owner-reports.ts';
 
 /** A failure is judged only after this time, in which the heartbeats of the other workers tell whether they share it, ms. */
 const PATIENCE_MS = 750;
@@ -22,6 +23,12 @@ const PATIENCE_MS = 750;
 const RECOVERING_MS = 40_000;
 
 type Verdict = CommandOf<'judgeWorker' | 'setMode'>;
+
+/** What the Raft leader has heard from workers. */
+export interface Heard {
+  readonly liveness: Liveness;
+  readonly ownerReports: OwnerReports;
+}
 
 /** How one running worker fares with the shards of one resource. */
 interface Standing {
@@ -44,15 +51,15 @@ interface Evidence extends Record<
 export class HandlerFailures {
   /** The failing shards that should go to another worker. */
   mayLeave: ReadonlySet<string> = new Set();
-  readonly #leaderTerm: LeaderTerm;
+  readonly #heard: Heard;
   readonly #state: StateView;
   /** By resource and worker: when a shard last kept failing there, and nowhere else; cluster time in ms. */
   readonly #failedAtMs = new Map<string, number>();
   /** By damped worker: the shards that it was damped for. */
   readonly #dampedFor = new Map<string, Set<string>>();
 
-  constructor(leaderTerm: LeaderTerm, state: StateView) {
-    this.#leaderTerm = leaderTerm;
+  constructor(heard: Heard, state: StateView) {
+    this.#heard = heard;
     this.#state = state;
   }
 
@@ -116,7 +123,7 @@ export class HandlerFailures {
   }
 
   #standingsIn(resource: string): Standing[] {
-    const { liveness, ownerReports } = this.#leaderTerm;
+    const { liveness, ownerReports } = this.#heard;
     const { assignments, brokers, shardsOn } = this.#state;
     const running = [...brokers.values()].filter((row) => isServing(row) && worksOn(row.labels, resource));
     const unheard = new Set(liveness.unheard(running));

@@ -139,7 +139,9 @@ export class Suspects {
     const { shards = 0 } = this.#state.resources.get(resource) ?? {};
     let parked = 0;
     for (let number = 0; number < shards; number++)
-      parked += Number(this.#state.assignments.get(`${resource}/${number}`)?.parked?.untilMs != null);
+      parked += Number(
+        typeof this.#state.assignments.get(`${resource}/${number}`)?.parked?.untilMs === 'number',
+      );
     return parked === 0 || parked + 1 <= MOST_PARKED_PART * shards;
   }
 

@@ -1,16 +1,21 @@
 import type { Command } from '../../command/index.ts';
-import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlLog } from '../options.ts';
+
+/** A term of the Raft leader, as far as proposals need it. */
+export interface Proposer {
+  readonly isOver: boolean;
+  propose(command: Command): Promise<unknown>;
+}
 
 /** The leader's own proposals of one kind that are in flight. A failure is only logged: the next tick tries again. */
 export class UpkeepProposals {
   readonly #keys = new Set<string>();
-  readonly #leaderTerm: LeaderTerm;
+  readonly #leaderTerm: Proposer;
   readonly #log: ControlLog;
   readonly #failure: string;
 
   /** @param failure the message to log if one fails */
-  constructor(leaderTerm: LeaderTerm, log: ControlLog, failure: string) {
+  constructor(leaderTerm: Proposer, log: ControlLog, failure: string) {
     this.#leaderTerm = leaderTerm;
     this.#log = log;
     this.#failure = failure;

@@ -16,6 +16,10 @@ test('cluster version 5 opens from logs and snapshots, with its epochs and the d
   const state = await agreed(world, lives);
   expectRows(state, fixture);
   expect(state.origin).toEqual(fixture.origin);
+  expect([state.assignments.get('stream:jobs/0')?.parked, state.brokers.get('w2')]).toMatchObject([
+    { reason: 'a bad record' },
+    { untried: true },
+  ]);
   await startBrokers(world);
   await world.advance(30_000);
   await expectRecords(world, state, fixture);

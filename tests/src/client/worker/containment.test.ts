@@ -5,7 +5,7 @@ import { sleep } from '../../../../src/platform/waits.ts';
 import { cutOff } from '../../../support/condition-scenes.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';
 
-type Options = Partial<WorkerOptions<string>>;
+type Options = Partial<WorkerOptions>;
 
 const jobs = (shards: number): Options => ({ resources: { jobs: { shards } } });
 const ids = (prefix: string, count: number): string[] =>
