@@ -104,6 +104,7 @@ function moveRefusal(pass: Pass, row: Assignment, { role, from, to }: MoveReques
   const { leader, replicas, move } = row;
   const hasCopy = replicas.includes(to);
   if (move !== null) return `a ${move.role} move to ${move.to} is in flight: cancel or replace it`;
+  if (row.parked !== undefined) return 'it is parked: resume it first';
   if (!cluster.leaderServes(row)) return `its leader ${leader} (${pass.lifecycle(leader)}) does not serve it`;
   if (!pass.isLive(to)) return `${to} is ${pass.lifecycle(to)}, not live`;
   const bar = whyNoNewCopies(cluster.brokers.get(to));

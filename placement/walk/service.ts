@@ -1,10 +1,19 @@
 import { deployAmong, isLive, isSound, type Assignment, type Broker, type Deploy } from '../model/index.ts';
-import type { Pass } from './pass.ts';
+import type { Cluster } from './cluster.ts';
 
 /** No hold lets a worker keep more than this many equal shares. */
 const MOST_SHARES = 2;
 /** How long after its registration a worker's trial may keep stopping workers waiting, ms. */
 const VERDICT_MS = 5_000;
+
+/** What a service reads of its pass. */
+interface PassSoFar {
+  readonly cluster: Cluster;
+  readonly nowMs: number;
+  readonly written: ReadonlyMap<string, Assignment>;
+  gained(resource: string, id: string): number;
+  isHeard(id: string): boolean;
+}
 
 /** A resource and its workers, as one pass sees them. */
 export class Service {
@@ -14,10 +23,10 @@ export class Service {
   readonly deploy: Deploy | null;
   /** Until when a stopping worker keeps its shards for a release on trial, so that they move once; cluster time in ms. */
   readonly verdictDueAtMs: number;
-  readonly #pass: Pass;
+  readonly #pass: PassSoFar;
   #sharing: { readonly workers: ReadonlySet<Broker>; readonly weight: number } | null = null;
 
-  constructor(pass: Pass, resource: string) {
+  constructor(pass: PassSoFar, resource: string) {
     this.#pass = pass;
     this.resource = resource;
     this.workers = pass.cluster.workersOf.get(resource) ?? [];
@@ -56,8 +65,8 @@ export class Service {
 
   /** The sound workers, and the others that have shards. Where zones are preferred, only those of the best zone. */
   #whoShares(): { workers: Set<Broker>; weight: number } {
-    const { cluster, policy } = this.#pass;
-    const zones = cluster.resources.get(this.resource)?.leaderZones ?? policy.leaderZones ?? [];
+    const { cluster } = this.#pass;
+    const zones = cluster.resources.get(this.resource)?.leaderZones ?? cluster.facts.policy.leaderZones ?? [];
     const staying = this.workers.filter(
       (worker) =>
         isLive(worker) &&

@@ -51,7 +51,7 @@ export function spreadSuspects(pass: Pass, vacant: Map<string, Assignment>): num
     );
     const to = bestOf(able, rankOf);
     if (to === undefined) return;
-    const why = byRule('suspect', `${crashes} workers have crashed while they had it`);
+    const why = byRule('suspect', `it is a suspect in ${crashes} crashes of its workers`);
     promote(pass, row, { to: to.id, keeps: [] }, why);
     dealt.set(crashes, equals.set(to.id, (equals.get(to.id) ?? 0) + 1));
     vacant.delete(shard);

@@ -22,7 +22,7 @@ export function parkShard(
   const parked = {
     atMs: row.parked?.atMs ?? state.timeMs,
     untilMs: forMs === null ? null : state.timeMs + forMs,
-    reason,
+    reason: reason || (row.parked?.reason ?? ''),
     crashes: row.parked?.crashes ?? crashes,
     on: row.parked?.on ?? on,
     ...(incarnation !== undefined && { incarnation }),

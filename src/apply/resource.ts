@@ -135,6 +135,8 @@ export function abandonShard(state: ClusterState, command: CommandOf<'abandonSha
   if (expectedGeneration !== null && expectedGeneration !== row.generation) {
     return refuse('stale', `${shard} is at generation ${row.generation}, not ${expectedGeneration}`);
   }
+  if (row.parked !== undefined)
+    return refuse('refused', `${shard} is parked, and has no records: resume it instead`);
   const serving = row.inSync.find(servingIn(state));
   // A shard that no leader ever confirmed has no records to lose.
   if (serving !== undefined && row.served !== 'never') {

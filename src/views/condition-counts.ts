@@ -38,6 +38,8 @@ const scanRows = perRevisionInSlices(async (state, clock) => {
 export async function countCauses(conditions: Conditions, clock: Clock): Promise<CauseCount[]> {
   const { state, observed } = conditions;
   const counts = new Map<string, CauseCount>();
+  // An operator knows of the shards that were parked by hand.
+  const byHand = (shard: string): number => Number(state.assignments.get(shard)?.parked?.untilMs === null);
   const add = (shard: string, shards: number): void => {
     const { resource } = splitShard(shard);
     const { cause, ...found } = conditions.of(shard);
@@ -45,7 +47,9 @@ export async function countCauses(conditions: Conditions, clock: Clock): Promise
     const broker = state.assignments.get(shard)?.leader ?? null;
     const next = { ...found, cause, resource, shard, broker, shards };
     const known = counts.get(`${resource} ${cause}`);
-    const example = known === undefined || compareWaits(next, known) < 0 ? next : known;
+    const isFirst =
+      known === undefined || (byHand(shard) - byHand(known.shard) || compareWaits(next, known)) < 0;
+    const example = isFirst ? next : known;
     counts.set(`${resource} ${cause}`, { ...example, shards: shards + (known?.shards ?? 0) });
   };
   if (observed === null) for (const [key, { shards }] of state.resources) add(`${key}/0`, shards);

@@ -159,7 +159,9 @@ export class Reasons {
         ? 'it has restarted'
         : 'its copy is not in sync';
     const service =
-      serves && row.inSync.includes(row.leader) ? SERVICE[row.state] : `does not serve it (${fault})`;
+      serves && row.inSync.includes(row.leader)
+        ? SERVICE[row.state]
+        : `does not serve it (${row.parked ? 'it is parked' : fault})`;
     const lines = row.replicas.map((id) => {
       const b = brokers.indexOf(id);
       const { zone } = brokers.rows[b]!;

@@ -24,9 +24,15 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
     { event: 'broker_refused', brokers: [broker], detail: ['given', refusal.why] },
   ],
   dismissRecords: ({ command: { broker } }) => [{ event: 'records_dismissed', brokers: [broker] }],
-  judgeWorker: rowChanges,
-  parkShard: ({ command: { shard, on, reason } }) => [
-    { event: 'shard_parked', shard, brokers: [...new Set(on)], detail: ['given', reason] },
+  judgeWorker: (applied) =>
+    Array.from(rowChanges(applied), (fact) => ({ ...fact, because: ['handlersFail'] })),
+  parkShard: ({ command: { shard, on, reason, crashes } }) => [
+    {
+      event: 'shard_parked',
+      shard,
+      brokers: [...new Set(on)],
+      detail: crashes > 0 ? ['crashes', crashes] : ['given', reason],
+    },
   ],
   unparkShard: ({ command: { shard }, changes }) =>
     changes.length > 0 ? [{ event: 'shard_resumed', shard }] : [],

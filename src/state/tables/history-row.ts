@@ -81,9 +81,9 @@ export type Phrase =
   /** For each field its name, old value and new value. */
   | readonly ['fields', ...triples: string[]]
   | readonly ['incarnation' | 'emptyIncarnation' | 'layout' | 'omitted', number: number]
-  | readonly ['downs', count: number]
+  | readonly ['downs' | 'crashes', count: number]
   | readonly ['silent' | 'lasts', ms: number]
-  | readonly ['expired' | 'unresponsive' | 'notStopped' | 'emptied']
+  | readonly ['expired' | 'unresponsive' | 'notStopped' | 'emptied' | 'handlersFail']
   | readonly ['renamedTo' | 'renamedFrom' | 'replaced', name: string]
   | readonly ['move' | 'copyingMove', role: string, from: string, to: string, drops: string]
   | readonly ['planned', reason: string, layout: number, detail: string]

@@ -23,7 +23,7 @@ const MAX_LINES = 5;
 const readTheLog = ({ broker }: CauseCount): string => `check the log of ${broker}`;
 const startOrWait = ({ broker }: CauseCount, { brokers }: StateView): string =>
   hasWorkerLabel(brokers.get(broker ?? '')?.labels)
-    ? 'another worker takes over once the lease has ended'
+    ? 'another worker takes over within seconds'
     : `start ${broker}, or another broker with a copy in sync`;
 
 /** By cause: what to do. */
@@ -143,8 +143,10 @@ function failingText({ resource, shards, shard, broker }: CauseCount, { assignme
 /** Returns a line for each cause, which names the shard that has waited longest. */
 function linesOf(counts: readonly CauseCount[], state: StateView): string[] {
   const longestFirst = counts.toSorted(compareWaits);
-  const lines = [...new Set(longestFirst.map(({ cause }) => cause))].map((cause) => {
-    const same = longestFirst.filter((count) => count.cause === cause);
+  // Each parked shard has evidence of its own.
+  const lineOf = ({ cause, resource }: CauseCount): string => (cause === 'parked' ? resource : cause);
+  const lines = [...new Set(longestFirst.map(lineOf))].map((line) => {
+    const same = longestFirst.filter((count) => lineOf(count) === line);
     const first = same[0]!;
     const where = [
       first.broker && `on ${first.broker}${maintenanceText(state.brokers.get(first.broker))}`,
@@ -154,7 +156,7 @@ function linesOf(counts: readonly CauseCount[], state: StateView): string[] {
       first.shard +
       (where.length > 0 ? ` (${where.join(', ')})` : '') +
       (sum(same) > 1 ? `, like ${sum(same) - 1} more` : '');
-    return [subject, causeText(first), ADVICE[cause]?.(first, state) ?? []].flat().join(': ');
+    return [subject, causeText(first), ADVICE[first.cause]?.(first, state) ?? []].flat().join(': ');
   });
   return firstLines(lines, MAX_LINES);
 }

@@ -87,7 +87,9 @@ describe('a shard that crashes its workers', () => {
       expect(fleet.crashes).toBeLessThanOrEqual(most);
       expect(Math.max(...counts(fleet.alive())) - Math.min(...counts(fleet.alive()))).toBeLessThanOrEqual(1);
       expect(await failingChecks(fleet.world)).toEqual({
-        leaders: expect.stringMatching(/jobs\/5 .*it is parked: \d workers have crashed while they had it/),
+        leaders: expect.stringMatching(
+          /jobs\/5 .*it is parked: its workers have crashed or fallen silent \d times/,
+        ),
       });
     },
   );
@@ -149,6 +151,7 @@ describe('shard park', () => {
     });
     expect(world.world.nowMs - beganAtMs).toBeLessThan(10);
     expect(await failingChecks(world)).toEqual({ leaders: expect.stringContaining('"a bad record"') });
+    await expect(world.call('shard.abandon', { shard: 'jobs/3' })).rejects.toThrow('is parked');
     for (const worker of workers) await world.outcome(worker.close());
     const next = await world.worker('w3');
     await world.advance(5_000);
