@@ -29,7 +29,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   cli: 'errors backup platform raft placement protocol state watch command apply log node access control views cluster-file kafka wire client broker upgrade version',
   console: 'errors platform placement protocol views cluster-file',
   testing: 'errors platform client config server',
-  sim: 'errors backup platform raft placement protocol state command node cluster-file wire log control client broker config server',
+  sim: 'errors backup platform raft placement protocol state command node cluster-file wire log control client broker config server views',
 };
 
 /**

@@ -35,6 +35,7 @@ export * from './shard/failures.ts';
 export * from './shard/home.ts';
 export * from './shard/measures.ts';
 export * from './shard/newest.ts';
+export type * from './shard/observations.ts';
 export * from './shard/route.ts';
 export * from './shard/row.ts';
 export * from './shard/step.ts';

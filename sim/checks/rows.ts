@@ -1,6 +1,5 @@
 import { splitShard } from '../../placement/model/index.ts';
-import { waitsForDisks } from '../../src/command/index.ts';
-import type { AssignmentRow, ChangeSet, StateView } from '../../src/state/index.ts';
+import { waitsForDisks, type AssignmentRow, type ChangeSet, type StateView } from '../../src/state/index.ts';
 
 /** Checks each write of an assignment when a member applies it. Throws at the first breach. */
 export class RowChecks {

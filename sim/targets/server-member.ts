@@ -7,7 +7,6 @@ import {
 } from '../../placement/model/index.ts';
 import type { Configuration, ConfigurationChange, RaftNode } from '../../raft/index.ts';
 import { DATA_ADDRESS } from '../../src/broker/index.ts';
-import { waitsForDisks } from '../../src/command/index.ts';
 import type { ServeConfig } from '../../src/config.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../../src/control/index.ts';
 import { EvenkeelError } from '../../src/errors.ts';
@@ -15,7 +14,13 @@ import { askForChange, type LocalNode } from '../../src/node/index.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import { SILENT_LOGGER } from '../../src/platform/logging/logger.ts';
 import { startNode } from '../../src/server.ts';
-import { assignmentWithId, shardIdOf, type AssignmentRow, type StateView } from '../../src/state/index.ts';
+import {
+  assignmentWithId,
+  shardIdOf,
+  waitsForDisks,
+  type AssignmentRow,
+  type StateView,
+} from '../../src/state/index.ts';
 import { storedShards, storingBrokers, troubledPart, unbalancedPart } from '../checks/balance.ts';
 import { checkConditions } from '../checks/conditions.ts';
 import type { CopyChecks } from '../checks/copies.ts';

@@ -1,6 +1,12 @@
 import { splitShard } from '../../placement/model/index.ts';
-import { connectRouter, joinCluster, type Router, type Target, type Worker } from '../../src/client/index.ts';
-import { shardOf } from '../../src/client/keys.ts';
+import {
+  connectRouter,
+  joinCluster,
+  shardOf,
+  type Router,
+  type Target,
+  type Worker,
+} from '../../src/client/index.ts';
 import { EvenkeelError } from '../../src/errors.ts';
 import { sleep } from '../../src/platform/waits.ts';
 import type { AssignmentRow } from '../../src/state/index.ts';

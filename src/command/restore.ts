@@ -1,23 +1,9 @@
 import { hasFeature, hasWorkerLabel, isServing, type Broker } from '../../placement/model/index.ts';
 import { firstOf } from '../platform/text/lists.ts';
-import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
-
-// The `rule` of the decision by which a shard waits for the brokers' disks.
-/** The backup had its row. */
-export const RESTORED = 'restored';
-/** A broker has shown its resource. */
-export const FOUND = 'found';
-/** Only the state knows its resource, which no broker had. */
-export const UNPLACED = 'unplaced';
-const WAITING_RULES: ReadonlySet<string | undefined> = new Set([RESTORED, FOUND, UNPLACED]);
+import type { BrokerRow, StateView } from '../state/index.ts';
 
 /** The most items of each list in one part of an inventory, and the most shards that one entry resumes. */
 export const MAX_INVENTORY_ITEMS = 1_000;
-
-/** Whether no copy may lead the shard yet, because a restore has left open which one is the newest. */
-export function waitsForDisks({ inSync, decision }: AssignmentRow): boolean {
-  return inSync.length === 0 && WAITING_RULES.has(decision?.rule);
-}
 
 /** Whether the broker can have records. A worker has no disk. */
 export function keepsRecords({ labels }: Pick<Broker, 'labels'>): boolean {

@@ -1,5 +1,5 @@
-import { isServing } from '../../placement/model/index.ts';
-import type { Observations, ParamsOf } from '../node/index.ts';
+import { isServing, type Observations } from '../../placement/model/index.ts';
+import type { ParamsOf } from '../node/index.ts';
 import { assignmentWithId, type BrokerRow, type StateView } from '../state/index.ts';
 import type { BrokerTimings } from './brokers/timings.ts';
 import type { Unserved } from './brokers/unserved-shards.ts';

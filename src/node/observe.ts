@@ -1,6 +1,6 @@
+import type { Observations } from '../../placement/model/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from './control-node.ts';
-import type { Observations } from './operator-services.ts';
 
 /**
  * Asks the Raft leader what it knows about all shards, or about one. Resolves with `null` if this node cannot tell

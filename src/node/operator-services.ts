@@ -3,10 +3,10 @@ import type {
   Broker,
   Cause,
   LayoutHeader,
+  Observations,
   Plan,
   PlannedMove,
   Policy,
-  ReportedCause,
   Resource,
   Step,
   StoppedMoves,
@@ -178,32 +178,6 @@ export interface BlockedPlacement {
 export interface StuckShards {
   readonly count: number;
   readonly longest: { readonly shard: string; readonly forMs: number } | null;
-}
-
-/** What only the Raft leader knows about the conditions of shards. Each pair is a shard, and for how many ms. */
-export interface Observations {
-  /** Cluster time, ms. */
-  readonly nowMs: number;
-  /** The owners that have missed a heartbeat, and are not declared down. */
-  readonly absent: readonly {
-    readonly broker: string;
-    readonly presence: 'disconnected' | 'silent';
-    readonly forMs: number;
-  }[];
-  /** What owners have said in their last heartbeat. */
-  readonly reports: readonly {
-    readonly broker: string;
-    readonly unserved: readonly {
-      readonly cause: ReportedCause;
-      readonly error?: string;
-      readonly shards: readonly (readonly [string, number])[];
-    }[];
-    /** It has more such shards. */
-    readonly isPartial: boolean;
-    readonly lastError: string | null;
-  }[];
-  /** The shards whose rows say that they are not served, the oldest first. */
-  readonly waits: readonly (readonly [string, number])[];
 }
 
 /** What the Raft leader has heard of the registered brokers that are live or draining. */

@@ -29,3 +29,4 @@ export * from './types.ts';
 export { liveView } from './view/live-view.ts';
 export { discontinuity, positionAt, STAMP_PATTERN } from './stamp.ts';
 export { rowsWithCopyOn } from './view/broker-rows.ts';
+export { FOUND, RESTORED, UNPLACED, waitsForDisks } from './waiting.ts';

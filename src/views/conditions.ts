@@ -11,13 +11,12 @@ import {
   shardOwnerOf,
   splitShard,
   type Condition,
+  type Observations,
   type ReportedCause,
   type ShardCause,
   type ShardOwner,
 } from '../../placement/model/index.ts';
-import { waitsForDisks } from '../command/index.ts';
-import type { Observations } from '../node/index.ts';
-import type { AssignmentRow, StateView } from '../state/index.ts';
+import { waitsForDisks, type AssignmentRow, type StateView } from '../state/index.ts';
 import { parkedText } from './parked-text.ts';
 
 /** What a client of a shard sees. */

@@ -129,7 +129,7 @@ export function ruleConflictsOf(
 function ofConstraints(cluster: LayoutInput, targets: Targets, r: number, isFull: boolean): string[] {
   const { brokers } = cluster;
   const pool = cluster.pools[r]!;
-  // Its shards wait for a worker, which is no conflict.
+  // Its shards only wait for a worker.
   if (pool.lacksWorkers) return [];
   const resource = cluster.shards.resources[r]!;
   const { shards, replicationFactor } = resource;

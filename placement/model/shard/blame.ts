@@ -16,7 +16,7 @@ const SHARED_MS = 10_000;
 export const CRASHES_TO_PARK = 4;
 /** Each crash that it was not in asks for one more, up to this many in all: something else crashes workers too. */
 const MOST_CRASHES_TO_PARK = 8;
-/** So many of them must be independent: fewer could be one bad machine and a coincidence. */
+/** How many of them must be independent. Fewer could be one bad machine and a coincidence. */
 export const INDEPENDENT_TO_PARK = 3;
 
 /** A handler that keeps failing, and how the other workers of its resource fare. */

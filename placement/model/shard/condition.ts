@@ -68,7 +68,7 @@ export interface ShardOwner {
   readonly resources: ReadonlySet<string> | null;
 }
 
-/** What is known about one shard. Whoever lacks an optional fact gets the answer that the others allow. */
+/** What is known about one shard. A caller that lacks an optional fact gets the answer that the others allow. */
 export interface ShardFacts {
   readonly resource: string;
   readonly isExclusive: boolean;

@@ -1,15 +1,10 @@
 import { hasFeature, splitShard } from '../../../placement/model/index.ts';
-import {
-  evictionProblem,
-  knowsDisks,
-  MAX_BROKERS,
-  UNPLACED,
-  waitsForDisks,
-  type CommandOf,
-} from '../../command/index.ts';
+import { evictionProblem, knowsDisks, MAX_BROKERS, type CommandOf } from '../../command/index.ts';
 import {
   assignmentWithId,
   resourceWithId,
+  UNPLACED,
+  waitsForDisks,
   type AssignmentRow,
   type ClusterState,
   type Restore,

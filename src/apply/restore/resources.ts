@@ -7,17 +7,17 @@ import {
   type Resource,
 } from '../../../placement/model/index.ts';
 import {
-  FOUND,
   isForWorkers,
   parseResource,
   resourceProblem,
   SHARD_BYTES,
-  UNPLACED,
-  waitsForDisks,
   type CommandOf,
 } from '../../command/index.ts';
 import {
+  FOUND,
   resourceWithId,
+  UNPLACED,
+  waitsForDisks,
   type AssignmentRow,
   type ClusterState,
   type ResourceRow,

@@ -1,14 +1,14 @@
 import { hasDeparted, splitShard, withMeasures, withoutCondition } from '../../../placement/model/index.ts';
+import { keepsRecords, knowsDisks, MAX_KEPT_COUNTER } from '../../command/index.ts';
+import { EvenkeelError } from '../../errors.ts';
 import {
-  keepsRecords,
-  knowsDisks,
-  MAX_KEPT_COUNTER,
+  ClusterState,
   RESTORED,
   UNPLACED,
   waitsForDisks,
-} from '../../command/index.ts';
-import { EvenkeelError } from '../../errors.ts';
-import { ClusterState, type AssignmentRow, type BrokerRow } from '../../state/index.ts';
+  type AssignmentRow,
+  type BrokerRow,
+} from '../../state/index.ts';
 import { CLUSTER_VERSIONS } from '../../version.ts';
 import { COUNTS_PER_MS } from '../epochs.ts';
 import { holdUnplaced, waitingRow } from './waiting.ts';

@@ -6,8 +6,8 @@ import {
   type Assignment,
   type Resource,
 } from '../../../placement/model/index.ts';
-import { awaitedBrokers, waitsForDisks, type CommandOf } from '../../command/index.ts';
-import type { AssignmentRow, ClusterState } from '../../state/index.ts';
+import { awaitedBrokers, type CommandOf } from '../../command/index.ts';
+import { waitsForDisks, type AssignmentRow, type ClusterState } from '../../state/index.ts';
 import { done, refuse, type Outcome, type Sliced } from '../outcome.ts';
 
 /** Returns the row of a shard that no copy leads until the brokers have said what they have. */

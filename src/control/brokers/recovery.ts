@@ -5,16 +5,15 @@ import {
   splitShard,
   type LogPosition,
 } from '../../../placement/model/index.ts';
+import { awaitedBrokers, keepsRecords, MAX_INVENTORY_ITEMS, type CommandOf } from '../../command/index.ts';
+import type { CopyReportMessage } from '../../protocol/index.ts';
 import {
-  awaitedBrokers,
-  keepsRecords,
-  MAX_INVENTORY_ITEMS,
   RESTORED,
   waitsForDisks,
-  type CommandOf,
-} from '../../command/index.ts';
-import type { CopyReportMessage } from '../../protocol/index.ts';
-import type { AssignmentRow, BrokerRow, StateView } from '../../state/index.ts';
+  type AssignmentRow,
+  type BrokerRow,
+  type StateView,
+} from '../../state/index.ts';
 
 type Resumed = CommandOf<'resumeShards'>['shards'][number];
 

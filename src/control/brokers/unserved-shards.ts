@@ -1,8 +1,13 @@
 import { isServing, rowCause, splitShard, type ShardCause } from '../../../placement/model/index.ts';
-import { waitsForDisks } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { inSlices } from '../../platform/slices.ts';
-import { ShardMap, type AssignmentRow, type Served, type StateView } from '../../state/index.ts';
+import {
+  ShardMap,
+  waitsForDisks,
+  type AssignmentRow,
+  type Served,
+  type StateView,
+} from '../../state/index.ts';
 
 /** The most shards that `unconfirmed` returns. */
 const MAX_UNCONFIRMED = 1_000;

@@ -19,7 +19,7 @@ import type { OwnerReports } from '../brokers/owner-reports.ts';
 
 /** A failure is judged only after this time, in which the heartbeats of the other workers tell whether they share it, ms. */
 const PATIENCE_MS = 750;
-/** After an outage, workers recover one by one, because each waits up to 30 s to try again. The first is no witness, ms. */
+/** How long a worker that has failed does not count as a witness, ms. After an outage, the others wait up to 30 s to try again. */
 const RECOVERING_MS = 40_000;
 
 type Verdict = CommandOf<'judgeWorker' | 'setMode'>;

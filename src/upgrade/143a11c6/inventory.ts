@@ -1,10 +1,12 @@
 // How cluster versions 2 and 3 apply an inventory. Logs have such entries, and must give the same state when they are
 // applied again, so nothing here may change.
 import { renamed, resourceKey, shardKey, splitShard, type Resource } from '../../../placement/model/index.ts';
-import { FOUND, resourceProblem, SHARD_BYTES, waitsForDisks, type CommandOf } from '../../command/index.ts';
+import { resourceProblem, SHARD_BYTES, type CommandOf } from '../../command/index.ts';
 import {
   assignmentWithId,
+  FOUND,
   resourceWithId,
+  waitsForDisks,
   type AssignmentRow,
   type ClusterState,
   type ResourceRow,

@@ -1,5 +1,5 @@
-import { awaitedBrokers, waitsForDisks } from '../../../command/index.ts';
-import type { StateView } from '../../../state/index.ts';
+import { awaitedBrokers } from '../../../command/index.ts';
+import { waitsForDisks, type StateView } from '../../../state/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
