@@ -12,11 +12,20 @@ beforeAll(async () => {
   admin = await AdminNode.start();
   const rows = {
     brokers: ['b1', 'b2', 'b3'].map((id) => importedBroker(id)),
-    resources: [replicated('orders', 2), replicated('kv', 1, { kind: 'cache' })],
+    resources: [
+      replicated('orders', 2),
+      replicated('kv', 1, { kind: 'cache' }),
+      replicated('jobs', 1, {
+        durable: false,
+        replicationFactor: 1,
+        constraints: { brokers: { 'evenkeel/worker/stream:jobs': '1' } },
+      }),
+    ],
     assignments: [
       assignment('stream:orders/0', ['b1', 'b2']),
       assignment('stream:orders/1', ['b2', 'b1'], { leader: 'b2' }),
       assignment('cache:kv/0', ['b1', 'b2']),
+      assignment('stream:jobs/0', ['b1']),
     ],
   };
   for (const command of importOf(rows)) admin.node.harness.ok(command);
@@ -138,6 +147,8 @@ const GOOD: Record<string, Record<string, unknown>> = {
   resolve: { name: 'orders', key: 'customer-42' },
   'shard.adopt': { shard: 'cache:kv/0', from: 'b1' },
   'shard.abandon': { shard: 'cache:kv/0', expectedGeneration: 4 },
+  'shard.park': { shard: 'jobs/0', reason: 'a bad record' },
+  'shard.resume': { shard: 'jobs/0' },
   'move.list': {},
   'move.start': { shard: 'orders/0', role: 'follower', from: 'b2', to: 'b3' },
   'move.cancelAll': { broker: 'b1' },
