@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
 import { defineWrite } from '../method.ts';
 import { shardSchema } from '../schemas/common.ts';
 
@@ -6,10 +7,13 @@ const park = defineWrite({
   role: 'operate',
   name: 'shard.park',
   summary: "Takes a worker's shard from its owner, and gives it to no other until `shard.resume`",
-  params: { shard: shardSchema, reason: z.string().default('').describe('why, for people') },
+  params: {
+    shard: shardSchema,
+    reason: z.string().min(1).max(MAX_MODE_REASON_BYTES).optional().describe('why, for people'),
+  },
   answer: { shard: shardSchema },
   http: { verb: 'POST', path: '/shard-assignments/{shard}/park' },
-  async handler(context, { shard, reason }) {
+  async handler(context, { shard, reason = '' }) {
     const command = { type: 'parkShard', shard, reason, crashes: 0, on: [], forMs: null } as const;
     return { revision: (await context.propose(command)).revision, shard };
   },
