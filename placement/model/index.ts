@@ -25,6 +25,7 @@ export * from './layout/slots.ts';
 export * from './layout/stop.ts';
 export * from './policy.ts';
 export * from './resource/constraints.ts';
+export * from './resource/arrivals.ts';
 export * from './resource/pace.ts';
 export * from './resource/resource.ts';
 export * from './shard/assignment.ts';

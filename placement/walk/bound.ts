@@ -2,7 +2,6 @@ import { bestOf, holdOf, isFailing, isSound, successorRank, type Broker, type Ra
 import { handOver } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import type { Service } from './service.ts';
-import { settledAtMs } from './settling.ts';
 import { watchedUntilMs } from './suspects.ts';
 
 /** A worker takes part only this long after it has registered, so that a layout or a deploy comes first, ms. */
@@ -18,8 +17,7 @@ export function keepBound(pass: Pass, settlingSinceMs: number): void {
   const { cluster, policy } = pass;
   if (policy.paused || policy.approval === 'rebalance') return;
   for (const [key, workers] of cluster.workersOf) {
-    const resource = cluster.resources.get(key);
-    if (resource === undefined || !cluster.hasOwnPace(`${key}/0`)) continue;
+    if (!cluster.resources.has(key) || !cluster.hasOwnPace(`${key}/0`)) continue;
     const service = pass.service(key);
     // If loads count, the standing layout may have left a worker with few shards on purpose.
     const sinceMs =
@@ -27,7 +25,7 @@ export function keepBound(pass: Pass, settlingSinceMs: number): void {
         ? 0
         : settlingSinceMs;
     const isSettling = (to: Broker): boolean =>
-      to.registeredAtMs >= sinceMs || settledAtMs(cluster, resource, to.id, pass.nowMs) > pass.nowMs;
+      to.registeredAtMs >= sinceMs || service.balancesAtMs(to) > pass.nowMs;
     if (workers.some((worker) => holdOf(worker, service.deploy) !== null || isSettling(worker)))
       relieve(pass, service, isSettling);
   }

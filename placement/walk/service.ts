@@ -1,4 +1,13 @@
-import { deployAmong, isLive, isSound, type Assignment, type Broker, type Deploy } from '../model/index.ts';
+import {
+  arrivalsOf,
+  deployAmong,
+  isLive,
+  isSound,
+  type Arrivals,
+  type Assignment,
+  type Broker,
+  type Deploy,
+} from '../model/index.ts';
 import type { Cluster } from './cluster.ts';
 
 /** No hold lets a worker keep more than this many equal shares. */
@@ -24,6 +33,7 @@ export class Service {
   /** Until when a stopping worker keeps its shards for a release on trial, so that they move once; cluster time in ms. */
   readonly verdictDueAtMs: number;
   readonly #pass: PassSoFar;
+  #arrivals: Arrivals | null = null;
   #sharing: { readonly workers: ReadonlySet<Broker>; readonly weight: number } | null = null;
 
   constructor(pass: PassSoFar, resource: string) {
@@ -34,6 +44,17 @@ export class Service {
     this.verdictDueAtMs = this.workers
       .filter((worker) => worker.untried === true && isLive(worker) && worker.damping === undefined)
       .reduce((latest, { registeredAtMs }) => Math.max(latest, registeredAtMs + VERDICT_MS), 0);
+  }
+
+  /** From when a broker gets shards for balance, cluster time in ms. A layout that an operator has asked for does not wait. */
+  balancesAtMs(broker: Broker): number {
+    const { cluster, nowMs } = this.#pass;
+    if (cluster.facts.layout?.because.some(({ event }) => event === 'rebalance') === true) return 0;
+    this.#arrivals ??= arrivalsOf(cluster.resources.get(this.resource)!, this.workers, {
+      ...cluster.facts,
+      nowMs,
+    });
+    return this.#arrivals.balancesAtMs(broker);
   }
 
   /** The shards that a worker owns once the moves in flight, and the steps of this pass, have finished. */

@@ -13,7 +13,6 @@ import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isLeased } from './promote.ts';
 import type { QueuedMove, MoveQueue } from './queue.ts';
-import { settledAtMs } from './settling.ts';
 import { stopWait } from './stopped.ts';
 import { watchedUntilMs } from './suspects.ts';
 
@@ -106,8 +105,7 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
   // A step for a shard that its leader is about to confirm would be refused as stale.
   if (!pass.cluster.leaderServes(row) || row.state !== 'active') return 'leader';
   if (drops !== null && !pass.serves(drops) && isLeased(pass, row, drops)) return 'leased';
-  const resource = pass.cluster.resourceOf(row.shard);
-  const { durable, replicationFactor, minInSync = 1 } = resource;
+  const { durable, replicationFactor, minInSync = 1 } = pass.cluster.resourceOf(row.shard);
   if (to === null) {
     if (hold === 'settling' || row.replicas.length <= replicationFactor) return 'settling';
     const behind = row.aim?.replicas.find((id) => row.replicas.includes(id) && !row.inSync.includes(id));
@@ -120,7 +118,10 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
   }
   if (!pass.mayHold(row, to) || isClosedTo(entry, pass.cluster.brokers.get(to))) return 'settling';
   const fromMs = isOptional(entry.reason)
-    ? Math.max(settledAtMs(pass.cluster, resource, to, pass.nowMs), watchedUntilMs(pass, row))
+    ? Math.max(
+        pass.service(entry.resource).balancesAtMs(pass.cluster.brokers.get(to)!),
+        watchedUntilMs(pass, row),
+      )
     : 0;
   if (pass.nowMs < fromMs) {
     pass.wakeAt(fromMs);

@@ -2,9 +2,8 @@
 // Example: three brokers have room for two more copies each. Of three new shards with three copies, two are admitted,
 // and the third is listed as `no_room`.
 import {
-  coldStartOf,
-  hasOwnPace,
-  paceOf,
+  arrivalsOf,
+  type Arrivals,
   type Resource,
   type PlacementSnapshot,
   type WaitingRow,
@@ -14,8 +13,6 @@ import { EMPTY, IDLE, LEADERLESS, type LayoutInput } from '../input/input.ts';
 import type { Shards } from '../input/shards.ts';
 import { memoized } from './targets.ts';
 
-/** The part of `settleMs` without a new registration after which a starting cluster counts as complete. */
-const CALM_PART = 0.2;
 const NO_WORKER = 'no worker of its resource is running';
 const SOON = 'heard again or declared down within seconds';
 
@@ -48,10 +45,10 @@ export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionR
   const heardOf = memoized((pool: BrokerTable) => pool.open.filter((b) => cluster.heard[b] === 1));
   const isTight = brokers.liveList.some((b) => free[b]! < shards.count);
   const arrivals = new Map(
-    shards.resources.map((resource, r) => [resource, settlingOf(cluster.snapshot, pools[r]!, resource)]),
+    shards.resources.map((resource, r) => [resource, waitOf(cluster.snapshot, pools[r]!, resource)]),
   );
-  const waitFor = ({ untilMs, detail }: Settling, s: number): void => {
-    expiresAtMs = Math.min(expiresAtMs, untilMs);
+  const waitFor = ({ placesAtMs, detail }: Settling, s: number): void => {
+    expiresAtMs = Math.min(expiresAtMs, placesAtMs);
     waits.add('waiting', s, 'settling', detail);
   };
   // A resource that was scaled to zero starts cold again.
@@ -200,46 +197,20 @@ function refusalOf(
 }
 
 /** Why the shards of a resource wait for brokers, and until when. */
-interface Settling {
-  readonly untilMs: number;
+interface Settling extends Arrivals {
   readonly detail: string;
-  /** For a cold start: when the first of its live brokers registered. */
-  readonly beganAtMs?: number;
 }
 
-/** An ephemeral resource waits whenever all its brokers are new, and more of them are arriving. */
-function settlingOf(snapshot: PlacementSnapshot, brokers: BrokerTable, resource: Resource): Settling | null {
+function waitOf(snapshot: PlacementSnapshot, brokers: BrokerTable, resource: Resource): Settling | null {
+  const live = brokers.liveList.map((b) => brokers.rows[b]!);
+  const arrivals = arrivalsOf(resource, live, snapshot);
+  if (snapshot.nowMs >= arrivals.placesAtMs) return null;
   const { replicationFactor: factor } = resource;
-  if (!hasOwnPace(resource, snapshot) || brokers.liveList.length < factor)
-    return settlingOfNewCluster(snapshot, brokers, factor);
-  const cold = coldStartOf(
-    brokers.liveList.map((b) => brokers.rows[b]!),
-    paceOf(resource, snapshot.policy),
-  );
-  // The export of a cluster at rest has no time, which reads as 0.
-  if (cold === null || snapshot.nowMs >= cold.endsAtMs || snapshot.nowMs === 0) return null;
-  const detail = `brokers are still registering; it waits for them until ${cold.endsAtMs} ms of cluster time`;
-  return { untilMs: cold.endsAtMs, detail, beganAtMs: cold.beganAtMs };
-}
-
-/**
- * In a new cluster, a shard waits for as many live brokers as it has copies, and for brokers that are still
- * registering. Placed earlier, it would have to move again. It waits no longer than `settleMs`.
- */
-function settlingOfNewCluster(
-  snapshot: PlacementSnapshot,
-  brokers: BrokerTable,
-  factor: number,
-): Settling | null {
-  const { firstRegisteredAtMs, policy, nowMs } = snapshot;
-  const endMs = (firstRegisteredAtMs ?? -Infinity) + policy.settleMs;
-  if (nowMs >= endMs) return null;
-  const live = brokers.liveList.length;
-  const lastMs = brokers.liveList.reduce((last, b) => Math.max(last, brokers.rows[b]!.registeredAtMs), 0);
-  const untilMs = live < factor ? endMs : Math.min(endMs, lastMs + Math.ceil(policy.settleMs * CALM_PART));
-  const why = live < factor ? `only ${live} of ${factor} brokers are live` : 'brokers are still registering';
-  if (nowMs >= untilMs) return null;
-  return { untilMs, detail: `${why}; it waits for them until ${untilMs} ms of cluster time` };
+  const why =
+    live.length < factor
+      ? `only ${live.length} of ${factor} brokers are live`
+      : 'brokers are still registering';
+  return { ...arrivals, detail: `${why}; it waits for them until ${arrivals.placesAtMs} ms of cluster time` };
 }
 
 /**

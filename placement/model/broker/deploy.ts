@@ -72,6 +72,23 @@ function timesOf(workers: readonly Broker[], nowMs: number): Times[] {
   return [...byRelease.values()];
 }
 
+/**
+ * Counts the workers that have gone since this time. Where all state the same release, nothing else tells of a deploy.
+ *
+ * @param returns whether to count a worker that has returned under its id, which leaves no trace but its registration
+ */
+export function replacedAmong(
+  workers: readonly Broker[],
+  sinceMs: number,
+  { returns }: { returns: boolean },
+): number {
+  return workers.filter((worker) =>
+    isServing(worker)
+      ? returns && worker.incarnation > 1 && worker.registeredAtMs > sinceMs
+      : (worker.downSinceMs ?? -Infinity) > sinceMs,
+  ).length;
+}
+
 /** Whether a deploy is about to replace this worker. */
 export function isReplacedBy(deploy: Deploy | null, worker: Broker | undefined): boolean {
   return deploy !== null && releaseOf(worker) !== deploy.release;

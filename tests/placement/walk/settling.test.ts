@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { workerLabel } from '../../../placement/model/broker/workers.ts';
 import {
-  coldStartOf,
+  arrivalsOf,
   DEFAULT_POLICY,
   paceProblem,
   type Broker,
@@ -43,12 +43,6 @@ describe('the wait for a layout', () => {
     ['a worker joins beside a member of 0.2.0', [JOIN], { clusterVersion: 3 }, 10_000],
     ['a broker joins', [{ ...JOIN, broker: 'b1' }], {}, 10_000],
     ['both join', [{ ...JOIN, broker: 'b1' }, JOIN], {}, 10_000],
-    [
-      'the join of a worker has displaced that of a broker',
-      [JOIN],
-      { brokers: [broker('b2', { registeredAtMs: NOW })] },
-      10_000,
-    ],
     [
       'a broker of ephemeral resources joins',
       [{ ...JOIN, broker: 'b1' }],
@@ -123,8 +117,24 @@ it.each([
   [[1_000, 3_000], 3_700],
   [[1_000, 60_000], 16_000],
 ])('a cold start with registrations at %j ends at %d', (times, endsAtMs) => {
-  const live = times.map((registeredAtMs) => ({ registeredAtMs }));
-  expect(coldStartOf(live, { settleMs: 500, movesPerBroker: 1 })?.endsAtMs).toBe(endsAtMs);
+  const live = times.map((registeredAtMs, n) => worker(`w${n}`, { registeredAtMs }));
+  expect(arrivalsOf(jobs(), live, snapshot({})).placesAtMs).toBe(endsAtMs);
+});
+
+it.each([
+  [9_999, 0],
+  [10_000, 1],
+])('a layout that comes %d ms after a broker has joined starts %d moves to it', (agoMs, moves) => {
+  // The state keeps few events of a kind, so the joins of workers can displace that of a broker and bring its layout early.
+  const made = plan(
+    snapshot({
+      assignments: [0, 1].map((n) => assignment(`stream:orders/${n}`, ['b1'])),
+      resources: [resource('orders', 2)],
+      brokers: [broker('b2', { registeredAtMs: NOW - agoMs })],
+    }),
+    { shards: new Map(), leasedUntilMs: new Map(), unheard: new Set(), unconfirmed: new Map() },
+  );
+  expect(made.steps).toHaveLength(moves);
 });
 
 it('only an ephemeral resource may set its pace', () => {
