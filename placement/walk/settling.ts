@@ -5,8 +5,10 @@ import {
   hasOwnPace,
   hasWorkerLabel,
   isOutdated,
+  isServing,
   paceOf,
   policyInForce,
+  releaseOf,
   replacedAmong,
   resourceKey,
   splitShard,
@@ -63,11 +65,18 @@ function isJoin({ event }: Cause): boolean {
   return event === 'broker_joined' || event === 'broker_registered';
 }
 
-/** A worker that has handed over its shards ends. The layout did not count on it, and a deploy has hundreds of these. */
+/**
+ * A worker that has handed over its shards ends. The layout did not count on it, and a deploy has hundreds of these. But the
+ * last of a release ends the deploy, and what that has left uneven need not wait.
+ */
 function isEmptyDeparture(cluster: Cluster, { event, broker = '' }: Cause): boolean {
-  if (event !== 'broker_left' && event !== 'broker_stopped') return false;
-  const isAimedAt = cluster.queue.lanes.handOvers.some(({ to }) => to === broker);
-  return hasWorkerLabel(cluster.brokers.get(broker)?.labels) && cluster.copiesOn(broker) === 0 && !isAimedAt;
+  const row = cluster.brokers.get(broker);
+  if ((event !== 'broker_left' && event !== 'broker_stopped') || !hasWorkerLabel(row?.labels)) return false;
+  if (cluster.copiesOn(broker) > 0 || cluster.queue.lanes.handOvers.some(({ to }) => to === broker))
+    return false;
+  return namedResources(row?.labels).every(({ resource }) =>
+    cluster.workersOf.get(resource)?.some((other) => isServing(other) && releaseOf(other) === releaseOf(row)),
+  );
 }
 
 /** The longest settle time of the resources that an event concerns; `null` unless all have a pace of their own. */

@@ -389,3 +389,22 @@ describe('close', () => {
     expect((await worker.stopped)?.message).toContain('no database');
   });
 });
+
+it('is level at the end of a deploy whose first worker to stop is not the one that gave the trial its shard', async () => {
+  const world = await ServiceWorld.start();
+  const old = [];
+  for (const id of ids('old', 4)) old.push(await world.worker(id, { ...jobs(24), release: 'v1' }));
+  await world.advance(20_000);
+  const { clock } = world.process('handlers');
+  const fresh = [];
+  for (const [n, stopping] of old.toReversed().entries()) {
+    fresh.push(
+      await world.worker(`new${n}`, { ...jobs(24), release: 'v2', onPrepare: () => sleep(clock, 1_000) }),
+    );
+    await world.advance(2_000);
+    void stopping.close();
+    await world.advance(1_300);
+  }
+  await world.advance(2_000);
+  expect(counts(fresh)).toEqual([6, 6, 6, 6]);
+});
