@@ -50,13 +50,14 @@ export function settlingOf(cluster: Cluster, events: readonly PendingEvent[], no
   }
   if (usual.length === events.length)
     return { dueAtMs: dueAtMs(events, policy), isOutdated: isOutdated(events) };
+  const all = [...usual, ...lostRegistrations(cluster, events)].sort((a, b) => a.atMs - b.atMs);
   const quickAtMs =
     quick.length > 0 ? dueAtMs(quick, { ...policy, settleMs }) : (harmless[0]?.atMs ?? 0) + policy.settleMs;
   const isUrgent = quick.some(({ cause }) => !EVENTS[cause.event].settles);
   const waitsForUsual =
-    !isUrgent && usual.some(({ cause }) => EVENTS[cause.event].replaces && cause.event !== 'broker_removed');
+    !isUrgent && all.some(({ cause }) => EVENTS[cause.event].replaces && cause.event !== 'broker_removed');
   return {
-    dueAtMs: Math.min(dueAtMs(usual, policy), waitsForUsual ? Infinity : quickAtMs),
+    dueAtMs: Math.min(dueAtMs(all, policy), waitsForUsual ? Infinity : quickAtMs),
     isOutdated: isOutdated(usual) || isOutdated(quick),
   };
 }
@@ -74,9 +75,24 @@ function isEmptyDeparture(cluster: Cluster, { event, broker = '' }: Cause): bool
   if ((event !== 'broker_left' && event !== 'broker_stopped') || !hasWorkerLabel(row?.labels)) return false;
   if (cluster.copiesOn(broker) > 0 || cluster.queue.lanes.handOvers.some(({ to }) => to === broker))
     return false;
-  return namedResources(row?.labels).every(({ resource }) =>
-    cluster.workersOf.get(resource)?.some((other) => isServing(other) && releaseOf(other) === releaseOf(row)),
-  );
+  return !namedResources(row?.labels).some(({ resource }) => {
+    const releases = (cluster.workersOf.get(resource) ?? []).filter(isServing).map(releaseOf);
+    return releases.length > 0 && !releases.includes(releaseOf(row));
+  });
+}
+
+/** The state keeps only a few events of a kind, so the join of a worker can displace that of another broker. */
+function lostRegistrations(cluster: Cluster, events: readonly PendingEvent[]): PendingEvent[] {
+  const first = events.find(({ cause }) => isJoin(cause));
+  if (first === undefined) return [];
+  return [...cluster.brokers.values()]
+    .filter(({ registeredAtMs, labels }) => registeredAtMs >= first.atMs && !hasWorkerLabel(labels))
+    .map(({ id, registeredAtMs }): PendingEvent => ({
+      ...first,
+      atMs: registeredAtMs,
+      cause: { event: 'broker_joined', broker: id },
+    }))
+    .filter(({ cause }) => ownSettleMs(cluster, cause, 0) === null);
 }
 
 /** The longest settle time of the resources that an event concerns; `null` unless all have a pace of their own. */

@@ -40,13 +40,12 @@ export function arrivalsOf(resource: Resource, brokers: readonly Broker[], clust
   const times = brokers.filter(isLive).map(({ registeredAtMs }) => registeredAtMs);
   const lastMs = times.reduce((last, atMs) => Math.max(last, atMs), 0);
   const isEnough = times.length >= resource.replicationFactor;
-  const isOwnPace = hasOwnPace(resource, cluster);
-  // Without a time of its own, an ephemeral resource waits only for its layout.
-  const joinMs = resource.settleMs ?? (isOwnPace ? 0 : policy.settleMs);
+  // Without a time of its own, a resource waits only for its layout, as `walk/settling.ts` says.
+  const joinMs = resource.settleMs ?? 0;
   // A cluster file may have no time for a row or for itself, which reads as 0.
   const balancesAtMs: Arrivals['balancesAtMs'] = ({ registeredAtMs }) =>
     registeredAtMs === 0 || registeredAtMs > nowMs ? 0 : registeredAtMs + joinMs;
-  if (!isOwnPace || !isEnough) {
+  if (!hasOwnPace(resource, cluster) || !isEnough) {
     const calmAtMs = isEnough ? lastMs + Math.ceil(policy.settleMs * CALM_PART) : Infinity;
     const latestMs = (cluster.firstRegisteredAtMs ?? -Infinity) + policy.settleMs;
     return { beganAtMs: -Infinity, placesAtMs: Math.min(calmAtMs, latestMs), balancesAtMs };

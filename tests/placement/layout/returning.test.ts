@@ -67,7 +67,7 @@ describe('a broker that returns with its data', () => {
     const now = (registeredAtMs: number) =>
       snapshot({
         nowMs: 100_000,
-        policy: { moveStallMs: 1_000, settleMs: 0 },
+        policy: { moveStallMs: 1_000 },
         brokers: [broker('b1'), broker('b2'), broker('b3', { registeredAtMs })],
         resources: [resource('r', 4, { replicationFactor: 2 })],
         assignments: shards.map((shard, i) =>

@@ -44,6 +44,27 @@ describe('the wait for a layout', () => {
     ['a broker joins', [{ ...JOIN, broker: 'b1' }], {}, 10_000],
     ['both join', [{ ...JOIN, broker: 'b1' }, JOIN], {}, 10_000],
     [
+      'the join of a worker has displaced that of a broker',
+      [JOIN],
+      { brokers: [broker('b2', { registeredAtMs: NOW })] },
+      10_000,
+    ],
+    [
+      'the last worker of a release leaves',
+      [{ event: 'broker_left', broker: 'w2' }],
+      { brokers: [{ ...left('w2', 0), labels: { ...labels, 'evenkeel/release': 'v1' } }] },
+      0,
+    ],
+    [
+      'the last worker of a service leaves',
+      [{ event: 'broker_left', broker: 'w2' }],
+      {
+        brokers: [{ ...left('w2', 0), labels: workerLabel('stream:other', 4) }],
+        resources: [jobs({ name: 'other' })],
+      },
+      10_000,
+    ],
+    [
       'a broker of ephemeral resources joins',
       [{ ...JOIN, broker: 'b1' }],
       { resources: [resource('c', 1, { durable: false })] },
@@ -119,22 +140,6 @@ it.each([
 ])('a cold start with registrations at %j ends at %d', (times, endsAtMs) => {
   const live = times.map((registeredAtMs, n) => worker(`w${n}`, { registeredAtMs }));
   expect(arrivalsOf(jobs(), live, snapshot({})).placesAtMs).toBe(endsAtMs);
-});
-
-it.each([
-  [9_999, 0],
-  [10_000, 1],
-])('a layout that comes %d ms after a broker has joined starts %d moves to it', (agoMs, moves) => {
-  // The state keeps few events of a kind, so the joins of workers can displace that of a broker and bring its layout early.
-  const made = plan(
-    snapshot({
-      assignments: [0, 1].map((n) => assignment(`stream:orders/${n}`, ['b1'])),
-      resources: [resource('orders', 2)],
-      brokers: [broker('b2', { registeredAtMs: NOW - agoMs })],
-    }),
-    { shards: new Map(), leasedUntilMs: new Map(), unheard: new Set(), unconfirmed: new Map() },
-  );
-  expect(made.steps).toHaveLength(moves);
 });
 
 it('only an ephemeral resource may set its pace', () => {
