@@ -19,6 +19,7 @@ import { listUnmet } from './report/unmet.ts';
 import { makesCopies, snapshotWithoutAbsence, withAbsence } from './rules/absence.ts';
 import { admit, type AdmissionResult } from './rules/admission.ts';
 import { fitsInTheEnd, misplacedAboveCaps } from './rules/caps.ts';
+import { touchedShards } from './rules/classes.ts';
 import { withFewestHandOvers } from './rules/hand-overs.ts';
 import { compareObjectives, leadersMoved, objectiveOf, type Places } from './rules/objective.ts';
 import { evenPairs } from './rules/pairs.ts';
@@ -98,7 +99,13 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
   const chosen = load?.places ?? byCount;
   const after = chosen === counted ? (isWorthIt ? reached : before) : objectiveOf(cluster, targets, chosen);
   const { leader, copies } = chosen;
-  const end = { leader, copies, firstLeader: firstLeaders(cluster, chosen), objective: after };
+  const end = {
+    leader,
+    copies,
+    firstLeader: firstLeaders(cluster, targets, chosen),
+    touched: touchedShards(cluster, targets, chosen),
+    objective: after,
+  };
   return {
     aims: aimsOf(cluster, targets, end, load?.handedOver),
     awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),

@@ -58,6 +58,7 @@ export class Bounds {
   #rows = new CostTable(ENTRIES * (SAMPLES + 1));
   /** By shard: where its row begins; NONE until it is needed. */
   readonly #rowOf: Int32Array;
+  readonly #rowOfClass: (number | undefined)[] = [];
   readonly #vacant: number;
   #nextRow = ENTRIES;
 
@@ -77,8 +78,9 @@ export class Bounds {
 
   /** Call this when a position of the shard has moved. */
   update(s: number): void {
-    if (this.#rowOf[s]! > TYPICAL) this.#measure(s, this.#rowOf[s]!);
-    else this.#rowOf[s] = NONE;
+    const { classOf } = this.#problem;
+    if (classOf[s] === NONE && this.#rowOf[s]! > TYPICAL) this.#measure(s, this.#rowOf[s]!);
+    else classOf[s] = this.#rowOf[s] = NONE;
   }
 
   /** Whether an arc of the shard is cheaper than that of a typical shard, or leads where few others do. */
@@ -98,7 +100,9 @@ export class Bounds {
   }
 
   rowOf(s: number): number {
-    return this.#rowOf[s] === NONE ? (this.#rowOf[s] = this.#newRow(s)) : this.#rowOf[s]!;
+    if (this.#rowOf[s] !== NONE) return this.#rowOf[s]!;
+    const own = this.#problem.classOf[s]!;
+    return (this.#rowOf[s] = own === NONE ? this.#newRow(s) : (this.#rowOfClass[own] ??= this.#newRow(s)));
   }
 
   /** The sign of this bounds the gains of a position's arcs to non-replicas. */

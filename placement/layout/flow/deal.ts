@@ -41,11 +41,11 @@ class Dealer {
 
   /** Returns whether the resource is balanced afterwards. */
   dealResource(r: number): boolean {
-    const { positions, firstShard, shares } = this.#problem;
+    const { positions, firstShard, shares, classOf } = this.#problem;
     const { floor, ceiling } = (this.#shares = shares[r]!);
     this.#groups = this.#problem.groupsOf[r]!;
     const count = positions.tally(this.#count.fill(0), firstShard[r], firstShard[r + 1]);
-    for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) this.#dealShard(s);
+    for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) if (classOf[s] === NONE) this.#dealShard(s);
     for (let b = 0; b < count.length; b++) if (count[b]! < floor[b]! || count[b]! > ceiling[b]!) return false;
     return true;
   }

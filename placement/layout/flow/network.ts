@@ -11,6 +11,7 @@ export class Network {
   readonly total: Int32Array;
   /** By position. */
   readonly shardOf: Int32Array;
+  /** Only for a resource that has been open. */
   readonly cellOf: Int32Array;
   /** By cell. */
   readonly brokerOf: Int32Array;
@@ -22,33 +23,27 @@ export class Network {
   /** The one resource that is being balanced without regard to totals; NONE while all are balanced together. */
   alone = NONE;
   readonly cellsOfResource: Rings;
+  /** By resource: 1 once it has been open. A small event needs the cells of few. */
+  readonly #hasCells: Uint8Array;
   readonly #unused: number[] = [];
   #cells = 0;
   #open = NONE;
 
-  constructor(problem: FlowProblem) {
-    const { positions, shares, groupOf, firstShard } = problem;
+  constructor(problem: FlowProblem, total: Int32Array) {
+    const { positions, shares, groupOf } = problem;
     const items = positions.broker.length;
     this.problem = problem;
     this.width = groupOf.length;
-    this.total = new Int32Array(this.width);
+    this.total = total;
     this.cell = new Int32Array(this.width);
     this.count = new Int32Array(this.width);
-    this.shardOf = new Int32Array(items);
+    this.shardOf = positions.shardOf;
     this.cellOf = new Int32Array(items);
     this.brokerOf = new Int32Array(items);
     this.resourceOf = new Int32Array(items);
     this.positionsOfCell = new Rings({ owners: items, items });
     this.cellsOfResource = new Rings({ owners: shares.length, items });
-    for (let r = 0; r < shares.length; r++) {
-      this.open(r);
-      for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
-        for (let position = positions.first[s]!; position < positions.end[s]!; position++) {
-          this.shardOf[position] = s;
-          this.#enter(position, positions.broker[position]!);
-        }
-      }
-    }
+    this.#hasCells = new Uint8Array(shares.length);
   }
 
   /** Lets `cell`, `count` and `cellStep` describe a resource. */
@@ -64,6 +59,19 @@ export class Network {
       cellAt[b] = cell;
       count[b] = size[cell]!;
     }
+    if (this.#hasCells[r] === 1) return;
+    this.#hasCells[r] = 1;
+    const { positions, firstShard } = this.problem;
+    for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++)
+      for (let position = positions.first[s]!; position < positions.end[s]!; position++)
+        this.#enter(position, positions.broker[position]!);
+  }
+
+  /** The cell of a position. It may open the position's resource. */
+  cellAt(position: number): number {
+    const r = this.problem.resourceOf[this.shardOf[position]!]!;
+    if (this.#hasCells[r] === 0) this.open(r);
+    return this.cellOf[position]!;
   }
 
   /** The cost of the arc from a cell to its broker. A resource that is alone pays it at the ends of a path. */
@@ -78,6 +86,7 @@ export class Network {
     this.open(this.resourceOf[cell]!);
     this.positionsOfCell.remove(cell, position);
     this.total[from]!--;
+    this.total[to]!++;
     if (--this.count[from]! === 0) {
       this.cellsOfResource.remove(this.#open, cell);
       this.cell[from] = NONE;
@@ -94,7 +103,6 @@ export class Network {
       this.resourceOf[cell] = this.#open;
       this.cellsOfResource.add(this.#open, cell);
     }
-    this.total[b]!++;
     this.cellOf[position] = this.cell[b]!;
     this.positionsOfCell.add(this.cell[b]!, position);
   }

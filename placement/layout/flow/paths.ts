@@ -97,7 +97,7 @@ export class Paths {
     while (this.#untried[b]!-- > 0) {
       const cell =
         network.alone === NONE
-          ? network.cellOf[this.#candidates.draw(b, this.#untried[b]!)]!
+          ? network.cellAt(this.#candidates.draw(b, this.#untried[b]!))
           : network.cell[b]!;
       if (network.brokerOf[cell] !== b || this.isReached(network.width + cell) || !this.#mayGive(cell))
         continue;

@@ -17,8 +17,15 @@ export interface FlowProblem {
   readonly positions: Sets;
   /** By position: 1 if it may not move. */
   readonly pinned: Uint8Array;
+  /**
+   * By shard: its class, or NONE. The shards of a class are at their cheapest positions, and differ only in which brokers of
+   * a group they have and know. So the solver reads one of them for all. It takes a shard out of its class when it moves.
+   */
+  readonly classOf: Int32Array;
   /** By resource: its first shard. One more entry marks the end. */
   readonly firstShard: Int32Array;
+  /** By shard. */
+  readonly resourceOf: Int32Array;
   /** By shard: the brokers that may cost less than `ShardCosts.nonReplica`, or are not in `groups`. */
   readonly known: Sets;
   /** By shard: 1 if it knows a broker that few shards know. A search tries these shards first. */

@@ -18,7 +18,7 @@ export function solve(problem: FlowProblem): void {
     problem.totalStep(b, count - 1) <= 0 &&
     problem.totalStep(b, count) >= 0;
   if (unbalanced.length === 0 && total.every(isBalanced)) return;
-  const balancer = new Balancer(new Network(problem), unbalanced);
+  const balancer = new Balancer(new Network(problem, total), unbalanced);
   for (const r of unbalanced) balancer.balance(r);
   balancer.balance(NONE);
 }

@@ -59,6 +59,8 @@ export class LayoutInput {
   readonly copies: Sets;
   /** By position of `copies`: 1 if the copy is out of sync, and no move waits for it. */
   readonly behind: Uint8Array;
+  /** By shard: 1 if it has a move in flight, a copy out of sync, a failure, a home or a pin. */
+  readonly marked: Uint8Array;
   /** Positions of `copies` that are out of sync in a set above its factor. They go first, whatever balance says. */
   readonly stale = new Set<number>();
   /** By shard: its move in flight, if that can finish. */
@@ -101,11 +103,8 @@ export class LayoutInput {
     const shards = (this.shards = new Shards(snapshot));
     this.pins = pins?.size ? shards.rows.map((row) => row && pins.get(row.shard)) : [];
     this.pools = shards.resources.map((resource) => brokers.poolOf(resource, snapshot.policy));
-    const first = new Int32Array(shards.count + 1);
-    shards.rows.forEach((row, s) => {
-      first[s + 1] = first[s]! + Math.max(row?.replicas.length ?? 0, shards.resource(s).replicationFactor);
-    });
-    this.copies = new Sets(first);
+    this.copies = spaceFor(shards);
+    this.marked = new Uint8Array(shards.count);
     this.behind = new Uint8Array(this.copies.broker.length);
     this.state = new Uint8Array(shards.count);
     this.leader = new Int32Array(shards.count).fill(NONE);
@@ -114,10 +113,11 @@ export class LayoutInput {
     this.catchingUp = new Uint8Array(this.heard.length);
     this.free = brokers.cap.slice();
     this.failures = new Failures(brokers, snapshot.nowMs);
-    shards.rows.forEach((row, s) => {
+    for (let s = 0; s < shards.count; s++) {
+      const row = shards.rows[s];
       if (row !== undefined)
         this.#read(s, row, unconfirmed.size > 0 ? unconfirmed.get(row.shard) : undefined);
-    });
+    }
     this.free = this.free.map((free) => Math.max(0, free));
     this.#expireAt(this.failures.untilMs);
     for (const { deploy } of this.pools) this.#expireAt(deploy?.endsAtMs ?? Infinity);
@@ -211,6 +211,25 @@ export class LayoutInput {
 
   #read(s: number, row: Assignment, served: string | undefined): void {
     const { brokers } = this;
+    const { replicas, inSync } = row;
+    let isUsual = row.move === null && served === undefined && (row.home ?? row.failures) === undefined;
+    for (let i = 0; isUsual && i < replicas.length; i++)
+      isUsual = inSync[i] === replicas[i] || inSync.includes(replicas[i]!);
+    this.marked[s] = Number(!isUsual || (this.pins.length > 0 && this.pins[s] !== undefined));
+    const leader = brokers.indexOf(row.leader);
+    if (!isUsual || brokers.serving[leader] === 0 || !inSync.includes(row.leader))
+      return this.#readUnusual(s, row, served);
+    for (let i = 0; i < replicas.length; i++) {
+      const b = replicas[i] === row.leader ? leader : brokers.indexOf(replicas[i]!);
+      this.free[b]!--;
+      this.copies.add(s, b);
+    }
+    this.state[s] = LED;
+    this.leader[s] = leader;
+  }
+
+  #readUnusual(s: number, row: Assignment, served: string | undefined): void {
+    const { brokers } = this;
     const { durable, replicationFactor } = this.shards.resource(s);
     const leader = brokers.indexOf(row.leader);
     const serves = brokers.serving[leader] === 1 && row.inSync.includes(row.leader);
@@ -284,4 +303,14 @@ export class LayoutInput {
   #apartFrom({ from, to, drops }: Move, brokers: readonly number[]): number[] {
     return brokers.filter((b) => ![from, to, drops].includes(this.brokers.id(b)));
   }
+}
+
+function spaceFor({ count, resources, first: firstShard, rows }: Shards): Sets {
+  const first = new Int32Array(count + 1);
+  for (let r = 0; r < resources.length; r++) {
+    const { replicationFactor } = resources[r]!;
+    for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++)
+      first[s + 1] = first[s]! + Math.max(rows[s]?.replicas.length ?? 0, replicationFactor);
+  }
+  return new Sets(first);
 }

@@ -1,6 +1,9 @@
 /** Stands for "no broker", "no shard" or "no position". Real indices are 0 or more. */
 export const NONE = -1;
 
+/** By `Sets.first`, which clones share. */
+const SHARDS_BY_POSITION = new WeakMap<Int32Array, Int32Array>();
+
 /** A short list of brokers for every shard, in one flat array. An index into that array is a replica *position*. */
 export class Sets {
   /** By shard: its first position. One more entry marks the end. */
@@ -11,22 +14,39 @@ export class Sets {
   readonly broker: Int32Array;
 
   /** Makes empty lists. Shard `s` has space for `first[s + 1] - first[s]` brokers. */
-  constructor(first: Int32Array) {
+  constructor(first: Int32Array, end = first.slice(0, -1), broker = new Int32Array(first.at(-1)!)) {
     this.first = first;
-    this.end = first.slice(0, -1);
-    this.broker = new Int32Array(first.at(-1)!);
+    this.end = end;
+    this.broker = broker;
   }
 
   /** Makes lists of one broker each, and empty ones for NONE. */
   static ofOne(brokers: Int32Array): Sets {
-    const sets = new Sets(new Int32Array(brokers.length + 1).map((_, s) => s));
-    brokers.forEach((b, s) => b !== NONE && sets.add(s, b));
-    return sets;
+    const first = new Int32Array(brokers.length + 1);
+    const end = new Int32Array(brokers.length);
+    for (let s = 0; s < brokers.length; s++) {
+      first[s + 1] = s + 1;
+      end[s] = brokers[s] === NONE ? s : s + 1;
+    }
+    return new Sets(first, end, brokers.slice());
+  }
+
+  /** By position: its shard. */
+  get shardOf(): Int32Array {
+    const { first } = this;
+    let shardOf = SHARDS_BY_POSITION.get(first);
+    if (shardOf !== undefined) return shardOf;
+    SHARDS_BY_POSITION.set(first, (shardOf = new Int32Array(this.broker.length)));
+    for (let s = 0, position = 0; position < shardOf.length; s++)
+      while (position < first[s + 1]!) shardOf[position++] = s;
+    return shardOf;
   }
 
   /** Returns lists with the brokers of both. */
   union(other: Sets): Sets {
-    const sets = new Sets(this.first.map((first, s) => first + other.first[s]!));
+    const first = this.first.slice();
+    for (let s = 0; s < first.length; s++) first[s]! += other.first[s]!;
+    const sets = new Sets(first);
     for (let s = 0; s < this.end.length; s++) {
       for (let position = this.first[s]!; position < this.end[s]!; position++)
         sets.add(s, this.broker[position]!);
@@ -37,10 +57,7 @@ export class Sets {
   }
 
   clone(): Sets {
-    const sets = new Sets(this.first);
-    sets.broker.set(this.broker);
-    sets.end.set(this.end);
-    return sets;
+    return new Sets(this.first, this.end.slice(), this.broker.slice());
   }
 
   size(s: number): number {
@@ -93,10 +110,10 @@ export class Sets {
 
   /** Adds the positions of the shards `from` to `to - 1` to the counts by broker. */
   tally(counts: Int32Array, from = 0, to = this.end.length): Int32Array {
-    for (let s = from; s < to; s++) {
-      for (let position = this.first[s]!; position < this.end[s]!; position++)
-        counts[this.broker[position]!]!++;
-    }
+    const { first, end, broker } = this;
+    for (let s = from; s < to; s++)
+      for (let position = first[s]!, last = end[s]!; position < last; position++)
+        counts[broker[position]!]!++;
     return counts;
   }
 }

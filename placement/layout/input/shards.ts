@@ -1,13 +1,14 @@
 import {
   compareStrings,
   resourceKey,
-  splitShard,
   type Assignment,
   type Resource,
   type PlacementSnapshot,
 } from '../../model/index.ts';
 import { NONE } from './sets.ts';
 import { sizesOf } from './sizes.ts';
+
+const ZERO = '0'.charCodeAt(0);
 
 /** The shards of a snapshot, by resource and then by number. Elsewhere a shard or resource is its index here. */
 export class Shards {
@@ -20,6 +21,7 @@ export class Shards {
   /** A shard that was never placed has no row. */
   readonly rows: readonly (Assignment | undefined)[];
   readonly #index: ReadonlyMap<string, number>;
+  #lastResource = 0;
   #loads: Float64Array | undefined;
   #knownSizes: Float64Array | undefined;
   #sizes: Float64Array | undefined;
@@ -38,7 +40,8 @@ export class Shards {
     this.resourceOf = new Int32Array(this.count);
     keyed.forEach((_, r) => this.resourceOf.fill(r, this.first[r], this.first[r + 1]));
     const rows = new Array<Assignment | undefined>(this.count).fill(undefined);
-    for (const row of assignments) {
+    for (let i = 0; i < assignments.length; i++) {
+      const row = assignments[i]!;
       const s = this.indexOf(row.shard);
       if (s === NONE) throw new Error(`${row.shard} belongs to no resource of the snapshot`);
       if (rows[s] !== undefined) throw new Error(`${row.shard} is assigned twice`);
@@ -49,9 +52,23 @@ export class Shards {
 
   /** NONE if the cluster has no such shard. */
   indexOf(shard: string): number {
-    const { resource, number } = splitShard(shard);
-    const r = this.#index.get(resource);
-    if (r === undefined || !Number.isInteger(number) || number < 0) return NONE;
+    let number = 0;
+    let slash = shard.length - 1;
+    for (
+      let unit = 1, digit;
+      (digit = shard.charCodeAt(slash) - ZERO) >= 0 && digit <= 9;
+      slash--, unit *= 10
+    )
+      number += unit * digit;
+    if (slash === shard.length - 1 || shard[slash] !== '/') return NONE;
+    // Rows of a resource mostly come together, and cutting out each key would take longer than all else that reads them.
+    const last = this.resourceKeys[this.#lastResource];
+    const r =
+      last?.length === slash && shard.startsWith(last)
+        ? this.#lastResource
+        : this.#index.get(shard.slice(0, slash));
+    if (r === undefined) return NONE;
+    this.#lastResource = r;
     return number < this.resources[r]!.shards ? this.first[r]! + number : NONE;
   }
 

@@ -3,6 +3,7 @@
 // other takes the place of b2's, and is optional.
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { Sets } from '../input/sets.ts';
+import { touchedShards } from '../rules/classes.ts';
 import { Draft } from '../rules/draft.ts';
 import { compareObjectives, copyParts, madeOf, type Places } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
@@ -31,7 +32,7 @@ export function withoutOptional(
   const draft = new Draft(cluster, targets, whole);
   const most = targets.cap.map((cap, b) => Math.max(cap, draft.copiesOn(b)));
   let optional: CopyMove[] = [];
-  for (let s = 0; s < cluster.shards.count; s++) {
+  for (const s of touchedShards(cluster, targets, whole)) {
     if (cluster.state[s] === IDLE || whole.copies.beyond(s, cluster.copies) === 0) continue;
     const staying = couldStay(cluster, whole.copies, s);
     for (let left = Math.min(staying.length, madeOf(cluster, whole.copies, s)); left > 0; left--) {

@@ -41,11 +41,11 @@ export function pricesOf(cluster: LayoutInput, targets: Targets, end: FinalPlace
   };
 }
 
-function priceOf(cluster: LayoutInput, targets: Targets, { copies }: Places): Price {
+function priceOf(cluster: LayoutInput, targets: Targets, { copies, touched }: FinalPlaces): Price {
   const { shards, copies: today } = cluster;
   const price = emptyPrice();
   const spread = new Spread(cluster);
-  for (let s = 0; s < shards.count; s++) {
+  for (const s of touched) {
     const made = madeOf(cluster, copies, s);
     if (made === 0) continue;
     const add = (cause: CopyCause, count: number): void => {
@@ -72,10 +72,11 @@ function priceOf(cluster: LayoutInput, targets: Targets, { copies }: Places): Pr
 function gainOf(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Gain {
   const { copies, change } = withoutOptional(cluster, targets, end).draft;
   const { zoneViolations } = end.objective;
-  const leader = end.firstLeader.map((b, s) => {
+  const leader = end.firstLeader.slice();
+  for (const s of end.touched) {
     const { live, rank } = cluster.pool(s);
-    return live[b] === 1 && rank[b] !== RANK.barred ? b : end.leader[s]!;
-  });
+    if (live[leader[s]!] !== 1 || rank[leader[s]!] === RANK.barred) leader[s] = end.leader[s]!;
+  }
   return {
     without: evennessOf(cluster, targets, { leader, copies }, zoneViolations + change.zoneViolations > 0),
     with: evennessOf(cluster, targets, end, zoneViolations > 0),

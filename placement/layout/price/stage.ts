@@ -30,7 +30,7 @@ export function weighCopies(cluster: LayoutInput, targets: Targets, counted: Pla
   // The two copies of an exchange belong together, so the search for them keeps to the budget itself.
   const places = isCut ? withinBudget(cluster, targets, levelled, budget) : relieved(less(budget, cost));
   const [all, paid] = [whole, places].map((each) => ({
-    copies: copiesMade(cluster, each),
+    copies: copiesMade(cluster, targets, each),
     bytes: bytesCopied(cluster, each),
   }));
   const { copies, bytes } = less(all!, paid!);

@@ -29,11 +29,15 @@ export interface ShardAim extends AimRow {
  * By shard: its leader before any move starts. If the final leader of a leaderless shard cannot take over at
  * once, a successor stands in.
  */
-export function firstLeaders(cluster: LayoutInput, { leader, copies }: Places): Int32Array {
+export function firstLeaders(
+  cluster: LayoutInput,
+  { classless }: Targets,
+  { leader, copies }: Places,
+): Int32Array {
   const { state, successors } = cluster;
-  const first = leader.map((b, s) =>
-    state[s] === EMPTY || successors.get(s)?.includes(b) ? b : cluster.leader[s]!,
-  );
+  const first = cluster.leader.slice();
+  for (const s of classless)
+    if (state[s] === EMPTY || successors.get(s)?.includes(leader[s]!)) first[s] = leader[s]!;
   const choices = new Map<number, readonly number[]>();
   for (const [s, able] of successors) {
     if (first[s] !== NONE) continue;
@@ -64,12 +68,13 @@ export function aimsOf(
   };
   const aims: ShardAim[] = [];
   const forTotals = movedForTotals(cluster, targets, outcome);
-  outcome.leader.forEach((leader, s) => {
+  for (const s of outcome.touched) {
+    const leader = outcome.leader[s]!;
     const first = firstLeader[s]!;
     const stays =
       cluster.isNew(s) ||
       (leader === first && copies.size(s) === today.size(s) && copies.beyond(s, today) === 0);
-    if (state[s] === IDLE || (state[s] === LED && stays) || cluster.reserved.has(s)) return;
+    if (state[s] === IDLE || (state[s] === LED && stays) || cluster.reserved.has(s)) continue;
     const isPlaced = shards.rows[s] !== undefined;
     const replicas = named(leader, copies.of(s));
     const reason = stays ? (isPlaced ? 'failover' : 'new') : reasonOf(cluster, targets, outcome, s);
@@ -82,7 +87,7 @@ export function aimsOf(
       reason: reason === 'balance' && forLoad.has(s) ? 'load' : reason,
       ...(forTotals.has(s) && !forLoad.has(s) && { forTotals: true }),
     });
-  });
+  }
   return aims;
 }
 
@@ -95,7 +100,9 @@ function movedForTotals(
   const { leader, firstLeader } = outcome;
   const found = new Set<number>();
   const led = brokers.counts();
-  targets.leaders.shares.forEach(({ floor, ceiling }, r) => {
+  const handedOver = outcome.touched.filter((s) => leader[s] !== firstLeader[s]);
+  for (const r of new Set(handedOver.map((s) => shards.resourceOf[s]!))) {
+    const { floor, ceiling } = targets.leaders.shares[r]!;
     const moved = [];
     led.fill(0);
     for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
@@ -111,7 +118,7 @@ function movedForTotals(
         led[to]!++;
       }
     }
-  });
+  }
   return found;
 }
 

@@ -28,6 +28,8 @@ export interface LayoutFigures {
 export interface FinalPlaces extends Places {
   /** By shard: its leader after promotions and placements, before any move starts. */
   readonly firstLeader: Int32Array;
+  /** The only shards of which there is anything to report, ascending. */
+  readonly touched: readonly number[];
   readonly objective: Objective;
 }
 
@@ -40,7 +42,7 @@ export function figuresOf(
 ): LayoutFigures {
   const moved = leadersMoved(cluster, outcome);
   const leaderMoves = moved + [...cluster.moves.values()].filter(({ role }) => role === 'leader').length;
-  const copies = copiesMade(cluster, outcome);
+  const copies = copiesMade(cluster, targets, outcome);
   const copiesLowerBound = copies === 0 ? 0 : proofs.fewestCopies || fewestCopies(cluster, targets, outcome);
   const isFewest = isMinimal(cluster, targets, outcome, { moved, fewest: proofs.fewestMoves });
   // A leadership that returns to its preferred leader is a hand-over that balance does not need.
@@ -63,14 +65,14 @@ function isMinimal(
   { moved, fewest }: { moved: number; fewest: number },
 ): boolean {
   const { live, liveList, weight, cap } = cluster.brokers;
-  const { leader, firstLeader, objective } = outcome;
+  const { leader, firstLeader, objective, touched } = outcome;
   if (
     !hasLevelLeaders(objective) ||
     cluster.reserved.size > 0 ||
-    leader.some((b, s) => b !== NONE && cluster.pool(s).live[b] === 0)
+    touched.some((s) => leader[s] !== NONE && cluster.pool(s).live[leader[s]!] === 0)
   )
     return false;
-  const shards = leader.reduce((sum, b) => sum + Number(b !== NONE), 0);
+  const shards = leader.length - touched.filter((s) => leader[s] === NONE).length;
   const weights = liveList.reduce((sum, b) => sum + weight[b]!, 0);
   if (liveList.some((b) => cap[b]! * weights < shards * weight[b]!)) return false;
   const isRuled = cluster.pools.some(({ leading }) => leading.length < liveList.length);
@@ -83,17 +85,20 @@ function isMinimal(
     cluster.absent.length + cluster.moves.size > 0 ||
     cluster.failures.untilMs < Infinity ||
     isTight ||
-    cluster.behind.some((behind, position) => behind === 1 && live[cluster.copies.broker[position]!] === 1);
+    (cluster.behind.includes(1) &&
+      cluster.behind.some(
+        (behind, position) => behind === 1 && live[cluster.copies.broker[position]!] === 1,
+      ));
   return moved === 0 || moved === (hasObstacles ? fewestLeaderMoves(cluster, targets, firstLeader) : fewest);
 }
 
 /** Whether some copy must leave a broker before another can come. The walk may then need a detour. */
-function waitsForCapacity(cluster: LayoutInput, { leader, copies }: Places): boolean {
+function waitsForCapacity(cluster: LayoutInput, { touched, copies }: FinalPlaces): boolean {
   const free = cluster.free.slice();
-  leader.forEach((_, s) => {
+  for (const s of touched) {
     if (cluster.shards.rows[s] === undefined) for (const b of cluster.copies.of(s)) free[b]!--;
     for (const b of copies.of(s)) if (!cluster.copies.has(s, b)) free[b]!--;
-  });
+  }
   return free.some((left) => left < 0);
 }
 

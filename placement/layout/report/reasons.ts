@@ -78,14 +78,17 @@ export function reasons(snapshot: PlacementSnapshot, late: ReadonlySet<string> =
 export class Reasons {
   readonly #cluster: LayoutInput;
   readonly #targets: Targets;
-  readonly #totals: Counts;
+  #counted: Counts | undefined;
   readonly #byResource = new Map<number, Counts>();
   #loads: LoadLevels | null | undefined;
 
   constructor(cluster: LayoutInput, targets: Targets) {
     this.#cluster = cluster;
     this.#targets = targets;
-    this.#totals = this.#count(0, this.#cluster.shards.count);
+  }
+
+  get #totals(): Counts {
+    return (this.#counted ??= this.#count(0, this.#cluster.shards.count));
   }
 
   /** The rule behind a move, the counts at both ends, and what speaks against other brokers. */

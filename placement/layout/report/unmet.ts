@@ -5,6 +5,7 @@ import type { WaitList } from '../rules/admission.ts';
 import type { Places } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { spanOf, Spread } from '../rules/zones.ts';
+import type { FinalPlaces } from './figures.ts';
 
 /**
  * Lists what even the finished layout leaves undone. Drains and re-replications without a destination are added to
@@ -15,7 +16,7 @@ import { spanOf, Spread } from '../rules/zones.ts';
 export function listUnmet(
   cluster: LayoutInput,
   targets: Targets,
-  places: Places,
+  places: FinalPlaces,
   waits: WaitList,
 ): UnspreadRow[] {
   const { shards, awaited } = cluster;
@@ -25,7 +26,7 @@ export function listUnmet(
   const unspread: UnspreadRow[] = [];
   const short: number[] = [];
   let missing = 0;
-  for (let s = 0; s < shards.count; s++) {
+  for (const s of places.touched) {
     if (cluster.state[s] === IDLE || cluster.reserved.has(s)) continue;
     const brokers = cluster.pool(s);
     const leader = places.leader[s]!;

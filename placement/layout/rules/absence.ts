@@ -8,7 +8,7 @@ import {
   type PlacementSnapshot,
 } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
-import { chooseLeaders } from './leaders.ts';
+import { chooseLeaders, NO_PENALTY } from './leaders.ts';
 import { compareObjectives, leaderParts, objectiveOf } from './objective.ts';
 import type { Targets } from './targets.ts';
 
@@ -41,7 +41,7 @@ export function withAbsence(input: LayoutInput, targets: Targets): LayoutInput {
   if (!isReturning) return input;
   // Leaderships return without copies if that ends as level, even if more of them move.
   const balanceOf = (cluster: LayoutInput): number[] => {
-    const leader = chooseLeaders(cluster, targets, () => 0);
+    const leader = chooseLeaders(cluster, targets, NO_PENALTY);
     return leaderParts(objectiveOf(cluster, targets, { leader, copies: cluster.copies }));
   };
   const returning = input.with({ skipBalancingCopies: 'returning' });

@@ -44,9 +44,12 @@ export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionR
   const { shards, state, brokers, pools, free } = cluster;
   const heardOf = memoized((pool: BrokerTable) => pool.open.filter((b) => cluster.heard[b] === 1));
   const isTight = brokers.liveList.some((b) => free[b]! < shards.count);
-  const arrivals = new Map(
-    shards.resources.map((resource, r) => [resource, waitOf(cluster.snapshot, pools[r]!, resource)]),
-  );
+  const arrivalOf = new Map<number, Settling | null>();
+  const arrivalFor = (s: number): Settling | null => {
+    const r = shards.resourceOf[s]!;
+    if (!arrivalOf.has(r)) arrivalOf.set(r, waitOf(cluster.snapshot, pools[r]!, shards.resources[r]!));
+    return arrivalOf.get(r)!;
+  };
   const waitFor = ({ placesAtMs, detail }: Settling, s: number): void => {
     expiresAtMs = Math.min(expiresAtMs, placesAtMs);
     waits.add('waiting', s, 'settling', detail);
@@ -54,27 +57,26 @@ export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionR
   // A resource that was scaled to zero starts cold again.
   const awaitsNewFleet = (s: number): boolean => {
     const goneAtMs = brokers.rows[brokers.indexOf(shards.rows[s]!.leader)]?.downSinceMs ?? Infinity;
-    return goneAtMs < (arrivals.get(shards.resource(s))?.beganAtMs ?? -Infinity);
+    return goneAtMs < (arrivalFor(s)?.beganAtMs ?? -Infinity);
   };
-  shards.rows.forEach((row, s) => {
-    if (row === undefined || state[s] !== IDLE || row.parked !== undefined) return;
+  const idle: number[] = [];
+  for (let s = state.indexOf(IDLE); s >= 0; s = state.indexOf(IDLE, s + 1)) idle.push(s);
+  for (const s of idle) {
+    if (shards.rows[s] === undefined || shards.rows[s].parked !== undefined) continue;
     if (shards.resource(s).durable) listUnavailable(cluster, s, waits);
-    else if (awaitsNewFleet(s)) waitFor(arrivals.get(shards.resource(s))!, s);
+    else if (awaitsNewFleet(s)) waitFor(arrivalFor(s)!, s);
     else if (heardOf(cluster.pool(s)).length > 0 && !isTight) state[s] = EMPTY;
     else admitEphemeral(cluster, s, heardOf(cluster.pool(s)), waits);
-  });
+  }
   const mayLead = memoized((pool: BrokerTable) => heardOf(pool).some((b) => free[b]! > 0));
   const waiting: number[] = [];
-  shards.resources.forEach((resource, r) => {
-    const settling = arrivals.get(resource) ?? null;
-    const fits = !isTight && mayLead(pools[r]!);
-    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
-      if (shards.rows[s] !== undefined) continue;
-      if (settling !== null) waitFor(settling, s);
-      else if (fits) state[s] = EMPTY;
-      else waiting.push(s);
-    }
-  });
+  for (const s of idle) {
+    if (shards.rows[s] !== undefined) continue;
+    const settling = arrivalFor(s);
+    if (settling !== null) waitFor(settling, s);
+    else if (!isTight && mayLead(cluster.pool(s))) state[s] = EMPTY;
+    else waiting.push(s);
+  }
   const leadable = waiting.filter((s) => mayLead(cluster.pool(s)));
   for (const s of fitting(cluster, free, leadable)) state[s] = EMPTY;
   const refusal = memoized((pool: BrokerTable) => refusalOf(cluster, pool, mayLead(pool)));

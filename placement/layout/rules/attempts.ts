@@ -4,7 +4,7 @@ import type { LayoutInput } from '../input/input.ts';
 import { NONE, type Sets } from '../input/sets.ts';
 import { chooseWithinCaps, fitsToday } from './caps.ts';
 import { rememberedCopies, type ChooseCopies } from './copies.ts';
-import type { Penalty } from './leaders.ts';
+import { NO_PENALTY, type Penalty } from './leaders.ts';
 import {
   compareObjectives,
   copiesMade,
@@ -36,7 +36,7 @@ export class Attempts {
   /** The most level copies for any leaders, and of those the fewest. Absent until they are computed. */
   fewestCopies: Sets | undefined;
   /** Forbids the leaders that would cost some shard a copy. */
-  bar: Penalty = () => 0;
+  bar = NO_PENALTY;
   readonly #fitted = new Set<Places>();
   readonly #ranks = new WeakMap<Places, number[]>();
 
@@ -90,7 +90,11 @@ export class Attempts {
   copiesMadeNow(places: Places): number {
     const { cluster, targets } = this;
     const isWhole = !defersBalance(cluster) && !places.copies.broker.includes(cluster.brokers.nowhere);
-    return copiesMade(cluster, isWhole ? places : { ...places, copies: wholeSets(cluster, targets, places) });
+    return copiesMade(
+      cluster,
+      targets,
+      isWhole ? places : { ...places, copies: wholeSets(cluster, targets, places) },
+    );
   }
 
   #rank(places: Places): number[] {
@@ -99,7 +103,7 @@ export class Attempts {
     const leaders = leaderParts(objective);
     const copies = copyParts(targets, objective);
     const moved = leadersMoved(cluster, places);
-    const made = copiesMade(cluster, places);
+    const made = copiesMade(cluster, targets, places);
     // Copies that wait for a broker are never made if it returns.
     if (defersBalance(cluster)) return [...leaders, this.copiesMadeNow(places), moved, ...copies, made];
     return [...leaders, ...copies, made, moved];

@@ -1,7 +1,7 @@
 // Keeps brokers within `maxShards`. A leader needs a copy, and only the flow of copies knows whether a broker has room.
 // Example: b1 is full, and should lead two shards that it has no copy of. If it can pass only one of its copies on, both
 // flows run again, and b1 may lead only one of the two.
-import { IDLE, LEADERLESS, type LayoutInput } from '../input/input.ts';
+import { EMPTY, IDLE, LEADERLESS, type LayoutInput } from '../input/input.ts';
 import { balanceCopies, type ChooseCopies } from './copies.ts';
 import { chooseLeaders, type Penalty, type Planned } from './leaders.ts';
 import { onlyWaits } from './whole-sets.ts';
@@ -66,7 +66,7 @@ export function capsAlone(targets: Targets): Targets {
     ...targets,
     copies: { shares: shares.map(() => unbounded), totals: unbounded },
     zones: targets.zones.map((rule) => ({ ...rule, span: 0, limit: rule.limit.map(() => rule.factor) })),
-    mayDouble: targets.mayDouble.map(() => 0xff),
+    mayDouble: targets.mayDouble.slice().fill(0xff),
   };
 }
 
@@ -86,9 +86,11 @@ export function fitsInTheEnd({ brokers }: LayoutInput, { cap }: Targets, { copie
 }
 
 /** Whether the new shards can be placed at once with all their copies, before any other copy leaves. */
-export function fitsToday(cluster: LayoutInput, { leader, copies }: Places): boolean {
+export function fitsToday(cluster: LayoutInput, { copies }: Places): boolean {
   const counts = cluster.brokers.counts();
-  leader.forEach((_, s) => cluster.isPlacedNow(s) && copies.tally(counts, s, s + 1));
+  const { state } = cluster;
+  for (let s = state.indexOf(EMPTY); s >= 0; s = state.indexOf(EMPTY, s + 1))
+    if (cluster.isPlacedNow(s)) copies.tally(counts, s, s + 1);
   return counts[cluster.brokers.nowhere] === 0 && counts.every((count, b) => count <= cluster.free[b]!);
 }
 
@@ -110,7 +112,8 @@ export function placeToday(cluster: LayoutInput, targets: Targets, wanted: Place
   // A new copy in a place that another is on its way to could close a ring of full brokers.
   const cap = hardCap.map((most, b) => Math.min(most, targets.cap[b]!));
   const today = { ...targets, cap, hardCap, capYieldsToZones: true } as const;
-  balanceCopies(cluster, today, { leader, isLoose, positions, pinned });
+  const preferred = leader.map((b, s) => (isLoose(s) ? b : NONE));
+  balanceCopies(cluster, today, { leader, preferred, positions, pinned, classOf: leader.map(() => NONE) });
   const placed = cluster.draft();
   for (const s of [...leader.keys()].filter(isLoose)) {
     const set = positions.of(s);

@@ -18,7 +18,7 @@ export const beginWithCopies: Beginning = (attempts) => {
   const { cluster, targets, bar } = attempts;
   const leader = chooseLeaders(cluster, targets, bar);
   const nearest = { leader, copies: fewestCopies(attempts, leader, (s) => !cluster.isNew(s)) };
-  if (!leader.some((_, s) => cluster.isNew(s))) attempts.fewestCopies = nearest.copies;
+  if (!targets.classless.some((s) => cluster.isNew(s))) attempts.fewestCopies = nearest.copies;
   const places = leadersHaveCopies(cluster, nearest) ? nearest : attempts.choose({ planned: nearest.copies });
   return { places, nearest };
 };
@@ -33,7 +33,7 @@ export function replaceCopiesByHandOvers(attempts: Attempts): boolean {
     return false;
   }
   const isLevel = copyParts(targets, objectiveOf(cluster, targets, best)).every((part) => part === 0);
-  if (isLevel && copiesMade(cluster, best) === 0) return true;
+  if (isLevel && copiesMade(cluster, targets, best) === 0) return true;
   let { leader } = best;
   for (let rounds = isSmall(cluster) ? ROUNDS.small : ROUNDS.large; rounds > 0; rounds--) {
     const copies = (attempts.fewestCopies = fewestCopies(attempts, leader));

@@ -2,12 +2,22 @@
 // Example: b1, b2 and b3 have 4 copies each, and b4 joins. Each passes one on to b4, but never that of a leader.
 import { VACANT, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
-import type { ShardCosts } from '../flow/problem.ts';
+import type { FlowProblem, ShardCosts } from '../flow/problem.ts';
 import { solve } from '../flow/solve.ts';
 import { NONE, Sets } from '../input/sets.ts';
 import { squaredStep, type Shares } from '../input/shares.ts';
+import { leadersHaveCopies } from './objective.ts';
 import { memoized, type Targets } from './targets.ts';
-import { commonProblem, copyCost, isSmall, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
+import {
+  classesFor,
+  commonProblem,
+  copyCost,
+  isSmall,
+  MAJOR,
+  minorFor,
+  scoreCost,
+  type Minor,
+} from './costs.ts';
 import { Spread, type ZoneLimits } from './zones.ts';
 
 /** The terms of a choice of copies. */
@@ -28,11 +38,23 @@ export interface CopyTerms {
 
 /** Returns by shard its copies on live brokers. A copy that no broker can take is on `brokers.nowhere`. */
 export function chooseCopies(cluster: LayoutInput, targets: Targets, terms: CopyTerms): Sets {
-  const { shards, copies, moves } = cluster;
-  const positions = new Sets(copies.first);
+  const { shards, copies, moves, leader: today } = cluster;
+  const positions = copies.clone();
   const pinned = new Uint8Array(positions.broker.length);
-  terms.leader.forEach((leader, s) => {
-    if (cluster.state[s] === IDLE) return;
+  const preferred = terms.leader.slice();
+  const classOf = classesFor(targets, minorOf(cluster, targets, terms));
+  for (let s = 0; s < shards.count; s++) {
+    const leader = terms.leader[s]!;
+    const isLoose = terms.isLoose?.(s) === true;
+    if (!isLoose) preferred[s] = NONE;
+    if (classOf[s] !== NONE && leader === today[s]) {
+      classOf[s] = 2 * classOf[s]! + Number(isLoose);
+      if (!isLoose) pinned[positions.positionOf(s, leader)] = 1;
+      continue;
+    }
+    classOf[s] = NONE;
+    positions.set(s, []);
+    if (cluster.state[s] === IDLE) continue;
     const brokers = cluster.pool(s);
     const staying = cluster.closedCopies(s);
     // A leader that cannot leave its draining broker keeps one of the shard's copies there.
@@ -44,7 +66,7 @@ export function chooseCopies(cluster: LayoutInput, targets: Targets, terms: Copy
       if (brokers.live[b] === 1 && positions.size(s) < size && !positions.has(s, b))
         pinned[positions.add(s, b)] = Number(pin);
     };
-    if (terms.isLoose?.(s) !== true) keep(leader, true);
+    if (!isLoose) keep(leader, true);
     const move = moves.size > 0 ? moves.get(s) : undefined;
     if (move?.reason === 'operator') keep(brokers.indexOf(move.to), true);
     for (const b of staying) keep(b, true);
@@ -54,8 +76,9 @@ export function chooseCopies(cluster: LayoutInput, targets: Targets, terms: Copy
         keep(copies.broker[position]!, isPinned);
     }
     while (positions.size(s) < size) positions.add(s, brokers.nowhere);
-  });
-  if (terms.keepsPositions !== true) balanceCopies(cluster, targets, { ...terms, positions, pinned });
+  }
+  if (terms.keepsPositions !== true)
+    balanceCopies(cluster, targets, { ...terms, positions, pinned, preferred, classOf });
   return positions;
 }
 
@@ -81,21 +104,24 @@ export function rememberedCopies(cluster: LayoutInput): ChooseCopies {
 export function balanceCopies(
   cluster: LayoutInput,
   targets: Targets,
-  terms: CopyTerms & { positions: Sets; pinned: Uint8Array },
+  terms: Omit<CostTerms, 'minor'> & Pick<FlowProblem, 'pinned'>,
 ): void {
-  const { positions, pinned } = terms;
-  const minor = minorFor(
-    cluster,
-    targets.zones.reduce((sum, { factor }, r) => sum + factor * cluster.shards.resources[r]!.shards, 0),
-    terms.fewest === true ? 'copiesFirst' : 'movesFirst',
-  );
-  const preferred = terms.leader.map((b, s) => (terms.isLoose?.(s) === true ? b : NONE));
-  const costs = new CopyCosts(cluster, targets, { ...terms, minor, preferred });
+  const { positions, pinned, preferred, classOf } = terms;
+  const minor = minorOf(cluster, targets, terms);
+  const costs = new CopyCosts(cluster, targets, { ...terms, minor });
   const common = commonProblem(cluster, { ...targets, ...targets.copies }, minor);
   const knowsMore =
-    terms.fewest === true && preferred.some((b, s) => b !== NONE && !cluster.copies.has(s, b));
+    terms.fewest === true && !leadersHaveCopies(cluster, { leader: preferred, copies: cluster.copies });
   const known = knowsMore ? cluster.copies.union(Sets.ofOne(preferred)) : cluster.copies;
-  solve({ ...common, known, positions, pinned, costs, cellStep });
+  solve({ ...common, known, positions, pinned, classOf, costs, cellStep });
+}
+
+function minorOf(cluster: LayoutInput, { zones }: Targets, { fewest }: CopyTerms): Minor {
+  const positions = zones.reduce(
+    (sum, { factor }, r) => sum + factor * cluster.shards.resources[r]!.shards,
+    0,
+  );
+  return minorFor(cluster, positions, fewest === true ? 'copiesFirst' : 'movesFirst');
 }
 
 function cellStep(shares: Shares, b: number, count: number): number {
@@ -107,8 +133,7 @@ const PREFER = { inSync: 4, neverFailed: 4, arriving: 8, leader: 8, ownZone: 1 }
 /** How many more copies may be made so that a leader keeps its own, under `CopyTerms.insists`. */
 const INSISTED_COPIES = 8;
 
-interface CostTerms extends CopyTerms {
-  readonly positions: Sets;
+interface CostTerms extends CopyTerms, Pick<FlowProblem, 'positions' | 'classOf'> {
   readonly minor: Minor;
   /** By shard: its leader if that is loose, else NONE. */
   readonly preferred: Int32Array;
@@ -143,7 +168,9 @@ class CopyCosts implements ShardCosts {
     this.#bonus =
       terms.insists === true ? (INSISTED_COPIES * terms.minor.copy) / terms.minor.preference : PREFER.leader;
     this.#spread = new Spread(cluster);
-    this.#mostVacant = cluster.state.map((_, s) => this.#spread.read(terms.positions, s).inGroup[VACANT]!);
+    this.#mostVacant = new Uint8Array(cluster.shards.count);
+    for (const s of targets.classless)
+      this.#mostVacant[s] = this.#spread.read(terms.positions, s).inGroup[VACANT]!;
   }
 
   select(s: number): void {

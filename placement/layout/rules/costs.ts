@@ -2,6 +2,7 @@
 // Example: a copy costs 2^23 and a hand-over 2^9, so a flow takes a long chain of hand-overs rather than one more copy.
 import type { LayoutInput } from '../input/input.ts';
 import type { FlowProblem } from '../flow/problem.ts';
+import { NONE } from '../input/sets.ts';
 import { squaredStep } from '../input/shares.ts';
 import type { RoleShares, Targets } from './targets.ts';
 
@@ -70,6 +71,11 @@ export function minorFor(cluster: LayoutInput, positions: number, order: Order =
   return LEVELS[order][isSmall(cluster, positions) ? 'small' : 'large'];
 }
 
+/** The classes of a flow, as its own array. Scores set every shard apart. */
+export function classesFor({ classOf }: Targets, { scoreBits }: Minor): Int32Array {
+  return scoreBits === 0 ? classOf.slice() : new Int32Array(classOf.length).fill(NONE);
+}
+
 /** The cost of a new copy of the shard. */
 export function copyCost({ shards }: LayoutInput, s: number, { copy, emptyCopy }: Minor): number {
   return shards.resource(s).durable ? copy : emptyCopy;
@@ -85,10 +91,11 @@ export function commonProblem(
   cluster: LayoutInput,
   { shares, totals, cap, hardCap, capYieldsToZones }: RoleShares & Targets,
   { totalShare }: Minor,
-): Omit<FlowProblem, 'positions' | 'pinned' | 'costs' | 'cellStep'> {
+): Omit<FlowProblem, 'positions' | 'pinned' | 'classOf' | 'costs' | 'cellStep'> {
   const overCap = capYieldsToZones ? MAJOR.zoneLostStrictly : MAJOR.overCap;
   return {
     firstShard: cluster.shards.first,
+    resourceOf: cluster.shards.resourceOf,
     known: cluster.copies,
     groups: cluster.brokers.openGroups,
     groupsOf: cluster.pools.map((pool) => pool.openGroups),

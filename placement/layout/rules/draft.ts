@@ -3,6 +3,7 @@
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { NONE, Sets } from '../input/sets.ts';
 import { leaderStep, squaredStep, type Shares } from '../input/shares.ts';
+import { touchedShards } from './classes.ts';
 import { staysWith, type Places } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { Spread } from './zones.ts';
@@ -17,16 +18,17 @@ class Counts {
   readonly #sets: Sets;
   readonly #tables: (Int32Array | undefined)[];
 
-  constructor(cluster: LayoutInput, sets: Sets) {
+  /** @param touched The shards that may be idle, or have a position on a broker that is not live. */
+  constructor(cluster: LayoutInput, sets: Sets, touched: readonly number[]) {
     this.#cluster = cluster;
     this.#sets = sets;
     this.#tables = cluster.pools.map(() => undefined);
-    this.total = cluster.brokers.counts();
-    for (let s = 0; s < cluster.shards.count; s++) {
-      if (cluster.state[s] === IDLE) continue;
+    this.total = sets.tally(cluster.brokers.counts());
+    for (const s of touched) {
       const { live } = cluster.pool(s);
       for (let position = sets.first[s]!; position < sets.end[s]!; position++)
-        this.total[sets.broker[position]!]! += live[sets.broker[position]!]!;
+        if (cluster.state[s] === IDLE || live[sets.broker[position]!] === 0)
+          this.total[sets.broker[position]!]!--;
     }
   }
 
@@ -85,16 +87,14 @@ export class Draft implements Places {
 
   constructor(cluster: LayoutInput, targets: Targets, { leader, copies }: Places) {
     const leaders = Sets.ofOne(leader);
-    leaders.broker.set(leader);
     this.cluster = cluster;
     this.targets = targets;
     this.leader = leaders.broker;
     this.copies = copies.clone();
-    this.shardOf = new Int32Array(copies.broker.length);
-    for (let s = 0; s < leader.length; s++)
-      for (let position = copies.first[s]!; position < copies.end[s]!; position++) this.shardOf[position] = s;
-    this.#led = new Counts(cluster, leaders);
-    this.#copied = new Counts(cluster, this.copies);
+    this.shardOf = copies.shardOf;
+    const touched = touchedShards(cluster, targets, this);
+    this.#led = new Counts(cluster, leaders, touched);
+    this.#copied = new Counts(cluster, this.copies, touched);
     this.#spread = new Spread(cluster);
   }
 

@@ -3,13 +3,13 @@
 // the earlier leaders went by way of b2.
 import type { LayoutInput } from '../input/input.ts';
 import type { Sets } from '../input/sets.ts';
-import { chooseLeaders } from './leaders.ts';
+import { chooseLeaders, NO_PENALTY } from './leaders.ts';
 import { compareObjectives, leaderParts, leadersMoved, objectiveOf, type Places } from './objective.ts';
 import type { Targets } from './targets.ts';
 
 /** The most level leaders among the copies, and of those the ones that move least. */
 export function leadersAmong(cluster: LayoutInput, targets: Targets, copies: Sets): Int32Array {
-  return chooseLeaders(cluster, targets, () => 0, { copies, isFixed: true });
+  return chooseLeaders(cluster, targets, NO_PENALTY, { copies, isFixed: true });
 }
 
 /** Returns the copies with leaders that are as level and move least; `null` if the flow finds none as good as the given. */

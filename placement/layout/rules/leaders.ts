@@ -4,11 +4,12 @@ import { VACANT, type BrokerTable } from '../input/brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, LED, type LayoutInput } from '../input/input.ts';
 import type { FlowProblem, ShardCosts } from '../flow/problem.ts';
 import { solve } from '../flow/solve.ts';
+import { touchedShards } from './classes.ts';
 import { levelPromotions } from './promotions.ts';
 import { NONE, Sets } from '../input/sets.ts';
 import { leaderStep, type Shares } from '../input/shares.ts';
 import type { Targets } from './targets.ts';
-import { commonProblem, copyCost, MAJOR, minorFor, scoreCost, type Minor, type Order } from './costs.ts';
+import { classesFor, commonProblem, copyCost, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
 import { Spread } from './zones.ts';
 
 /** The costs of `LeaderCosts` besides those of `Minor`. Each factor is too small to reach the next level. */
@@ -30,6 +31,8 @@ const RARE_PART = 1 / 16;
 /** The cost of a leader for its shard's copies, counted in copies; `Infinity` forbids the leader. */
 export type Penalty = (s: number, b: number) => number;
 
+export const NO_PENALTY: Penalty = () => 0;
+
 /** Copies that are chosen before the leaders. A leader outside them costs more than any chain of hand-overs. */
 export interface Planned {
   readonly copies: Sets;
@@ -47,33 +50,47 @@ export function chooseLeaders(
   const within: Penalty = (s, b) => (planned!.copies.has(s, b) ? given(s, b) : Infinity);
   const allowed = planned?.isFixed === true ? within : given;
   const penalty = cluster.keepsLeaders ? keeping(cluster, allowed) : allowed;
-  const start = cluster.leader.map((b, s) => (b !== NONE && penalty(s, b) === Infinity ? NONE : b));
+  const minor = minorFor(cluster, cluster.shards.count, planned === undefined ? 'movesFirst' : 'copiesFirst');
+  const classOf = classesFor(targets, minor);
+  const touched =
+    planned === undefined
+      ? targets.classless
+      : touchedShards(cluster, targets, { leader: cluster.leader, copies: planned.copies });
+  if (given !== NO_PENALTY || cluster.keepsLeaders) classOf.fill(NONE);
+  else for (const s of touched) classOf[s] = NONE;
   // Promotions and placements start vacant, so that the solver deals them out.
+  const start = cluster.leader.slice();
+  for (let s = 0; s < start.length; s++)
+    if (classOf[s] === NONE && start[s] !== NONE && penalty(s, start[s]!) === Infinity) start[s] = NONE;
   const problem = leaderProblem(
     cluster,
     targets,
-    start,
-    (positions, minor) => new LeaderCosts(cluster, targets, { positions, minor, penalty, planned }),
-    planned === undefined ? 'movesFirst' : 'copiesFirst',
+    { start, minor, classOf },
+    (positions) => new LeaderCosts(cluster, targets, { positions, minor, penalty, planned }),
   );
   for (const [s, { reason, role }] of cluster.moves)
     if (reason === 'operator' && role === 'leader') problem.pinned[s] = 1;
   cluster.pins.forEach((pin, s) => {
     if (pin?.leader === true) problem.pinned[s] = 1;
   });
-  solve(planned === undefined ? problem : { ...problem, ...arcsTo(cluster, planned) });
-  const leader = cluster.leader.map((today, s) => {
-    const b = problem.positions.broker[s]!;
-    if (cluster.state[s] === IDLE) return NONE;
-    return b === cluster.brokers.nowhere ? today : b;
-  });
+  solve(planned === undefined ? problem : { ...problem, ...arcsTo(cluster, planned, touched) });
+  const leader = problem.positions.broker;
+  const { nowhere } = cluster.brokers;
+  for (let s = leader.indexOf(nowhere); s >= 0; s = leader.indexOf(nowhere, s + 1))
+    leader[s] = cluster.leader[s]!;
   levelPromotions(cluster, leader, lastChoices(cluster, leader, penalty));
   return leader;
 }
 
-function arcsTo({ copies, state }: LayoutInput, planned: Planned): Pick<FlowProblem, 'known' | 'hasRareArc'> {
-  const hasRareArc = state.map((_, s) => Number(planned.copies.beyond(s, copies) > 0));
-  const areRare = hasRareArc.reduce((sum, one) => sum + one, 0) <= RARE_PART * state.length;
+function arcsTo(
+  { copies, state }: LayoutInput,
+  planned: Planned,
+  touched: readonly number[],
+): Pick<FlowProblem, 'known' | 'hasRareArc'> {
+  const copied = touched.filter((s) => planned.copies.beyond(s, copies) > 0);
+  const hasRareArc = new Uint8Array(state.length);
+  for (const s of copied) hasRareArc[s] = 1;
+  const areRare = copied.length <= RARE_PART * state.length;
   return { known: copies.union(planned.copies), ...(areRare && { hasRareArc }) };
 }
 
@@ -104,7 +121,10 @@ function lastChoices(
 /** The fewest moves from these leaders to balanced ones, if only the rules of the pools were in the way. */
 export function fewestLeaderMoves(cluster: LayoutInput, targets: Targets, start: Int32Array): number {
   let shard = NONE;
-  const problem = leaderProblem(cluster, targets, start, () => ({
+  const minor = minorFor(cluster, start.length);
+  // Only the pool and the rank of a shard's leader matter here, and its class tells both.
+  const classOf = targets.classOf.slice();
+  const problem = leaderProblem(cluster, targets, { start, minor, classOf }, () => ({
     select: (s) => (shard = s),
     isCheapest: () => cluster.pool(shard).live[start[shard]!] === 1,
     at: (b) => {
@@ -125,23 +145,24 @@ export function fewestLeaderMoves(cluster: LayoutInput, targets: Targets, start:
 function leaderProblem(
   cluster: LayoutInput,
   targets: Targets,
-  start: Int32Array,
-  costsOf: (positions: Sets, minor: Minor) => ShardCosts,
-  order: Order = 'movesFirst',
+  { start, minor, classOf }: { start: Int32Array; minor: Minor; classOf: Int32Array },
+  costsOf: (positions: Sets) => ShardCosts,
 ): FlowProblem {
   const { shards, brokers } = cluster;
-  const positions = new Sets(new Int32Array(shards.count + 1).map((_, s) => s));
-  start.forEach((b, s) => {
-    if (cluster.state[s] !== IDLE)
-      positions.add(s, b !== NONE && cluster.pool(s).live[b] === 1 ? b : brokers.nowhere);
-  });
-  const minor = minorFor(cluster, shards.count, order);
+  const leaders = start.slice();
+  for (let s = 0; s < leaders.length; s++) {
+    if (classOf[s] !== NONE) continue;
+    if (cluster.state[s] === IDLE) leaders[s] = NONE;
+    else if (start[s] === NONE || cluster.pool(s).live[start[s]!] === 0) leaders[s] = brokers.nowhere;
+  }
+  const positions = Sets.ofOne(leaders);
   const common = commonProblem(cluster, { ...targets, ...targets.leaders }, minor);
   return {
     ...common,
     positions,
     pinned: new Uint8Array(shards.count),
-    costs: costsOf(positions, minor),
+    classOf,
+    costs: costsOf(positions),
     cellStep,
   };
 }

@@ -4,6 +4,7 @@ import type { Objective } from '../../model/index.ts';
 import { EMPTY, IDLE, type LayoutInput } from '../input/input.ts';
 import { NONE, type Sets } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
+import { touchedShards } from './classes.ts';
 import type { Targets } from './targets.ts';
 import { Spread } from './zones.ts';
 
@@ -13,60 +14,82 @@ export interface Places {
   readonly copies: Sets;
 }
 
-export function objectiveOf(cluster: LayoutInput, targets: Targets, { leader, copies }: Places): Objective {
-  const { brokers, shards } = cluster;
+export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Places): Objective {
+  const { brokers, shards, state } = cluster;
+  const { leader, copies } = places;
   const spread = new Spread(cluster);
-  const led = brokers.counts();
-  const copied = brokers.counts();
-  const allLed = brokers.counts();
-  const allCopied = brokers.counts();
-  const misplaced = brokers.counts();
   const sum = { unmet: 0, leadersPerResource: 0, zoneViolations: 0, copiesPerResource: 0, zonesLost: 0 };
-  const distance = (shares: Shares, counts: Int32Array, squared: boolean): number => {
-    const { floor, ceiling, rankPenalty } = shares;
-    let total = 0;
-    for (const b of brokers.liveList) {
-      const count = counts[b]!;
-      if (floor[b]! <= count && count <= ceiling[b]!) continue;
-      const off = outside(shares, b, count);
-      total += squared || rankPenalty ? off * off : off;
-      if (rankPenalty && count > ceiling[b]!) total += off * rankPenalty[b]!;
-    }
-    return total;
-  };
-  targets.zones.forEach((rule, r) => {
-    const { replicationFactor } = shards.resources[r]!;
-    const { live, excluded } = cluster.pools[r]!;
-    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
-      const b = leader[s]!;
-      spread.read(copies, s);
-      sum.unmet += b === NONE ? 2 : 1 - live[b]!;
-      sum.unmet += Math.max(0, rule.factor - spread.live) + Math.max(0, copies.size(s) - replicationFactor);
-      if (cluster.state[s] === IDLE) continue;
-      if (b !== NONE && live[b] === 1) {
-        led[b]!++;
-        allLed[b]!++;
-      }
-      for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
-        copied[copies.broker[position]!]!++;
-        allCopied[copies.broker[position]!]!++;
-      }
-      sum.zoneViolations += spread.violations(rule);
-      sum.zonesLost += spread.zonesLost(rule, targets.mayDouble[s]!);
-    }
-    for (const b of excluded) {
+  for (const s of touchedShards(cluster, targets, places)) {
+    const b = leader[s]!;
+    const rule = targets.zones[shards.resourceOf[s]!]!;
+    spread.read(copies, s);
+    sum.unmet += b === NONE ? 2 : 1 - cluster.pool(s).live[b]!;
+    sum.unmet +=
+      Math.max(0, rule.factor - spread.live) +
+      Math.max(0, copies.size(s) - shards.resource(s).replicationFactor);
+    if (state[s] === IDLE) continue;
+    sum.zoneViolations += spread.violations(rule);
+    sum.zonesLost += spread.zonesLost(rule, targets.mayDouble[s]!);
+  }
+  const [led, copied, allLed, allCopied, misplaced] = [
+    brokers.counts(),
+    brokers.counts(),
+    brokers.counts(),
+    brokers.counts(),
+    brokers.counts(),
+  ];
+  for (let r = 0; r < targets.zones.length; r++) {
+    countResource(cluster, places, r, led.fill(0), copied.fill(0));
+    for (const b of cluster.pools[r]!.excluded) {
       misplaced[b]! += copied[b]!;
-      copied[b] = 0;
+      led[b] = copied[b] = 0;
     }
-    sum.leadersPerResource += distance(targets.leaders.shares[r]!, led, false);
-    sum.copiesPerResource += distance(targets.copies.shares[r]!, copied, true);
-    led.fill(0);
-    copied.fill(0);
-  });
-  for (const b of brokers.liveList) sum.unmet += Math.max(0, allCopied[b]! - targets.cap[b]!);
-  const leaderTotals = distance(targets.leaders.totals, allLed, true);
-  const wellPlaced = allCopied.map((count, b) => count - misplaced[b]!);
-  return { ...sum, leaderTotals, copyTotals: distance(targets.copies.totals, wellPlaced, true) };
+    sum.leadersPerResource += distance(targets.leaders.shares[r]!, led, brokers.liveList, false, allLed);
+    sum.copiesPerResource += distance(targets.copies.shares[r]!, copied, brokers.liveList, true, allCopied);
+  }
+  for (const b of brokers.liveList) sum.unmet += Math.max(0, allCopied[b]! + misplaced[b]! - targets.cap[b]!);
+  return {
+    ...sum,
+    leaderTotals: distance(targets.leaders.totals, allLed, brokers.liveList, true, led),
+    copyTotals: distance(targets.copies.totals, allCopied, brokers.liveList, true, copied),
+  };
+}
+
+function countResource(
+  { shards, state }: LayoutInput,
+  { leader, copies }: Places,
+  r: number,
+  led: Int32Array,
+  copied: Int32Array,
+): void {
+  const { first, end, broker } = copies;
+  for (let s = shards.first[r]!, last = shards.first[r + 1]!; s < last; s++) {
+    if (state[s] === IDLE) continue;
+    if (leader[s] !== NONE) led[leader[s]!]!++;
+    for (let position = first[s]!; position < end[s]!; position++) copied[broker[position]!]!++;
+  }
+}
+
+/** How far the counts are outside floors and ceilings. It also adds them to `totals`. */
+function distance(
+  shares: Shares,
+  counts: Int32Array,
+  among: readonly number[],
+  squared: boolean,
+  totals: Int32Array,
+): number {
+  const { floor, ceiling, rankPenalty } = shares;
+  let sum = 0;
+  for (let i = 0; i < among.length; i++) {
+    const b = among[i]!;
+    const count = counts[b]!;
+    totals[b]! += count;
+    if (floor[b]! <= count && count <= ceiling[b]!) continue;
+    const off = outside(shares, b, count);
+    sum += squared || rankPenalty ? off * off : off;
+    if (rankPenalty && count > ceiling[b]!) sum += off * rankPenalty[b]!;
+  }
+  return sum;
 }
 
 /** The parts that the choice of leaders decides, in order. */
@@ -83,7 +106,11 @@ export function copyParts({ keepsZones }: Targets, objective: Omit<Objective, 'u
 
 /** Whether every leader on a live broker has one of the copies. */
 export function leadersHaveCopies(cluster: LayoutInput, { leader, copies }: Places): boolean {
-  return leader.every((b, s) => b === NONE || copies.has(s, b) || cluster.pool(s).live[b] === 0);
+  for (let s = 0; s < leader.length; s++) {
+    const b = leader[s]!;
+    if (b !== NONE && !copies.has(s, b) && cluster.pool(s).live[b] === 1) return false;
+  }
+  return true;
 }
 
 /** Compares two lists of parts. Negative if `a` is better: the first part that differs decides. */
@@ -94,7 +121,9 @@ export function compareObjectives(a: readonly number[], b: readonly number[]): n
 /** The hand-overs. Promotions and placements are none. */
 export function leadersMoved(cluster: LayoutInput, { leader }: Places): number {
   let moved = 0;
-  for (let s = 0; s < leader.length; s++) if (!staysWith(cluster, s, leader[s]!)) moved++;
+  const today = cluster.leader;
+  for (let s = 0; s < leader.length; s++)
+    if (leader[s] !== today[s] && !staysWith(cluster, s, leader[s]!)) moved++;
   return moved;
 }
 
@@ -104,10 +133,11 @@ export function staysWith({ state, leader, successors }: LayoutInput, s: number,
 }
 
 /** The copies of data. New and ephemeral shards have no data to copy. */
-export function copiesMade(cluster: LayoutInput, { copies }: Places): number {
-  let made = 0;
-  for (let s = 0; s < cluster.shards.count; s++) made += madeOf(cluster, copies, s);
-  return made;
+export function copiesMade(cluster: LayoutInput, targets: Targets, places: Places): number {
+  return touchedShards(cluster, targets, places).reduce(
+    (sum, s) => sum + madeOf(cluster, places.copies, s),
+    0,
+  );
 }
 
 /** The known sizes of these copies. */

@@ -14,8 +14,7 @@ const MOST = { triesPerShard: 200, tries: 40_000, brokers: 256 };
 export function evenPairs(cluster: LayoutInput, targets: Targets, { leader, copies }: Places): void {
   const { shards, brokers } = cluster;
   if (brokers.nowhere > MOST.brokers) return;
-  const fresh: number[] = [];
-  for (let s = 0; s < leader.length; s++) if (cluster.isPlacedNow(s) && copies.size(s) > 1) fresh.push(s);
+  const fresh = targets.classless.filter((s) => cluster.isPlacedNow(s) && copies.size(s) > 1);
   if (fresh.length < 2) return;
   leader.forEach((b, s) => copies.putFirst(s, b));
   const pairs = new Pairs(copies, brokers.nowhere + 1);

@@ -49,7 +49,9 @@ export function levelPromotions(
   solve({
     positions,
     pinned: Uint8Array.from(leader, (_, s) => Number(!choices.has(s))),
+    classOf: new Int32Array(shards.count).fill(NONE),
     firstShard: shards.first,
+    resourceOf: shards.resourceOf,
     known,
     groups,
     groupsOf: pools.map(() => groups),

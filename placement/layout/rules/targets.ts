@@ -4,7 +4,8 @@ import type { Policy, Resource } from '../../model/index.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { beside, EPSILON, NO_CAP, rounded, waterFill, type Shares } from '../input/shares.ts';
-import { copyParts, spanOf, zoneLimits, zoneRule, type ZoneLimits, type ZoneRule } from './zones.ts';
+import { classesOf, type Classes } from './classes.ts';
+import { copyParts, zoneLimits, zoneRule, type ZoneLimits, type ZoneRule } from './zones.ts';
 
 /** The shares of leaderships, or of copies. */
 export interface RoleShares {
@@ -14,15 +15,13 @@ export interface RoleShares {
 }
 
 /** The numbers that the objective measures against. */
-export interface Targets {
+export interface Targets extends Classes {
   readonly leaders: RoleShares;
   readonly copies: RoleShares;
   /** By resource. */
   readonly zones: readonly ZoneLimits[];
   /** Whether every resource's policy puts `zonesLost` before `copiesPerResource`. */
   readonly keepsZones: boolean;
-  /** By shard: how many copies may double up in a zone before it spans fewer zones than today. */
-  readonly mayDouble: Uint8Array;
   /** By broker: its cap, less the copies of idle shards. */
   readonly cap: Int32Array;
   /** By broker: `cap`, or its present copies if they are more. No layout passes it. */
@@ -54,32 +53,30 @@ interface Sharing extends Pick<LayoutInput, 'brokers' | 'pools' | 'pins' | 'fact
 
 /** Computes the targets. Shares depend on no position that may move, so a move never changes them. */
 export function targetsOf(cluster: LayoutInput): Targets {
-  const { brokers, shards, copies, pools } = cluster;
-  const counted = pools.map((): Counted => ({ shards: 0, leaders: 0, copies: 0 }));
+  const { brokers, shards, copies, pools, state } = cluster;
+  const counted = shards.resources.map((row): Counted => ({ shards: row.shards, leaders: 0, copies: 0 }));
   const idle = brokers.counts();
-  const active = brokers.counts();
-  const mayDouble = new Uint8Array(shards.count);
+  for (let s = state.indexOf(IDLE); s >= 0; s = state.indexOf(IDLE, s + 1)) {
+    copies.tally(idle, s, s + 1);
+    counted[shards.resourceOf[s]!]!.shards--;
+  }
   counted.forEach((own, r) => {
-    const { zones, closed, rank } = pools[r]!;
-    const factor = cluster.factor(r);
-    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
-      copies.tally(cluster.state[s] === IDLE ? idle : active, s, s + 1);
-      mayDouble[s] = Math.max(0, factor - Math.min(spanOf(brokers, copies, s), zones.length));
-      if (cluster.state[s] === IDLE) continue;
-      own.shards++;
-      if (closed.length === 0) continue;
+    const { closed, rank } = pools[r]!;
+    for (let s = shards.first[r]!; closed.length > 0 && s < shards.first[r + 1]!; s++) {
+      if (state[s] === IDLE) continue;
       own.leaders += Number(rank[cluster.incumbent(s)] === RANK.cordoned);
-      own.copies += Math.min(factor, cluster.closedCopies(s).length);
+      own.copies += Math.min(cluster.factor(r), cluster.closedCopies(s).length);
     }
   });
+  const all = copies.tally(brokers.counts());
   const cap = brokers.cap.map((most, b) => Math.max(0, most - idle[b]!));
   const shares = sharesFor(cluster, counted, cap);
   return {
     ...shares,
     keepsZones: shares.zones.every(({ policy }) => policy !== 'broker'),
-    mayDouble,
+    ...classesOf(cluster, shares.zones),
     cap,
-    hardCap: cap.map((most, b) => Math.max(most, active[b]!)),
+    hardCap: cap.map((most, b) => Math.max(most, all[b]! - idle[b]!)),
   };
 }
 
@@ -103,7 +100,7 @@ export function sharesFor(
   const copied = copyTarget(cluster, counted, kinds, totals);
   // Vacant positions are paid for by their shards, not as an imbalance.
   for (const target of [leaders, copied])
-    for (const { ceiling } of [...target.shares, target.totals]) ceiling[brokers.nowhere] = NO_CAP;
+    for (const { ceiling } of new Set(target.shares).add(target.totals)) ceiling[brokers.nowhere] = NO_CAP;
   const limitsOf = memoized(({ rule, parts }: Kind) => zoneLimits(brokers, rule, parts));
   return { leaders, copies: copied, zones: kinds.map((kind) => limitsOf(kind)) };
 }
@@ -200,16 +197,19 @@ function fitCaps(brokers: BrokerTable, kinds: readonly Kind[], cap: Int32Array):
   }
 }
 
-/** Remembers results by the identity of the first argument and the text of the others. */
-export function memoized<Args extends [object, ...(string | number)[]], Value>(
+/** Remembers results by the identity of the arguments. */
+export function memoized<Args extends unknown[], Value>(
   compute: (...args: Args) => Value,
 ): (...args: Args) => Value {
-  const known = new Map<object, Map<string, Value>>();
+  const root = new Map<unknown, unknown>();
   return (...args) => {
-    const [owner, ...rest] = args;
-    const values = known.get(owner) ?? new Map<string, Value>();
-    const key = rest.join();
-    if (!values.has(key)) known.set(owner, values.set(key, compute(...args)));
-    return values.get(key)!;
+    let known = root;
+    for (let i = 0; i < args.length - 1; i++) {
+      if (!known.has(args[i])) known.set(args[i], new Map());
+      known = known.get(args[i]) as typeof root;
+    }
+    const last = args[args.length - 1];
+    if (!known.has(last)) known.set(last, compute(...args));
+    return known.get(last) as Value;
   };
 }

@@ -2,6 +2,7 @@
 // Example: b3 of b1+b2+b3 is down, and the flow chooses b1+b2+b4. The shard keeps b3 until `restoreAfterMs` is over.
 // Until then only the copies that leaders, drains and short sets need are made.
 import { IDLE, type LayoutInput } from '../input/input.ts';
+import { touchedShards } from './classes.ts';
 import type { Places } from './objective.ts';
 import type { Sets } from '../input/sets.ts';
 import type { Targets } from './targets.ts';
@@ -29,7 +30,7 @@ export function onlyWaits(cluster: LayoutInput, leader: Int32Array): boolean {
 export function wholeSets(cluster: LayoutInput, targets: Targets, planned: Places): Sets {
   const build = (levels: boolean): Sets => {
     const sets = planned.copies.clone();
-    for (let s = 0; s < cluster.shards.count; s++) {
+    for (const s of touchedShards(cluster, targets, planned)) {
       const isSame = cluster.copies.beyond(s, sets) === 0 && !sets.has(s, cluster.brokers.nowhere);
       if (isSame) continue;
       const isIdle = cluster.state[s] === IDLE;
@@ -39,8 +40,8 @@ export function wholeSets(cluster: LayoutInput, targets: Targets, planned: Place
   };
   if (!defersBalance(cluster)) return build(true);
   const sets = build(false);
-  const total = cluster.brokers.counts();
-  cluster.state.forEach((state, s) => state !== IDLE && sets.tally(total, s, s + 1));
+  const total = sets.tally(cluster.brokers.counts());
+  for (const s of targets.classless) if (cluster.state[s] === IDLE) for (const b of sets.of(s)) total[b]!--;
   // A full broker needs the optional moves too: they make its capacity free.
   return cluster.brokers.open.every((b) => total[b]! <= targets.cap[b]!) ? sets : build(true);
 }

@@ -86,7 +86,7 @@ export function bestLayouts(rows: PlacementSnapshot): { rank: number[]; layouts:
   combine(options, (sets) => {
     put(sets);
     const parts = copyParts(targets, objectiveOf(cluster, targets, places));
-    all.push({ sets, rank: [...parts, copiesMade(cluster, places)] });
+    all.push({ sets, rank: [...parts, copiesMade(cluster, targets, places)] });
   });
   all.sort((a, b) => compareObjectives(a.rank, b.rank));
   const best = { rank: [] as number[], layouts: [] as Tried[] };

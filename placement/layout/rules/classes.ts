@@ -1,0 +1,93 @@
+// Sorts the shards that ask for nothing into classes, so that a rule reads one shard of a class in place of all.
+// Example: 100,000 shards each have a copy in sync in three zones. They form 18 classes: the orders of the zones, times the
+// position of the leader. After a drain, the 3,000 shards of that broker are in none, and only they are read one by one.
+import { RANK, type BrokerTable } from '../input/brokers.ts';
+import { LED, type LayoutInput } from '../input/input.ts';
+import { NONE } from '../input/sets.ts';
+import type { Places } from './objective.ts';
+import { spanOf, Spread, type ZoneLimits } from './zones.ts';
+
+/**
+ * A shard has a class if it is led and whole, its copies are in sync on open brokers and keep the zone rules, and it has no
+ * move, failure, home or pin. Shards of one class differ only in which brokers of a zone and rank they are on.
+ */
+export interface Classes {
+  /** By shard; NONE if it has none. */
+  readonly classOf: Int32Array;
+  /** The shards without a class, ascending. */
+  readonly classless: readonly number[];
+  /** By shard: how many copies may double up in a zone before it spans fewer zones than today. */
+  readonly mayDouble: Uint8Array;
+}
+
+/** The classes of resources with the same pool, zone rule and durability. */
+interface Family {
+  /** By broker: a digit from 1 that stands for its zone and rank; 0 if a shard on it has no class. */
+  readonly digits: Int32Array;
+  readonly base: number;
+  /** By the number that a shard's digits make. */
+  readonly classes: Map<number, { readonly id: number; readonly mayDouble: number }>;
+}
+
+/** @param zones By resource. Resources with the same pool and rule share one object. */
+export function classesOf(cluster: LayoutInput, zones: readonly ZoneLimits[]): Classes {
+  const { brokers, shards, copies, pools, marked, state, leader } = cluster;
+  const { first, end, broker } = copies;
+  const classOf = new Int32Array(shards.count).fill(NONE);
+  const mayDouble = new Uint8Array(shards.count);
+  const classless: number[] = [];
+  const families = [new Map<ZoneLimits, Family>(), new Map<ZoneLimits, Family>()];
+  const spread = new Spread(cluster);
+  let count = 0;
+  const doublingOf = (s: number, r: number): number =>
+    Math.max(0, zones[r]!.factor - Math.min(spanOf(brokers, copies, s), pools[r]!.zones.length));
+  for (let r = 0; r < zones.length; r++) {
+    const { durable, replicationFactor } = shards.resources[r]!;
+    const known = families[Number(durable)]!;
+    if (!known.has(zones[r]!)) known.set(zones[r]!, familyOf(pools[r]!));
+    const { digits, base, classes } = known.get(zones[r]!)!;
+    for (let s = shards.first[r]!, last = shards.first[r + 1]!; s < last; s++) {
+      const isWhole = state[s] === LED && marked[s] === 0 && end[s]! - first[s]! === replicationFactor;
+      let key = isWhole ? 0 : NaN;
+      for (let position = first[s]!; position < end[s]!; position++) {
+        const b = broker[position]!;
+        key = 2 * (key * base + (digits[b] || NaN)) + Number(b === leader[s]);
+      }
+      let own = key <= Number.MAX_SAFE_INTEGER ? classes.get(key) : null;
+      if (own === undefined) {
+        const id = spread.read(copies, s).violations(zones[r]!) === 0 ? count++ : NONE;
+        classes.set(key, (own = { id, mayDouble: doublingOf(s, r) }));
+      }
+      mayDouble[s] = own === null ? doublingOf(s, r) : own.mayDouble;
+      if (own === null || own.id === NONE) classless.push(s);
+      else classOf[s] = own.id;
+    }
+  }
+  return { classOf, classless, mayDouble };
+}
+
+function familyOf({ takes, groupOf, rank }: BrokerTable): Family {
+  const kinds = new Map<number, number>();
+  const digits = groupOf.map((group, b) => {
+    if (takes[b] === 0 || rank[b] === RANK.barred) return 0;
+    const kind = group * RANK.barred + rank[b]!;
+    if (!kinds.has(kind)) kinds.set(kind, kinds.size + 1);
+    return kinds.get(kind)!;
+  });
+  return { digits, base: kinds.size + 1, classes: new Map() };
+}
+
+/** The shards that have no class, or are not where they are today, ascending. No rule has anything to say of the others. */
+export function touchedShards(today: Places, { classOf }: Classes, { leader, copies }: Places): number[] {
+  const touched: number[] = [];
+  const { first, end, broker } = copies;
+  const { end: endToday, broker: brokerToday } = today.copies;
+  const leaderToday = today.leader;
+  for (let s = 0; s < classOf.length; s++) {
+    let differs = (leader[s]! ^ leaderToday[s]!) | (end[s]! ^ endToday[s]!);
+    for (let position = first[s]!; position < end[s]!; position++)
+      differs |= broker[position]! ^ brokerToday[position]!;
+    if (differs !== 0 || classOf[s] === NONE) touched.push(s);
+  }
+  return touched;
+}
