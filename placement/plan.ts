@@ -32,22 +32,35 @@ const MOST_EXPLAINED = 5_000;
  */
 export function plan(rows: PlacementSnapshot | OlderSnapshot, reports: Reports | OlderReports): Plan {
   const snapshot = wholeSnapshot(rows);
-  const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, wholeReports(reports));
+  return planOf(new Cluster(snapshot), snapshot, wholeReports(reports));
+}
+
+/** `plan` for a cluster that has indexed the rows of the snapshot already. */
+export function planOf(cluster: Cluster, snapshot: PlacementSnapshot, reports: Reports): Plan {
+  const pass = new Pass(cluster, snapshot.nowMs, reports);
   const { result, queue, preview } = new Planner(pass.cluster).run(pass);
   const { decided, steps, findings, hold, pending, nextDeadlineMs } = result;
   let explainer: Reasons | undefined;
   const entries = [...pass.cluster.queue.lanes.flying, ...(preview?.queue ?? queue).list()];
   const moves = entries.map((entry): PlannedMove => {
     const { row, role, from, to, drops, reason, copied } = entry;
-    const size = copied && row.sizeBytes !== undefined && { sizeBytes: row.sizeBytes };
-    const move = { shard: row.shard, role, from, to, drops, reason, copies: copied, ...size };
+    const move: Omit<PlannedMove, 'state' | 'why'> = {
+      shard: row.shard,
+      role,
+      from,
+      to,
+      drops,
+      reason,
+      copies: copied,
+    };
+    if (copied && row.sizeBytes !== undefined) Object.assign(move, { sizeBytes: row.sizeBytes });
     const waitsFor = (): PlannedMove['state'] =>
       preview !== null && preview.queue !== queue ? 'settling' : (obstacleTo(pass, entry, hold) ?? 'slot');
     const state = entry.index < 0 ? 'in_flight' : starts(pass, entry) ? 'starts' : waitsFor();
     const stop = entry.index < 0 ? undefined : pass.stopped.by(entry);
     if (stop !== undefined) pass.wait(row, stopWait(stop), stopText(stop));
     if (state === 'awaits_approval') pass.wait(row, state, WAITS[state]);
-    return { ...move, state, why: (explainer ??= reasons(snapshot)).why(move) };
+    return Object.assign(move, { state, why: (explainer ??= reasons(snapshot)).why(move) });
   });
   const waiting = [
     ...pass.waiting.values(),
@@ -85,10 +98,11 @@ function withBytesAfter(levels: Levels, moves: readonly QueuedMove[]): Levels {
 }
 
 /** Explains each placement with the counts that all of them lead to. */
-function withCounts(snapshot: PlacementSnapshot, steps: readonly Step[]): Step[] {
+function withCounts(snapshot: PlacementSnapshot, steps: readonly Step[]): readonly Step[] {
   const placed = steps.flatMap((step) =>
     step.step === 'place' ? writeStep(undefined, step, { maxGeneration: 0 }) : [],
   );
+  if (placed.length === 0) return steps;
   const explainer = reasons({ ...snapshot, assignments: snapshot.assignments.concat(placed) });
   return steps.map((step) => (step.step === 'place' ? { ...step, why: explainer.why(step) } : step));
 }

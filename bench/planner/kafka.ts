@@ -1,7 +1,7 @@
 /**
  * Reads, plans and writes a reassignment for a large Kafka cluster, as `evenkeel kafka plan --out` does.
  *   npm run bench -- kafka [--partitions 200000] [--brokers 200] [--new 20] [--removed 0] [--topic-sizes 6,12,24]
- *     [--only leaders|remove] [--placer zookeeper|kraft]
+ *     [--only leaders|remove] [--placer zookeeper|kraft] [--log-dirs] [--release DIRECTORY]
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,9 +10,6 @@ import { parseArgs } from 'node:util';
 import type * as Kafka from '../../src/kafka/index.ts';
 import { readTextFile } from '../../src/platform/encoding/text-file.ts';
 import { built } from '../support/built.ts';
-
-const { filesOf, ONLY, planReassignment, readTopics, summaryOf, writePlan } =
-  await built<typeof Kafka>('src/kafka/index.js');
 
 const RACKS = 3;
 
@@ -25,8 +22,12 @@ const { values } = parseArgs({
     'topic-sizes': { type: 'string', default: '6,12,24,48,100,250' },
     only: { type: 'string' },
     placer: { type: 'string', default: 'zookeeper' },
+    'log-dirs': { type: 'boolean' },
+    release: { type: 'string' },
   },
 });
+const { filesOf, nameOf, ONLY, planReassignment, readLogDirs, readTopics, summaryOf, writePlan } =
+  await built<typeof Kafka>('src/kafka/index.js', values.release);
 const brokers = Number(values.brokers);
 const topicSizes = values['topic-sizes'].split(',').map(Number);
 const only = ONLY.find((each) => each === values.only);
@@ -93,6 +94,27 @@ function describeText(partitions: number): string {
   return `${lines.join('\n')}\n`;
 }
 
+/** By partition, in bytes: from 100 MB to 15 GB, and most are small. */
+function sizesOf({ topics }: Kafka.Listing): Kafka.Sizes {
+  const partitions = topics.flatMap((topic) => topic.partitions);
+  return new Map(partitions.map((each) => [nameOf(each), Math.round(1e8 * Math.exp(below(5_000) / 1_000))]));
+}
+
+/** What `kafka-log-dirs --describe` prints for these sizes. */
+function logDirsText(listing: Kafka.Listing): string {
+  const sizes = sizesOf(listing);
+  const held = Array.from({ length: brokers }, (): object[] => []);
+  for (const each of listing.topics.flatMap((topic) => topic.partitions)) {
+    const replica = { partition: nameOf(each), size: sizes.get(nameOf(each)), offsetLag: 0, isFuture: false };
+    for (const id of each.replicas) held[id]!.push(replica);
+  }
+  const listed = held.map((partitions, broker) => ({
+    broker,
+    logDirs: [{ logDir: '/data', error: null, partitions }],
+  }));
+  return JSON.stringify({ version: 1, brokers: listed });
+}
+
 async function timed<T>(name: string, work: () => T | Promise<T>): Promise<T> {
   const startMs = performance.now();
   const start = process.cpuUsage();
@@ -108,12 +130,19 @@ async function timed<T>(name: string, work: () => T | Promise<T>): Promise<T> {
 const directory = mkdtempSync(join(tmpdir(), 'evenkeel-bench-'));
 try {
   const path = join(directory, 'topics.txt');
-  writeFileSync(path, describeText(Number(values.partitions)));
+  const logDirs = join(directory, 'log-dirs.json');
+  const described = describeText(Number(values.partitions));
+  writeFileSync(path, described);
+  if (values['log-dirs'] === true) writeFileSync(logDirs, logDirsText(readTopics(described, path)));
   const racks = new Map(Array.from({ length: brokers }, (_, id) => [id, `rack-${id % RACKS}`]));
   const { partitions, changes, lowerBound, batches, after } = await timed('in all', async () => {
     const listing = await timed('read', async () => readTopics(await readTextFile(path), path));
+    const { sizes } =
+      values['log-dirs'] === true
+        ? await timed('log dirs', async () => readLogDirs(await readTextFile(logDirs), logDirs))
+        : {};
     const plan = await timed('plan', () =>
-      planReassignment(listing, { racks, only, remove: [...Array(Number(values.removed)).keys()] }),
+      planReassignment(listing, { racks, sizes, only, remove: [...Array(Number(values.removed)).keys()] }),
     );
     await timed('write', () => writePlan(join(directory, 'plan'), filesOf(plan)));
     return timed('summary', () => summaryOf(plan));

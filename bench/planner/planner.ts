@@ -2,10 +2,13 @@
  * The planner at three sizes, beside a striped round robin and a greedy placer. Each layout runs in two processes: one calls the
  * planner itself, the other uses the planner's thread as a node does. Linux only.
  *   npm run bench -- planner [--layouts 0,1,2] [--match 'joins|dies']
+ * With `--events` it measures what single events cost, beside another built checkout.
+ *   npm run bench -- planner --events [--release DIRECTORY] [--shards 100000] [--match joins]
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
+import { compareEvents, measureEvent } from '../support/planner/events.ts';
 import { LAYOUTS, type Layout } from '../support/planner/layouts.ts';
 import { measurePasses } from '../support/planner/passes.ts';
 import { printTables, type Measured } from '../support/planner/table.ts';
@@ -20,10 +23,21 @@ const { values } = parseArgs({
     match: { type: 'string', default: '' },
     passes: { type: 'string' },
     stops: { type: 'string' },
+    events: { type: 'boolean' },
+    event: { type: 'string' },
+    release: { type: 'string' },
+    shards: { type: 'string', default: '100000' },
   },
 });
 
-if (values.passes !== undefined)
+if (values.event !== undefined) await measureEvent(values.event, values.release!);
+else if (values.events === true) {
+  const node = [...process.execArgv, `--max-old-space-size=${HEAP_MIB}`, import.meta.filename];
+  await compareEvents(
+    { match: new RegExp(values.match), shards: Number(values.shards), release: values.release },
+    (file, build) => [...node, '--event', file, '--release', build],
+  );
+} else if (values.passes !== undefined)
   await measurePasses(layoutOf(Number(values.passes)), new RegExp(values.match));
 else if (values.stops !== undefined)
   await measureStops(layoutOf(Number(values.stops)), new RegExp(values.match));

@@ -1,11 +1,11 @@
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-const DIST = join(import.meta.dirname, '..', '..', 'dist');
+export const THIS_BUILD = join(import.meta.dirname, '..', '..');
 
 /**
  * Loads a module from `dist/`, with the type of its source, so that the benchmarks measure what is shipped.
  */
-export async function built<T>(path: string): Promise<T> {
-  return (await import(pathToFileURL(join(DIST, path)).href)) as T;
+export async function built<T>(path: string, build = THIS_BUILD): Promise<T> {
+  return (await import(pathToFileURL(resolve(build, 'dist', path)).href)) as T;
 }

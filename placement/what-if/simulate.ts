@@ -16,7 +16,7 @@ import {
   type FieldTable,
   wholePolicy,
 } from '../model/index.ts';
-import { plan } from '../plan.ts';
+import { plan, planOf } from '../plan.ts';
 import { Planner } from '../planner.ts';
 import type { Cluster } from '../walk/index.ts';
 import { applyAction, EventRefused, type WhatIfAction, type WhatIfRows } from './events.ts';
@@ -155,7 +155,7 @@ export function planFile(
   const snapshot = cluster.snapshot();
   const due = new DueLater(snapshot);
   if (due.needsAssignments) for (const row of snapshot.assignments) due.add(row);
-  return Object.assign(plan(snapshot, cluster.reports()), { later: due.list() });
+  return Object.assign(planOf(cluster, snapshot, cluster.reports()), { later: due.list() });
 }
 
 function whole(given: ClusterFile): ClusterFile {

@@ -4,6 +4,8 @@ import { isFree, type Groups, type FlowProblem } from './problem.ts';
 
 /** A position goes to the emptiest of this many equally cheap brokers of a group. A few are nearly as good as all. */
 const CHOICES = 4;
+/** Up to this many vacant positions times brokers, each position compares all brokers. That mostly ends level without a search. */
+const MOST_FOR_ALL_CHOICES = 100_000;
 /** The `fullness` of a cell that has its share. */
 const FULL = 2;
 
@@ -25,6 +27,7 @@ class Dealer {
   readonly #count: Int32Array;
   /** By broker: its total against its share, with one more position. */
   readonly #load: Float64Array;
+  readonly #choices: number;
   #shares: Shares;
   #groups: Groups = [];
   /** The best destination for the position in hand. */
@@ -32,9 +35,11 @@ class Dealer {
 
   constructor(problem: FlowProblem) {
     this.#problem = problem;
+    const vacant = problem.groupOf.length - 1;
     this.#shares = problem.totals;
     this.#count = new Int32Array(problem.groupOf.length);
     this.total = problem.positions.tally(this.#count.slice());
+    this.#choices = this.total[vacant]! * vacant <= MOST_FOR_ALL_CHOICES ? Infinity : CHOICES;
     this.#load = new Float64Array(this.total.length);
     for (const b of this.total.keys()) this.#add(b, 0);
   }
@@ -97,7 +102,7 @@ class Dealer {
       const least = minor + costs.nonReplica(group);
       if (members.length === 0 || !this.#competes(major, least)) continue;
       let next = offset % members.length;
-      for (let left = members.length, choices = 0; left > 0 && choices < CHOICES; left--) {
+      for (let left = members.length, choices = 0; left > 0 && choices < this.#choices; left--) {
         const b = members[next]!;
         if (++next === members.length) next = 0;
         if (!isFree(problem, s, b)) continue;

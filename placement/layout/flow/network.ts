@@ -1,6 +1,12 @@
+import { scoreOf } from '../../model/index.ts';
 import { NONE } from '../input/sets.ts';
 import type { FlowProblem } from './problem.ts';
 import { Rings } from './rings.ts';
+
+/** A resource keeps a table of its cells if it has a position for this many brokers. */
+const BROKERS_PER_POSITION = 8;
+
+type Table = Readonly<Record<'cell' | 'count', Int32Array>>;
 
 /** The present flow. Only cells with a position exist, so memory grows with the positions, not with resources × brokers. */
 export class Network {
@@ -18,13 +24,16 @@ export class Network {
   readonly resourceOf: Int32Array;
   readonly positionsOfCell: Rings;
   /** By broker: its cell of the open resource, or NONE, and the positions in it. */
-  readonly cell: Int32Array;
-  readonly count: Int32Array;
+  cell: Int32Array;
+  count: Int32Array;
   /** The one resource that is being balanced without regard to totals; NONE while all are balanced together. */
   alone = NONE;
   readonly cellsOfResource: Rings;
-  /** By resource: 1 once it has been open. A small event needs the cells of few. */
-  readonly #hasCells: Uint8Array;
+  /** By resource: where `cell` and `count` are, once it has been open. A small event needs the cells of few. */
+  readonly #tables: (Table | undefined)[];
+  /** The table that small resources share, and the one whose cells it has. */
+  readonly #shared: Table;
+  #inShared = NONE;
   readonly #unused: number[] = [];
   #cells = 0;
   #open = NONE;
@@ -35,23 +44,42 @@ export class Network {
     this.problem = problem;
     this.width = groupOf.length;
     this.total = total;
-    this.cell = new Int32Array(this.width);
-    this.count = new Int32Array(this.width);
+    this.#shared = this.#newTable();
+    this.cell = this.#shared.cell;
+    this.count = this.#shared.count;
     this.shardOf = positions.shardOf;
     this.cellOf = new Int32Array(items);
     this.brokerOf = new Int32Array(items);
     this.resourceOf = new Int32Array(items);
     this.positionsOfCell = new Rings({ owners: items, items });
     this.cellsOfResource = new Rings({ owners: shares.length, items });
-    this.#hasCells = new Uint8Array(shares.length);
+    this.#tables = shares.map(() => undefined);
   }
 
   /** Lets `cell`, `count` and `cellStep` describe a resource. */
   open(r: number): void {
     if (r === this.#open) return;
     this.#open = r;
+    const { first } = this.problem.positions;
+    const { firstShard } = this.problem;
+    const isNew = this.#tables[r] === undefined;
+    const isLarge =
+      isNew && (first[firstShard[r + 1]!]! - first[firstShard[r]!]!) * BROKERS_PER_POSITION >= this.width;
+    const table = (this.#tables[r] ??= isLarge ? this.#newTable() : this.#shared);
+    this.cell = table.cell;
+    this.count = table.count;
+    if (table === this.#shared && this.#inShared !== r) this.#fillShared(r);
+    if (isNew) this.#makeCells(r);
+  }
+
+  #newTable(): Table {
+    return { cell: new Int32Array(this.width).fill(NONE), count: new Int32Array(this.width) };
+  }
+
+  #fillShared(r: number): void {
     const { cell: cellAt, count, brokerOf, cellsOfResource: cells } = this;
     const { size } = this.positionsOfCell;
+    this.#inShared = r;
     cellAt.fill(NONE);
     count.fill(0);
     for (let left = cells.size[r]!, cell = cells.head(r); left > 0; left--, cell = cells.after(cell)) {
@@ -59,18 +87,27 @@ export class Network {
       cellAt[b] = cell;
       count[b] = size[cell]!;
     }
-    if (this.#hasCells[r] === 1) return;
-    this.#hasCells[r] = 1;
-    const { positions, firstShard } = this.problem;
-    for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++)
-      for (let position = positions.first[s]!; position < positions.end[s]!; position++)
-        this.#enter(position, positions.broker[position]!);
+  }
+
+  #makeCells(r: number): void {
+    const { first, end, broker } = this.problem.positions;
+    const { firstShard } = this.problem;
+    // Brokers that all gave their first shards would give the same ones, and so tie those that take them into groups.
+    const order: number[] = [];
+    for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
+      for (let position = first[s]!; position < end[s]!; position++) {
+        const at = (scoreOf(position, r) >>> 2) % (order.length + 1);
+        order.push(at === order.length ? position : order[at]!);
+        order[at] = position;
+      }
+    }
+    for (const position of order) this.#enter(position, broker[position]!);
   }
 
   /** The cell of a position. It may open the position's resource. */
   cellAt(position: number): number {
     const r = this.problem.resourceOf[this.shardOf[position]!]!;
-    if (this.#hasCells[r] === 0) this.open(r);
+    if (this.#tables[r] === undefined) this.open(r);
     return this.cellOf[position]!;
   }
 

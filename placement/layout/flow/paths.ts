@@ -2,7 +2,7 @@ import { NONE } from '../input/sets.ts';
 import type { Network } from './network.ts';
 import { Candidates } from './candidates.ts';
 import type { Potentials } from './potentials.ts';
-import { isFree } from './problem.ts';
+import { CostTable, isFree } from './problem.ts';
 
 /**
  * Finds augmenting paths of tight arcs, and moves positions along them. Node `b` is a broker, and node `width + c`
@@ -25,6 +25,15 @@ export class Paths {
   /** The brokers that the last turn reached. */
   #arrivals: number[] = [];
   #phase = 0;
+  #search = 0;
+  /** By cell's node: the last search that found a way from it to a broker. */
+  readonly #leadsOnIn: Int32Array;
+  /** The tight arcs between cells that this search has met, as pairs of nodes. */
+  #arcs: number[] = [];
+  /** By group: the potential that the position in hand would bring there. */
+  readonly #offer: CostTable;
+  /** By group: the least minor potential of a broker that the shard does not know, if it is to be tight. */
+  readonly #least: Float64Array;
   /** Whether the open resource is flat. */
   #isFlat = false;
 
@@ -34,8 +43,11 @@ export class Paths {
     this.#potentials = potentials;
     this.#reachedIn = new Int32Array(nodes);
     this.#via = new Int32Array(nodes);
+    this.#leadsOnIn = new Int32Array(nodes);
     this.#untried = new Int32Array(nodes);
     this.#candidates = new Candidates(network, potentials);
+    this.#offer = new CostTable(network.problem.groups.length);
+    this.#least = new Float64Array(network.problem.groups.length);
   }
 
   /** Forgets the dead ends. Call it when the potentials have changed. */
@@ -50,6 +62,37 @@ export class Paths {
   }
 
   /**
+   * Moves one of a broker's positions along a single arc, to the first of the takers that it can reach.
+   *
+   * @param pays Holds for the first of the takers, if any.
+   * @returns The taker, or NONE.
+   */
+  moveDirectly(giver: number, takers: readonly number[], pays: (taker: number) => boolean): number {
+    const network = this.#network;
+    const { alone, problem, shardOf } = network;
+    for (let left = alone === NONE ? this.#candidates.count(giver) : network.count[giver]!; left-- > 0;) {
+      const position =
+        alone === NONE
+          ? this.#candidates.draw(giver, left)
+          : network.positionsOfCell.turn(network.cell[giver]!);
+      const r = problem.resourceOf[shardOf[position]!]!;
+      if (problem.positions.broker[position] !== giver || !this.#potentials.isPromising(r, position))
+        continue;
+      if (!this.#mayGive(network.cellAt(position))) continue;
+      this.#takeInHand(r, position);
+      for (let i = 0; i < takers.length; i++) {
+        const b = takers[i]!;
+        if (!this.#leadsTo(r, position, b)) continue;
+        if (!pays(b)) break;
+        this.#move(position, b);
+        this.#potentials.shardChanged(r, shardOf[position]!);
+        return b;
+      }
+    }
+    return NONE;
+  }
+
+  /**
    * Takes one position from a broker's total and adds one to another's.
    *
    * @param choose Picks the taker among newly reached brokers, or NONE to search on.
@@ -59,6 +102,8 @@ export class Paths {
     const { width } = this.#network;
     const brokers: number[] = (this.#brokerQueue = []);
     const cells: number[] = (this.#cellQueue = []);
+    this.#search++;
+    this.#arcs = [];
     this.#reachBroker(giver, NONE);
     for (let b = 0, c = 0; b < brokers.length || c < cells.length;) {
       const node = c === cells.length || (b < brokers.length && b <= c) ? brokers[b++]! : cells[c++]!;
@@ -68,11 +113,32 @@ export class Paths {
       if (this.#untried[node]! > 0) this.#enqueue(node);
       const taker = this.#arrivals.length === 0 ? NONE : choose(this.#arrivals);
       if (taker === NONE) continue;
-      for (const queue of [brokers, cells]) for (const reached of queue) this.#reachedIn[reached] = 0;
+      this.#keepOnlyDeadEnds();
       this.#moveTo(taker);
       return taker;
     }
     return NONE;
+  }
+
+  /**
+   * Opens the nodes of a search that has succeeded to the next one, except the cells from which no path leads to any broker.
+   * They can be most of the network, and every search would read them again.
+   */
+  #keepOnlyDeadEnds(): void {
+    const [leadsOnIn, arcs, search] = [this.#leadsOnIn, this.#arcs, this.#search];
+    // The cell of a resource that is alone is its broker's only one.
+    const isAlone = this.#network.alone !== NONE;
+    for (const node of this.#cellQueue) if (isAlone || this.#untried[node]! > 0) leadsOnIn[node] = search;
+    for (let isDone = false; !isDone;) {
+      isDone = true;
+      for (let i = arcs.length - 2; i >= 0; i -= 2) {
+        if (leadsOnIn[arcs[i]!] === search || leadsOnIn[arcs[i + 1]!] !== search) continue;
+        leadsOnIn[arcs[i]!] = search;
+        isDone = false;
+      }
+    }
+    for (const b of this.#brokerQueue) this.#reachedIn[b] = 0;
+    for (const node of this.#cellQueue) if (leadsOnIn[node] === search) this.#reachedIn[node] = 0;
   }
 
   #reach(node: number, via: number, items: number): void {
@@ -89,6 +155,7 @@ export class Paths {
   #reachBroker(b: number, via: number): void {
     const { alone, count } = this.#network;
     this.#reach(b, via, alone === NONE ? this.#candidates.count(b) : Math.min(1, count[b]!));
+    this.#leadsOnIn[b] = this.#search;
     this.#arrivals.push(b);
   }
 
@@ -128,24 +195,53 @@ export class Paths {
     return false;
   }
 
-  #tryPosition(position: number, cell: number): void {
+  /** Computes what the position offers each group. */
+  #takeInHand(r: number, position: number): void {
     const network = this.#network;
-    const { costs, groupsOf, groupOf, known } = network.problem;
-    const { broker, flat } = this.#potentials;
-    const s = network.shardOf[position]!;
-    const r = network.resourceOf[cell]!;
-    const from = network.brokerOf[cell]!;
-    const groups = groupsOf[r]!;
-    this.#isFlat = flat[r] === 1;
+    const { costs, groups, groupOf, positions } = network.problem;
+    const from = positions.broker[position]!;
+    this.#isFlat = this.#potentials.flat[r] === 1;
     // Most positions of a flat resource have no arc to try, and then its cells are not needed.
     if (!this.#isFlat) network.open(r);
-    costs.select(s);
+    costs.select(network.shardOf[position]!);
     const startMajor = this.#majorAt(from);
     const startMinor = this.#minorAt(from) - costs.at(from);
     for (let group = 0; group < groups.length; group++) {
-      const major = startMajor + costs.shift(groupOf[from]!, group);
       const minor = startMinor + costs.shiftMinor(groupOf[from]!, group);
-      const least = minor + costs.nonReplica(group);
+      this.#offer.set(group, startMajor + costs.shift(groupOf[from]!, group), minor);
+      this.#least[group] = minor + costs.nonReplica(group);
+    }
+  }
+
+  /** Whether the arcs from the position in hand to a broker's cell, and on to the broker, are both tight. */
+  #leadsTo(r: number, position: number, b: number): boolean {
+    const network = this.#network;
+    const { problem } = network;
+    const { broker } = this.#potentials;
+    const s = network.shardOf[position]!;
+    const group = problem.groupOf[b]!;
+    const major = this.#offer.major[group]!;
+    const minor = broker.minor[b]!;
+    if (this.#isFlat ? major !== broker.major[b] : major === Infinity) return false;
+    if (minor < this.#least[group]! && !problem.known.has(s, b)) return false;
+    network.open(r);
+    if (major + network.cellStep(r, b, network.count[b]!) !== broker.major[b]) return false;
+    if (network.cell[b] !== NONE && (major !== this.#majorAt(b) || minor !== this.#minorAt(b))) return false;
+    return isFree(problem, s, b) && this.#offer.minor[group]! + problem.costs.at(b) === minor;
+  }
+
+  #tryPosition(position: number, cell: number): void {
+    const network = this.#network;
+    const { groupsOf, groupOf, known } = network.problem;
+    const { broker } = this.#potentials;
+    const s = network.shardOf[position]!;
+    const r = network.resourceOf[cell]!;
+    const groups = groupsOf[r]!;
+    this.#takeInHand(r, position);
+    for (let group = 0; group < groups.length; group++) {
+      const major = this.#offer.major[group]!;
+      const minor = this.#offer.minor[group]!;
+      const least = this.#least[group]!;
       if (this.#isFlat ? broker.highest.compare(group, major, least) >= 0 : major + least < Infinity) {
         const members = groups[group]!;
         for (let i = this.#next(members, 0, least); i < members.length; i = this.#next(members, i + 1, least))
@@ -166,10 +262,11 @@ export class Paths {
       while (i < brokers.length && minor[brokers[i]!]! < least) i++;
       return i;
     }
-    const { cell } = this.#network;
+    const { cell, alone } = this.#network;
     const ofCell = this.#potentials.cell.minor;
     for (; i < brokers.length; i++) {
       const b = brokers[i]!;
+      if (alone !== NONE && this.isReached(b)) continue;
       if ((cell[b] === NONE ? minor[b]! : ofCell[cell[b]!]!) >= least) break;
     }
     return i;
@@ -191,21 +288,28 @@ export class Paths {
     const { broker } = this.#potentials;
     network.open(r);
     const cell = network.cell[b]!;
-    if (this.isReached(cell === NONE ? b : network.width + cell)) return;
+    const from = network.width + network.cellOf[position]!;
     // A broker that is reached chooses itself which of its cells to try.
-    if (this.isReached(b) && this.#mayGive(cell)) return;
+    const isTaken = this.isReached(b);
+    const isCovered = isTaken && (cell === NONE || this.#mayGive(cell));
+    const isReached = isCovered || (cell !== NONE && this.isReached(network.width + cell));
+    if (isReached && this.#leadsOnIn[from] === this.#search) return;
     const onward = major + network.cellStep(r, b, network.count[b]!);
     if (cell === NONE ? onward !== broker.major[b] : major !== this.#majorAt(b)) return;
     const minor = minorBefore + network.problem.costs.at(b);
     if (minor !== this.#minorAt(b) || !isFree(network.problem, network.shardOf[position]!, b)) return;
+    const reachesBroker = broker.compare(b, onward, minor) === 0;
+    if ((reachesBroker || isCovered) && (!isTaken || this.#leadsOnIn[b] === this.#search))
+      this.#leadsOnIn[from] = this.#search;
+    else if (!isCovered && cell !== NONE) this.#arcs.push(from, network.width + cell);
+    if (isReached) return;
     if (cell !== NONE) this.#reach(network.width + cell, position, network.count[b]!);
-    if (!this.isReached(b) && broker.compare(b, onward, minor) === 0) this.#reachBroker(b, position);
+    if (!isTaken && reachesBroker) this.#reachBroker(b, position);
   }
 
   #moveTo(taker: number): void {
     const network = this.#network;
     const { positions } = network.problem;
-    const { broker, cell: cells } = this.#potentials;
     const moves = [];
     for (let to = taker, position = this.#via[taker]!; position !== NONE;) {
       moves.push({ position, to });
@@ -214,17 +318,25 @@ export class Paths {
       position = withinResource === NONE ? this.#via[to]! : withinResource;
     }
     // The giver goes first, so that no cell on the way is ever empty and loses its potential.
-    for (const { position, to } of moves.reverse()) {
-      network.move(position, to);
-      this.#candidates.add(position);
-      const cell = network.cellOf[position]!;
-      const step = network.cellStep(network.resourceOf[cell]!, to, 0);
-      if (network.count[to] === 1) cells.set(cell, broker.major[to]! - step, broker.minor[to]!);
-    }
+    for (const { position, to } of moves.reverse()) this.#move(position, to);
     for (const { position } of moves)
       this.#potentials.shardChanged(
         network.resourceOf[network.cellOf[position]!]!,
         network.shardOf[position]!,
       );
+  }
+
+  #move(position: number, to: number): void {
+    const network = this.#network;
+    const { broker, cell: cells } = this.#potentials;
+    network.move(position, to);
+    this.#candidates.add(position);
+    if (network.count[to] !== 1) return;
+    const cell = network.cellOf[position]!;
+    cells.set(
+      cell,
+      broker.major[to]! - network.cellStep(network.resourceOf[cell]!, to, 0),
+      broker.minor[to]!,
+    );
   }
 }

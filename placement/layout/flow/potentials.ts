@@ -132,42 +132,53 @@ export class Potentials {
   /** Returns the brokers whose potential fell. */
   #relaxResource(r: number): number[] {
     const network = this.#network;
-    const { count, width } = network;
-    const { firstShard, positions, pinned } = network.problem;
-    const open = this.#open;
+    network.open(r);
+    const { width } = network;
     const candidates = (this.candidates[r] = []);
     this.#openCells(r);
     this.#loweredIn.fill((this.#lastLowered = 0));
     for (this.#round = 1; this.#round <= this.#lastLowered + 1; this.#round++) {
       if (this.#round > width + 1) throw new Error('the flow of a resource has a negative cycle');
-      for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
-        for (let position = positions.first[s]!; position < positions.end[s]!; position++) {
-          if (pinned[position] === 1 || this.#loweredIn[positions.broker[position]!]! < this.#round - 1)
-            continue;
-          const gain = this.#visit(open, s, position, candidates);
-          this.#promising[position] = Number(gain >= 0);
-          if (gain > 0) this.tree.push(position);
-        }
+      this.#relaxRound(r, candidates);
+    }
+    return this.#closeCells(r);
+  }
+
+  #relaxRound(r: number, candidates: number[]): void {
+    const { firstShard, positions, pinned } = this.#network.problem;
+    const { first, end, broker } = positions;
+    const [loweredIn, lastRound] = [this.#loweredIn, this.#round - 1];
+    for (let s = firstShard[r]!, last = firstShard[r + 1]!; s < last; s++) {
+      for (let position = first[s]!; position < end[s]!; position++) {
+        if (pinned[position] === 1 || loweredIn[broker[position]!]! < lastRound) continue;
+        const gain = this.#visit(this.#open, s, position, candidates);
+        this.#promising[position] = gain >= 0 ? 1 : 0;
+        if (gain > 0) this.tree.push(position);
       }
     }
+  }
+
+  /** Keeps the potentials of the open resource's cells. Returns the brokers whose potential they lower. */
+  #closeCells(r: number): number[] {
+    const network = this.#network;
+    const open = this.#open;
     for (let i = network.cellsOfResource.size[r]!; i > 0; i--) {
       const cell = network.cellsOfResource.turn(r);
       this.cell.set(cell, open.major[network.brokerOf[cell]!]!, open.minor[network.brokerOf[cell]!]!);
     }
-    return this.#lowered
-      .splice(0)
-      .filter((b) =>
-        this.broker.lower(b, open.major[b]! + network.cellStep(r, b, count[b]!), open.minor[b]!),
-      );
+    const fallen: number[] = [];
+    for (const b of this.#lowered.splice(0))
+      if (this.broker.lower(b, open.major[b]! + network.cellStep(r, b, network.count[b]!), open.minor[b]!))
+        fallen.push(b);
+    return fallen;
   }
 
-  /** Starts each cell of a resource at its distance by way of its broker. */
+  /** Starts each cell of the open resource at its distance by way of its broker. */
   #openCells(r: number): void {
     const network = this.#network;
     const { count, width } = network;
     const { floor, ceiling } = network.problem.shares[r]!;
     const open = this.#open;
-    network.open(r);
     open.major.set(this.broker.major);
     open.minor.set(this.broker.minor);
     this.#mayBeUnbalanced[r] = 0;

@@ -29,7 +29,7 @@ export interface FlowProblem {
   /** By shard: the brokers that may cost less than `ShardCosts.nonReplica`, or are not in `groups`. */
   readonly known: Sets;
   /** By shard: 1 if it knows a broker that few shards know. A search tries these shards first. */
-  readonly hasRareArc?: Uint8Array;
+  readonly hasRareArc?: Uint8Array | undefined;
   /** The brokers that accept new positions, grouped by zone. */
   readonly groups: Groups;
   /** By resource: the same groups, with only the brokers that accept its positions. */
@@ -45,13 +45,25 @@ export interface FlowProblem {
   /** Every `totalStep` is a multiple of this, and the minor cost of a path stays below half of it. */
   readonly totalUnit: number;
   /** A hash of shard and broker, unsigned. The higher one wins where costs are equal. */
-  score(s: number, b: number): number;
+  readonly score: (s: number, b: number) => number;
   /** The major cost of one more position in a cell that has `count`. It never falls as `count` grows. */
-  cellStep(shares: Shares, b: number, count: number): number;
+  readonly cellStep: (shares: Shares, b: number, count: number) => number;
   /** Like `cellStep`, for a broker's total. */
-  capStep(b: number, count: number): number;
+  readonly capStep: (b: number, count: number) => number;
   /** The minor cost of one more position in a broker's total. */
-  totalStep(b: number, count: number): number;
+  readonly totalStep: (b: number, count: number) => number;
+}
+
+/** Objects that are built by spreading each have a shape of their own, which makes V8 read their fields slowly. */
+export function inOneShape(given: FlowProblem): FlowProblem {
+  const { positions, pinned, classOf, firstShard, resourceOf, known, hasRareArc, groups, groupsOf, groupOf } =
+    given;
+  const { costs, shares, totals, cellUnit, totalUnit, score, cellStep, capStep, totalStep } = given;
+  // prettier-ignore
+  return {
+    positions, pinned, classOf, firstShard, resourceOf, known, hasRareArc, groups, groupsOf, groupOf,
+    costs, shares, totals, cellUnit, totalUnit, score, cellStep, capStep, totalStep,
+  };
 }
 
 /** The arcs of one shard. They are computed when needed: there are shards × brokers of them. */

@@ -3,7 +3,8 @@ import { deal } from './deal.ts';
 import { Network } from './network.ts';
 import { Paths } from './paths.ts';
 import { Potentials } from './potentials.ts';
-import { CostTable, isLess, type FlowProblem } from './problem.ts';
+import { inOneShape, type FlowProblem } from './problem.ts';
+import { Ranking } from './ranking.ts';
 
 /**
  * Moves the positions of a problem to where they cost least, by successive shortest paths (Ahuja, Magnanti and
@@ -11,7 +12,8 @@ import { CostTable, isLess, type FlowProblem } from './problem.ts';
  * alone, then the totals. Every stage starts from the optimum of the one before, so the residual network
  * never has a negative cycle, and a part that is balanced already costs no search.
  */
-export function solve(problem: FlowProblem): void {
+export function solve(given: FlowProblem): void {
+  const problem = inOneShape(given);
   const { unbalanced, total } = deal(problem);
   const isBalanced = (count: number, b: number): boolean =>
     problem.capStep(b, count - 1) === 0 &&
@@ -30,16 +32,16 @@ class Balancer {
   readonly #paths: Paths;
   readonly #brokers: readonly number[];
   /** By broker, reduced by its potential. A tight path from `a` to `b` changes the cost by `give[a] + take[b]`. */
-  readonly #give: CostTable;
-  readonly #take: CostTable;
+  readonly #give: Ranking;
+  readonly #take: Ranking;
 
   constructor(network: Network, unbalanced: readonly number[]) {
     this.#network = network;
     this.#potentials = new Potentials(network, unbalanced);
     this.#paths = new Paths(network, this.#potentials);
     this.#brokers = [...network.total.keys()];
-    this.#give = new CostTable(network.width);
-    this.#take = new CostTable(network.width);
+    this.#give = new Ranking(network, 'give');
+    this.#take = new Ranking(network, 'take');
   }
 
   /** Balances one resource alone, or with NONE all of them together. */
@@ -52,7 +54,8 @@ class Balancer {
     // Each guess that moves nothing makes the next one rarer.
     for (let misses = 0, pause = 0; !this.#isOptimal();) {
       if (pause-- <= 0) {
-        this.#startAtLevels();
+        if (r !== NONE && misses === 0) this.#startWithinShares();
+        else this.#startAtLevels();
         if (this.#augment() > 0 || this.#isOptimal()) continue;
         pause = 2 * ++misses;
       }
@@ -63,7 +66,7 @@ class Balancer {
 
   /** No path costs less than the difference of its potentials, so this proves that none pays. */
   #isOptimal(): boolean {
-    return !this.#pays(this.#cheapest(this.#give, this.#brokers), this.#cheapest(this.#take, this.#brokers));
+    return !this.#pays(this.#give.best(this.#brokers), this.#take.best(this.#brokers));
   }
 
   /**
@@ -74,6 +77,17 @@ class Balancer {
     const { broker } = this.#potentials;
     const { major, minor } = this.#give;
     for (const b of this.#brokers) broker.set(b, broker.major[b]! + major[b]!, broker.minor[b]! + minor[b]!);
+  }
+
+  /**
+   * Guesses that every broker ends between its floor and its ceiling, as it nearly always does for a resource alone. Those
+   * above their ceilings give first, and the others only what is missing then.
+   */
+  #startWithinShares(): void {
+    const { major } = this.#potentials.broker;
+    this.#startAtCosts();
+    const level = this.#brokers.some((b) => major[b]! < 0) ? -this.#network.problem.cellUnit : 0;
+    for (const b of this.#brokers) major[b] = Math.max(major[b]!, level);
   }
 
   /**
@@ -103,32 +117,51 @@ class Balancer {
     this.#potentials.compute();
     this.#paths.beginPhase();
     for (const b of this.#brokers) this.#updateCosts(b);
-    const { minor } = this.#potentials.broker;
-    const { totalUnit, cellUnit } = this.#network.problem;
+    const [give, take] = [this.#give, this.#take];
+    const mayGive = (b: number): boolean => this.#mayMove(b, take.queue[0]!);
+    const bestGiver = give.best(this.#brokers);
+    take.queue = [];
+    take.fill(this.#brokers.filter((b) => this.#mayMove(bestGiver, b)));
+    if (take.queue.length === 0) return 0;
     let moved = 0;
-    for (let open = this.#brokers; open.length > 0;) {
-      const giver = this.#cheapest(this.#give, open);
-      const choose = (brokers: readonly number[]): number => {
-        const best = this.#cheapest(this.#take, brokers);
-        return best !== NONE && this.#pays(giver, best) ? best : NONE;
-      };
-      // A broker that gave beyond its level would only have to take the positions back.
-      const isSpent =
-        this.#give.compare(giver, this.#network.alone === NONE ? 0 : cellUnit / 2, totalUnit / 2) > 0;
-      if (isSpent || !open.some((b) => this.#pays(giver, b))) break;
-      const isHopeful = open.some(
-        (b) => this.#pays(giver, b) && Math.abs(minor[b]! - minor[giver]!) < totalUnit / 2,
-      );
-      const taker = isHopeful ? this.#paths.augment(giver, choose) : NONE;
-      if (taker === NONE) {
-        open = open.filter((b) => b !== giver && !this.#paths.isReached(b));
-        continue;
+    for (const find of [this.#direct, this.#search]) {
+      give.fill(this.#brokers.filter(mayGive));
+      for (let giver; (giver = give.queue[0]) !== undefined && mayGive(giver);) {
+        const taker = this.#isHopeful(giver) ? find(giver) : NONE;
+        if (taker === NONE) {
+          give.queue.shift();
+          continue;
+        }
+        this.#updateCosts(giver);
+        this.#updateCosts(taker);
+        give.requeue(giver);
+        take.requeue(taker);
+        moved++;
       }
-      this.#updateCosts(giver);
-      this.#updateCosts(taker);
-      moved++;
     }
     return moved;
+  }
+
+  /** Most paths of a large event are one arc long. Taking these first leaves few for the search, which reads far more. */
+  readonly #direct = (giver: number): number =>
+    this.#paths.moveDirectly(giver, this.#take.queue, (taker) => this.#mayMove(giver, taker));
+
+  readonly #search = (giver: number): number =>
+    this.#paths.augment(giver, (brokers) => {
+      const best = this.#take.best(brokers);
+      return this.#mayMove(giver, best) ? best : NONE;
+    });
+
+  /** False only if no search from the broker can reach a taker. */
+  #isHopeful(giver: number): boolean {
+    const paths = this.#paths;
+    const { minor } = this.#potentials.broker;
+    const { totalUnit } = this.#network.problem;
+    const isNear = (b: number): boolean => Math.abs(minor[b]! - minor[giver]!) < totalUnit / 2;
+    return (
+      !paths.isReached(giver) &&
+      this.#take.queue.some((b) => !paths.isReached(b) && this.#mayMove(giver, b) && isNear(b))
+    );
   }
 
   #updateCosts(b: number): void {
@@ -145,31 +178,21 @@ class Balancer {
     }
   }
 
-  #pays(giver: number, taker: number): boolean {
-    return this.#take.compare(taker, -this.#give.major[giver]!, -this.#give.minor[giver]!) < 0;
+  /** A broker that gave or took beyond its level would only have to undo that. */
+  #mayMove(giver: number, taker: number): boolean {
+    const { alone, problem } = this.#network;
+    const major = alone === NONE ? 0 : problem.cellUnit / 2;
+    const minor = problem.totalUnit / 2;
+    const isShort = (b: number): boolean => this.#take.major[b]! < this.#potentials.broker.major[b]!;
+    if (alone !== NONE && !isShort(taker) && isShort(this.#take.queue[0] ?? taker)) return false;
+    return (
+      this.#give.compare(giver, major, minor) <= 0 &&
+      this.#take.compare(taker, major, minor) <= 0 &&
+      this.#pays(giver, taker)
+    );
   }
 
-  /** Among equals the fullest broker gives and the emptiest takes, which leaves less to do for the totals. */
-  #cheapest(costs: CostTable, brokers: readonly number[]): number {
-    const { total, problem } = this.#network;
-    const sign = costs === this.#take ? 1 : -1;
-    const { major, minor } = costs;
-    const { exact } = problem.totals;
-    let best = NONE;
-    let bestMajor = 0;
-    let bestMinor = 0;
-    let bestLoad = 0;
-    for (const b of brokers) {
-      const order =
-        best === NONE ? -1 : major[b] === bestMajor ? minor[b]! - bestMinor : major[b]! - bestMajor;
-      if (order > 0) continue;
-      const load = sign * (total[b]! - exact[b]!);
-      if (!isLess(order, load, 0, bestLoad)) continue;
-      best = b;
-      bestMajor = major[b]!;
-      bestMinor = minor[b]!;
-      bestLoad = load;
-    }
-    return best;
+  #pays(giver: number, taker: number): boolean {
+    return this.#take.compare(taker, -this.#give.major[giver]!, -this.#give.minor[giver]!) < 0;
   }
 }

@@ -20,12 +20,13 @@ export class Shards {
   readonly resourceOf: Int32Array;
   /** A shard that was never placed has no row. */
   readonly rows: readonly (Assignment | undefined)[];
+  /** Whether some shard has a size above 0. */
+  readonly hasSizes: boolean;
   readonly #index: ReadonlyMap<string, number>;
   #lastResource = 0;
   #loads: Float64Array | undefined;
   #knownSizes: Float64Array | undefined;
   #sizes: Float64Array | undefined;
-  #hasSizes: boolean | undefined;
 
   /** @throws {Error} If an assignment is not one of a resource, or occurs twice. */
   constructor({ resources, assignments }: PlacementSnapshot) {
@@ -40,13 +41,16 @@ export class Shards {
     this.resourceOf = new Int32Array(this.count);
     keyed.forEach((_, r) => this.resourceOf.fill(r, this.first[r], this.first[r + 1]));
     const rows = new Array<Assignment | undefined>(this.count).fill(undefined);
+    let hasSizes = false;
     for (let i = 0; i < assignments.length; i++) {
       const row = assignments[i]!;
       const s = this.indexOf(row.shard);
       if (s === NONE) throw new Error(`${row.shard} belongs to no resource of the snapshot`);
       if (rows[s] !== undefined) throw new Error(`${row.shard} is assigned twice`);
       rows[s] = row;
+      hasSizes ||= (row.sizeBytes ?? 0) > 0;
     }
+    this.hasSizes = hasSizes;
     this.rows = rows;
   }
 
@@ -80,11 +84,6 @@ export class Shards {
   /** By shard; 0 if it is unknown. */
   get loads(): Float64Array {
     return (this.#loads ??= new Float64Array(this.count).map((_, s) => this.rows[s]?.load ?? 0));
-  }
-
-  /** Whether some shard has a size above 0. */
-  get hasSizes(): boolean {
-    return (this.#hasSizes ??= this.rows.some((row) => (row?.sizeBytes ?? 0) > 0));
   }
 
   /** By shard, in bytes; 0 if it is unknown. */

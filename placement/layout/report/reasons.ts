@@ -5,6 +5,7 @@ import {
   type Reason,
   type Why,
 } from '../../model/index.ts';
+import { isLess } from '../flow/problem.ts';
 import { admit } from '../rules/admission.ts';
 import { RANK } from '../input/brokers.ts';
 import { LayoutInput } from '../input/input.ts';
@@ -13,7 +14,7 @@ import { outside, type Shares } from '../input/shares.ts';
 import type { LoadLevels } from '../load/levels.ts';
 import { tallyOf } from '../load/stage.ts';
 import { carriesText, loadText } from '../load/texts.ts';
-import { targetsOf, type RoleShares, type Targets } from '../rules/targets.ts';
+import { memoized, targetsOf, type RoleShares, type Targets } from '../rules/targets.ts';
 
 /** A reason lists this many other brokers, the nearest rivals first. */
 const MOST_REJECTED = 5;
@@ -80,6 +81,8 @@ export class Reasons {
   readonly #targets: Targets;
   #counted: Counts | undefined;
   readonly #byResource = new Map<number, Counts>();
+  /** By broker. The moves of a resource name the same few again and again. */
+  readonly #textsOf = memoized((_r: number, _role: MoveRole): Record<number, string> => ({}));
   #loads: LoadLevels | null | undefined;
 
   constructor(cluster: LayoutInput, targets: Targets) {
@@ -126,16 +129,8 @@ export class Reasons {
       reason === 'failover' || reason === 'load' || to === NONE
         ? copies.of(s)
         : this.#cluster.brokers.liveList;
-    const rivals = pool
-      .filter((b) => !ends.includes(b))
-      .map((b) => ({
-        b,
-        bar: to === NONE ? null : this.#bar(s, b, { role, from }),
-        over: this.#totals[role][b]! - totals.exact[b]!,
-      }));
-    const rank = ({ b, bar }: (typeof rivals)[number]): number =>
-      bar === null ? counts[b]! - shares.ceiling[b]! : shards.count;
-    const nearest = rivals.sort((x, y) => rank(x) - rank(y) || x.over - y.over).slice(0, MOST_REJECTED);
+    const barOf = (b: number): string | null => (to === NONE ? null : this.#bar(s, b, { role, from }));
+    const nearest = nearestOf(pool, ends, { counts, shares, total: this.#totals[role], totals }, barOf);
     return {
       rule,
       detail: [RULES[rule], ...own, ...ends.map((b) => `${brokers.id(b)} ${text(b)}`), ...ephemeral].join(
@@ -214,8 +209,11 @@ export class Reasons {
     if (copies.has(s, b)) return behind[copies.positionOf(s, b)] === 1 ? 'out_of_sync' : null;
     if (free[b] === 0) return `at maxShards ${brokers.cap[b]}`;
     const limit = this.#targets.zones[shards.resourceOf[s]!]!.limit[brokers.groupOf[b]!]!;
-    const inZone = copies.of(s).filter((other) => other !== from && brokers.zone[other] === brokers.zone[b]);
-    return role === 'follower' && inZone.length >= limit
+    let inZone = 0;
+    for (let position = copies.first[s]!; position < copies.end[s]!; position++)
+      if (copies.broker[position] !== from && brokers.zone[copies.broker[position]!] === brokers.zone[b])
+        inZone++;
+    return role === 'follower' && inZone >= limit
       ? `zone ${brokers.zoneName(b)} is at its limit of ${limit}`
       : null;
   }
@@ -233,7 +231,9 @@ export class Reasons {
     const shares = target.shares[r]!;
     const totals = target.totals;
     const pool = this.#cluster.pool(s);
-    const text = (b: number): string => {
+    const texts = this.#textsOf(r, role);
+    const text = (b: number): string => (texts[b] ??= textOf(b));
+    const textOf = (b: number): string => {
       const has = `${role === 'leader' ? 'leads' : 'has'} ${counts[b]} of ${resourceKeys[r]}`;
       if (pool.standing(b) !== pool.lifecycle(b)) return `${has} (${pool.standing(b)})`;
       return `${has} (floor ${shares.floor[b]}, ceiling ${shares.ceiling[b]}) and ${this.#totals[role][b]} in all (${totals.floor[b]} to ${totals.ceiling[b]})`;
@@ -247,4 +247,43 @@ export class Reasons {
     for (const b of this.#cluster.leader.subarray(from, to)) if (b !== NONE) leader[b]!++;
     return { leader, follower: copies.tally(brokers.counts(), from, to) };
   }
+}
+
+interface Rival {
+  readonly b: number;
+  readonly bar: string | null;
+  /** Above its ceiling of the resource; `Infinity` if it is ruled out. */
+  readonly rank: number;
+  /** Above its share of the totals. */
+  readonly over: number;
+}
+
+/** The brokers that are nearest to being chosen, the nearest first. It asks what bars a broker only if that could matter. */
+function nearestOf(
+  brokers: readonly number[],
+  ends: readonly number[],
+  {
+    counts,
+    shares,
+    total,
+    totals,
+  }: { counts: Int32Array; shares: Shares; total: Int32Array; totals: Shares },
+  barOf: (b: number) => string | null,
+): Rival[] {
+  const nearest: Rival[] = [];
+  let [worstRank, worstOver] = [Infinity, Infinity];
+  for (const b of brokers) {
+    const above = counts[b]! - shares.ceiling[b]!;
+    const over = total[b]! - totals.exact[b]!;
+    if (!isLess(above, over, worstRank, worstOver) || ends.includes(b)) continue;
+    const bar = barOf(b);
+    const rank = bar === null ? above : Infinity;
+    if (!isLess(rank, over, worstRank, worstOver)) continue;
+    let at = Math.min(nearest.length, MOST_REJECTED - 1);
+    for (; at > 0 && isLess(rank, over, nearest[at - 1]!.rank, nearest[at - 1]!.over); at--)
+      nearest[at] = nearest[at - 1]!;
+    nearest[at] = { b, bar, rank, over };
+    if (nearest.length === MOST_REJECTED) ({ rank: worstRank, over: worstOver } = nearest.at(-1)!);
+  }
+  return nearest;
 }

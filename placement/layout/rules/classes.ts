@@ -20,12 +20,15 @@ export interface Classes {
   readonly mayDouble: Uint8Array;
 }
 
+/** Larger numbers are slow as keys. A shard that needs one is on so many zones that few others are like it. */
+const MOST_KEY = 2 ** 30;
+
 /** The classes of resources with the same pool, zone rule and durability. */
 interface Family {
   /** By broker: a digit from 1 that stands for its zone and rank; 0 if a shard on it has no class. */
   readonly digits: Int32Array;
   readonly base: number;
-  /** By the number that a shard's digits make. */
+  /** By the number that the position of a shard's leader and the digits of its brokers make. */
   readonly classes: Map<number, { readonly id: number; readonly mayDouble: number }>;
 }
 
@@ -46,14 +49,19 @@ export function classesOf(cluster: LayoutInput, zones: readonly ZoneLimits[]): C
     const known = families[Number(durable)]!;
     if (!known.has(zones[r]!)) known.set(zones[r]!, familyOf(pools[r]!));
     const { digits, base, classes } = known.get(zones[r]!)!;
+    const most = Math.floor(MOST_KEY / base);
     for (let s = shards.first[r]!, last = shards.first[r + 1]!; s < last; s++) {
-      const isWhole = state[s] === LED && marked[s] === 0 && end[s]! - first[s]! === replicationFactor;
-      let key = isWhole ? 0 : NaN;
-      for (let position = first[s]!; position < end[s]!; position++) {
-        const b = broker[position]!;
-        key = 2 * (key * base + (digits[b] || NaN)) + Number(b === leader[s]);
+      const isWhole =
+        state[s] === LED &&
+        marked[s] === 0 &&
+        end[s]! - first[s]! === replicationFactor &&
+        replicationFactor === zones[r]!.factor;
+      let key = isWhole ? copies.positionOf(s, leader[s]!) - first[s]! + 1 : 0;
+      for (let position = first[s]!; key > 0 && position < end[s]!; position++) {
+        const digit = digits[broker[position]!]!;
+        key = digit > 0 && key < most ? key * base + digit : 0;
       }
-      let own = key <= Number.MAX_SAFE_INTEGER ? classes.get(key) : null;
+      let own = key > 0 ? classes.get(key) : null;
       if (own === undefined) {
         const id = spread.read(copies, s).violations(zones[r]!) === 0 ? count++ : NONE;
         classes.set(key, (own = { id, mayDouble: doublingOf(s, r) }));

@@ -2,6 +2,7 @@
 // that is as level makes fewer copies.
 // Example: shards on 4+3, 4+2, 3+1 and 2+1, the leader first. One hand-over from 4 to 1 would level them, but takes two
 // copies. The copies are level as they are, and allow two hand-overs instead: from 4 to 3, and from 3 to 1.
+import { objectiveList } from '../../model/index.ts';
 import { RANK } from '../input/brokers.ts';
 import type { Sets } from '../input/sets.ts';
 import type { Attempts, Beginning } from './attempts.ts';
@@ -17,6 +18,14 @@ const ROUNDS = { small: 6, large: 2 };
 export const beginWithCopies: Beginning = (attempts) => {
   const { cluster, targets, bar } = attempts;
   const leader = chooseLeaders(cluster, targets, bar);
+  // The only copy of an ephemeral shard costs nothing, and goes where its leadership goes.
+  if (
+    cluster.shards.resources.every(({ durable, replicationFactor }) => !durable && replicationFactor === 1)
+  ) {
+    const places = { leader, copies: attempts.chooseCopies(targets, { leader, keepsPositions: true }) };
+    if (objectiveList(objectiveOf(cluster, targets, places)).every((part) => part === 0))
+      return { places, nearest: places };
+  }
   const nearest = { leader, copies: fewestCopies(attempts, leader, (s) => !cluster.isNew(s)) };
   if (!targets.classless.some((s) => cluster.isNew(s))) attempts.fewestCopies = nearest.copies;
   const places = leadersHaveCopies(cluster, nearest) ? nearest : attempts.choose({ planned: nearest.copies });

@@ -157,8 +157,13 @@ function leaderProblem(
   }
   const positions = Sets.ofOne(leaders);
   const common = commonProblem(cluster, { ...targets, ...targets.leaders }, minor);
+  // The leader of a new shard needs a copy too. Among equals, one that is short of copies saves the flow of copies a search.
+  const lacksCopies = targets.copies.totals.ceiling.map((most, b) =>
+    Number(brokers.cap[b]! - cluster.free[b]! < most),
+  );
   return {
     ...common,
+    score: (s, b) => (cluster.score(s, b) >>> 1) + (lacksCopies[b] === 1 ? 2 ** 31 : 0),
     positions,
     pinned: new Uint8Array(shards.count),
     classOf,

@@ -26,7 +26,8 @@ export function isOptional(reason: Reason): boolean {
 
 /** Returns the row with this aim, or without any if there is none or the row has arrived. */
 export function withAim<Row extends Assignment>(row: Row, aim: Aim | undefined): Row {
-  if (aim !== undefined && (row.move !== null || !isAt(row, aim))) return { ...row, aim };
+  // A spread that adds a field takes V8 several times as long, and a layout may aim a million rows.
+  if (aim !== undefined && (row.move !== null || !isAt(row, aim))) return Object.assign({}, row, { aim });
   if (row.aim === undefined) return row;
   const { aim: _aim, ...arrived } = row;
   return arrived as Row;
@@ -56,8 +57,9 @@ export function conditionOf(row: Assignment, id: string, brokers: BrokerTable, r
 export function routeOf(row: Assignment, brokers: BrokerTable, rules: Ruled): Leg[] {
   const { aim } = row;
   if (aim === undefined) return [];
-  const { leader } = afterMove(row);
-  const legs = exchanges(row, aim, brokers, rules).map(([from, to]): Leg => {
+  const today = row.move === null ? row : afterMove(row);
+  const { leader } = today;
+  const legs = exchanges(row, today, aim, brokers, rules).map(([from, to]): Leg => {
     const reason =
       to === null ? 'surplus' : copyReason(aim, from === null ? undefined : brokers.get(from), rules);
     return { role: 'follower', from, to, drops: from, reason, adds: to !== null };
@@ -94,13 +96,18 @@ function whyLeaves(broker: Broker | undefined, rules: Ruled): Reason | null {
 type Exchange = readonly [from: string | null, to: string | null];
 
 /** Pairs leaving copies with new ones, first within a zone, so that the shard keeps its zones on the way. */
-function exchanges(row: Assignment, aim: Aim, brokers: BrokerTable, rules: Ruled): Exchange[] {
-  const { leader, replicas } = afterMove(row);
-  // The fittest come first: those left over are dropped without a successor.
-  const leaving = replicas
-    .filter((id) => !aim.replicas.includes(id))
-    .sort((a, b) => conditionOf(row, b, brokers, rules) - conditionOf(row, a, brokers, rules));
+function exchanges(
+  row: Assignment,
+  { leader, replicas }: Omit<Aim, 'reason'>,
+  aim: Aim,
+  brokers: BrokerTable,
+  rules: Ruled,
+): Exchange[] {
+  const leaving = replicas.filter((id) => !aim.replicas.includes(id));
   const joining = aim.replicas.filter((id) => !replicas.includes(id));
+  if (leaving.length === 1 && joining.length === 1) return [[leaving[0]!, joining[0]!]];
+  // The fittest come first: those left over are dropped without a successor.
+  leaving.sort((a, b) => conditionOf(row, b, brokers, rules) - conditionOf(row, a, brokers, rules));
   const pairs: Exchange[] = [];
   const pair = (fits: (from: string, to: string) => boolean): void => {
     for (const from of leaving.splice(0)) {

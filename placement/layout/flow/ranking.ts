@@ -1,0 +1,49 @@
+import type { Network } from './network.ts';
+import { CostTable } from './problem.ts';
+
+/** What it costs each broker to give a position, or to take one, and the brokers that are to do so next. */
+export class Ranking extends CostTable {
+  /** The cheapest first. Among equals the fullest broker gives and the emptiest takes, which leaves less to do for the totals. */
+  queue: number[] = [];
+  readonly #total: Int32Array;
+  readonly #share: Float64Array;
+  readonly #sign: number;
+
+  constructor({ width, total, problem }: Network, role: 'give' | 'take') {
+    super(width);
+    this.#total = total;
+    this.#share = problem.totals.exact;
+    this.#sign = role === 'take' ? 1 : -1;
+  }
+
+  /** The first of these brokers. There must be one. */
+  best(brokers: readonly number[]): number {
+    let best = brokers[0]!;
+    for (let i = 1; i < brokers.length; i++) if (this.#order(brokers[i]!, best) < 0) best = brokers[i]!;
+    return best;
+  }
+
+  fill(brokers: number[]): void {
+    this.queue = brokers.sort(this.#order);
+  }
+
+  /** Call this when a broker's cost has risen. */
+  requeue(b: number): void {
+    const { queue } = this;
+    const from = queue.indexOf(b);
+    if (from < 0) return;
+    let low = from;
+    for (let high = queue.length - 1; low < high;) {
+      const middle = (low + high + 1) >> 1;
+      if (this.#order(queue[middle]!, b) < 0) low = middle;
+      else high = middle - 1;
+    }
+    for (let i = from; i < low; i++) queue[i] = queue[i + 1]!;
+    queue[low] = b;
+  }
+
+  readonly #order = (a: number, b: number): number =>
+    this.compare(a, this.major[b]!, this.minor[b]!) ||
+    this.#sign * (this.#total[a]! - this.#share[a]! - (this.#total[b]! - this.#share[b]!)) ||
+    a - b;
+}
