@@ -119,6 +119,10 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
       brokers: z.array(kafkaRow),
       rackViolations: z.array(kafkaRow).nullable().describe('null without racks'),
       ...kafkaSpreads,
+      worstPair: z
+        .object({ brokers: z.array(count), shared: count, of: count })
+        .optional()
+        .describe('the two brokers that have the most partitions in common'),
       loadRatio: z.number().optional().describe('with --load'),
       notes: kafkaNotes,
     }),

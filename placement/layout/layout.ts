@@ -6,26 +6,31 @@ import {
   type Objective,
   type PlacementSnapshot,
 } from '../model/index.ts';
-import { sizeConflicts } from './disks/stage.ts';
+import { levelDisks, sizeConflicts } from './disks/stage.ts';
 import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
-import { levelLoad, type LoadRatios } from './load/stage.ts';
+import type { LoadRatios } from './load/findings.ts';
+import { levelLoad } from './load/stage.ts';
 import { pricesOf, type Prices } from './price/price.ts';
-import { weighCopies, type Weighed } from './price/stage.ts';
+import { keepToBudget } from './price/stage.ts';
 import { aimsOf, firstLeaders, type ShardAim } from './report/aims.ts';
 import { conflictsOf, ruleConflictsOf } from './report/conflicts.ts';
-import { figuresOf, type LayoutFigures } from './report/figures.ts';
+import { figuresOf, type FinalPlaces, type LayoutFigures } from './report/figures.ts';
 import { Reasons } from './report/reasons.ts';
 import { listUnmet } from './report/unmet.ts';
 import { makesCopies, snapshotWithoutAbsence, withAbsence } from './rules/absence.ts';
 import { admit, type AdmissionResult } from './rules/admission.ts';
 import { fitsInTheEnd, misplacedAboveCaps } from './rules/caps.ts';
 import { touchedShards } from './rules/classes.ts';
-import { withFewestHandOvers } from './rules/hand-overs.ts';
-import { compareObjectives, leadersMoved, objectiveOf, type Places } from './rules/objective.ts';
-import { evenPairs } from './rules/pairs.ts';
-import { search, type Proofs } from './rules/search.ts';
-import { targetsOf, type Targets } from './rules/targets.ts';
+import { fitLeaders } from './rules/hand-overs.ts';
+import { compareObjectives, objectiveOf, type Places } from './rules/objective.ts';
+import { evenPairs, spreadNewShards } from './rules/pairs.ts';
+import { search } from './rules/search.ts';
+import { memoized, targetsOf } from './rules/targets.ts';
 import { wholeSets } from './rules/whole-sets.ts';
+import type { Stage, Staged } from './stage.ts';
+
+/** What follows the search by count, in order. */
+const STAGES: readonly Stage[] = [evenPairs, levelDisks, keepToBudget, fitLeaders, levelLoad];
 
 /** Where every shard should be. */
 export interface ComputedLayout extends Findings, LayoutFigures, Prices {
@@ -78,49 +83,37 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
     start = start.with({ skipBalancingCopies: undefined });
   const { cluster, places, proofs } = search(start, targets);
   if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, places)) return null;
-  evenPairs(cluster, targets, places);
+  spreadNewShards(cluster, targets, places);
   const whole = { leader: places.leader, copies: wholeSets(cluster, targets, places) };
   if (cluster.reserved.size > 0 && misplacedAboveCaps(cluster, whole.copies).some((count) => count > 0))
     return null;
-  const reached = objectiveOf(cluster, targets, whole);
+  const measured = memoized((own: Places) => (own === cluster ? before : objectiveOf(cluster, targets, own)));
   const returns = [...cluster.preferredLeaders].some(
     ([s, b]) => whole.leader[s] === b && cluster.leader[s] !== b,
   );
   // Nothing else moves for the sake of a tie-break.
-  const isWorthIt = returns || compareObjectives(objectiveList(reached), objectiveList(before)) < 0;
-  const counted = isWorthIt ? whole : cluster;
-  const weighed = weighCopies(cluster, targets, counted);
-  const fitted = withFittingLeaders(cluster, targets, weighed, {
-    ...proofs,
-    leadersFit: proofs.leadersFit && weighed.places === whole,
-  });
-  const byCount = fitted ?? weighed.places;
-  const load = levelLoad(cluster, targets, byCount);
-  const chosen = load?.places ?? byCount;
-  const after = chosen === counted ? (isWorthIt ? reached : before) : objectiveOf(cluster, targets, chosen);
-  const { leader, copies } = chosen;
-  const end = {
-    leader,
-    copies,
+  const isWorthIt = returns || compareObjectives(objectiveList(measured(whole)), objectiveList(before)) < 0;
+  const counted: Staged = isWorthIt
+    ? { places: whole, proofs }
+    : { places: cluster, proofs: { ...proofs, leadersFit: true } };
+  const staged = STAGES.reduce((given, stage) => stage(cluster, targets, given), counted);
+  const { places: chosen, load, deferred } = staged;
+  const end: FinalPlaces = {
+    leader: chosen.leader,
+    copies: chosen.copies,
     firstLeader: firstLeaders(cluster, targets, chosen),
     touched: touchedShards(cluster, targets, chosen),
-    objective: after,
+    objective: measured(chosen),
   };
   return {
     aims: aimsOf(cluster, targets, end, load?.handedOver),
     awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),
     absent: cluster.absent.map((b) => cluster.brokers.id(b)),
     reasons: new Reasons(cluster, targets),
-    ...figuresOf(cluster, targets, end, {
-      fewestMoves: proofs.fewestMoves,
-      fewestCopies: weighed.isCut ? 0 : proofs.fewestCopies,
-      leadersFit: fitted !== null && chosen === byCount,
-    }),
-    // The proof knows only counts.
-    ...(chosen !== byCount && { minimumLeaderMoves: null }),
+    ...figuresOf(cluster, targets, end, staged.proofs),
     ...pricesOf(cluster, targets, end),
-    ...(weighed.deferred && { deferred: weighed.deferred }),
-    objective: { before, after },
+    ...(deferred && { deferred }),
+    objective: { before, after: end.objective },
     ...(load && { load: load.ratios }),
     unspread: listUnmet(cluster, targets, end, waits),
     waiting: waits.waiting,
@@ -129,21 +122,9 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
       ...conflictsOf(cluster, targets),
       ...ruleConflictsOf(cluster, targets, end, waits),
       ...(load?.conflicts ?? []),
-      ...sizeConflicts(cluster, end),
+      ...sizeConflicts(cluster, targets, end),
     ],
     skipBalancingCopies: cluster.skipBalancingCopies,
     expiresAtMs: cluster.expiresAtMs === Infinity ? null : cluster.expiresAtMs,
   };
-}
-
-/** The copies with the fewest hand-overs that they allow; `null` if that is not proven. */
-function withFittingLeaders(
-  cluster: LayoutInput,
-  targets: Targets,
-  { places, isCut }: Weighed,
-  proofs: Proofs,
-): Places | null {
-  const fit = isCut || proofs.leadersFit || places === cluster;
-  if (fit || leadersMoved(cluster, places) === proofs.fewestMoves) return places;
-  return withFewestHandOvers(cluster, targets, places);
 }

@@ -19,6 +19,7 @@ export * from './layout/due.ts';
 export * from './layout/event.ts';
 export * from './layout/layout.ts';
 export * from './layout/objective.ts';
+export * from './layout/pairs.ts';
 export * from './layout/plan.ts';
 export * from './layout/price.ts';
 export * from './layout/slots.ts';

@@ -1,3 +1,4 @@
+import { SharedShards, type WorstPair } from '../../placement/model/index.ts';
 import { brokersOf, type BrokerOptions } from './brokers.ts';
 import { levelsOf, spreadOf, type BrokerLevels, type Levels, type TopicLevels } from './levels.ts';
 import { add, nameOf, type Listing, type Loads, type Note, type Partition } from './model.ts';
@@ -21,6 +22,8 @@ export interface Report extends Levels {
   readonly brokers: readonly BrokerReport[];
   /** With loads: that of the busiest preferred leader, divided by its bound. */
   readonly loadRatio?: number;
+  /** Absent if no partition has two replicas. */
+  readonly worstPair?: WorstPair<number>;
   readonly notes: readonly Note[];
   /** What shows that a broker is not live. */
   readonly whyNotLive: string;
@@ -41,6 +44,10 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured): R
       return [name, counts && spreadOf(counts, brokers.targets)];
     }),
   );
+  const worstPair = worstPairOf(
+    partitions,
+    levels.brokers.map(({ id }) => id),
+  );
   const worstOf = ({ leaderSpread, leadingNowSpread }: TopicReport): number =>
     Math.max(leaderSpread, leadingNowSpread ?? 0);
   return {
@@ -52,6 +59,7 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured): R
       ...row,
       ...(load && { load: load.byBroker.get(row.id) ?? 0, loadNow: loadNow && (loadNow.get(row.id) ?? 0) }),
     })),
+    ...(worstPair && { worstPair }),
     ...(load && { loadRatio: load.ratio }),
     notes: [
       ...listing.notes,
@@ -62,6 +70,14 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured): R
     ],
     whyNotLive: brokers.whyNotLive,
   };
+}
+
+/** @param ids Those of all brokers with a replica. */
+function worstPairOf(partitions: readonly Partition[], ids: readonly number[]): WorstPair<number> | null {
+  const pairs = new SharedShards(ids);
+  const indexOf = new Map(ids.map((id, b) => [id, b]));
+  for (const { replicas } of partitions) pairs.add(replicas.map((id) => indexOf.get(id)!));
+  return pairs.worst();
 }
 
 function partialTopics({ isWhole, topics }: Listing): string[] {

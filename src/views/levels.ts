@@ -57,7 +57,7 @@ async function spreadsOf(table: ShareTable, clock: Clock): Promise<SpreadFigures
   );
   return {
     ...balance.spreads(...table.counts(null)),
-    minZonesPerShard: table.minZonesPerShard,
+    ...table.exposure,
     resourcesOutOfLevel: balance.outOfLevel,
   };
 }

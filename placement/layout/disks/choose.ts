@@ -3,7 +3,7 @@
 import { scoreOf } from '../../model/index.ts';
 import type { Disks } from './disks.ts';
 import { Exchanger, type Goal, type Offers } from './exchange.ts';
-import { Holdings } from './holdings.ts';
+import { Holdings } from '../rules/holdings.ts';
 
 /** A cluster with at most this many positions times brokers tries every second move, not a sample. */
 const MOST_FOR_ALL_MOVES = 600;
@@ -17,7 +17,7 @@ const OFFERS = { least: 120_000, perPosition: 2 };
 const LEAST_PART = 0.005;
 
 export function triesAllMoves({ copies, cluster }: Disks): boolean {
-  return copies.broker.length * cluster.brokers.open.length <= MOST_FOR_ALL_MOVES;
+  return !cluster.asLarge && copies.broker.length * cluster.brokers.open.length <= MOST_FOR_ALL_MOVES;
 }
 
 /** Offers every move of every copy. */

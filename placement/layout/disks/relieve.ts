@@ -3,7 +3,7 @@
 import { allMoves, triesAllMoves } from './choose.ts';
 import type { Disks } from './disks.ts';
 import { Exchanger, type Goal, type Offers } from './exchange.ts';
-import { Holdings } from './holdings.ts';
+import { Holdings } from '../rules/holdings.ts';
 
 /** For each copy of a full broker: at how many of the emptiest brokers it looks for a partner, and among how many. */
 const SAMPLE = { destinations: 4, partners: 32 };

@@ -1,6 +1,9 @@
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { BrokerTable } from '../input/brokers.ts';
 import type { Sets } from '../input/sets.ts';
+import type { Shares } from '../input/shares.ts';
+import type { Targets } from '../rules/targets.ts';
+import type { ZoneLimits } from '../rules/zones.ts';
 
 /** Returns by broker the bytes of its copies. */
 export function bytesOn({ brokers }: LayoutInput, copies: Sets, sizes: Float64Array): Float64Array {
@@ -12,24 +15,51 @@ export function bytesOn({ brokers }: LayoutInput, copies: Sets, sizes: Float64Ar
   return bytes;
 }
 
-/** Returns by broker its share of bytes. The open brokers of a pool divide by weight what they hold of its resources. */
-export function byteShares(cluster: LayoutInput, copies: Sets): Float64Array {
+/**
+ * Returns by broker its share of bytes, which follows from its share of copies: from its weight, its cap and the zone rules.
+ * Resources with the same rules divide the bytes that their open brokers hold.
+ */
+export function byteShares(cluster: LayoutInput, targets: Targets, copies: Sets): Float64Array {
   const { brokers, shards, pools, state } = cluster;
-  const byPool = new Map<BrokerTable, number>();
-  pools.forEach((pool, r) => {
-    let bytes = byPool.get(pool) ?? 0;
+  const kinds = new Map<ZoneLimits, { bytes: number; held: Int32Array; resources: Map<Shares, number> }>();
+  pools.forEach(({ takes }, r) => {
+    const rule = targets.zones[r]!;
+    if (!kinds.has(rule)) kinds.set(rule, { bytes: 0, held: brokers.counts(), resources: new Map() });
+    const kind = kinds.get(rule)!;
+    const { sizes } = shards;
     for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
-      if (state[s] === IDLE) continue;
-      for (let position = copies.first[s]!; position < copies.end[s]!; position++)
-        bytes += pool.takes[copies.broker[position]!]! * shards.sizes[s]!;
+      for (let position = copies.first[s]!; state[s] !== IDLE && position < copies.end[s]!; position++) {
+        const b = copies.broker[position]!;
+        kind.bytes += takes[b]! * sizes[s]!;
+        kind.held[b]! += takes[b]!;
+      }
     }
-    byPool.set(pool, bytes);
+    const own = targets.copies.shares[r]!;
+    kind.resources.set(own, (kind.resources.get(own) ?? 0) + 1);
   });
   const shares = new Float64Array(brokers.nowhere + 1);
-  for (const [{ open }, bytes] of byPool) {
-    const holders = open.filter((b) => brokers.cap[b]! > 0);
-    const weights = holders.reduce((sum, b) => sum + brokers.weight[b]!, 0);
-    for (const b of holders) shares[b]! += (bytes * brokers.weight[b]!) / weights;
+  for (const { bytes, held, resources } of kinds.values()) {
+    const due = shares.map(
+      (_, b) =>
+        brokers.takes[b]! * [...resources].reduce((sum, [{ exact }, times]) => sum + times * exact[b]!, 0),
+    );
+    const parts = withinReach(brokers, due, held);
+    const all = parts.reduce((sum, part) => sum + part, 0);
+    if (all > 0) parts.forEach((part, b) => (shares[b]! += (bytes * part) / all));
   }
   return shares;
+}
+
+/** Scales each zone's due to within a copy of what it holds. Shards keep their zones even where that leaves counts uneven. */
+function withinReach({ rows, open }: BrokerTable, due: Float64Array, held: Int32Array): Float64Array {
+  const zones = new Map(open.map((b) => [rows[b]!.zone, { due: 0, held: 0 }]));
+  for (const b of open) {
+    zones.get(rows[b]!.zone)!.due += due[b]!;
+    zones.get(rows[b]!.zone)!.held += held[b]!;
+  }
+  return due.map((own, b) => {
+    if (own === 0) return 0;
+    const zone = zones.get(rows[b]!.zone)!;
+    return (own / zone.due) * Math.min(Math.max(zone.due, zone.held - 1), zone.held + 1);
+  });
 }

@@ -1,4 +1,4 @@
-// Levels bytes per broker, by weight, among the layouts that are equally level by count. It levels first, and then copies
+// Levels bytes per broker among the layouts that are equally level by count. It levels first, and then copies
 // the fewest bytes that keep every broker within 2 % of that.
 // Example: a new broker gets 3 of 6 shards with 900, 700, 500, 30, 20 and 10 GB. It gets 930 GB, not the smallest 60.
 import type { Cost, RuleConflict } from '../../model/index.ts';
@@ -12,6 +12,7 @@ import {
   type Places,
 } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
+import { withOtherCopies, type Stage } from '../stage.ts';
 import { chooseMovingCopies } from './choose.ts';
 import { Disks } from './disks.ts';
 import type { Goal } from './exchange.ts';
@@ -29,15 +30,19 @@ const MOST_FOR_OTHER_LEADERS = 100;
 /** By broker, in bytes. */
 type Range = Readonly<Record<'least' | 'most', Float64Array>>;
 
-/** Returns a layout with the same counts and as many copies, whose disks are more level. It is `counted` if it finds none. */
-export function levelDisks(cluster: LayoutInput, targets: Targets, counted: Places): Places {
-  if (!cluster.shards.hasSizes || counted.copies === cluster.copies) return counted;
+/** Returns a layout with the same counts and as many copies, whose disks are more level. It is the given one if it finds none. */
+export const levelDisks: Stage = (cluster, targets, given) => {
+  const counted = given.places;
+  if (!cluster.shards.hasSizes || counted.copies === cluster.copies) return given;
   const kept = levelled(new Disks(cluster, targets, counted), { ignoresLeaders: false })[0]!;
   const mayGain =
-    cluster.shards.count <= MOST_FOR_OTHER_LEADERS && !cluster.keepsLeaders && kept.fullest > 1 + SLACK;
+    cluster.shards.count <= MOST_FOR_OTHER_LEADERS &&
+    !cluster.asLarge &&
+    !cluster.keepsLeaders &&
+    kept.fullest > 1 + SLACK;
   const disks = (mayGain ? withOtherLeaders(kept, counted) : null) ?? kept;
-  return saveBytes(disks, rangeAround(disks));
-}
+  return withOtherCopies(given, saveBytes(disks, rangeAround(disks)));
+};
 
 /** A small cluster has few shards to choose from, so it also tries those that take more hand-overs. */
 function withOtherLeaders(kept: Disks, counted: Places): Disks | null {
@@ -84,7 +89,7 @@ function saveBytes(disks: Disks, { least, most }: Range): Places {
  * @param budget The most that these copies may cost.
  */
 export function relieveDisks(cluster: LayoutInput, targets: Targets, start: Places, budget: Cost): Places {
-  const limit = limitsOf(cluster, start);
+  const limit = limitsOf(cluster, targets, start);
   if (limit === null) return start;
   const disks = new Disks(cluster, targets, start);
   const before = disks.bytes.slice();
@@ -108,12 +113,12 @@ export function relieveDisks(cluster: LayoutInput, targets: Targets, start: Plac
 }
 
 /** Names the brokers that end above `sizeTolerance`. */
-export function sizeConflicts(cluster: LayoutInput, end: Places): RuleConflict[] {
-  const limit = limitsOf(cluster, end);
+export function sizeConflicts(cluster: LayoutInput, targets: Targets, end: Places): RuleConflict[] {
+  const limit = limitsOf(cluster, targets, end);
   if (limit === null) return [];
   const { brokers, shards, snapshot } = cluster;
   const bytes = bytesOn(cluster, end.copies, shards.sizes);
-  const share = byteShares(cluster, end.copies);
+  const share = byteShares(cluster, targets, end.copies);
   return brokers.open
     .filter((b) => bytes[b]! > limit[b]!)
     .map((b) => ({
@@ -124,10 +129,12 @@ export function sizeConflicts(cluster: LayoutInput, end: Places): RuleConflict[]
 }
 
 /** By broker: the most bytes that `sizeTolerance` allows. `null` if that is off, or nobody is above it. */
-function limitsOf(cluster: LayoutInput, { copies }: Places): Float64Array | null {
+function limitsOf(cluster: LayoutInput, targets: Targets, { copies }: Places): Float64Array | null {
   const { sizeTolerance = null } = cluster.snapshot.policy;
   if (sizeTolerance === null || !cluster.shards.hasSizes) return null;
   const bytes = bytesOn(cluster, copies, cluster.shards.sizes);
-  const limit = byteShares(cluster, copies).map((share) => (share * (100 + sizeTolerance)) / 100 || Infinity);
+  const limit = byteShares(cluster, targets, copies).map(
+    (share) => (share * (100 + sizeTolerance)) / 100 || Infinity,
+  );
   return limit.some((most, b) => bytes[b]! > most) ? limit : null;
 }

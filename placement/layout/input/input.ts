@@ -39,6 +39,8 @@ export interface LayoutLocks {
   readonly keepsLeaders?: boolean;
   /** By shard key. Only plans for other systems have pins. */
   readonly pins?: ReadonlyMap<string, Pin>;
+  /** Whether to leave out the searches that only a small cluster has time for. So brute force can check what large clusters run. */
+  readonly asLarge?: boolean;
 }
 
 /**
@@ -83,6 +85,7 @@ export class LayoutInput {
   readonly fullAtShare: ReadonlySet<number> = new Set();
   /** Whether a leadership may only stay, or go where its aim says. */
   readonly keepsLeaders: boolean;
+  readonly asLarge: boolean;
   /** By shard. Empty if no shard has a pin. */
   readonly pins: readonly (Pin | undefined)[];
   /** When time alone outdates this input, cluster time in ms. */
@@ -95,10 +98,11 @@ export class LayoutInput {
   constructor(
     snapshot: PlacementSnapshot,
     { unheard, unconfirmed, late }: LateReports = { unheard: new Set(), unconfirmed: new Map() },
-    { keepsLeaders = false, pins }: LayoutLocks = {},
+    { keepsLeaders = false, pins, asLarge = false }: LayoutLocks = {},
   ) {
     this.snapshot = snapshot;
     this.keepsLeaders = keepsLeaders;
+    this.asLarge = asLarge;
     const brokers = (this.brokers = new BrokerTable(snapshot.brokers, null, { late, nowMs: snapshot.nowMs }));
     const shards = (this.shards = new Shards(snapshot));
     this.pins = pins?.size ? shards.rows.map((row) => row && pins.get(row.shard)) : [];

@@ -13,7 +13,11 @@ export function leadersForLoad(snapshot: PlacementSnapshot, locks: LayoutLocks):
   const cluster = new LayoutInput(snapshot, undefined, locks);
   const { brokers, shards, copies } = cluster;
   const aimed = cluster.aimedLeaders();
-  const leader = levelLoad(cluster, targetsOf(cluster), { leader: aimed, copies })?.places.leader ?? aimed;
+  const proofs = { fewestMoves: null, fewestCopies: 0, leadersFit: false };
+  const { leader } = levelLoad(cluster, targetsOf(cluster), {
+    places: { leader: aimed, copies },
+    proofs,
+  }).places;
   const changed = [...leader.keys()].filter((s) => leader[s] !== aimed[s]);
   return new Map(changed.map((s) => [shards.key(s), brokers.id(leader[s]!)]));
 }

@@ -19,11 +19,11 @@
 // `levelling.ts` has that loop, `group.ts` and `shares.ts` the shares, and `chains.ts` the search for a chain. A small group
 // of brokers tries every choice instead (`exhaustive.ts`). `leaderships.ts` knows which hand-overs are allowed, and
 // `levels.ts` computes the figures for reports.
-import type { RuleConflict } from '../../model/index.ts';
 import { LED, type LayoutInput } from '../input/input.ts';
 import { NONE } from '../input/sets.ts';
 import type { Places } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
+import type { Stage } from '../stage.ts';
 import { levelExhaustively } from './exhaustive.ts';
 import { Leaderships, lowersOnlyBusiest } from './leaderships.ts';
 import { Levelling } from './levelling.ts';
@@ -33,34 +33,16 @@ import { loadConflicts } from './texts.ts';
 /** In percent. Nearer to the bound, chains would go on for gains that nobody can measure. */
 const LEAST_TOLERANCE = 0.1;
 
-/** The busiest broker's load divided by its bound. */
-export interface LoadRatios {
-  /** Once the moves in flight have finished. */
-  readonly before: number;
-  readonly after: number;
-  /** Whether the layout that stands, walked to its end, is about as level as this one. */
-  readonly suitsStanding: boolean;
-}
-
-/** What the load stage makes of a layout by count. */
-export interface LoadStage {
-  /** The very object that it was given, if it changes nothing. */
-  readonly places: Places;
-  /** The shards whose leadership moves only for load. */
-  readonly handedOver: ReadonlySet<number>;
-  readonly ratios: LoadRatios;
-  readonly conflicts: readonly RuleConflict[];
-}
-
-/** Returns `null` if the policy has no `loadTolerance`, or if no shard has a load. */
-export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Places): LoadStage | null {
+/** Does nothing if the policy has no `loadTolerance`, or if no shard has a load. */
+export const levelLoad: Stage = (cluster, targets, given) => {
+  const counted = given.places;
   const { loadTolerance = null } = cluster.snapshot.policy;
-  if (loadTolerance === null) return null;
+  if (loadTolerance === null) return given;
   const tolerance = Math.max(LEAST_TOLERANCE, loadTolerance);
   const { shards, leader: today } = cluster;
   const tally = tallyOf(cluster, counted.leader);
   const byCount = tally.levels(tolerance);
-  if (byCount === null) return null;
+  if (byCount === null) return given;
   const limit = limitOf(tolerance);
   const state =
     cluster.keepsLeaders || isLevel(byCount, limit)
@@ -73,8 +55,7 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
   const handedOver = cluster.keepsLeaders
     ? [...today.keys()].filter((s) => cluster.state[s] === LED && shards.rows[s]?.aim?.reason === 'load')
     : changed.filter((s) => state!.movesTo(s, counted.leader[s]!) === 0);
-  return {
-    places,
+  const load = {
     handedOver: new Set(handedOver),
     ratios: {
       before: highestRatio(cluster, levels, today),
@@ -83,7 +64,11 @@ export function levelLoad(cluster: LayoutInput, targets: Targets, counted: Place
     },
     conflicts: loadConflicts(levels, tolerance, state?.hasBudget ?? true),
   };
-}
+  // The proofs know only counts.
+  const proofs =
+    places === counted ? given.proofs : { ...given.proofs, fewestMoves: null, leadersFit: false };
+  return { ...given, places, proofs, load };
+};
 
 function search(
   cluster: LayoutInput,
@@ -95,7 +80,7 @@ function search(
   const groups = tally.groups();
   const state = new Leaderships(cluster, targets, counted, groups);
   for (const { members } of groups)
-    if (!levelExhaustively(state, members, limitOf(tolerance)))
+    if (cluster.asLarge || !levelExhaustively(state, members, limitOf(tolerance)))
       new Levelling(state, members, tolerance).run();
   return state;
 }

@@ -2,7 +2,7 @@ import { hasLevelLeaders, type Objective } from '../../model/index.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { fewestLeaderMoves } from '../rules/leaders.ts';
 import { copiesMade, leadersMoved, madeOf, type Places } from '../rules/objective.ts';
-import type { Proofs } from '../rules/search.ts';
+import type { Proofs } from '../stage.ts';
 import { Spread } from '../rules/zones.ts';
 import { NONE } from '../input/sets.ts';
 import type { Shares } from '../input/shares.ts';
@@ -44,7 +44,9 @@ export function figuresOf(
   const leaderMoves = moved + [...cluster.moves.values()].filter(({ role }) => role === 'leader').length;
   const copies = copiesMade(cluster, targets, outcome);
   const copiesLowerBound = copies === 0 ? 0 : proofs.fewestCopies || fewestCopies(cluster, targets, outcome);
-  const isFewest = isMinimal(cluster, targets, outcome, { moved, fewest: proofs.fewestMoves });
+  const isFewest =
+    proofs.fewestMoves !== null &&
+    isMinimal(cluster, targets, outcome, { moved, fewest: proofs.fewestMoves });
   // A leadership that returns to its preferred leader is a hand-over that balance does not need.
   const isFewestForCopies = proofs.leadersFit && moved > 0 && cluster.preferredLeaders.size === 0;
   return {

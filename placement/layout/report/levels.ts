@@ -135,6 +135,6 @@ export function levelsOf(snapshot: PlacementSnapshot): Levels {
     copiesTotal: byId(copies),
     ...(table.bytes && { bytesTotal: byId(table.bytes) }),
     ...balance.spreads(led, copies),
-    minZonesPerShard: table.minZonesPerShard,
+    ...table.exposure,
   };
 }

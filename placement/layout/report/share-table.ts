@@ -1,4 +1,11 @@
-import { resourceKey, type Assignment, type Broker, type PlacementSnapshot } from '../../model/index.ts';
+import {
+  resourceKey,
+  SharedShards,
+  type Assignment,
+  type Broker,
+  type Levels,
+  type PlacementSnapshot,
+} from '../../model/index.ts';
 import { BrokerTable, RANK } from '../input/brokers.ts';
 import { NO_CAP, type Shares } from '../input/shares.ts';
 import { sharesFor, type Counted, type RoleShares } from '../rules/targets.ts';
@@ -26,6 +33,7 @@ export class ShareTable {
   /** A row for each resource, then one with the totals. */
   readonly #counts: Record<ShareRole, Int32Array>;
   #shares: Record<ShareRole, RoleShares> | undefined;
+  readonly #pairs: SharedShards<string>;
   #minZones = Infinity;
   #bytes: Float64Array | null = null;
 
@@ -33,6 +41,7 @@ export class ShareTable {
     this.rows = rows;
     this.#brokers = new BrokerTable(rows.brokers);
     this.#numbers = new Map(rows.resources.map((resource, r) => [resourceKey(resource), r]));
+    this.#pairs = new SharedShards(this.brokers.map(({ id }) => id));
     const size = (rows.resources.length + 1) * rows.brokers.length;
     this.#counts = { leaders: new Int32Array(size), copies: new Int32Array(size) };
   }
@@ -47,9 +56,13 @@ export class ShareTable {
     return [...this.#numbers.keys()];
   }
 
-  /** The fewest zones that the copies of a shard span; 0 without shards. */
-  get minZonesPerShard(): number {
-    return this.#minZones === Infinity ? 0 : this.#minZones;
+  /** What one failure of a zone, or of two brokers, would cost. Without shards they span 0 zones. */
+  get exposure(): Pick<Levels, 'minZonesPerShard' | 'worstPair'> {
+    const worstPair = this.#pairs.worst();
+    return {
+      minZonesPerShard: this.#minZones === Infinity ? 0 : this.#minZones,
+      ...(worstPair && { worstPair }),
+    };
   }
 
   /** By broker: the known sizes of its copies. `null` if no shard has a size. */
@@ -64,9 +77,11 @@ export class ShareTable {
     const totals = this.#numbers.size * width;
     const { leaders, copies } = this.#counts;
     const zones: number[] = [];
+    const holders: number[] = [];
     for (const id of replicas) {
       const b = this.#brokers.find(id);
       if (b === undefined) continue;
+      holders.push(b);
       const zone = this.#brokers.zone[b]!;
       if (!zones.includes(zone)) zones.push(zone);
       copies[totals + b]!++;
@@ -76,6 +91,7 @@ export class ShareTable {
       leaders[totals + b]!++;
       if (r !== undefined) leaders[r * width + b]!++;
     }
+    this.#pairs.add(holders);
     this.#minZones = Math.min(this.#minZones, zones.length);
   }
 

@@ -63,8 +63,8 @@ function minor(powers: Omit<Minor, 'scoreBits'>, scoreBits: number): Minor {
 }
 
 /** Scores make the optimum unique, but then every moved position needs a search of its own. Large flows do without. */
-export function isSmall({ brokers, shards }: LayoutInput, positions = shards.count): boolean {
-  return positions <= MOST_SCORED.positions && positions * brokers.nowhere <= MOST_SCORED.arcs;
+export function isSmall({ brokers, shards, asLarge }: LayoutInput, positions = shards.count): boolean {
+  return !asLarge && positions <= MOST_SCORED.positions && positions * brokers.nowhere <= MOST_SCORED.arcs;
 }
 
 export function minorFor(cluster: LayoutInput, positions: number, order: Order = 'movesFirst'): Minor {

@@ -3,6 +3,7 @@
 // the earlier leaders went by way of b2.
 import type { LayoutInput } from '../input/input.ts';
 import type { Sets } from '../input/sets.ts';
+import type { Stage, Staged } from '../stage.ts';
 import { chooseLeaders, NO_PENALTY } from './leaders.ts';
 import { compareObjectives, leaderParts, leadersMoved, objectiveOf, type Places } from './objective.ts';
 import type { Targets } from './targets.ts';
@@ -12,15 +13,22 @@ export function leadersAmong(cluster: LayoutInput, targets: Targets, copies: Set
   return chooseLeaders(cluster, targets, NO_PENALTY, { copies, isFixed: true });
 }
 
-/** Returns the copies with leaders that are as level and move least; `null` if the flow finds none as good as the given. */
-export function withFewestHandOvers(cluster: LayoutInput, targets: Targets, given: Places): Places | null {
-  const next = { leader: leadersAmong(cluster, targets, given.copies), copies: given.copies };
+/** Gives the copies the leaders that are as level and move least, unless they have them, or the flow finds none as good. */
+export const fitLeaders: Stage = (cluster, targets, given) => {
+  const { places, proofs } = given;
+  const fitted = (own: Places): Staged => ({
+    ...given,
+    places: own,
+    proofs: { ...proofs, leadersFit: true },
+  });
+  if (proofs.leadersFit || leadersMoved(cluster, places) === proofs.fewestMoves) return fitted(places);
+  const next = { leader: leadersAmong(cluster, targets, places.copies), copies: places.copies };
   // A leader that cannot leave its draining broker has its copy there.
-  if (!next.leader.every((b, s) => b === given.leader[s] || given.copies.has(s, b))) return null;
-  const rank = (places: Places): number[] => [
-    ...leaderParts(objectiveOf(cluster, targets, places)),
-    leadersMoved(cluster, places),
+  if (!next.leader.every((b, s) => b === places.leader[s] || places.copies.has(s, b))) return given;
+  const rank = (own: Places): number[] => [
+    ...leaderParts(objectiveOf(cluster, targets, own)),
+    leadersMoved(cluster, own),
   ];
-  const order = compareObjectives(rank(next), rank(given));
-  return order > 0 ? null : order < 0 ? next : given;
-}
+  const order = compareObjectives(rank(next), rank(places));
+  return order > 0 ? given : fitted(order < 0 ? next : places);
+};

@@ -1,27 +1,39 @@
-// Spreads the load of a failed broker over all others, without changing any count or zone.
+// Spreads the shards of a broker over all others, so that its failure is borne by all. No count, zone or leader changes.
 // Example: new shards on b1+b2, b1+b2, b3+b4 and b3+b4 exchange followers, and end on b1+b2, b1+b4, b3+b2 and b3+b4.
 import { scoreOf } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
-import type { Places } from './objective.ts';
-import type { Sets } from '../input/sets.ts';
+import { withOtherCopies, type Stage } from '../stage.ts';
+import { touchedShards } from './classes.ts';
+import { Exchanges } from './exchanges.ts';
+import { Holdings } from './holdings.ts';
+import { madeOf, type Places } from './objective.ts';
 import type { Targets } from './targets.ts';
+import { defersBalance } from './whole-sets.ts';
 import { Spread } from './zones.ts';
 
 /** Exchanges to try. Beyond these limits the counts are large or sparse, and hashing spreads them well enough. */
-const MOST = { triesPerShard: 200, tries: 40_000, brokers: 256 };
+const MOST = { triesPerShard: 200, tries: 40_000, brokers: 256, rounds: 6, partners: 12 };
+/** Two brokers are tied if they share this part of the first one's shards, and this many more, above an even spread. */
+const TIED = { part: 0.04, shards: 2 };
 
 /** Exchanges followers between new shards of a resource, in `copies`. */
-export function evenPairs(cluster: LayoutInput, targets: Targets, { leader, copies }: Places): void {
+export function spreadNewShards(cluster: LayoutInput, targets: Targets, places: Places): void {
   const { shards, brokers } = cluster;
+  const { leader, copies } = places;
   if (brokers.nowhere > MOST.brokers) return;
   const fresh = targets.classless.filter((s) => cluster.isPlacedNow(s) && copies.size(s) > 1);
   if (fresh.length < 2) return;
-  leader.forEach((b, s) => copies.putFirst(s, b));
-  const pairs = new Pairs(copies, brokers.nowhere + 1);
+  for (const s of fresh) copies.putFirst(s, leader[s]!);
+  const pairs = new Pairs(cluster, places);
   const spread = new Spread(cluster);
   const zoneCost = (s: number): number =>
     spread.read(copies, s).doubled +
     copies.size(s) * spread.violations(targets.zones[shards.resourceOf[s]!]!);
+  const put = (s: number, position: number, b: number): number => {
+    const change = pairs.move(s, position, b);
+    copies.broker[position] = b;
+    return change;
+  };
   for (let i = 0; i < Math.min(MOST.tries, MOST.triesPerShard * fresh.length); i++) {
     const s = fresh[i % fresh.length]!;
     const t = shards.first[shards.resourceOf[s]!]! + (scoreOf(3 * i, 0) % shards.resource(s).shards);
@@ -32,44 +44,137 @@ export function evenPairs(cluster: LayoutInput, targets: Targets, { leader, copi
     const b = copies.broker[y]!;
     if (copies.has(s, b) || copies.has(t, a)) continue;
     const zones = zoneCost(s) + zoneCost(t);
-    if (pairs.put(s, x, b) + pairs.put(t, y, a) <= 0 && zoneCost(s) + zoneCost(t) === zones) continue;
-    pairs.put(s, x, a);
-    pairs.put(t, y, b);
+    if (put(s, x, b) + put(t, y, a) <= 0 && zoneCost(s) + zoneCost(t) === zones) continue;
+    put(s, x, a);
+    put(t, y, b);
   }
 }
 
-/** Counts the shards that two brokers share, and those in which one follows the other. A leader has the first position. */
+/** Where the copies that a layout makes would tie two brokers, it makes those of other shards, or sends them elsewhere. */
+export const evenPairs: Stage = (cluster, targets, given) => {
+  const { brokers, copies: today } = cluster;
+  if (brokers.nowhere > MOST.brokers || given.places.copies === today || defersBalance(cluster)) return given;
+  const copiedIn = (places: Places): number[] =>
+    touchedShards(cluster, targets, places).filter(
+      (s) => places.copies.size(s) > 1 && madeOf(cluster, places.copies, s) > 0,
+    );
+  if (copiedIn(given.places).length === 0 || !new Pairs(cluster, given.places).hasTies()) return given;
+  const draft = new Exchanges(cluster, targets, given.places);
+  const pairs = new Pairs(cluster, draft);
+  const { copies, leader, shardOf, change } = draft;
+  const move = (position: number, to: number): number => {
+    const gain = -pairs.move(shardOf[position]!, position, to);
+    draft.move(position, to);
+    return gain;
+  };
+  const exchange = (position: number, other: number, b: number): boolean => {
+    const a = copies.broker[position]!;
+    if (copies.broker[other] !== b || leader[shardOf[other]!] === b) return false;
+    if (!draft.mayMove(position, b) || !draft.mayMove(other, a)) return false;
+    if (draft.copiesAdded(position, b) + draft.copiesAdded(other, a) > 0) return false;
+    const gain = move(position, b) + move(other, a);
+    if (gain > 0 && change.copies <= 0 && draft.keepsCopyParts() && draft.fits(a) && draft.fits(b))
+      return true;
+    move(other, b);
+    move(position, a);
+    return false;
+  };
+  let exchanged = 0;
+  for (let round = 0, before = -1; round < MOST.rounds && exchanged > before && pairs.hasTies(); round++) {
+    before = exchanged;
+    const copied = copiedIn(draft);
+    const [all, moving] = [new Holdings(draft, draft.freeShards), new Holdings(draft, copied)];
+    for (const s of copied) {
+      for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
+        const a = copies.broker[position]!;
+        if (
+          a === leader[s] ||
+          today.has(s, a) ||
+          !copies.of(s).some((b) => pairs.isTied(a, b) || pairs.isTied(b, a))
+        )
+          continue;
+        const { open } = cluster.pool(s);
+        const others = [0, 1, 2].map((i) => open[scoreOf(position, 3 * round + i) % open.length]!);
+        for (const b of [...today.of(s), ...others].filter((each) => draft.mayMove(position, each))) {
+          (today.has(s, b) ? all : moving).sample(b, s, MOST.partners, (other) => {
+            if (copies.broker[position] === a && exchange(position, other, b)) exchanged++;
+          });
+        }
+      }
+    }
+  }
+  return exchanged === 0 ? given : withOtherCopies(given, { leader, copies });
+};
+
+/** Counts the shards that two brokers share, and those in which one follows the other. */
 class Pairs {
-  readonly #sets: Sets;
+  readonly #cluster: LayoutInput;
+  readonly #places: Places;
   readonly #width: number;
+  /** By broker and broker, in both orders. */
   readonly #shared: Int32Array;
+  /** By leader and follower. */
   readonly #follows: Int32Array;
+  /** By broker: its copies, and how many shards it would share with another for each copy of that one. */
+  #even: { readonly held: Int32Array; readonly rate: Float64Array } | undefined;
 
-  constructor(sets: Sets, width: number) {
-    this.#sets = sets;
-    this.#width = width;
-    this.#shared = new Int32Array(width * width);
-    this.#follows = new Int32Array(width * width);
-    sets.end.forEach((end, s) => {
-      for (let position = sets.first[s]! + 1; position < end; position++)
-        this.#count(s, position, position, 1);
+  constructor(cluster: LayoutInput, places: Places) {
+    const { first, end, broker } = places.copies;
+    const width = (this.#width = cluster.brokers.nowhere + 1);
+    const shared = (this.#shared = new Int32Array(width * width));
+    const follows = (this.#follows = new Int32Array(width * width));
+    this.#cluster = cluster;
+    this.#places = places;
+    for (let s = 0; s < end.length; s++) {
+      for (let position = first[s]!; position < end[s]!; position++) {
+        const row = broker[position]! * width;
+        const counts = broker[position] === places.leader[s] ? follows : null;
+        for (let other = first[s]!; other < end[s]!; other++) {
+          if (other === position) continue;
+          shared[row + broker[other]!]!++;
+          if (counts !== null) counts[row + broker[other]!]!++;
+        }
+      }
+    }
+  }
+
+  /** Counts a follower's position for another broker, before it moves. Returns the change in the sum of all squared counts. */
+  move(s: number, position: number, to: number): number {
+    return (
+      this.#count(s, position, this.#places.copies.broker[position]!, -1) + this.#count(s, position, to, 1)
+    );
+  }
+
+  isTied(a: number, b: number): boolean {
+    const { held, rate } = (this.#even ??= this.#evenSpread());
+    return this.#shared[a * this.#width + b]! > rate[a]! * held[b]! + TIED.part * held[a]! + TIED.shards;
+  }
+
+  hasTies(): boolean {
+    const { open } = this.#cluster.brokers;
+    return open.some((a) => open.some((b) => this.isTied(a, b)));
+  }
+
+  /** A broker spreads its shards over the brokers of the other zones, in proportion to their copies. */
+  #evenSpread(): { held: Int32Array; rate: Float64Array } {
+    const { brokers } = this.#cluster;
+    const held = this.#places.copies.tally(brokers.counts());
+    const rate = Float64Array.from(held, (_, a) => {
+      const apart = brokers.open.filter((b) => brokers.zone[b] !== brokers.zone[a]);
+      const others = apart.length > 0 ? apart : brokers.open.filter((b) => b !== a);
+      const sum = (of: (b: number) => number): number => others.reduce((all, b) => all + of(b), 0);
+      return sum((b) => this.#shared[a * this.#width + b]!) / sum((b) => held[b]!) || 0;
     });
+    return { held, rate };
   }
 
-  /** Gives a follower's position to a broker. Returns the change in the sum of all squared counts. */
-  put(s: number, position: number, b: number): number {
-    const change = this.#count(s, position, this.#sets.end[s]!, -1);
-    this.#sets.broker[position] = b;
-    return change + this.#count(s, position, this.#sets.end[s]!, 1);
-  }
-
-  #count(s: number, position: number, end: number, by: 1 | -1): number {
-    const { broker, first } = this.#sets;
-    const b = broker[position]!;
-    let change = 2 * by * (this.#follows[broker[first[s]!]! * this.#width + b]! += by) - 1;
-    for (let other = first[s]!; other < end; other++) {
-      const pair = Math.min(b, broker[other]!) * this.#width + Math.max(b, broker[other]!);
-      if (other !== position) change += 2 * by * (this.#shared[pair]! += by) - 1;
+  #count(s: number, position: number, b: number, by: 1 | -1): number {
+    const { broker, first, end } = this.#places.copies;
+    let change = 2 * by * (this.#follows[this.#places.leader[s]! * this.#width + b]! += by) - 1;
+    for (let other = first[s]!; other < end[s]!; other++) {
+      if (other === position) continue;
+      this.#shared[broker[other]! * this.#width + b]! += by;
+      change += 2 * by * (this.#shared[b * this.#width + broker[other]!]! += by) - 1;
     }
     return change;
   }

@@ -2,6 +2,7 @@
 // leaders that move least, replaces copies by hand-overs (`copies-first.ts`), and in a small cluster tries further
 // leaders (`steering.ts`).
 import type { LayoutInput } from '../input/input.ts';
+import type { Proofs, Staged } from '../stage.ts';
 import { Attempts } from './attempts.ts';
 import { fitsToday, misplacedAboveCaps, placeToday } from './caps.ts';
 import { beginWithCopies, replaceCopiesByHandOvers } from './copies-first.ts';
@@ -12,20 +13,8 @@ import type { Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';
 
 /** Leaders and copies on live brokers, and the input that they start from: new shards may have been placed in it. */
-interface Found {
+interface Found extends Staged {
   readonly cluster: LayoutInput;
-  readonly places: Places;
-  readonly proofs: Proofs;
-}
-
-/** What the search has learnt about all layouts that are as level as its result. */
-export interface Proofs {
-  /** The hand-overs of the leaders that move least. */
-  readonly fewestMoves: number;
-  /** The fewest copies for any leaders; 0 if it is not known. */
-  readonly fewestCopies: number;
-  /** Whether the leaders were chosen for these very copies. */
-  readonly leadersFit: boolean;
 }
 
 /**

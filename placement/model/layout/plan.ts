@@ -1,6 +1,7 @@
 import type { Cause } from './event.ts';
 import type { DecidedLayout, LayoutHeader } from './layout.ts';
 import type { Step } from '../shard/step.ts';
+import type { WorstPair } from './pairs.ts';
 import type { StoppedMoves } from './stop.ts';
 
 /** What a move of the layout may wait for. The codes are stable. */
@@ -116,6 +117,8 @@ export interface Levels extends Spreads {
   readonly actual: Spreads;
   readonly leftOut: readonly LeftOut[];
   readonly minZonesPerShard: number;
+  /** Absent if no shard has two copies. */
+  readonly worstPair?: WorstPair;
 }
 
 /** What the layout cannot reach. */

@@ -12,6 +12,7 @@ import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption, table, type Column } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
+import { pairLines } from '../placement/pair-text.ts';
 import {
   addBrokerOptions,
   loadOption,
@@ -64,6 +65,7 @@ function reportText(report: Report, wide: boolean): string {
     '',
     `topics with uneven leaders: ${unevenText(report)}`,
     `spread of all leaders: ${leaderSpread}, and ${leaderSpreadAfterFailure} after the worst failure of a broker; of all copies: ${copySpread}`,
+    ...pairLines(report.worstPair, 'partitions'),
     ...(loadRatio === undefined ? [] : [`highest load divided by the bound: ${loadRatio.toFixed(2)}`]),
     ...violationLines(report.rackViolations, wide),
     ...noteLines(report.notes),

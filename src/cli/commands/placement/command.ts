@@ -8,6 +8,7 @@ import { viewCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { addLayout } from './layout.ts';
 import { loadText } from './load-text.ts';
+import { pairLines } from './pair-text.ts';
 import { planText } from './plan-text.ts';
 import { addPolicy } from './policy.ts';
 import { withPause } from './paused.ts';
@@ -72,7 +73,9 @@ export function levelsTable(levels: Levels): string {
     { name: 'LEADERS', cell: ([name]) => name },
     ...brokers.map((id) => ({ name: id, cell: ([, counts]: Row) => counts[id] ?? 0 })),
   ];
-  return [table(columns, rows), '', ...spreadLines(levels)].join('\n');
+  return [table(columns, rows), '', ...spreadLines(levels), ...pairLines(levels.worstPair, 'shards')].join(
+    '\n',
+  );
 }
 
 /** The reasons for which a broker is part of no spread. */

@@ -94,6 +94,14 @@ const levelsAnswer = {
     .readonly()
     .describe('the brokers that should have no share, and that the four spreads outside `actual` ignore'),
   minZonesPerShard: counterSchema.describe('the fewest zones that the copies of a shard span'),
+  worstPair: z
+    .object({
+      brokers: z.tuple([z.string(), z.string()]).readonly().describe('their ids'),
+      shared: counterSchema.describe('the shards of which both have a copy'),
+      of: counterSchema.describe('the copies of the one that has fewer'),
+    })
+    .exactOptional()
+    .describe('the two brokers that have the most shards in common; absent if no shard has two copies'),
 };
 
 const levels = defineRead({

@@ -36,6 +36,7 @@ it('levels count the leaders and copies of every broker, and their spreads compa
     },
     leftOut: [{ broker: 'b3', reason: 'down', resources: 2 }],
     minZonesPerShard: 1,
+    worstPair: { brokers: ['b1', 'b2'], shared: 3, of: 3 },
   });
 });
 

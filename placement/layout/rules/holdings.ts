@@ -1,24 +1,24 @@
 import { Sets } from '../input/sets.ts';
-import type { Disks } from './disks.ts';
+import type { Draft } from './draft.ts';
 
 /** A prime. Positions this far apart belong to different resources. */
 const STRIDE = 1_000_003;
 
 /** Some positions of each broker, as they were when the lists were made. They are sorted, so those of a resource are together. */
 export class Holdings {
-  readonly #disks: Disks;
+  readonly #draft: Draft;
   readonly #lists: Sets;
   /** Counts the samples, so that each is another. */
   #turn = 0;
 
   /** @param shards Ascending. */
-  constructor(disks: Disks, shards: readonly number[]) {
-    const { copies, cluster } = disks;
+  constructor(draft: Draft, shards: readonly number[]) {
+    const { copies, cluster } = draft;
     const counts = cluster.brokers.counts();
     for (const s of shards) copies.tally(counts, s, s + 1);
     const first = new Int32Array(counts.length + 1);
     counts.forEach((count, b) => (first[b + 1] = first[b]! + count));
-    this.#disks = disks;
+    this.#draft = draft;
     this.#lists = new Sets(first);
     for (const s of shards) {
       for (let position = copies.first[s]!; position < copies.end[s]!; position++)
@@ -32,7 +32,7 @@ export class Holdings {
 
   /** Visits up to `most` positions of the broker that belong to the shard's resource, and as many of any resource. */
   sample(b: number, s: number, most: number, visit: (position: number) => void): void {
-    const { copies, cluster } = this.#disks;
+    const { copies, cluster } = this.#draft;
     const { first, end } = this.#lists;
     const r = cluster.shards.resourceOf[s]!;
     if (end[b]! - first[b]! > most) {
