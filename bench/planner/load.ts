@@ -45,7 +45,8 @@ for (const shards of [12, 100]) {
   for (const skew of [0.5, 0.8, 1]) {
     const input = new LayoutInput(snapshot(skewed(level, 'load', { skew, seed: 1 })));
     const targets = targetsOf(input);
-    const { made, ms } = timed(() => levelLoad(input, targets, input)!);
+    const proofs = { fewestMoves: null, fewestCopies: 0, leadersFit: false };
+    const { made, ms } = timed(() => levelLoad(input, targets, { places: input, proofs }).load!);
     const ratios = `${made.ratios.before.toFixed(2)} | ${made.ratios.after.toFixed(2)}`;
     console.log(`| ${shards}, ${skew} | ${ratios} | ${made.handedOver.size} | ${ms} ms |`);
   }

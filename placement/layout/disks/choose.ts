@@ -1,34 +1,24 @@
 // Chooses which shards move and where to, without making more copies than the counts need.
 // Example: b1 and b2 hold 199, 199, 1 and 1 GB each, and give two shards each to b3 and b4. All end with 200 GB.
 import { scoreOf } from '../../model/index.ts';
+import { Holdings } from '../rules/holdings.ts';
 import type { Disks } from './disks.ts';
 import { Exchanger, type Goal, type Offers } from './exchange.ts';
-import { Holdings } from '../rules/holdings.ts';
 
-/** A cluster with at most this many positions times brokers tries every second move, not a sample. */
-const MOST_FOR_ALL_MOVES = 600;
-/** For each moving copy: how many other destinations it tries, and how many partners at each. */
-const SAMPLE = { least: { destinations: 1, partners: 5 }, most: { destinations: 16, partners: 256 } };
+/**
+ * For each moving copy: how many other destinations it tries, how many partners at each, and how many of the fullest and
+ * emptiest brokers may give or take the partner instead. With few moving copies, that is every exchange of a small cluster.
+ */
+const SAMPLE = {
+  least: { destinations: 1, partners: 4, others: 0.4 },
+  most: { destinations: 16, partners: 256, others: 6 },
+};
 /** The pairs of moves that a round looks at, as far as `SAMPLE` allows. */
 const OFFERS_PER_ROUND = 10_000;
 /** A search looks at this many pairs of moves for each position, or at `least`. So its time is linear. */
-const OFFERS = { least: 120_000, perPosition: 2 };
+const OFFERS = { least: 400_000, perPosition: 2 };
 /** It ends sooner with a round that gains less than this part of what all have gained. */
 const LEAST_PART = 0.005;
-
-export function triesAllMoves({ copies, cluster }: Disks): boolean {
-  return !cluster.asLarge && copies.broker.length * cluster.brokers.open.length <= MOST_FOR_ALL_MOVES;
-}
-
-/** Offers every move of every copy. */
-export function allMoves({ copies, cluster, freeShards }: Disks): Offers {
-  return (offer) => {
-    for (const s of freeShards) {
-      for (let position = copies.first[s]!; position < copies.end[s]!; position++)
-        for (const b of cluster.brokers.open) offer(position, b);
-    }
-  };
-}
 
 /**
  * Exchanges the copies that move for others, while that lowers the goal.
@@ -41,54 +31,62 @@ export function chooseMovingCopies(
   isWorthALook: (position: number, to: number) => boolean,
 ): void {
   const exchanger = new Exchanger(disks, goal);
-  const isExact = triesAllMoves(disks);
   const mostOffers = Math.max(OFFERS.least, OFFERS.perPosition * disks.copies.broker.length);
   // Most copies stay where they are, so one list of them serves all rounds.
   const all = new Holdings(disks, disks.freeShards);
   for (let round = 0, gained = 0; exchanger.offers < mostOffers; round++) {
     const shards = disks.freeShards.filter((s) => disks.copies.beyond(s, disks.cluster.copies) > 0);
     const moving = new Holdings(disks, shards);
-    const { destinations, partners } = sampleFor(shards.length);
+    const { destinations, partners, others } = sampleFor(shards.length);
+    const byFullness = disks.byFullness();
+    const emptiest = byFullness.slice(0, others);
+    const fullest = byFullness.toReversed().slice(0, others);
     let gain = 0;
     const tryMove = (position: number, to: number): void => {
       const from = disks.copies.broker[position]!;
       const added = disks.copiesAdded(position, to);
-      if (added > 0 || !(isExact || isWorthALook(position, to))) return;
+      if (added > 0 || (others === 0 && !isWorthALook(position, to))) return;
       // Only a move that saves a copy can pay for that of a shard which stays so far.
-      const sampled: Offers = (offer) =>
-        (added < 0 ? all : moving).sample(to, disks.shardOf[position]!, partners, (other) =>
-          offer(other, from),
-        );
-      gain += exchanger.exchange(position, to, isExact ? allMoves(disks) : sampled);
+      const holdings = added < 0 ? all : moving;
+      const s = disks.shardOf[position]!;
+      const offers: Offers = (offer) => {
+        const visit = (giver: number, count: number, takers: readonly number[]): void => {
+          const offerAll = (other: number): void => takers.forEach((taker) => offer(other, taker));
+          holdings.sample(giver, s, count, offerAll);
+          holdings.largest(giver, count, offerAll);
+        };
+        visit(to, partners, [from]);
+        for (const giver of others === 0 ? [] : new Set([to, ...fullest]))
+          visit(giver, others, [from, ...emptiest]);
+      };
+      gain += exchanger.exchange(position, to, offers);
     };
     for (const s of shards) {
-      for (const to of destinationsOf(disks, s, { count: isExact ? Infinity : destinations, round }))
+      for (const to of destinationsOf(disks, s, { count: destinations, round, emptiest }))
         for (let position = disks.copies.first[s]!; position < disks.copies.end[s]!; position++)
           if (!disks.copies.has(s, to)) tryMove(position, to);
     }
     gained += gain;
-    if (gain <= (isExact ? 0 : gained * LEAST_PART)) return;
+    if (gain <= gained * LEAST_PART) return;
   }
 }
 
 function sampleFor(moving: number): typeof SAMPLE.least {
   const { least, most } = SAMPLE;
   const times = Math.max(1, Math.sqrt(OFFERS_PER_ROUND / (moving * least.destinations * least.partners)));
-  return {
-    destinations: Math.min(most.destinations, Math.floor(least.destinations * times)),
-    partners: Math.min(most.partners, Math.floor(least.partners * times)),
-  };
+  const count = (key: keyof typeof least): number => Math.min(most[key], Math.floor(least[key] * times));
+  return { destinations: count('destinations'), partners: count('partners'), others: count('others') };
 }
 
 /** The brokers that the shard is to leave, and some others. */
 function destinationsOf(
   { cluster, copies }: Disks,
   s: number,
-  { count, round }: { count: number; round: number },
+  { count, round, emptiest }: { count: number; round: number; emptiest: readonly number[] },
 ): number[] {
   const { open } = cluster.pool(s);
   const leaving = cluster.copies.of(s).filter((b) => !copies.has(s, b));
   if (count >= open.length) return [...new Set([...leaving, ...open])];
   for (let i = 0; i < count; i++) leaving.push(open[scoreOf(s * count + i, round << 24) % open.length]!);
-  return leaving;
+  return leaving.concat(emptiest);
 }

@@ -28,6 +28,12 @@ export class Disks extends Exchanges {
     return this.bytes[b]! / this.share[b]!;
   }
 
+  /** The open brokers that have a share, the emptiest first. */
+  byFullness(): number[] {
+    const brokers = this.cluster.brokers.open.filter((b) => this.share[b]! > 0);
+    return brokers.sort((a, b) => this.fullness(a) - this.fullness(b) || a - b);
+  }
+
   /** The highest `fullness`. */
   get fullest(): number {
     return this.share.reduce((most, own, b) => (own > 0 ? Math.max(most, this.fullness(b)) : most), 0);

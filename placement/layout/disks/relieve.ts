@@ -1,6 +1,5 @@
 // Under `sizeTolerance`: the fullest broker exchanges large copies for small ones, until every broker is within the limit.
 // Example: b1 holds 199 and 199 GB, and b2 1 and 1. They exchange one shard each, and end with 200 GB.
-import { allMoves, triesAllMoves } from './choose.ts';
 import type { Disks } from './disks.ts';
 import { Exchanger, type Goal, type Offers } from './exchange.ts';
 import { Holdings } from '../rules/holdings.ts';
@@ -16,18 +15,18 @@ const ENOUGH = 2;
 /** @param limit By broker: the most bytes that it should hold. */
 export function relieve(disks: Disks, goal: Goal, limit: Float64Array): void {
   const exchanger = new Exchanger(disks, goal);
-  const brokers = disks.cluster.brokers.open.filter((b) => disks.share[b]! > 0);
+  const { open } = disks.cluster.brokers;
   const isOver = (b: number): boolean => disks.bytes[b]! > limit[b]!;
   const sizeAt = (position: number): number => disks.sizes[disks.shardOf[position]!]!;
-  for (let round = 0, hasGained = true; hasGained && round < MOST_ROUNDS && brokers.some(isOver); round++) {
+  for (let round = 0, hasGained = true; hasGained && round < MOST_ROUNDS && open.some(isOver); round++) {
     const holdings = new Holdings(disks, disks.freeShards);
     /** By full broker: the copies that it has not tried yet, the largest last. */
     const untried = new Map(
-      brokers.filter(isOver).map((b) => [b, holdings.of(b).sort((x, y) => sizeAt(x) - sizeAt(y))]),
+      open.filter(isOver).map((b) => [b, holdings.of(b).sort((x, y) => sizeAt(x) - sizeAt(y))]),
     );
     hasGained = false;
     for (;;) {
-      brokers.sort((a, b) => disks.fullness(a) - disks.fullness(b) || a - b);
+      const brokers = disks.byFullness();
       const fullest = brokers.findLast((b) => isOver(b) && untried.has(b));
       if (fullest === undefined) break;
       const emptier = brokers.slice(0, brokers.indexOf(fullest));
@@ -54,7 +53,6 @@ function giveAway(
   { disks, exchanger, holdings }: { disks: Disks; exchanger: Exchanger; holdings: Holdings },
 ): boolean {
   const from = disks.copies.broker[position]!;
-  const isExact = triesAllMoves(disks);
   let searches = 0;
   for (const to of brokers) {
     // A broker that the shard's rules or zones rule out asks for no offers, and does not count.
@@ -62,7 +60,7 @@ function giveAway(
       searches++;
       holdings.sample(to, disks.shardOf[position]!, SAMPLE.partners, (other) => offer(other, from));
     };
-    if (exchanger.exchange(position, to, isExact ? allMoves(disks) : sampled) > 0) return true;
+    if (exchanger.exchange(position, to, sampled) > 0) return true;
     if (searches === SAMPLE.destinations) break;
   }
   return false;

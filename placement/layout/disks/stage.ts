@@ -6,6 +6,7 @@ import type { LayoutInput } from '../input/input.ts';
 import { leadersAmong } from '../rules/hand-overs.ts';
 import {
   compareObjectives,
+  copiesMade,
   leaderParts,
   leadersHaveCopies,
   objectiveOf,
@@ -16,7 +17,7 @@ import { withOtherCopies, type Stage } from '../stage.ts';
 import { chooseMovingCopies } from './choose.ts';
 import { Disks } from './disks.ts';
 import type { Goal } from './exchange.ts';
-import { levelled } from './level.ts';
+import { levelled, NEAR } from './level.ts';
 import { relieve } from './relieve.ts';
 import { bytesOn, byteShares } from './shares.ts';
 
@@ -24,8 +25,6 @@ import { bytesOn, byteShares } from './shares.ts';
 const SLACK = 0.02;
 /** One byte off a broker above its limit is worth this many bytes copied. So shards of nearly one size are not exchanged. */
 const WORTH_OF_RELIEF = 50;
-/** A cluster with more shards has enough choice among the exchanges that take no further hand-over. */
-const MOST_FOR_OTHER_LEADERS = 100;
 
 /** By broker, in bytes. */
 type Range = Readonly<Record<'least' | 'most', Float64Array>>;
@@ -33,31 +32,22 @@ type Range = Readonly<Record<'least' | 'most', Float64Array>>;
 /** Returns a layout with the same counts and as many copies, whose disks are more level. It is the given one if it finds none. */
 export const levelDisks: Stage = (cluster, targets, given) => {
   const counted = given.places;
-  if (!cluster.shards.hasSizes || counted.copies === cluster.copies) return given;
-  const kept = levelled(new Disks(cluster, targets, counted), { ignoresLeaders: false })[0]!;
-  const mayGain =
-    cluster.shards.count <= MOST_FOR_OTHER_LEADERS &&
-    !cluster.asLarge &&
-    !cluster.keepsLeaders &&
-    kept.fullest > 1 + SLACK;
+  if (!cluster.shards.hasSizes || copiesMade(cluster, targets, counted) === 0) return given;
+  const kept = levelled(new Disks(cluster, targets, counted), { ignoresLeaders: false });
+  const mayGain = !cluster.keepsLeaders && kept.fullest > 1 + NEAR;
   const disks = (mayGain ? withOtherLeaders(kept, counted) : null) ?? kept;
   return withOtherCopies(given, saveBytes(disks, rangeAround(disks)));
 };
 
-/** A small cluster has few shards to choose from, so it also tries those that take more hand-overs. */
+/** Also tries the exchanges that take more hand-overs, as where the fullest broker leads its large shards. */
 function withOtherLeaders(kept: Disks, counted: Places): Disks | null {
   const { cluster, targets } = kept;
-  const wanted = leaderParts(objectiveOf(cluster, targets, counted));
-  const withLeaders = ({ copies }: Places): Places | null => {
-    const places = { leader: leadersAmong(cluster, targets, copies), copies };
-    const order = compareObjectives(leaderParts(objectiveOf(cluster, targets, places)), wanted);
-    return order <= 0 && leadersHaveCopies(cluster, places) ? places : null;
-  };
-  for (const free of levelled(new Disks(cluster, targets, kept), { ignoresLeaders: true })) {
-    const places = free.fullest < kept.fullest - SLACK ? withLeaders(free) : null;
-    if (places !== null) return new Disks(cluster, targets, places);
-  }
-  return null;
+  const { copies, fullest } = levelled(new Disks(cluster, targets, kept), { ignoresLeaders: true });
+  if (fullest > kept.fullest - NEAR) return null;
+  const places = { leader: leadersAmong(cluster, targets, copies), copies };
+  const partsOf = (own: Places): number[] => leaderParts(objectiveOf(cluster, targets, own));
+  const isLevel = compareObjectives(partsOf(places), partsOf(counted)) <= 0;
+  return isLevel && leadersHaveCopies(cluster, places) ? new Disks(cluster, targets, places) : null;
 }
 
 /** By broker: the bytes with which it counts as about as level as it is now. */

@@ -34,6 +34,8 @@ export class Network {
   /** The table that small resources share, and the one whose cells it has. */
   readonly #shared: Table;
   #inShared = NONE;
+  /** Stands for the brokers, so that one join after another does not pick the same shards. */
+  readonly #salt: number;
   readonly #unused: number[] = [];
   #cells = 0;
   #open = NONE;
@@ -44,6 +46,7 @@ export class Network {
     this.problem = problem;
     this.width = groupOf.length;
     this.total = total;
+    this.#salt = total.reduce((salt, _, b) => salt ^ problem.score(0, b), 0);
     this.#shared = this.#newTable();
     this.cell = this.#shared.cell;
     this.count = this.#shared.count;
@@ -96,7 +99,7 @@ export class Network {
     const order: number[] = [];
     for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
       for (let position = first[s]!; position < end[s]!; position++) {
-        const at = (scoreOf(position, r) >>> 2) % (order.length + 1);
+        const at = (scoreOf(position, this.#salt) >>> 2) % (order.length + 1);
         order.push(at === order.length ? position : order[at]!);
         order[at] = position;
       }

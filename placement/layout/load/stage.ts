@@ -16,15 +16,13 @@
 // Reports use two figures. A broker's *bound* is the least that the busiest broker can have: 900 for all three. Its *fair
 // share* leaves out the hot shards and zones that other brokers must carry: 900, 130 and 130.
 //
-// `levelling.ts` has that loop, `group.ts` and `shares.ts` the shares, and `chains.ts` the search for a chain. A small group
-// of brokers tries every choice instead (`exhaustive.ts`). `leaderships.ts` knows which hand-overs are allowed, and
-// `levels.ts` computes the figures for reports.
+// `levelling.ts` has that loop, `group.ts` and `shares.ts` the shares, and `chains.ts` the search for a chain. `leaderships.ts`
+// knows which hand-overs are allowed, and `levels.ts` computes the figures for reports.
 import { LED, type LayoutInput } from '../input/input.ts';
 import { NONE } from '../input/sets.ts';
 import type { Places } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import type { Stage } from '../stage.ts';
-import { levelExhaustively } from './exhaustive.ts';
 import { Leaderships, lowersOnlyBusiest } from './leaderships.ts';
 import { Levelling } from './levelling.ts';
 import { aboveFairShare, limitOf, LoadTally, type LoadLevels } from './levels.ts';
@@ -79,9 +77,7 @@ function search(
 ): Leaderships {
   const groups = tally.groups();
   const state = new Leaderships(cluster, targets, counted, groups);
-  for (const { members } of groups)
-    if (cluster.asLarge || !levelExhaustively(state, members, limitOf(tolerance)))
-      new Levelling(state, members, tolerance).run();
+  for (const { members } of groups) new Levelling(state, members, tolerance).run();
   return state;
 }
 

@@ -32,29 +32,27 @@ export const beginWithCopies: Beginning = (attempts) => {
   return { places, nearest };
 };
 
-/** Returns whether the best copies are then proven to be the best for any leaders. */
-export function replaceCopiesByHandOvers(attempts: Attempts): boolean {
+export function replaceCopiesByHandOvers(attempts: Attempts): void {
   const { cluster, targets, best } = attempts;
-  if (best.copies === attempts.fewestCopies) return true;
+  if (best.copies === attempts.fewestCopies) return;
   const today = cluster.copies;
   if (defersBalance(cluster)) {
     if (!leadersHaveCopies(cluster, { ...best, copies: today })) attempts.attempt({ planned: today });
-    return false;
+    return;
   }
   const isLevel = copyParts(targets, objectiveOf(cluster, targets, best)).every((part) => part === 0);
-  if (isLevel && copiesMade(cluster, targets, best) === 0) return true;
+  if (isLevel && copiesMade(cluster, targets, best) === 0) return;
   let { leader } = best;
   for (let rounds = isSmall(cluster) ? ROUNDS.small : ROUNDS.large; rounds > 0; rounds--) {
     const copies = (attempts.fewestCopies = fewestCopies(attempts, leader));
-    if (!attempts.isBetter({ ...attempts.best, copies })) return true;
+    if (!attempts.isBetter({ ...attempts.best, copies })) return;
     const next = attempts.attempt({ planned: copies });
-    if (attempts.best.copies === copies) return true;
+    if (attempts.best.copies === copies) return;
     if (next.leader.every((b, s) => b === leader[s])) break;
     leader = next.leader;
   }
   // The fewest copies allow no level leaders. Today's may still be as good as any that do.
   attempts.attempt({ planned: today });
-  return false;
 }
 
 /** The most level copies, and of those the fewest. They include the given leaders where that costs nothing. */

@@ -3,6 +3,8 @@ import type { Draft } from './draft.ts';
 
 /** A prime. Positions this far apart belong to different resources. */
 const STRIDE = 1_000_003;
+/** A shard is large at this many times the mean size on its broker. */
+const LARGE = 5;
 
 /** Some positions of each broker, as they were when the lists were made. They are sorted, so those of a resource are together. */
 export class Holdings {
@@ -10,6 +12,8 @@ export class Holdings {
   readonly #lists: Sets;
   /** Counts the samples, so that each is another. */
   #turn = 0;
+  /** By broker: its positions that are far larger than most. */
+  readonly #large: (number[] | undefined)[] = [];
 
   /** @param shards Ascending. */
   constructor(draft: Draft, shards: readonly number[]) {
@@ -40,6 +44,20 @@ export class Holdings {
       this.#visit(from, this.#firstFrom(b, copies.first[cluster.shards.first[r + 1]!]!), most, visit);
     }
     this.#visit(first[b]!, end[b]!, most, visit);
+  }
+
+  /** Visits up to `most` of the broker's largest positions. A sample would miss a few large shards among many small ones. */
+  largest(b: number, most: number, visit: (position: number) => void): void {
+    const large = (this.#large[b] ??= this.#largeOn(b));
+    for (let i = 0; i < most && i < large.length; i++) visit(large[(this.#turn * most + i) % large.length]!);
+  }
+
+  #largeOn(b: number): number[] {
+    const { shardOf, cluster } = this.#draft;
+    const sizeAt = (position: number): number => cluster.shards.sizes[shardOf[position]!]!;
+    const own = this.of(b);
+    const mean = own.reduce((sum, position) => sum + sizeAt(position), 0) / own.length;
+    return own.filter((position) => sizeAt(position) > LARGE * mean);
   }
 
   #visit(from: number, to: number, most: number, visit: (position: number) => void): void {

@@ -12,7 +12,14 @@ import { defersBalance } from './whole-sets.ts';
 import { Spread } from './zones.ts';
 
 /** Exchanges to try. Beyond these limits the counts are large or sparse, and hashing spreads them well enough. */
-const MOST = { triesPerShard: 200, tries: 40_000, brokers: 256, rounds: 6, partners: 12 };
+const MOST = {
+  triesPerShard: 200,
+  tries: 40_000,
+  brokers: 256,
+  rounds: 6,
+  shardsPerRound: 4_000,
+  partners: 12,
+};
 /** Two brokers are tied if they share this part of the first one's shards, and this many more, above an even spread. */
 const TIED = { part: 0.04, shards: 2 };
 
@@ -84,15 +91,10 @@ export const evenPairs: Stage = (cluster, targets, given) => {
     before = exchanged;
     const copied = copiedIn(draft);
     const [all, moving] = [new Holdings(draft, draft.freeShards), new Holdings(draft, copied)];
-    for (const s of copied) {
+    for (const s of copied.filter((each) => scoreOf(each, round) % copied.length < MOST.shardsPerRound)) {
       for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
         const a = copies.broker[position]!;
-        if (
-          a === leader[s] ||
-          today.has(s, a) ||
-          !copies.of(s).some((b) => pairs.isTied(a, b) || pairs.isTied(b, a))
-        )
-          continue;
+        if (a === leader[s] || today.has(s, a)) continue;
         const { open } = cluster.pool(s);
         const others = [0, 1, 2].map((i) => open[scoreOf(position, 3 * round + i) % open.length]!);
         for (const b of [...today.of(s), ...others].filter((each) => draft.mayMove(position, each))) {
@@ -145,14 +147,12 @@ class Pairs {
     );
   }
 
-  isTied(a: number, b: number): boolean {
-    const { held, rate } = (this.#even ??= this.#evenSpread());
-    return this.#shared[a * this.#width + b]! > rate[a]! * held[b]! + TIED.part * held[a]! + TIED.shards;
-  }
-
   hasTies(): boolean {
     const { open } = this.#cluster.brokers;
-    return open.some((a) => open.some((b) => this.isTied(a, b)));
+    const { held, rate } = (this.#even ??= this.#evenSpread());
+    const isTied = (a: number, b: number): boolean =>
+      this.#shared[a * this.#width + b]! > rate[a]! * held[b]! + TIED.part * held[a]! + TIED.shards;
+    return open.some((a) => open.some((b) => isTied(a, b)));
   }
 
   /** A broker spreads its shards over the brokers of the other zones, in proportion to their copies. */

@@ -1,5 +1,5 @@
 // Joins the two flows. Each is exact for the other's result, so the search alternates between them. It begins with the
-// leaders that move least, replaces copies by hand-overs (`copies-first.ts`), and in a small cluster tries further
+// leaders that move least, replaces copies by hand-overs (`copies-first.ts`), and under caps tries further
 // leaders (`steering.ts`).
 import type { LayoutInput } from '../input/input.ts';
 import type { Proofs, Staged } from '../stage.ts';
@@ -7,8 +7,8 @@ import { Attempts } from './attempts.ts';
 import { fitsToday, misplacedAboveCaps, placeToday } from './caps.ts';
 import { beginWithCopies, replaceCopiesByHandOvers } from './copies-first.ts';
 import { isSmall } from './costs.ts';
-import { compareObjectives, copyParts, leadersMoved, objectiveOf, type Places } from './objective.ts';
-import { balanceCopies, completeSets, saveCopies } from './steering.ts';
+import { compareObjectives, copyParts, objectiveOf, type Places } from './objective.ts';
+import { completeSets, levelCopies } from './steering.ts';
 import type { Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';
 
@@ -37,26 +37,22 @@ function searchOnce(input: LayoutInput, targets: Targets): Found {
   const first = begin(input, targets);
   const cluster = fitsToday(input, first.best) ? input : placeToday(input, targets, first.best);
   const attempts = cluster === input ? first : begin(cluster, targets);
-  if (!cluster.keepsLeaders) improve(attempts);
+  if (!cluster.keepsLeaders) replaceCopiesByHandOvers(attempts);
+  if (!cluster.keepsLeaders && hasCaps(cluster, targets) && isSmall(cluster)) levelCopies(attempts);
   return { cluster, places: attempts.best, proofs: proofsOf(attempts) };
 }
 
 function begin(cluster: LayoutInput, targets: Targets): Attempts {
-  const hasCaps = targets.cap.some((most) => most < cluster.shards.count);
-  const isPlain = !hasCaps && !cluster.keepsLeaders && !defersBalance(cluster);
+  const isPlain = !hasCaps(cluster, targets) && !cluster.keepsLeaders && !defersBalance(cluster);
   // A large cluster has no time to choose copies for the leaders that move least, only to replace them.
   if (isPlain && !isSmall(cluster)) return new Attempts(cluster, targets, beginWithCopies);
   const attempts = new Attempts(cluster, targets);
-  if (hasCaps) completeSets(attempts);
+  if (hasCaps(cluster, targets)) completeSets(attempts);
   return attempts;
 }
 
-function improve(attempts: Attempts): void {
-  const { cluster, fewestMoves } = attempts;
-  const hasBestCopies = replaceCopiesByHandOvers(attempts);
-  if (!isSmall(cluster) || (hasBestCopies && leadersMoved(cluster, attempts.best) === fewestMoves)) return;
-  saveCopies(attempts);
-  balanceCopies(attempts);
+function hasCaps({ shards }: LayoutInput, { cap }: Targets): boolean {
+  return cap.some((most) => most < shards.count);
 }
 
 function proofsOf(attempts: Attempts): Proofs {

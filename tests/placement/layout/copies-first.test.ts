@@ -101,4 +101,22 @@ describe('a layout', () => {
       expect(made.leaderMoves, `seed ${seed}`).toBe(Math.min(...layouts.map(({ handOvers }) => handOvers)));
     }
   });
+
+  it(`of a large cluster is as level as brute force, with as few copies and nearly as few hand-overs (${scaled(80)} clusters, seed ${SEED})`, () => {
+    const handOvers = { made: 0, fewest: 0 };
+    for (let seed = SEED; seed < SEED + scaled(80); seed++) {
+      const sized = tinyCluster(seed);
+      const rows = { ...sized, assignments: sized.assignments.map(({ sizeBytes: _size, ...row }) => row) };
+      const { rank, layouts } = bestLayouts(rows);
+      const made = layout(rows, undefined, { asLarge: true });
+      const parts = copyParts(targetsOf(new LayoutInput(rows)), made.objective.after);
+      const fewest = Math.min(...layouts.map((each) => each.handOvers));
+      expect([...parts, made.copies], `seed ${seed}`).toEqual(rank);
+      expect(made.copiesLowerBound, `seed ${seed}`).toBeLessThanOrEqual(made.copies);
+      if (made.minimumLeaderMoves !== null) expect(made.leaderMoves, `seed ${seed}`).toBe(fewest);
+      handOvers.made += made.leaderMoves;
+      handOvers.fewest += fewest;
+    }
+    expect(handOvers.made).toBeLessThanOrEqual(1.02 * handOvers.fewest);
+  });
 });

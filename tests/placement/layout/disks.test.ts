@@ -75,6 +75,30 @@ describe('with sizes, the copies that move anyway', () => {
     for (const { id } of added) expect(made.bytes!.after[id]! / mean).toBeGreaterThan(0.97);
   });
 
+  it.each([1, 2, 3, 4, 5, 6])(
+    'take a few large shards among many small ones off the fullest brokers (seed %i)',
+    (seed) => {
+      const level = levelCluster({ brokers: 6, streams: 60 * seed, shards: 2 }, {}, { replicationFactor: 2 });
+      const unzoned = [...level.brokers, broker('n')].map((row) => ({ ...row, zone: null }));
+      // b1 has five large shards, b2 to b4 have three each, and the others none. The new broker must take two of b1's.
+      const left = new Map([
+        ['b1', 5],
+        ['b2', 3],
+        ['b3', 3],
+        ['b4', 3],
+      ]);
+      const assignments = level.assignments.map((row) => {
+        const isLarge = row.shard.endsWith('/0') && row.replicas.every((id) => (left.get(id) ?? 0) > 0);
+        if (isLarge) for (const id of row.replicas) left.set(id, left.get(id)! - 1);
+        return { ...row, sizeBytes: isLarge ? 100 * seed : 1 };
+      });
+      const made = layout(rowsOf({ ...level, brokers: unzoned, assignments }));
+      const small = Math.ceil((2 * assignments.length) / unzoned.length);
+      expect(made.copies).toBe(made.minimumCopies);
+      expect(Math.max(...endOf(made))).toBeLessThanOrEqual(300 * seed + small);
+    },
+  );
+
   it(`leave the fullest broker near the best that brute force finds (${scaled(60)} clusters, seed ${SEED})`, () => {
     const ratios = Array.from({ length: scaled(60) }, (_, i) => {
       const rows = tinyCluster(SEED + i);

@@ -4,13 +4,13 @@ import type { ClusterFile } from '../../../placement/index.ts';
 import { admit } from '../../../placement/layout/rules/admission.ts';
 import { LayoutInput, EMPTY, IDLE } from '../../../placement/layout/input/input.ts';
 import { chooseCopies } from '../../../placement/layout/rules/copies.ts';
-import { chooseLeaders } from '../../../placement/layout/rules/leaders.ts';
+import { chooseLeaders, NO_PENALTY } from '../../../placement/layout/rules/leaders.ts';
 import { outside } from '../../../placement/layout/input/shares.ts';
 import { targetsOf, type RoleShares, type Targets } from '../../../placement/layout/rules/targets.ts';
 import { isSmall } from '../../../placement/layout/rules/costs.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 import { randomCluster } from '../support/random-cluster.ts';
-import { resource, snapshot } from '../support/rows.ts';
+import { snapshot } from '../support/rows.ts';
 import { SEED } from '../support/seed.ts';
 
 /** Compares both flows with trying every possibility. Costs are written out here, from the README. */
@@ -39,11 +39,7 @@ interface Scene {
 }
 
 function sceneOf(file: ClusterFile, scored: boolean): Scene {
-  // Idle shards make the flow large enough to do without scores.
-  const padding = scored ? [] : [resource('z', 1_025)];
-  const start = new LayoutInput(snapshot({ ...file, resources: [...file.resources, ...padding] }));
-  const cluster = admit(start).admitted;
-  cluster.state.fill(IDLE, cluster.shards.first[file.resources.length]);
+  const cluster = admit(new LayoutInput(snapshot(file), undefined, { asLarge: !scored })).admitted;
   expect(isSmall(cluster)).toBe(scored);
   return {
     cluster,
@@ -111,14 +107,14 @@ function judgeLeaders(scene: Scene): void {
     ),
     cost,
   );
-  const leader = chooseLeaders(cluster, targets, () => 0);
+  const leader = chooseLeaders(cluster, targets, NO_PENALTY);
   expect(cost(counted.map((s) => [leader[s]!]))).toEqual(best);
 }
 
 function judgeCopies(scene: Scene): void {
   const { cluster, targets, counted } = scene;
   const { liveList, zone, zones, groupOf } = cluster.brokers;
-  const leader = chooseLeaders(cluster, targets, () => 0);
+  const leader = chooseLeaders(cluster, targets, NO_PENALTY);
   const rule = (s: number) => targets.zones[cluster.shards.resourceOf[s]!]!;
   const span = (set: readonly number[]): number => new Set(set.map((b) => zone[b])).size;
   const cost = (choice: Choice): number[] => {

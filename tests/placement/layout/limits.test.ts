@@ -136,15 +136,6 @@ describe('the known limits (docs/internals/solver.md)', () => {
     expect(copiesOf(file, runToRest(file))).toEqual({ made: 1, inVain: 1 });
   });
 
-  it('a shard keeps a zone that it gained while a broker was awaited, and another loses one for it', () => {
-    const ends: string[] = [];
-    trial(10_368, (start) => {
-      ends.push(endOf(start));
-      return runToRest(start).cluster;
-    });
-    expect(ends[0]).toBe('0000010');
-  });
-
   it('a copy that is made already changes which leader is cheapest half-way', () => {
     const file = cluster(brokers('b0', 'b1', 'b2', 'b3', 'b4'), [2, '23 32 23 23 23 23']);
     const starts = [1, 2, 3, 4].flatMap((maxConcurrentMoves) =>

@@ -9,7 +9,10 @@ const loads = new Map(valuesOf('t', [50, 30, 20, 0]));
 
 it.each([undefined, 'leaders'] as const)('levels load by the order of replicas, with --only %s', (only) => {
   const { end, summary, files } = planOf(PAIRS, { ...on('ab'), loads, only });
-  expect(end.map(([leader]) => leader)).toEqual([1, 2, 2, 1]);
+  expect([
+    [1, 2, 2, 1],
+    [2, 1, 1, 2],
+  ]).toContainEqual(end.map(([leader]) => leader));
   expect(summary).toMatchObject({
     before: { loadRatio: 1.6 },
     after: { loadRatio: 1 },
