@@ -8,7 +8,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
-import { compareEvents, measureEvent } from '../support/planner/events.ts';
+import { compareEvents, measureEvent, type Way } from '../support/planner/events.ts';
 import { LAYOUTS, type Layout } from '../support/planner/layouts.ts';
 import { measurePasses } from '../support/planner/passes.ts';
 import { printTables, type Measured } from '../support/planner/table.ts';
@@ -25,17 +25,18 @@ const { values } = parseArgs({
     stops: { type: 'string' },
     events: { type: 'boolean' },
     event: { type: 'string' },
+    way: { type: 'string' },
     release: { type: 'string' },
     shards: { type: 'string', default: '100000' },
   },
 });
 
-if (values.event !== undefined) await measureEvent(values.event, values.release!);
+if (values.event !== undefined) await measureEvent(values.event, values.release!, values.way as Way);
 else if (values.events === true) {
   const node = [...process.execArgv, `--max-old-space-size=${HEAP_MIB}`, import.meta.filename];
   await compareEvents(
     { match: new RegExp(values.match), shards: Number(values.shards), release: values.release },
-    (file, build) => [...node, '--event', file, '--release', build],
+    (file, build, way) => [...node, '--event', file, '--release', build, '--way', way],
   );
 } else if (values.passes !== undefined)
   await measurePasses(layoutOf(Number(values.passes)), new RegExp(values.match));

@@ -3,15 +3,16 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type * as Placement from '../../../placement/index.ts';
-import type { PlacementSnapshot, Resource } from '../../../placement/model/index.ts';
+import type { LayoutHeader, PlacementSnapshot, Resource } from '../../../placement/model/index.ts';
 import type * as Simulated from '../../../placement/what-if/index.ts';
 import { built, THIS_BUILD } from '../built.ts';
 import { brokersOf, NO_REPORTS, NOW_MS, placedBy, resourcesOf, withBroker } from './layouts.ts';
 import { emptyCluster } from './scenes.ts';
-import { timed } from './timing.ts';
 
-const ROUNDS = 3;
+const LATER_RUNS = 5;
+const SWEEP_MS = 200;
 
 interface Event {
   readonly name: string;
@@ -22,12 +23,18 @@ interface Event {
   readonly happen: (level: PlacementSnapshot) => PlacementSnapshot;
 }
 
+/** CPU seconds, and what the layout moves. */
 interface Cost {
-  readonly passSeconds: number;
-  readonly planSeconds: number;
+  /** The first in a process, which also pays for compiling the planner. */
+  readonly first: number;
+  /** The median of further ones. */
+  readonly later: number;
   readonly copies: number;
   readonly handOvers: number;
 }
+
+/** `pass` is what a leader does after an event, and `file` what `evenkeel plan -f` does after reading the file. */
+export type Way = 'pass' | 'file';
 
 const joining =
   (count: number): Event['happen'] =>
@@ -75,49 +82,75 @@ async function levelCluster(
 }
 
 /** Prints the cost of the event in a file as a line of JSON. It runs in a process of its own. */
-export async function measureEvent(file: string, build: string): Promise<void> {
+export async function measureEvent(file: string, build: string, way: Way): Promise<void> {
   const { Planner, planFile } = await built<typeof Placement>('placement/index.js', build);
   const { WhatIfCluster } = await built<typeof Simulated>('placement/what-if/index.js', build);
   const { layout: _none, ...rows } = JSON.parse(readFileSync(file, 'utf8')) as PlacementSnapshot;
-  const medianOf = (run: () => number): number =>
-    Array.from({ length: ROUNDS }, run).sort((a, b) => a - b)[ROUNDS >> 1]! / 1_000;
-  let moves = { copies: 0, handOvers: 0 };
-  const passSeconds = medianOf(() => {
-    const planner = new Planner(new WhatIfCluster(rows));
-    const { value, cpuMs } = timed(() => planner.pass(NOW_MS, NO_REPORTS));
-    moves = { copies: value.decided!.header.copies, handOvers: value.decided!.header.leaderMoves };
-    return cpuMs;
+  const cluster = way === 'pass' ? new WhatIfCluster(rows) : null;
+  const run = (): LayoutHeader =>
+    cluster === null
+      ? planFile({ ...rows, version: 1 }).layout!
+      : new Planner(cluster).pass(NOW_MS, NO_REPORTS).decided!.header;
+  globalThis.gc?.();
+  // The collector sweeps in other threads, whose time would count.
+  await sleep(SWEEP_MS);
+  const [first, ...later] = Array.from({ length: 1 + LATER_RUNS }, () => {
+    const before = process.cpuUsage();
+    const header = run();
+    const { user, system } = process.cpuUsage(before);
+    return { header, seconds: (user + system) / 1e6 };
   });
-  const planSeconds = medianOf(() => timed(() => planFile({ ...rows, version: 1 })).cpuMs);
-  console.log(JSON.stringify({ passSeconds, planSeconds, ...moves } satisfies Cost));
+  const median = later.map(({ seconds }) => seconds).sort((a, b) => a - b)[LATER_RUNS >> 1]!;
+  const { copies, leaderMoves: handOvers } = first!.header;
+  console.log(JSON.stringify({ first: first!.seconds, later: median, copies, handOvers } satisfies Cost));
 }
 
 /** @param run Returns the arguments of Node that call `measureEvent`. */
 export async function compareEvents(
   { match, shards, release }: { match: RegExp; shards: number; release: string | undefined },
-  run: (file: string, build: string) => readonly string[],
+  run: (file: string, build: string, way: Way) => readonly string[],
 ): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'evenkeel-bench-'));
   const file = join(directory, 'cluster.json');
-  const costIn = (build: string): Cost =>
-    JSON.parse(execFileSync(process.execPath, run(file, build), { encoding: 'utf8' })) as Cost;
+  const costsIn = (build: string, way: Way): Cost =>
+    JSON.parse(execFileSync(process.execPath, run(file, build, way), { encoding: 'utf8' })) as Cost;
+  const builds = release === undefined ? [THIS_BUILD] : [THIS_BUILD, release];
+  const print = (cells: readonly string[]): void => console.log(`| ${cells.join(' | ')} |`);
+  const titles = [
+    'first pass',
+    'later passes',
+    'first plan of a file',
+    'later plans',
+    'copies',
+    'hand-overs',
+  ];
   console.log(
-    '| event | a pass, CPU s | `planFile`, CPU s | copies | hand-overs |\n| --- | ---: | ---: | ---: | ---: |',
+    `CPU seconds${release === undefined ? '' : '; in brackets those of the other build, and the ratio'}`,
   );
+  print(['event', ...titles]);
+  print(['---', ...titles.map(() => '---:')]);
   try {
     for (const event of EVENTS.filter(({ name }) => match.test(name))) {
       writeFileSync(file, JSON.stringify(event.happen(await levelCluster(event, shards))));
-      const own = costIn(THIS_BUILD);
-      const other = release === undefined ? undefined : costIn(release);
-      const time = (key: keyof Cost): string =>
-        own[key].toFixed(2) +
-        (other ? ` (${other[key].toFixed(2)}, ${(other[key] / own[key]).toFixed(1)} times)` : '');
-      const count = (key: keyof Cost): string => `${own[key]}${other ? ` (${other[key]})` : ''}`;
-      console.log(
-        `| ${[event.name, time('passSeconds'), time('planSeconds'), count('copies'), count('handOvers')].join(' | ')} |`,
-      );
+      const [passes, files] = [
+        builds.map((build) => costsIn(build, 'pass')),
+        builds.map((build) => costsIn(build, 'file')),
+      ];
+      const times = [passes, files].flatMap((costs) => [timeText(costs, 'first'), timeText(costs, 'later')]);
+      print([event.name, ...times, countText(passes, 'copies'), countText(passes, 'handOvers')]);
     }
   } finally {
     rmSync(directory, { recursive: true });
   }
+}
+
+function timeText([own, other]: readonly Cost[], key: keyof Cost): string {
+  const seconds = own![key].toFixed(2);
+  return other === undefined
+    ? seconds
+    : `${seconds} (${other[key].toFixed(2)}, ${(other[key] / own![key]).toFixed(1)})`;
+}
+
+function countText([own, other]: readonly Cost[], key: keyof Cost): string {
+  return other === undefined ? String(own![key]) : `${own![key]} (${other[key]})`;
 }
