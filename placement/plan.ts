@@ -1,4 +1,4 @@
-import { levelsOf, reasons, type Reasons } from './layout/index.ts';
+import { levelsOf, reasons } from './layout/index.ts';
 import {
   compareShards,
   stopText,
@@ -38,9 +38,8 @@ export function plan(rows: PlacementSnapshot | OlderSnapshot, reports: Reports |
 /** `plan` for a cluster that has indexed the rows of the snapshot already. */
 export function planOf(cluster: Cluster, snapshot: PlacementSnapshot, reports: Reports): Plan {
   const pass = new Pass(cluster, snapshot.nowMs, reports);
-  const { result, queue, preview } = new Planner(pass.cluster).run(pass);
+  const { result, queue, preview, explainer } = new Planner(pass.cluster).run(pass);
   const { decided, steps, findings, hold, pending, nextDeadlineMs } = result;
-  let explainer: Reasons | undefined;
   const entries = [...pass.cluster.queue.lanes.flying, ...(preview?.queue ?? queue).list()];
   const moves = entries.map((entry): PlannedMove => {
     const { row, role, from, to, drops, reason, copied } = entry;
@@ -60,7 +59,7 @@ export function planOf(cluster: Cluster, snapshot: PlacementSnapshot, reports: R
     const stop = entry.index < 0 ? undefined : pass.stopped.by(entry);
     if (stop !== undefined) pass.wait(row, stopWait(stop), stopText(stop));
     if (state === 'awaits_approval') pass.wait(row, state, WAITS[state]);
-    return Object.assign(move, { state, why: (explainer ??= reasons(snapshot)).why(move) });
+    return Object.assign(move, { state, why: explainer().why(move) });
   });
   const waiting = [
     ...pass.waiting.values(),

@@ -93,7 +93,7 @@ export class Planner {
   }
 
   /**
-   * Like `pass`, and also returns the moves that are left.
+   * Like `pass`, and also returns the moves that are left, and their reasons.
    *
    * @internal
    */
@@ -101,6 +101,7 @@ export class Planner {
     readonly result: PassResult;
     readonly queue: MoveQueue;
     readonly preview: Replanned | null;
+    readonly explainer: () => Reasons;
   } {
     const { cluster } = pass;
     const vacant = vacancies(pass);
@@ -136,7 +137,7 @@ export class Planner {
       minimumLeaderMoves: events.length === 0 ? minimumLeft(pass, header, queue) : null,
       nextDeadlineMs: pass.nextDeadlineMs,
     };
-    return { result, queue, preview };
+    return { result, queue, preview, explainer: () => this.#explainer(pass) };
   }
 
   /**

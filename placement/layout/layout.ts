@@ -8,6 +8,7 @@ import {
 } from '../model/index.ts';
 import { levelDisks, sizeConflicts } from './disks/stage.ts';
 import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
+import type { Places } from './input/sets.ts';
 import type { LoadRatios } from './load/findings.ts';
 import { levelLoad } from './load/stage.ts';
 import { pricesOf, type Prices } from './price/price.ts';
@@ -22,7 +23,7 @@ import { admit, type AdmissionResult } from './rules/admission.ts';
 import { fitsInTheEnd, misplacedAboveCaps } from './rules/caps.ts';
 import { touchedShards } from './rules/classes.ts';
 import { fitLeaders } from './rules/hand-overs.ts';
-import { compareObjectives, objectiveOf, type Places } from './rules/objective.ts';
+import { compareObjectives, objectiveOf } from './rules/objective.ts';
 import { evenPairs, spreadNewShards } from './rules/pairs.ts';
 import { search } from './rules/search.ts';
 import { memoized, targetsOf } from './rules/targets.ts';

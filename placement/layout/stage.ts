@@ -1,7 +1,7 @@
 import type { Cost } from '../model/index.ts';
 import type { LayoutInput } from './input/input.ts';
+import type { Places } from './input/sets.ts';
 import type { LoadFindings } from './load/findings.ts';
-import type { Places } from './rules/objective.ts';
 import type { Targets } from './rules/targets.ts';
 
 /** What is known about all layouts that are as level as the one in hand. */

@@ -107,6 +107,11 @@ export const FEATURES = {
     enables: 'workers that keep their shards when they return from a silence',
     changes: 'the entry that declares a broker gone may also declare a worker `live` again',
   },
+  byteShares: {
+    since: 5,
+    enables: '`sizeTolerance` in uneven zones and under caps',
+    changes: "a broker's share of bytes follows from its share of copies, and not from its weight alone",
+  },
   containment: {
     since: 5,
     enables: 'parked shards, trials of releases, and failures that count against nobody',

@@ -1,8 +1,8 @@
 // The bytes on every broker while copies are exchanged.
 // Example: b1 hands b3 a shard of 1 GB. Handing over one of 199 GB of the same stream instead keeps every count and zone.
 import type { LayoutInput } from '../input/input.ts';
+import type { Places } from '../input/sets.ts';
 import { Exchanges } from '../rules/exchanges.ts';
-import type { Places } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { bytesOn, byteShares } from './shares.ts';
 

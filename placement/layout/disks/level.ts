@@ -6,7 +6,7 @@ import { Disks } from './disks.ts';
 
 /** Two brokers, or two results, whose fullness differs by less are equally level. */
 const SAME = 0.004;
-/** A fullest broker that is no further above its share than this part of it needs no second search. */
+/** A fullest broker that is at most this part of its share above it needs no second search. */
 export const NEAR = 0.04;
 /** How many times as much the bytes of the fullest brokers cost in a further search, and how many of those there may be. */
 const PUSH = { times: 8, most: 4 };

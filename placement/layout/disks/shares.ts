@@ -1,9 +1,9 @@
+import { hasFeature } from '../../model/index.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { BrokerTable } from '../input/brokers.ts';
 import type { Sets } from '../input/sets.ts';
 import type { Shares } from '../input/shares.ts';
 import type { Targets } from '../rules/targets.ts';
-import type { ZoneLimits } from '../rules/zones.ts';
 
 /** Returns by broker the bytes of its copies. */
 export function bytesOn({ brokers }: LayoutInput, copies: Sets, sizes: Float64Array): Float64Array {
@@ -21,10 +21,16 @@ export function bytesOn({ brokers }: LayoutInput, copies: Sets, sizes: Float64Ar
  */
 export function byteShares(cluster: LayoutInput, targets: Targets, copies: Sets): Float64Array {
   const { brokers, shards, pools, state } = cluster;
-  const kinds = new Map<ZoneLimits, { bytes: number; held: Int32Array; resources: Map<Shares, number> }>();
-  pools.forEach(({ takes }, r) => {
-    const rule = targets.zones[r]!;
-    if (!kinds.has(rule)) kinds.set(rule, { bytes: 0, held: brokers.counts(), resources: new Map() });
+  // A leader that divides by weight alone would move back what this one has moved.
+  const isByWeight = !hasFeature(cluster.snapshot, 'byteShares');
+  const kinds = new Map<
+    object,
+    { pool: BrokerTable; bytes: number; held: Int32Array; resources: Map<Shares, number> }
+  >();
+  pools.forEach((pool, r) => {
+    const { takes } = pool;
+    const rule = isByWeight ? pool : targets.zones[r]!;
+    if (!kinds.has(rule)) kinds.set(rule, { pool, bytes: 0, held: brokers.counts(), resources: new Map() });
     const kind = kinds.get(rule)!;
     const { sizes } = shards;
     for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
@@ -38,12 +44,14 @@ export function byteShares(cluster: LayoutInput, targets: Targets, copies: Sets)
     kind.resources.set(own, (kind.resources.get(own) ?? 0) + 1);
   });
   const shares = new Float64Array(brokers.nowhere + 1);
-  for (const { bytes, held, resources } of kinds.values()) {
+  for (const { pool, bytes, held, resources } of kinds.values()) {
     const due = shares.map(
       (_, b) =>
         brokers.takes[b]! * [...resources].reduce((sum, [{ exact }, times]) => sum + times * exact[b]!, 0),
     );
-    const parts = withinReach(brokers, due, held);
+    const parts = isByWeight
+      ? due.map((_, b) => (pool.takes[b] === 1 && brokers.cap[b]! > 0 ? brokers.weight[b]! : 0))
+      : withinReach(brokers, due, held);
     const all = parts.reduce((sum, part) => sum + part, 0);
     if (all > 0) parts.forEach((part, b) => (shares[b]! += (bytes * part) / all));
   }

@@ -3,6 +3,7 @@
 // Example: a new broker gets 3 of 6 shards with 900, 700, 500, 30, 20 and 10 GB. It gets 930 GB, not the smallest 60.
 import type { Cost, RuleConflict } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
+import type { Places } from '../input/sets.ts';
 import { leadersAmong } from '../rules/hand-overs.ts';
 import {
   compareObjectives,
@@ -10,7 +11,6 @@ import {
   leaderParts,
   leadersHaveCopies,
   objectiveOf,
-  type Places,
 } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { withOtherCopies, type Stage } from '../stage.ts';

@@ -1,6 +1,12 @@
 /** Stands for "no broker", "no shard" or "no position". Real indices are 0 or more. */
 export const NONE = -1;
 
+/** The leader, or NONE, and the copies of every shard. */
+export interface Places {
+  readonly leader: Int32Array;
+  readonly copies: Sets;
+}
+
 /** By `Sets.first`, which clones share. */
 const SHARDS_BY_POSITION = new WeakMap<Int32Array, Int32Array>();
 

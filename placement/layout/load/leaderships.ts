@@ -1,8 +1,7 @@
 import { hasFeature } from '../../model/index.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, LED, type LayoutInput } from '../input/input.ts';
-import { NONE, Sets } from '../input/sets.ts';
-import type { Places } from '../rules/objective.ts';
+import { NONE, Sets, type Places } from '../input/sets.ts';
 import type { Targets } from '../rules/targets.ts';
 import type { LoadGroup } from './levels.ts';
 import type { PoolLoad } from './shares.ts';

@@ -19,8 +19,7 @@
 // `levelling.ts` has that loop, `group.ts` and `shares.ts` the shares, and `chains.ts` the search for a chain. `leaderships.ts`
 // knows which hand-overs are allowed, and `levels.ts` computes the figures for reports.
 import { LED, type LayoutInput } from '../input/input.ts';
-import { NONE } from '../input/sets.ts';
-import type { Places } from '../rules/objective.ts';
+import { NONE, type Places } from '../input/sets.ts';
 import type { Targets } from '../rules/targets.ts';
 import type { Stage } from '../stage.ts';
 import { Leaderships, lowersOnlyBusiest } from './leaderships.ts';

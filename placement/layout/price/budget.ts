@@ -3,10 +3,10 @@
 // Example: a drain needs 30 copies, and levelling 492 more. A budget of 100 leaves 70 for the most uneven resources.
 import { isOutdated, type Cost } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
-import { NONE } from '../input/sets.ts';
+import { NONE, type Places } from '../input/sets.ts';
 import type { Draft } from '../rules/draft.ts';
 import { leadersAmong } from '../rules/hand-overs.ts';
-import { compareObjectives, copyParts, madeOf, type Places } from '../rules/objective.ts';
+import { compareObjectives, copyParts, madeOf } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { withoutOptional, type CopyMove } from './optional.ts';
 

@@ -2,10 +2,10 @@
 // Example: a shard on b1, b2 and the draining b3 is to end on b1, b4 and b5. One of the two copies replaces b3's. The
 // other takes the place of b2's, and is optional.
 import { IDLE, type LayoutInput } from '../input/input.ts';
-import type { Sets } from '../input/sets.ts';
+import type { Places, Sets } from '../input/sets.ts';
 import { touchedShards } from '../rules/classes.ts';
 import { Draft } from '../rules/draft.ts';
-import { compareObjectives, copyParts, madeOf, type Places } from '../rules/objective.ts';
+import { compareObjectives, copyParts, madeOf } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 
 /** The move of one copy, as a position of a draft and its destination. */

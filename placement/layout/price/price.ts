@@ -11,10 +11,10 @@ import {
 import { bytesOn } from '../disks/shares.ts';
 import { RANK } from '../input/brokers.ts';
 import type { LayoutInput } from '../input/input.ts';
-import { Sets } from '../input/sets.ts';
+import { Sets, type Places } from '../input/sets.ts';
 import type { FinalPlaces } from '../report/figures.ts';
 import { Balance, spreadOf } from '../report/levels.ts';
-import { madeOf, type Places } from '../rules/objective.ts';
+import { madeOf } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { Spread } from '../rules/zones.ts';
 import { couldStay, withoutOptional } from './optional.ts';

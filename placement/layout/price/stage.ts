@@ -2,7 +2,8 @@
 // Example: a join needs 100 copies, and the budget is 120. The other 20 may relieve the fullest broker.
 import { storedBytes, type Cost } from '../../model/index.ts';
 import { relieveDisks } from '../disks/stage.ts';
-import { bytesCopied, copiesMade, type Places } from '../rules/objective.ts';
+import type { Places } from '../input/sets.ts';
+import { bytesCopied, copiesMade } from '../rules/objective.ts';
 import { defersBalance } from '../rules/whole-sets.ts';
 import { withOtherCopies, type Stage } from '../stage.ts';
 import { budgetOf, costOf, isWithin, less, NO_BUDGET, withinBudget } from './budget.ts';

@@ -2,9 +2,8 @@ import type { AimRow, Reason } from '../../model/index.ts';
 import { RANK } from '../input/brokers.ts';
 import { EMPTY, IDLE, LED, type LayoutInput } from '../input/input.ts';
 import type { FinalPlaces } from './figures.ts';
-import type { Places } from '../rules/objective.ts';
 import { levelPromotions } from '../rules/promotions.ts';
-import { NONE } from '../input/sets.ts';
+import { NONE, type Places } from '../input/sets.ts';
 import type { Targets } from '../rules/targets.ts';
 import { Spread } from '../rules/zones.ts';
 

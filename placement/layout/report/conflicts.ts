@@ -11,8 +11,7 @@ import { EPSILON, rounded, type Shares } from '../input/shares.ts';
 import type { Targets } from '../rules/targets.ts';
 import { copyParts, zoneRule, type ZoneRule } from '../rules/zones.ts';
 import type { WaitList } from '../rules/admission.ts';
-import type { Places } from '../rules/objective.ts';
-import { NONE } from '../input/sets.ts';
+import { NONE, type Places } from '../input/sets.ts';
 
 const floor = (x: number): number => Math.floor(x + EPSILON);
 const ceiling = (x: number): number => Math.ceil(x - EPSILON);

@@ -1,10 +1,10 @@
 import { hasLevelLeaders, type Objective } from '../../model/index.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { fewestLeaderMoves } from '../rules/leaders.ts';
-import { copiesMade, leadersMoved, madeOf, type Places } from '../rules/objective.ts';
+import { copiesMade, leadersMoved, madeOf } from '../rules/objective.ts';
 import type { Proofs } from '../stage.ts';
 import { Spread } from '../rules/zones.ts';
-import { NONE } from '../input/sets.ts';
+import { NONE, type Places } from '../input/sets.ts';
 import type { Shares } from '../input/shares.ts';
 import type { Targets } from '../rules/targets.ts';
 

@@ -1,8 +1,8 @@
 import { hasWorkerLabel, type UnspreadRow } from '../../model/index.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
+import type { Places } from '../input/sets.ts';
 import type { WaitList } from '../rules/admission.ts';
-import type { Places } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { spanOf, Spread } from '../rules/zones.ts';
 import type { FinalPlaces } from './figures.ts';

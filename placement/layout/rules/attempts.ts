@@ -1,7 +1,7 @@
 // Runs both flows on given terms, and keeps the best result so far.
 // Example: the first attempt makes 2 copies and 1 hand-over, and the next, just as level, 0 and 2. The second is kept.
 import type { LayoutInput } from '../input/input.ts';
-import { NONE, type Sets } from '../input/sets.ts';
+import { NONE, type Places, type Sets } from '../input/sets.ts';
 import { chooseWithinCaps, fitsToday } from './caps.ts';
 import { rememberedCopies, type ChooseCopies } from './copies.ts';
 import { NO_PENALTY, type Penalty } from './leaders.ts';
@@ -13,7 +13,6 @@ import {
   leadersHaveCopies,
   leadersMoved,
   objectiveOf,
-  type Places,
 } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';

@@ -3,8 +3,7 @@
 // position of the leader. After a drain, the 3,000 shards of that broker are in none, and only they are read one by one.
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { LED, type LayoutInput } from '../input/input.ts';
-import { NONE } from '../input/sets.ts';
-import type { Places } from './objective.ts';
+import { NONE, type Places } from '../input/sets.ts';
 import { spanOf, Spread, type ZoneLimits } from './zones.ts';
 
 /**
@@ -20,7 +19,7 @@ export interface Classes {
   readonly mayDouble: Uint8Array;
 }
 
-/** Larger numbers are slow as keys. A shard that needs one is on so many zones that few others are like it. */
+/** Larger numbers are slow as keys. A shard that needs one spans many zones, and few others are like it. */
 const MOST_KEY = 2 ** 30;
 
 /** The classes of resources with the same pool, zone rule and durability. */
@@ -54,7 +53,7 @@ export function classesOf(cluster: LayoutInput, zones: readonly ZoneLimits[]): C
       const isWhole =
         state[s] === LED &&
         marked[s] === 0 &&
-        end[s]! - first[s]! === replicationFactor &&
+        replicationFactor === end[s]! - first[s]! &&
         replicationFactor === zones[r]!.factor;
       let key = isWhole ? copies.positionOf(s, leader[s]!) - first[s]! + 1 : 0;
       for (let position = first[s]!; key > 0 && position < end[s]!; position++) {

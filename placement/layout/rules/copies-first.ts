@@ -6,13 +6,12 @@ import { objectiveList } from '../../model/index.ts';
 import { RANK } from '../input/brokers.ts';
 import type { Sets } from '../input/sets.ts';
 import type { Attempts, Beginning } from './attempts.ts';
-import { isSmall } from './costs.ts';
 import { chooseLeaders } from './leaders.ts';
 import { copiesMade, copyParts, leadersHaveCopies, objectiveOf } from './objective.ts';
 import { defersBalance } from './whole-sets.ts';
 
-/** How often the flows alternate while some leader lacks one of the fewest copies. */
-const ROUNDS = { small: 6, large: 2 };
+/** How often the flows alternate while some leader lacks one of the fewest copies, and how often in a row in vain. */
+const ROUNDS = { most: 6, misses: 2 };
 
 /** The beginning of a large cluster without caps. New shards keep their leaders, which makes their flow much faster. */
 export const beginWithCopies: Beginning = (attempts) => {
@@ -43,12 +42,13 @@ export function replaceCopiesByHandOvers(attempts: Attempts): void {
   const isLevel = copyParts(targets, objectiveOf(cluster, targets, best)).every((part) => part === 0);
   if (isLevel && copiesMade(cluster, targets, best) === 0) return;
   let { leader } = best;
-  for (let rounds = isSmall(cluster) ? ROUNDS.small : ROUNDS.large; rounds > 0; rounds--) {
+  for (let rounds = 0, misses = 0; rounds < ROUNDS.most && misses < ROUNDS.misses; rounds++) {
     const copies = (attempts.fewestCopies = fewestCopies(attempts, leader));
     if (!attempts.isBetter({ ...attempts.best, copies })) return;
     const next = attempts.attempt({ planned: copies });
     if (attempts.best.copies === copies) return;
     if (next.leader.every((b, s) => b === leader[s])) break;
+    misses = attempts.best === next ? 0 : misses + 1;
     leader = next.leader;
   }
   // The fewest copies allow no level leaders. Today's may still be as good as any that do.

@@ -1,10 +1,10 @@
 // A layout that is changed one copy or leader at a time, and always knows what the changes have cost.
 // Example: b1 and b2 have 2 copies each, as they should. After a copy has moved from b1 to b2, `change.copyTotals` is 2.
 import { IDLE, type LayoutInput } from '../input/input.ts';
-import { NONE, Sets } from '../input/sets.ts';
+import { NONE, Sets, type Places } from '../input/sets.ts';
 import { leaderStep, squaredStep, type Shares } from '../input/shares.ts';
 import { touchedShards } from './classes.ts';
-import { staysWith, type Places } from './objective.ts';
+import { staysWith } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { Spread } from './zones.ts';
 

@@ -1,9 +1,8 @@
 // The rules that an exchange of copies must keep, whatever it is for.
 // Example: b1 hands b3 one shard. Handing over another of the same stream instead keeps every count and zone.
 import { LED, type LayoutInput } from '../input/input.ts';
-import { NONE } from '../input/sets.ts';
+import { NONE, type Places } from '../input/sets.ts';
 import { Draft } from './draft.ts';
-import type { Places } from './objective.ts';
 import type { Targets } from './targets.ts';
 
 export class Exchanges extends Draft {

@@ -2,10 +2,10 @@
 // Example: the search has chosen a copy for b4 of a shard that b1 leads. b1 hands that shard to b4 directly, where
 // the earlier leaders went by way of b2.
 import type { LayoutInput } from '../input/input.ts';
-import type { Sets } from '../input/sets.ts';
+import type { Places, Sets } from '../input/sets.ts';
 import type { Stage, Staged } from '../stage.ts';
 import { chooseLeaders, NO_PENALTY } from './leaders.ts';
-import { compareObjectives, leaderParts, leadersMoved, objectiveOf, type Places } from './objective.ts';
+import { compareObjectives, leaderParts, leadersMoved, objectiveOf } from './objective.ts';
 import type { Targets } from './targets.ts';
 
 /** The most level leaders among the copies, and of those the ones that move least. */

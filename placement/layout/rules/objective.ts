@@ -2,17 +2,11 @@
 // Example: three brokers lead 4, 1 and 1 shards of a resource. Each should lead 2, so `leadersPerResource` is 2 + 1 + 1.
 import type { Objective } from '../../model/index.ts';
 import { EMPTY, IDLE, type LayoutInput } from '../input/input.ts';
-import { NONE, type Sets } from '../input/sets.ts';
+import { NONE, type Places, type Sets } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
 import { touchedShards } from './classes.ts';
 import type { Targets } from './targets.ts';
 import { Spread } from './zones.ts';
-
-/** The leader, or NONE, and the copies of every shard. */
-export interface Places {
-  readonly leader: Int32Array;
-  readonly copies: Sets;
-}
 
 export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Places): Objective {
   const { brokers, shards, state } = cluster;

@@ -2,11 +2,12 @@
 // Example: new shards on b1+b2, b1+b2, b3+b4 and b3+b4 exchange followers, and end on b1+b2, b1+b4, b3+b2 and b3+b4.
 import { scoreOf } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
+import type { Places } from '../input/sets.ts';
 import { withOtherCopies, type Stage } from '../stage.ts';
 import { touchedShards } from './classes.ts';
 import { Exchanges } from './exchanges.ts';
 import { Holdings } from './holdings.ts';
-import { madeOf, type Places } from './objective.ts';
+import { madeOf } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { defersBalance } from './whole-sets.ts';
 import { Spread } from './zones.ts';
@@ -22,6 +23,8 @@ const MOST = {
 };
 /** Two brokers are tied if they share this part of the first one's shards, and this many more, above an even spread. */
 const TIED = { part: 0.04, shards: 2 };
+/** The search ends with a round that makes less than this part of all its exchanges. */
+const LEAST_PART = 0.2;
 
 /** Exchanges followers between new shards of a resource, in `copies`. */
 export function spreadNewShards(cluster: LayoutInput, targets: Targets, places: Places): void {
@@ -87,8 +90,8 @@ export const evenPairs: Stage = (cluster, targets, given) => {
     return false;
   };
   let exchanged = 0;
-  for (let round = 0, before = -1; round < MOST.rounds && exchanged > before && pairs.hasTies(); round++) {
-    before = exchanged;
+  for (let round = 0; round < MOST.rounds && pairs.hasTies(); round++) {
+    const before = exchanged;
     const copied = copiedIn(draft);
     const [all, moving] = [new Holdings(draft, draft.freeShards), new Holdings(draft, copied)];
     for (const s of copied.filter((each) => scoreOf(each, round) % copied.length < MOST.shardsPerRound)) {
@@ -104,6 +107,7 @@ export const evenPairs: Stage = (cluster, targets, given) => {
         }
       }
     }
+    if (exchanged - before <= exchanged * LEAST_PART) break;
   }
   return exchanged === 0 ? given : withOtherCopies(given, { leader, copies });
 };

@@ -2,12 +2,13 @@
 // leaders that move least, replaces copies by hand-overs (`copies-first.ts`), and under caps tries further
 // leaders (`steering.ts`).
 import type { LayoutInput } from '../input/input.ts';
+import type { Places } from '../input/sets.ts';
 import type { Proofs, Staged } from '../stage.ts';
 import { Attempts } from './attempts.ts';
 import { fitsToday, misplacedAboveCaps, placeToday } from './caps.ts';
 import { beginWithCopies, replaceCopiesByHandOvers } from './copies-first.ts';
 import { isSmall } from './costs.ts';
-import { compareObjectives, copyParts, objectiveOf, type Places } from './objective.ts';
+import { compareObjectives, copyParts, objectiveOf } from './objective.ts';
 import { completeSets, levelCopies } from './steering.ts';
 import type { Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';

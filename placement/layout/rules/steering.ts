@@ -2,11 +2,11 @@
 // Example: b1 has room for one copy, and only it can complete the set of shard 1. Leading shard 2 would take that room. A flow
 // of copies that may ignore leaders shows this, and b1 leads shard 1 instead.
 import { IDLE, type LayoutInput } from '../input/input.ts';
-import { NONE } from '../input/sets.ts';
+import { NONE, type Places } from '../input/sets.ts';
 import type { Attempts } from './attempts.ts';
 import { capsAlone, fitsInTheEnd } from './caps.ts';
 import type { CopyTerms } from './copies.ts';
-import { copyParts, objectiveOf, type Places } from './objective.ts';
+import { copyParts, objectiveOf } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { onlyWaits } from './whole-sets.ts';
 

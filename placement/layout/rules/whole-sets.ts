@@ -3,8 +3,7 @@
 // Until then only the copies that leaders, drains and short sets need are made.
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { touchedShards } from './classes.ts';
-import type { Places } from './objective.ts';
-import type { Sets } from '../input/sets.ts';
+import type { Places, Sets } from '../input/sets.ts';
 import type { Targets } from './targets.ts';
 
 /** Whether copies that only serve balance wait for a broker that is away. */

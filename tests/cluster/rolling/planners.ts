@@ -25,11 +25,16 @@ function randomCluster(dice: Dice): placement.ClusterFile {
 }
 
 /** Gives every shard a size and a load, a few of them far above the others. */
-function measured(file: placement.ClusterFile, dice: Dice): placement.ClusterFile {
+function measured(file: placement.ClusterFile, dice: Dice, clusterVersion: number): placement.ClusterFile {
   const skewed = (): number => Math.round(100_000 / (1 + dice.below(40)));
   return {
     ...file,
-    policy: { ...file.policy, loadTolerance: [null, 5, 20][dice.below(3)]! },
+    policy: {
+      ...file.policy,
+      loadTolerance: [null, 5, 20][dice.below(3)]!,
+      ...(hasFeature({ clusterVersion }, 'prices') &&
+        dice.below(2) === 0 && { sizeTolerance: 10, loadTolerance: null }),
+    },
     assignments: file.assignments.map((row) => ({ ...row, sizeBytes: skewed(), load: skewed() })),
   };
 }
@@ -68,12 +73,14 @@ export function testPlannersBeside(name: Release, clusterVersion: number): void 
         const dice = new Dice(seed);
         const placed = endOf(ours(randomCluster(dice), []));
         const start =
-          hasFeature({ clusterVersion }, 'measures') && seed % 3 > 0 ? measured(placed, dice) : placed;
+          hasFeature({ clusterVersion }, 'measures') && seed % 3 > 0
+            ? measured(placed, dice, clusterVersion)
+            : placed;
         const events = [CHANGES[dice.below(CHANGES.length)]!, REBALANCE];
         const [first, second] = seed % 2 === 0 ? [ours, theirs] : [theirs, ours];
         const continued = second(endOf(first(start, events)), [REBALANCE]);
-        // Both searches for load are local, so either may find more. By counts, only the later release can improve.
-        if (second === theirs)
+        // The searches for load and bytes are local, so either release may find more. By counts, only the later one can.
+        if (second === theirs && (start.policy.sizeTolerance ?? null) === null)
           expect(
             movesOf(continued).filter(({ reason }) => reason !== 'load'),
             `seed ${seed}`,

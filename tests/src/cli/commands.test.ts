@@ -159,6 +159,7 @@ copies        4   2   3
 
 leader spread: 2 at most per resource, 1 in total
 copy spread: 2 at most per resource, 2 in total
+worst pair: b1 and b3 share 3 of 3 shards (100 %)
 `,
     ],
     [
