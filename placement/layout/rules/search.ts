@@ -9,7 +9,7 @@ import { fitsToday, misplacedAboveCaps, placeToday } from './caps.ts';
 import { beginWithCopies, replaceCopiesByHandOvers } from './copies-first.ts';
 import { isSmall } from './costs.ts';
 import { compareObjectives, copyParts, objectiveOf } from './objective.ts';
-import { completeSets, levelCopies } from './steering.ts';
+import { balanceCopies, completeSets, saveCopies } from './steering.ts';
 import type { Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';
 
@@ -39,7 +39,10 @@ function searchOnce(input: LayoutInput, targets: Targets): Found {
   const cluster = fitsToday(input, first.best) ? input : placeToday(input, targets, first.best);
   const attempts = cluster === input ? first : begin(cluster, targets);
   if (!cluster.keepsLeaders) replaceCopiesByHandOvers(attempts);
-  if (!cluster.keepsLeaders && hasCaps(cluster, targets) && isSmall(cluster)) levelCopies(attempts);
+  if (!cluster.keepsLeaders && hasCaps(cluster, targets) && isSmall(cluster)) {
+    saveCopies(attempts);
+    balanceCopies(attempts);
+  }
   return { cluster, places: attempts.best, proofs: proofsOf(attempts) };
 }
 
