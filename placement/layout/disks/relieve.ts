@@ -6,6 +6,8 @@ import { Holdings } from '../rules/holdings.ts';
 
 /** For each copy of a full broker: at how many of the emptiest brokers it looks for a partner, and among how many. */
 const SAMPLE = { destinations: 4, partners: 32 };
+/** If that finds nothing, the partner may also come from one of the emptiest brokers, or go there. */
+const THIRD = { brokers: 8, partners: 12 };
 /** A full broker gives up after this many of its copies in a row have found no partner. */
 const MOST_MISSES = 64;
 const MOST_ROUNDS = 8;
@@ -37,8 +39,10 @@ export function relieve(disks: Disks, goal: Goal, limit: Float64Array): void {
         const enough = ENOUGH * (disks.bytes[fullest]! - limit[fullest]!);
         const tooSmall = own.findLastIndex((position) => sizeAt(position) < enough);
         const position = own.splice(Math.min(tooSmall + 1, own.length - 1), 1)[0]!;
-        if (disks.copies.broker[position] === fullest)
-          hasExchanged = giveAway(position, emptier, { disks, exchanger, holdings });
+        if (disks.copies.broker[position] !== fullest) continue;
+        hasExchanged = [[], emptier.slice(0, THIRD.brokers)].some((thirds) =>
+          giveAway(position, emptier, { disks, exchanger, holdings, thirds }),
+        );
       }
       if (hasExchanged) hasGained = true;
       else untried.delete(fullest);
@@ -50,18 +54,24 @@ export function relieve(disks: Disks, goal: Goal, limit: Float64Array): void {
 function giveAway(
   position: number,
   brokers: readonly number[],
-  { disks, exchanger, holdings }: { disks: Disks; exchanger: Exchanger; holdings: Holdings },
+  search: { disks: Disks; exchanger: Exchanger; holdings: Holdings; thirds: readonly number[] },
 ): boolean {
+  const { disks, exchanger, holdings, thirds } = search;
   const from = disks.copies.broker[position]!;
+  const s = disks.shardOf[position]!;
   let searches = 0;
   for (const to of brokers) {
     // A broker that the shard's rules or zones rule out asks for no offers, and does not count.
     const sampled: Offers = (offer) => {
       searches++;
-      holdings.sample(to, disks.shardOf[position]!, SAMPLE.partners, (other) => offer(other, from));
+      if (thirds.length === 0) holdings.sample(to, s, SAMPLE.partners, (other) => offer(other, from));
+      for (const third of thirds) {
+        holdings.sample(to, s, THIRD.partners, (other) => offer(other, third));
+        holdings.sample(third, s, THIRD.partners, (other) => offer(other, from));
+      }
     };
     if (exchanger.exchange(position, to, sampled) > 0) return true;
-    if (searches === SAMPLE.destinations) break;
+    if (searches === Math.max(SAMPLE.destinations, thirds.length)) break;
   }
   return false;
 }

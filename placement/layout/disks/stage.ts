@@ -25,6 +25,8 @@ import { bytesOn, byteShares } from './shares.ts';
 const SLACK = 0.02;
 /** One byte off a broker above its limit is worth this many bytes copied. So shards of nearly one size are not exchanged. */
 const WORTH_OF_RELIEF = 50;
+/** Once copies move, a broker is brought within this part of the tolerance. So a small change of sizes moves nothing. */
+const AIM = 0.8;
 
 /** By broker, in bytes. */
 type Range = Readonly<Record<'least' | 'most', Float64Array>>;
@@ -83,23 +85,42 @@ export function relieveDisks(cluster: LayoutInput, targets: Targets, start: Plac
   if (limit === null) return start;
   const disks = new Disks(cluster, targets, start);
   const before = disks.bytes.slice();
-  // The step finishes a broker that is nearly within its limit. The square lets the fuller of two such brokers give.
-  const cost = (b: number, bytes: number): number => {
-    const excess = bytes - limit[b]!;
-    return excess <= 0 ? 0 : disks.share[b]! + WORTH_OF_RELIEF * excess * (1 + excess / disks.share[b]!);
-  };
   const most = { ...budget, handOvers: Infinity };
-  relieve(disks, { cost, perByteCopied: 1, leastGain: disks.noise, most }, limit);
-  const isSame = start.leader.every((_, s) => disks.copies.beyond(s, start.copies) === 0);
-  if (isSame) return start;
-  // A broker may go back towards where it was, but not above its limit.
+  const relieveTo = (own: Float64Array): void => {
+    // The step finishes a broker that is nearly within its limit. The square lets the fuller of two such brokers give.
+    const cost = (b: number, bytes: number): number => {
+      const excess = bytes - own[b]!;
+      return excess <= 0 ? 0 : disks.share[b]! + WORTH_OF_RELIEF * excess * (1 + excess / disks.share[b]!);
+    };
+    relieve(disks, { cost, perByteCopied: 1, leastGain: disks.noise, most }, own);
+  };
+  const aim = limit.map((own, b) => {
+    const lower = own === Infinity ? own : disks.share[b]! + AIM * (own - disks.share[b]!);
+    return before[b]! > own ? lower : Math.max(lower, before[b]!);
+  });
+  const ranked = fullnessRanked(disks).slice(0, before.filter((own, b) => own > limit[b]!).length);
+  relieveTo(aim);
+  relieveTo(limit);
+  // A budget may allow only a small step of a relief that pays as a whole.
+  const least = budget.copies === Infinity && budget.bytes === Infinity ? SLACK : 0;
+  const after = fullnessRanked(disks);
+  // Where the aim is out of reach, noise alone offers small gains for ever, or lets two brokers take turns to be full.
+  const pays = ranked.some((fullness, i) => after[i]! < fullness * (1 - least));
+  if (!pays && aim.some((own, b) => disks.bytes[b]! > own)) return start;
+  // A broker may go back towards where it was, but not above its aim.
   const range = rangeAround(disks);
   return saveBytes(disks, {
     least: range.least.map((own, b) => Math.min(own, before[b]!)),
-    most: range.most.map((own, b) =>
-      Math.max(disks.bytes[b]!, Math.min(limit[b]!, Math.max(own, before[b]!))),
-    ),
+    most: range.most.map((own, b) => Math.max(disks.bytes[b]!, Math.min(aim[b]!, Math.max(own, before[b]!)))),
   });
+}
+
+/** The fullness of the open brokers, the fullest first. */
+function fullnessRanked(disks: Disks): number[] {
+  return disks
+    .byFullness()
+    .map((b) => disks.fullness(b))
+    .reverse();
 }
 
 /** Names the brokers that end above `sizeTolerance`. */

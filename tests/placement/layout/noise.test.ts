@@ -8,6 +8,7 @@ import { SEED } from '../support/seed.ts';
 import { cluster, place } from './support.ts';
 
 const NOISE = 0.02;
+const SMALL_NOISE = 0.005;
 const TOLERANCE = 10;
 
 /** A level cluster with uneven zones, weights and caps, and with enough shards on each broker to level their bytes. */
@@ -70,3 +71,22 @@ it.each([
     }
   },
 );
+
+it(`a broker that was relieved has room for noise in sizes (${scaled(20)} clusters, seed ${SEED})`, () => {
+  let relieved = 0;
+  for (let seed = SEED; seed < SEED + scaled(20); seed++) {
+    const roll = dice(Math.imul(seed, 0x85ebca6b));
+    const sized = (rows: PlacementSnapshot, of: (row: Assignment) => number) => ({
+      ...rows,
+      assignments: rows.assignments.map((row) => ({ ...row, sizeBytes: Math.round(of(row)) })),
+    });
+    const start = sized(withPolicy(levelCluster(roll), { sizeTolerance: TOLERANCE }), (row) =>
+      row.leader === 'z0b1' ? 2e6 + roll(2e6) : 1e6 + roll(1e6),
+    );
+    const level = settled(start);
+    if (layout(start).aims.length > 0) relieved++;
+    const noisy = sized(level, (row) => row.sizeBytes! * (1 + (SMALL_NOISE * (roll(201) - 100)) / 100));
+    expect(layout(noisy).aims, `seed ${seed}`).toEqual([]);
+  }
+  expect(relieved).toBeGreaterThan(0);
+});
