@@ -12,16 +12,17 @@ function fewestHeirs({ brokers, assignments }: PlacementSnapshot): number {
 
 it.each([
   { streams: 1, shards: 1_860, zones: 'ABC', step: 3, most: 0.3, heirs: 8 },
+  { streams: 1, shards: 1_860, zones: 'ABC', step: 1, most: 0.3, heirs: 8, policy: { zonePolicy: 'zone' } },
   { streams: 1, shards: 240, zones: 'ABC', step: 3, most: 0.33, heirs: 8 },
   { streams: 300, shards: 4, zones: 'ABC', step: 3, most: 0.3, heirs: 8 },
   { streams: 20, shards: 60, zones: 'ABC', step: 9, most: 0.3, heirs: 8 },
   { streams: 1, shards: 1_200, zones: '---', step: 1, most: 0.24, heirs: 11 },
-])(
+] as const)(
   'growth from 3 to 12 brokers in steps of $step keeps pairs even, with $streams streams of $shards in zones $zones',
-  ({ streams, shards, zones, step, most, heirs }) => {
+  ({ streams, shards, zones, step, most, heirs, policy }) => {
     const resources = Array.from({ length: streams }, (_, r) => ({ name: `r${r}`, shards, factor: 3 }));
     const { brokers } = cluster(racks(zones.repeat(4)), []);
-    let rows = place(cluster(racks(zones), resources)).end;
+    let rows = place(cluster(racks(zones), resources, policy)).end;
     for (let count = 3 + step; count <= 12; count += step) {
       const { made, end, later } = place({ ...rows, brokers: brokers.slice(0, count) });
       expect([made.copies, later]).toEqual([made.minimumCopies, []]);
