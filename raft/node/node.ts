@@ -325,16 +325,17 @@ export class RaftNode {
   }
 
   /**
-   * Tells the core how much time passed since the last call. A leader that did not run for an election
-   * timeout steps down first. After a shorter stall, the messages waiting in the sockets are processed before
-   * the lost time, and only one heartbeat's worth of it counts (hazard 4).
+   * Tells the core how much time passed since the last call. A leader that did not run for two election
+   * timeouts steps down first. After a shorter stall the others may still follow it, above all if they lack CPU too.
+   * Then the messages waiting in the sockets are processed before the lost time, and only one heartbeat's worth of it
+   * counts (hazard 4).
    */
   #observeTime(): void {
     const now = this.#options.clock.now();
     const elapsedMs = now - this.#lastSeenMs;
     this.#lastSeenMs = now;
     const { heartbeatMs, electionTimeoutMs } = this.#limits;
-    if (elapsedMs >= electionTimeoutMs) this.#core.stepDown();
+    if (elapsedMs >= 2 * electionTimeoutMs) this.#core.stepDown();
     if (elapsedMs <= 2 * heartbeatMs) {
       this.#core.tick(elapsedMs);
       return;

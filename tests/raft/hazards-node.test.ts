@@ -92,6 +92,16 @@ describe('hazards of the node loop', () => {
     expect(cluster.of(leader).machine.items).toEqual(cluster.of(next).machine.items);
   });
 
+  test('a leader keeps its term if all members stall for an election timeout and a half', async () => {
+    const { leader, others } = await three();
+    const { term } = cluster.node(leader).status();
+    for (const id of [leader, ...others]) cluster.freeze(id);
+    cluster.clock.jump(1_500);
+    for (const id of [leader, ...others]) cluster.thaw(id);
+    await cluster.clock.advance(3_000);
+    expect(cluster.node(leader).status()).toMatchObject({ role: 'leader', term });
+  });
+
   test('a stalled follower processes its queued messages before it counts the lost time', async () => {
     const { leader, others } = await three();
     const [stalled] = others as [string];

@@ -142,8 +142,8 @@ describe('the loop of a node', () => {
   });
 
   test.each([
-    [999, 'leader'],
-    [1_000, 'follower'],
+    [1_999, 'leader'],
+    [2_000, 'follower'],
   ])('that did not run for %i ms finds its leader a %s', async (ms, role) => {
     const { node, transport } = await group();
     transport.handler?.onMessages([]);
