@@ -32,23 +32,27 @@ export function damp(state: ClusterState, worker: BrokerRow): void {
 
 /** Whether a worker that registers brings a new release to a service that another one runs. */
 export function isUntried(state: ClusterState, worker: Worker): boolean {
-  const tried = colleaguesOf(state, worker).filter((row) => isServing(row) && row.untried !== true);
-  return (
-    tried.some(({ id }) => id !== worker.id) && tried.every((row) => releaseOf(row) !== releaseOf(worker))
-  );
+  let hasOthers = false;
+  for (const row of colleaguesOf(state, worker)) {
+    if (!isServing(row) || row.untried === true) continue;
+    if (releaseOf(row) === releaseOf(worker)) return false;
+    hasOthers ||= row.id !== worker.id;
+  }
+  return hasOthers;
 }
 
 /** Ends the trial of a worker's release. */
 export function trustRelease(state: ClusterState, worker: BrokerRow): void {
   if (worker.untried !== true) return;
-  for (const { untried, ...row } of colleaguesOf(state, worker).sort((a, b) => compareStrings(a.id, b.id)))
+  for (const { untried, ...row } of [...colleaguesOf(state, worker)].sort((a, b) =>
+    compareStrings(a.id, b.id),
+  ))
     if (untried === true && releaseOf(row) === releaseOf(worker)) state.putBroker(row);
 }
 
 /** The workers that share a resource with this one, including its own row. */
-function colleaguesOf({ brokers }: ClusterState, { labels }: Worker): BrokerRow[] {
+function* colleaguesOf({ brokers }: ClusterState, { labels }: Worker): Generator<BrokerRow> {
   const resources = namedResources(labels);
-  return [...brokers.values()].filter((row) =>
-    resources.some(({ resource }) => worksOn(row.labels, resource)),
-  );
+  for (const row of brokers.values())
+    if (resources.some(({ resource }) => worksOn(row.labels, resource))) yield row;
 }

@@ -22,14 +22,15 @@ export function takeCrashedPredecessor(
   const crashedAtMs = (row: BrokerRow): number | null => {
     if (row.imported || (row.shutdown ?? row.maintenance) !== undefined || row.lifecycle === 'left')
       return null;
-    if (isServing(row) && row.id !== id && liveness.sessionLives(row)) return null;
     const atMs = row.downSinceMs ?? nowMs - liveness.silentForMs(row.id, row.incarnation);
     return nowMs - atMs < RESTART_WITHIN_MS ? atMs : null;
   };
   const own = state.brokers.get(id);
   if (own !== undefined) return crashedAtMs(own) === null ? null : id;
   let last: { readonly row: BrokerRow; readonly atMs: number } | null = null;
+  const unheard = new Set(liveness.unheard(state.brokers.values()));
   for (const row of state.brokers.values()) {
+    if (isServing(row) && !unheard.has(row.id)) continue;
     const atMs = crashedAtMs(row);
     if (atMs === null || atMs < (last?.atMs ?? 0) || liveness.hasSuccessor(row)) continue;
     if (resources.some(({ resource }) => worksOn(row.labels, resource))) last = { row, atMs };

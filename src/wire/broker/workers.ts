@@ -4,6 +4,7 @@ import { parseResource, quote, versionRefusal } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
+import { resourceOfRow } from '../../watch/index.ts';
 
 /** How long the linearizable read may take, ms. */
 const WAIT_MS = 5_000;
@@ -40,5 +41,14 @@ export async function checkWorker(node: ControlNode, { labels }: BrokerRegistrat
 
 /** Whether a stopping worker should stay for some shard. It does not see the other workers, so it cannot tell itself. */
 export function isNeeded(state: StateView, worker: string): boolean {
-  return rowsWithCopyOn(state, worker).some((row) => delaysShutdown(row, worker, state.brokers));
+  // The search for a successor may read all brokers, and is the same for all shards of a resource that do not move.
+  const searched = new Set<string>();
+  return rowsWithCopyOn(state, worker).some((row) => {
+    if (row.move === null && row.replicas.length === 1 && row.inSync.length === 1) {
+      const resource = resourceOfRow(row);
+      if (searched.has(resource)) return false;
+      searched.add(resource);
+    }
+    return delaysShutdown(row, worker, state.brokers);
+  });
 }
