@@ -12,6 +12,7 @@ import { Machine } from './apply/index.ts';
 import {
   askPeer,
   ClientListener,
+  CpuWatch,
   findGroup,
   handOver,
   HoldFile,
@@ -290,6 +291,10 @@ function startSurfaces(
 ): Surfaces & { readonly metrics: Metrics } {
   const { config, clock, random, logger, processMetrics = null } = options;
   const { node, health, storage } = parts;
+  const cpu = new CpuWatch(clock, logger);
+  cpu.start();
+  stoppers.add(() => cpu.stop());
+  node.serve('node.cpu', async () => cpu.status);
   // Raft and its sockets may use every turn. All other sliced work shares the turns.
   const shared = onePerTurn(clock);
   const planner = options.planner?.(node.state, node.feed, shared) ?? new InlinePlanner(node.state);
@@ -299,6 +304,7 @@ function startSurfaces(
     timings: config.broker,
     planner,
     log: logger,
+    lacksCpu: () => cpu.status.isShort,
     tryRaise: parts.tryRaise,
   });
   control.start();
@@ -314,6 +320,7 @@ function startSurfaces(
     node,
     control,
     storage,
+    cpu,
     brokers,
     guard,
     listeners: parts.listeners,

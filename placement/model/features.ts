@@ -112,6 +112,11 @@ export const FEATURES = {
     enables: '`sizeTolerance` in uneven zones and under caps',
     changes: "a broker's share of bytes follows from its share of copies, and not from its weight alone",
   },
+  gatheredHeartbeats: {
+    since: 5,
+    enables: 'fleets that cost little CPU at rest',
+    changes: 'no entry; a member passes many heartbeats to the Raft leader in one call',
+  },
   containment: {
     since: 5,
     enables: 'parked shards, trials of releases, and failures that count against nobody',

@@ -43,6 +43,7 @@ export type {
   WatchedBroker,
   WatchedChange,
   WatchedResource,
+  WatchedRun,
 } from '../protocol/index.ts';
 export type { StoreCount } from './session/store-count.ts';
 export type { TokenSource } from './connecting/token-source.ts';

@@ -1,7 +1,14 @@
 import { hasFeature } from '../../placement/model/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { unawaited } from '../platform/unawaited.ts';
-import { disconnected, heartbeat, inventory, register, shutdown } from './brokers/session-service.ts';
+import {
+  disconnected,
+  heartbeat,
+  heartbeats,
+  inventory,
+  register,
+  shutdown,
+} from './brokers/session-service.ts';
 import { leave } from './brokers/leave.ts';
 import type { LastPlan } from './passes/passes.ts';
 import { newPassStats, type PassStats } from './passes/stats.ts';
@@ -107,6 +114,9 @@ export class Control {
     node.serve('broker.register', (params) => register(this.leaderTerm(), state, timings, params));
     node.serve('broker.inventory', (params) => inventory(this.leaderTerm(), state, params));
     node.serve('broker.heartbeat', (params) => heartbeat(this.leaderTerm(), state, timings, params));
+    node.serve('broker.heartbeats', ({ sessions }) =>
+      heartbeats(this.leaderTerm(), state, timings, sessions),
+    );
     node.serve('broker.report', (params) => report(this.leaderTerm(), state, params));
     node.serve('broker.confirm', (params) => confirm(this.leaderTerm(), state, params));
     node.serve('broker.leave', (params) => leave(this.leaderTerm(), state, params, this.#options.log));

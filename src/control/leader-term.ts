@@ -14,6 +14,7 @@ import { Containment } from './containment/containment.ts';
 import { Failover } from './failover.ts';
 import { LoadRecorder } from './load/recorder.ts';
 import type { ControlOptions } from './options.ts';
+import { Pace } from './passes/pace.ts';
 import { Passes, type PassesOptions } from './passes/passes.ts';
 import type { PassStats } from './passes/stats.ts';
 import { affectsPlan } from './planner/affects-plan.ts';
@@ -91,13 +92,14 @@ export class LeaderTerm {
     this.containment = new Containment(this, options);
     this.reports = new ReportBook(this.nowMs());
     this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
-    this.rounds = new QuorumRounds(() => node.confirmLeadership(timings.leaseMs));
+    this.rounds = new QuorumRounds(clock, () => node.confirmLeadership(timings.leaseMs));
     const writing: PassesOptions = {
       clock,
       state: node.state,
       host: options.planner,
       log: options.log,
       stats,
+      pace: new Pace(options, this.rounds),
       nowMs: () => this.nowMs(),
       reports: (nowMs) => this.#reportsAt(nowMs),
       propose: async (command) => (await this.propose(command)).value,
@@ -340,6 +342,6 @@ export class LeaderTerm {
 
   /** Shards whose leader has not confirmed in time. The next pass names another leader. */
   overdue(): Map<string, Served> {
-    return this.unserved.unconfirmed(this.#options.node.state.policy.fenceTimeoutMs);
+    return this.unserved.unconfirmed(this.liveness.patience * this.#options.node.state.policy.fenceTimeoutMs);
   }
 }

@@ -10,6 +10,8 @@ export interface ControlOptions {
   readonly timings: BrokerTimings;
   readonly planner: PlannerHost;
   readonly log: ControlLog;
+  /** Whether this node has been short of CPU for some seconds. */
+  readonly lacksCpu?: () => boolean;
   /** Raises the cluster version if the members allow it. */
   readonly tryRaise?: () => Promise<void>;
   /** Plans and answers questions, but starts no move and declares no broker down. */

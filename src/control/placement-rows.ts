@@ -11,6 +11,11 @@ import type { OpenPlan } from './planner/host.ts';
 
 export type PlacementCommand = CommandOf<'placement'>;
 export type LayoutCommand = CommandOf<'layout'>;
+export type PlanEntry = PlacementCommand | LayoutCommand;
+
+export function placesNewShards(entry: PlanEntry): boolean {
+  return entry.type === 'placement' && entry.rows.every(({ step }) => step === 'place');
+}
 
 /** Returns a planner's step as the log stores it, or `null` if the shard's resource was deleted. */
 export function rowOf(step: Step, state: StateView): PlacementRow | null {
@@ -50,7 +55,7 @@ export const ROWS_PER_ENTRY = 100;
 export async function* entriesOf(
   { summary: { decided }, aims, slices }: OpenPlan,
   state: StateView,
-): AsyncGenerator<PlacementCommand | LayoutCommand, void> {
+): AsyncGenerator<PlanEntry, void> {
   const steps = stepEntriesOf(slices, state);
   if (decided === null) return yield* steps;
   const isFailover = decided.header.because.some(({ event }) => event === 'broker_down');

@@ -2,7 +2,13 @@ import type { Clock } from '../platform/clock.ts';
 import type { RaftStatus } from '../../raft/index.ts';
 import type { Guard } from '../access/index.ts';
 import type { LastPlan, PassStats } from '../control/index.ts';
-import { askObservations, type ControlNode, type DiskStatus, type RaftStatusView } from '../node/index.ts';
+import {
+  askObservations,
+  type ControlNode,
+  type CpuStatus,
+  type DiskStatus,
+  type RaftStatusView,
+} from '../node/index.ts';
 import { Conditions, countCauses, type CauseCount } from '../views/index.ts';
 import type { ListenerSettings } from '../wire/index.ts';
 import { placementFigures, type PlacementFigures } from './placement-figures.ts';
@@ -43,6 +49,7 @@ export interface Sources {
   };
   readonly guard: Guard;
   readonly storage: StorageFigures;
+  readonly cpu: { readonly status: CpuStatus };
   readonly brokers: { readonly connections: number };
   readonly listeners: Pick<ListenerSettings, 'keys' | 'refusals'>;
   readonly clock: Clock;

@@ -142,6 +142,10 @@ export interface BrokerServices {
   'broker.register': (params: RegisterParams) => Promise<RegisterAnswer>;
   'broker.inventory': (params: InventoryParams) => Promise<{ readonly keep: readonly string[] }>;
   'broker.heartbeat': (params: HeartbeatParams) => Promise<HeartbeatAnswer>;
+  /** An answer for each session, in order; `null` if `broker.heartbeat` would refuse it. */
+  'broker.heartbeats': (params: {
+    readonly sessions: readonly SessionParams[];
+  }) => Promise<readonly (HeartbeatAnswer | null)[]>;
   'broker.report': (params: ReportParams) => Promise<ShardResults & { readonly keep?: readonly string[] }>;
   'broker.confirm': (params: ConfirmParams) => Promise<ShardResults>;
   'broker.leave': (params: LeaveParams) => Promise<LeaveAnswer>;

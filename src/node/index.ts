@@ -10,6 +10,7 @@ export type {
   RaftStatusView,
   WaitingMember,
 } from './control-node.ts';
+export { CpuWatch, type CpuStatus } from './cpu-watch.ts';
 export { watchDisk } from './disk/guard.ts';
 export { LOOK_EVERY_MS, type DiskStatus } from './disk/watch.ts';
 export { ClientListener, type Surfaces } from './client-listener.ts';

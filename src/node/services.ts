@@ -1,6 +1,7 @@
 import type { Configuration } from '../../raft/index.ts';
 import type { VersionRange } from '../version.ts';
 import type { BrokerServices } from './broker-services.ts';
+import type { CpuStatus } from './cpu-watch.ts';
 import type { DiskStatus } from './disk/watch.ts';
 import type { NoParams, OperatorServices } from './operator-services.ts';
 import type { Hold } from './version/hold.ts';
@@ -129,6 +130,8 @@ export interface MemberServices {
   /** The nodes of the member's `--members` that run another group with its cluster id. */
   'node.twins': (params: NoParams) => Promise<readonly { readonly id: string; readonly address: string }[]>;
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
+  /** Not served by 0.3.0. */
+  'node.cpu': (params: NoParams) => Promise<CpuStatus>;
   /** Resolves once a snapshot of the member's applied state is on its disk. */
   'raft.snapshot': (params: NoParams) => Promise<{ readonly id: string; readonly index: number }>;
 }

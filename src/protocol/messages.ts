@@ -75,6 +75,18 @@ export interface HistoryPosition {
   readonly stamp?: string;
 }
 
+/** Shards of one resource that one leader serves, in place of their rows. */
+export interface WatchedRun {
+  /** Its present key. */
+  readonly resource: string;
+  readonly leader: string;
+  /** Their numbers. */
+  readonly shards: readonly number[];
+  /** The epoch of each. */
+  readonly epochs: readonly number[];
+  readonly exclusive?: false;
+}
+
 export type BrokerPush =
   | {
       readonly type: 'watch.snapshot';
@@ -85,6 +97,8 @@ export type BrokerPush =
       readonly brokers: readonly WatchedBroker[];
       /** Only with `filter.resources`. */
       readonly resources?: readonly WatchedResource[];
+      /** Only with `filter.runs`. */
+      readonly runs?: readonly WatchedRun[];
       readonly done: boolean;
     }
   | {

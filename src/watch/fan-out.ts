@@ -1,6 +1,6 @@
 import type { Change, ChangeSet } from '../state/index.ts';
 import { FilterIndex } from './filter-index.ts';
-import { wantsChange, type WatchedRowChange, type WatchFilter } from './filter.ts';
+import { filterKey, wantsChange, type WatchedRowChange, type WatchFilter } from './filter.ts';
 import type { ChangeFeed } from './ring.ts';
 
 /** The most changes that one turn sorts by watcher. */
@@ -63,12 +63,7 @@ export class FanOut {
   subscribe(watcher: Watcher): () => void {
     this.#follow();
     const { filter } = watcher;
-    const { broker, resources, otherBrokers } = filter;
-    const key = JSON.stringify([
-      broker,
-      typeof resources === 'object' ? [...resources].sort() : resources,
-      otherBrokers,
-    ]);
+    const key = filterKey(filter);
     const group = this.#groups.get(key) ?? { filter, watchers: new Set() };
     if (group.watchers.size === 0) this.#index.add(group);
     this.#groups.set(key, group);

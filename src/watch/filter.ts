@@ -7,6 +7,17 @@ export interface WatchFilter {
   readonly resources?: ReadonlySet<string> | 'all';
   /** `false`: of all brokers, the watch wants only the row of `broker`. */
   readonly otherBrokers?: boolean;
+  /** In a snapshot, the shards of `resources` that are simply served come in runs. */
+  readonly runs?: boolean;
+}
+
+/** Returns a text that is the same for filters that select the same rows. */
+export function filterKey({ broker, resources, otherBrokers }: WatchFilter): string {
+  return JSON.stringify([
+    broker,
+    typeof resources === 'object' ? [...resources].sort() : resources,
+    otherBrokers,
+  ]);
 }
 
 /** The kinds of change that broker watches receive. */

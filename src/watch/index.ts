@@ -1,6 +1,8 @@
 export { FanOut, type Selection } from './fan-out.ts';
 export {
   filterChanges,
+  filterKey,
+  resourceOfRow,
   matchesFilter,
   wantsBroker,
   wantsResource,

@@ -45,6 +45,7 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   members: ['A node needs attention', NODES],
   directories: ["A node's data directory needs attention", NODES],
   disks: ["A node's disk needs attention", NODES],
+  cpu: ['The nodes lack CPU', NODES],
   hashes: ['The nodes disagree about the state', NODES],
   stateSize: ['The state is near its limit'],
   certificates: ['A certificate needs attention', NODES],

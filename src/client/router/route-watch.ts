@@ -124,7 +124,7 @@ export class RouteWatch {
       fromRevision: position.revision,
       ...(position.stamp && { stamp: position.stamp }),
     };
-    await connection.request('watch', { filter: { resources }, ...from }, REQUEST_TIMEOUT_MS);
+    await connection.request('watch', { filter: { resources, runs: true }, ...from }, REQUEST_TIMEOUT_MS);
     this.#link.accepted();
     this.#failures = 0;
   }
@@ -167,6 +167,7 @@ export class RouteWatch {
     for (const resource of push.resources) routes.apply({ kind: 'resource', resource });
     for (const broker of push.brokers) routes.apply({ kind: 'broker', broker });
     for (const assignment of push.assignments) routes.apply({ kind: 'assignment', assignment });
+    for (const run of push.runs ?? []) routes.addRun(run);
     this.#state = push.done ? { name: 'following' } : state;
     if (!push.done) return;
     routes.inherit(this.routes, (resource) => !resources.has(resource));

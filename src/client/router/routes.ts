@@ -12,6 +12,7 @@ import {
   type WatchedAssignment,
   type WatchedBroker,
   type WatchedChange,
+  type WatchedRun,
 } from '../../protocol/index.ts';
 import { shardOf } from '../keys.ts';
 import type { Owner } from '../owner.ts';
@@ -109,6 +110,14 @@ export class Routes {
     }
   }
 
+  /** Takes a run of the snapshot that these routes begin with. */
+  addRun({ resource, leader, shards, epochs, exclusive }: WatchedRun): void {
+    const table = this.#table(resource);
+    const broker = this.#broker(leader);
+    table.isExclusive = exclusive !== false;
+    shards.forEach((shard, at) => setRoute(table, shard, broker, epochs[at] ?? 0));
+  }
+
   /** Takes the resources of an earlier view over that `isKept` selects. */
   inherit(earlier: Routes, isKept: (resource: string) => boolean): void {
     for (const [resource, table] of earlier.#tables) if (isKept(resource)) this.#tables.set(resource, table);
@@ -119,19 +128,13 @@ export class Routes {
     if (resourceRevision === null) return;
     const { resource, number } = splitShard(name);
     const table = this.#table(resource);
-    const { leaders, epochs, causes, hints } = table;
+    const { causes, hints } = table;
     table.isExclusive = row.exclusive !== false;
     hints.delete(number);
-    // Arrays with holes would be slower and larger.
-    while (leaders.length <= number) {
-      leaders.push(null);
-      epochs.push(0);
-    }
     const cause = rowCause(row);
     if (cause === null) causes.delete(number);
     else causes.set(number, cause);
-    leaders[number] = this.#broker(leader);
-    epochs[number] = epoch;
+    setRoute(table, number, this.#broker(leader), epoch);
   }
 
   #table(resource: string): Table {
@@ -152,6 +155,21 @@ export class Routes {
     this.#brokers.set(id, broker);
     return broker;
   }
+}
+
+function setRoute(
+  { leaders, epochs }: Table,
+  shard: number,
+  leader: Table['leaders'][number],
+  epoch: number,
+): void {
+  // Arrays with holes would be slower and larger.
+  while (leaders.length <= shard) {
+    leaders.push(null);
+    epochs.push(0);
+  }
+  leaders[shard] = leader;
+  epochs[shard] = epoch;
 }
 
 function causeIn(

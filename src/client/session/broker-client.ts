@@ -306,6 +306,7 @@ export class BrokerClient {
   }
 
   async #join(connection: BrokerConnection): Promise<void> {
+    const askedAtMs = this.#clock.now();
     const registered = await this.#registrar.register(connection);
     if (this.#link.current !== connection || registered === null) return;
     this.#link.accepted();
@@ -314,6 +315,7 @@ export class BrokerClient {
       clock: this.#clock,
       lease: this.#lease,
       registered,
+      registerMs: this.#clock.now() - askedAtMs,
       fields: () => unservedFields(this.#unserved()),
       lags: (revision) => this.#isRevivable && this.view.revision < revision,
       onAnswer: (answer) => {

@@ -8,12 +8,21 @@ import type { Lease } from './lease.ts';
 
 /** With this many heartbeats unanswered on a connection, the client sends no more on it. */
 const MAX_BEATS_UNANSWERED = 4;
+/**
+ * A node that has been slow is waited for this many times as long as its slowest recent answer took, for two leases at
+ * most. Under overload all nodes are slow, and new connections would only add to their work.
+ */
+const PATIENCE = 3;
+/** With each answer, the slowest one before counts for this much. */
+const DECAY = 0.75;
 
 interface HeartbeatOptions {
   readonly connection: BrokerConnection;
   readonly clock: Clock;
   readonly lease: Lease;
   readonly registered: BrokerAnswers['register'];
+  /** How long the node took to answer `register`. */
+  readonly registerMs: number;
   /** Returns the further fields of a heartbeat. */
   readonly fields: () => object;
   /** Whether the broker's view is too old for a lease from this revision on. */
@@ -28,6 +37,8 @@ export class Heartbeats {
   readonly #options: HeartbeatOptions;
   #unanswered = 0;
   #renewedAtMs: number;
+  /** `null` until the first answer. Until then the time of `register` counts, which an election can also make long. */
+  #slowestMs: number | null = null;
   /** Set while answers renew no lease, because the view may have shards that the broker has lost. */
   #awaitedRevision: number | null = null;
   /** Set from `start` to `stop`. */
@@ -59,8 +70,10 @@ export class Heartbeats {
     const { incarnation, heartbeatMs, leaseMs, marginMs } = registered;
     this.#timer.set(() => this.#beat(), heartbeatMs);
     // Change to another node if this one is silent, or has brought no renewal for a whole lease.
-    const deafMs = clock.now() - connection.heardAtMs;
-    if (deafMs > leaseMs / 2 || clock.now() - this.#renewedAtMs > leaseMs) {
+    const nowMs = clock.now();
+    const patienceMs = Math.min(PATIENCE * (this.#slowestMs ?? this.#options.registerMs), 2 * leaseMs);
+    const isSilent = nowMs - connection.heardAtMs > Math.max(leaseMs / 2, patienceMs);
+    if (isSilent || nowMs - this.#renewedAtMs > Math.max(leaseMs, patienceMs)) {
       onUseless();
       return;
     }
@@ -70,6 +83,7 @@ export class Heartbeats {
     const answered = (answer: BrokerAnswers['heartbeat']): void => {
       if (!this.#timer.isSet) return;
       this.#unanswered--;
+      this.#slowestMs = Math.max(clock.now() - nowMs, DECAY * (this.#slowestMs ?? 0));
       // Nobody is declared down while its lease runs.
       const from = lease.isValid() ? 0 : (answer.leaseFromRevision ?? 0);
       this.#awaitedRevision = lags(from) ? from : null;

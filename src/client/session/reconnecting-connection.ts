@@ -10,7 +10,8 @@ import type { Connecting } from '../connecting/connection-options.ts';
 import { readTokenWithin } from '../connecting/token-source.ts';
 import { BrokerConnection } from './broker-connection.ts';
 
-const CONNECT_TIMEOUT_MS = 2_000;
+/** The time for a dial doubles whenever it runs out. Else a busy node would accept only clients that have given up. */
+const CONNECT_TIMEOUT = { firstMs: 2_000, maxMs: 8_000 };
 const TOKEN_TIMEOUT_MS = 10_000;
 /** The waits between attempts to reach a node. */
 const BACKOFF = { firstMs: 50, maxMs: 2_000 };
@@ -57,6 +58,8 @@ export class ReconnectingConnection {
   #state: State = { name: 'idle' };
   /** The endpoint of the next dial, counted on and on. */
   #next: number;
+  /** How many dials have run out of time since a node accepted the owner. */
+  #timeouts = 0;
 
   constructor(options: ReconnectingOptions, handlers: ConnectionHandlers) {
     this.#options = options;
@@ -81,6 +84,7 @@ export class ReconnectingConnection {
   /** The node has accepted the owner, so the pauses begin again at their shortest. */
   accepted(): void {
     this.#backoff.reset();
+    this.#timeouts = 0;
   }
 
   /** Drops the open connection, which is of no use, and dials the next node after a pause. */
@@ -115,14 +119,19 @@ export class ReconnectingConnection {
     const { net, clock, endpoints, token, subprotocol, random } = this.#options;
     const endpoint = endpoints[this.#next++ % endpoints.length] ?? '';
     this.#state = { name: 'dialing' };
+    const { firstMs, maxMs } = CONNECT_TIMEOUT;
+    const timeoutMs = Math.min(firstMs * 2 ** this.#timeouts, maxMs);
+    const beganAtMs = clock.now();
     let login: string | null;
     let socket: Connection;
     try {
       login = token === undefined ? null : await readTokenWithin(token, clock, TOKEN_TIMEOUT_MS);
-      const limits = { maxPayloadBytes: MAX_BROKER_PUSH_BYTES, timeoutMs: CONNECT_TIMEOUT_MS };
+      const limits = { maxPayloadBytes: MAX_BROKER_PUSH_BYTES, timeoutMs };
       socket = await net.connect(endpoint, { path: BROKER_PATH, subprotocol, ...limits });
     } catch (cause) {
       if (this.isClosed) return;
+      // A timer may fire a little early.
+      if (clock.now() - beganAtMs > timeoutMs / 2) this.#timeouts++;
       this.#dialAfter(this.#backoff.next(random));
       this.#handlers.onFailure({ kind: 'dial', error: dialError(endpoint, cause) });
       return;

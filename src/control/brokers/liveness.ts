@@ -30,6 +30,8 @@ const IMPORTED_START_MS = 60_000;
 
 /** A tick that is later than this many intervals means that our own event loop stalled. */
 const STALL_TICKS = 2;
+/** While the leader lacks CPU, it waits this many times as long for a broker, whose messages may be in the nodes' own queues. */
+const PATIENCE_WITHOUT_CPU = 4;
 
 /**
  * Tracks when the leader last heard each broker. It lives in the leader's memory, so a new leader counts every
@@ -44,6 +46,7 @@ export class Liveness {
   /** By broker: how many proposed entries that end its incarnation are unresolved. */
   readonly #ending = new Map<string, number>();
   #awakeMs = 0;
+  #patience = 1;
   #tickedAtMs: number;
 
   constructor(clock: Clock, timings: BrokerTimings) {
@@ -53,9 +56,15 @@ export class Liveness {
     this.#tickedAtMs = clock.now();
   }
 
+  /** How many times as long as usual the leader waits for a word from a broker. */
+  get patience(): number {
+    return this.#patience;
+  }
+
   /** Call this every `tickMs`. */
-  tick(): void {
+  tick({ lacksCpu = false } = {}): void {
     this.#awakeMs = this.#awakeNowMs();
+    this.#patience = lacksCpu ? PATIENCE_WITHOUT_CPU : 1;
     this.#tickedAtMs = this.#clock.now();
   }
 
@@ -93,17 +102,22 @@ export class Liveness {
    * within a lease.
    */
   sessionLives(row: BrokerRow): boolean {
+    return this.#livesAt(row, this.#awakeNowMs());
+  }
+
+  #livesAt(row: BrokerRow, awakeMs: number): boolean {
     if (row.imported || row.lifecycle === 'down' || row.lifecycle === 'left') return false;
     const contact = this.#contact(row.id, row.incarnation);
-    return !contact.disconnected && this.#awakeNowMs() - contact.heardAwakeMs < this.#timings.leaseMs;
+    return !contact.disconnected && awakeMs - contact.heardAwakeMs < this.#timings.leaseMs;
   }
 
   /** Brokers that should serve, according to their rows, but have no live session (`sessionLives`). */
   unheard(brokers: Iterable<BrokerRow>): string[] {
     const ids: string[] = [];
+    const awakeMs = this.#awakeNowMs();
     for (const row of brokers) {
       const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';
-      if (serves && !row.imported && !this.sessionLives(row)) ids.push(row.id);
+      if (serves && !row.imported && !this.#livesAt(row, awakeMs)) ids.push(row.id);
     }
     return ids;
   }
@@ -178,7 +192,10 @@ export class Liveness {
   }
 
   #awakeNowMs(): number {
-    return this.#awakeMs + Math.min(this.#clock.now() - this.#tickedAtMs, this.tickMs * STALL_TICKS);
+    return (
+      this.#awakeMs +
+      Math.min(this.#clock.now() - this.#tickedAtMs, this.tickMs * STALL_TICKS) / this.#patience
+    );
   }
 
   #contact(broker: string, incarnation: number): Contact {

@@ -1,3 +1,4 @@
+import type { Clock } from '../../platform/clock.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 
 interface Waiter {
@@ -11,34 +12,43 @@ interface Waiter {
  */
 export class QuorumRounds {
   readonly #run: () => Promise<void>;
+  readonly #clock: Clock;
   #waiting: Waiter[] = [];
-  #running = false;
+  #beganAtMs: number | null = null;
+  #lastMs = 0;
 
   /** `run` starts a round and resolves once a quorum has acknowledged it. */
-  constructor(run: () => Promise<void>) {
+  constructor(clock: Clock, run: () => Promise<void>) {
+    this.#clock = clock;
     this.#run = run;
+  }
+
+  /** How long the last round took, or the running one has taken if that is longer. */
+  get latestMs(): number {
+    return Math.max(this.#lastMs, this.#beganAtMs === null ? 0 : this.#clock.now() - this.#beganAtMs);
   }
 
   /** Resolves after a round that started after this call. Rejects if that round fails. */
   join(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ resolve, reject });
-      if (!this.#running) unawaited(this.#pump());
+      if (this.#beganAtMs === null) unawaited(this.#pump());
     });
   }
 
   async #pump(): Promise<void> {
-    this.#running = true;
     while (this.#waiting.length > 0) {
       const batch = this.#waiting;
       this.#waiting = [];
+      this.#beganAtMs = this.#clock.now();
       try {
         await this.#run();
         for (const waiter of batch) waiter.resolve();
       } catch (error) {
         for (const waiter of batch) waiter.reject(error);
       }
+      this.#lastMs = this.#clock.now() - this.#beganAtMs;
     }
-    this.#running = false;
+    this.#beganAtMs = null;
   }
 }

@@ -66,7 +66,7 @@ export async function register(
       throw new EvenkeelError(
         'broker_connected',
         `broker ${broker.id} is connected (incarnation ${known.incarnation}) with ${which}: stop that process, ` +
-          `use another id, or wait ${timings.leaseMs} ms after it was last heard`,
+          `use another id, or wait ${timings.leaseMs * leaderTerm.liveness.patience} ms after it was last heard`,
       );
     }
   }
@@ -246,11 +246,47 @@ export async function heartbeat(
   timings: BrokerTimings,
   params: HeartbeatParams,
 ): Promise<HeartbeatAnswer> {
-  const { broker, incarnation } = params;
-  recordContact(leaderTerm, state, params);
-  leaderTerm.ownerReports.note(params, leaderTerm.nowMs());
+  noteHeartbeat(leaderTerm, state, params);
   await leaderTerm.rounds.join();
   leaderTerm.assertLeading();
+  return grantLease(leaderTerm, state, timings, params);
+}
+
+/** Like `heartbeat` for each session, with one quorum round for all. A refusal is `null`. */
+export async function heartbeats(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  timings: BrokerTimings,
+  sessions: readonly SessionParams[],
+): Promise<(HeartbeatAnswer | null)[]> {
+  const noted = sessions.map((params) => unlessRefused(() => noteHeartbeat(leaderTerm, state, params)));
+  await leaderTerm.rounds.join();
+  leaderTerm.assertLeading();
+  return sessions.map((params, i) =>
+    noted[i] === null ? null : unlessRefused(() => grantLease(leaderTerm, state, timings, params)),
+  );
+}
+
+function unlessRefused<T>(step: () => T): T | null {
+  try {
+    return step();
+  } catch (error) {
+    if (error instanceof EvenkeelError) return null;
+    throw error;
+  }
+}
+
+function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: HeartbeatParams): void {
+  recordContact(leaderTerm, state, params);
+  leaderTerm.ownerReports.note(params, leaderTerm.nowMs());
+}
+
+function grantLease(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  timings: BrokerTimings,
+  { broker, incarnation }: SessionParams,
+): HeartbeatAnswer {
   const row = currentRow(state, broker, incarnation);
   if (!leaderTerm.liveness.mayLease(broker)) {
     throw new EvenkeelError('unavailable', `broker ${broker} is being registered or declared gone; retry`);

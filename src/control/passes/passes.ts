@@ -8,6 +8,7 @@ import type { PlannerHost } from '../planner/host.ts';
 import type { PlanInput } from '../planner/messages.ts';
 import type { PlannerAnswers, PlannerSubjects } from '../planner/questions.ts';
 import type { PlanSummary } from '../planner/plan-summary.ts';
+import { placesNewShards, type PlanEntry } from '../placement-rows.ts';
 import { countLayout } from './stats.ts';
 import { TimeLeft } from './time-left.ts';
 import { writePlan, type WriteOptions } from './write.ts';
@@ -16,6 +17,9 @@ import { writePlan, type WriteOptions } from './write.ts';
 const LONG_PASS_STEPS = 5_000;
 /** A planner that takes longer for one plan counts as stuck, ms. */
 const STUCK_AFTER_MS = 60_000;
+
+/** A first placement that takes longer than this, and than its plan took, is planned again if brokers have come or gone, ms. */
+const REPLAN_AFTER_MS = 3_000;
 
 export interface PassesOptions extends WriteOptions {
   readonly host: PlannerHost;
@@ -209,13 +213,16 @@ export class Passes {
   }
 
   async #pass(): Promise<{ planned: number; accepted: number }> {
-    const { state, host, log } = this.#options;
+    const { state, host, log, clock } = this.#options;
     let { revision, layout } = state;
-    this.#askedAtMs = this.#options.clock.now();
+    let brokers: ReadonlySet<string> = new Set();
+    this.#askedAtMs = clock.now();
     const open = await host.plan(() => {
       ({ revision, layout } = state);
+      brokers = new Set(idsOfBrokersUp(state));
       return this.#input();
     });
+    const placingMs = Math.max(REPLAN_AFTER_MS, clock.now() - this.#askedAtMs);
     this.#askedAtMs = Infinity;
     const { summary } = open;
     const planned = summary.steps;
@@ -223,7 +230,21 @@ export class Passes {
     const header = summary.decided?.header;
     this.#note({ plan: summary, revision, layout: header ?? layout });
     if (this.#isDryRun || (planned === 0 && header === undefined)) return { planned, accepted: 0 };
-    const { accepted, refused } = await writePlan(open, this.#options, () => this.#closed);
+    // Else the rest would go to the first brokers too, only to be moved again; and a failover would wait for all of it.
+    let replanAtMs: number | undefined;
+    const isOutdated = (entry: PlanEntry): boolean => {
+      if (!placesNewShards(entry)) return false;
+      // From the first such entry on, so that every pass places something.
+      replanAtMs ??= clock.now() + placingMs;
+      if (clock.now() < replanAtMs) return false;
+      const now = idsOfBrokersUp(state);
+      return now.length !== brokers.size || now.some((id) => !brokers.has(id));
+    };
+    const { accepted, refused } = await writePlan(
+      open,
+      this.#options,
+      (entry) => this.#closed || isOutdated(entry),
+    );
     this.#changed = true;
     if (header !== undefined && header.id !== layout?.id) {
       const { id, because, leaderMoves, copies } = header;
@@ -250,4 +271,8 @@ export class Passes {
   #isClosed(): boolean {
     return this.#closed;
   }
+}
+
+function idsOfBrokersUp({ brokers }: PassesOptions['state']): string[] {
+  return [...brokers.values()].filter(({ lifecycle }) => lifecycle !== 'down').map(({ id }) => id);
 }

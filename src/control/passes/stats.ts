@@ -3,9 +3,6 @@ import type { RowResult } from '../../command/index.ts';
 import type { ControlLog } from '../options.ts';
 import type { PlacementCommand } from '../placement-rows.ts';
 
-/** A broker that goes down during a pass may get thousands of rows refused. The metrics count them all. */
-const MAX_REFUSALS_LOGGED = 20;
-
 /** Counters since the process started, for metrics. The keys are stable codes. */
 export interface PassStats {
   passes: number;
@@ -40,7 +37,7 @@ export interface Totals {
   refused: number;
 }
 
-/** Adds the results of an entry to the metrics and to `totals`, and logs the first refusals. */
+/** Adds the results of an entry to the metrics and to `totals`, and logs the first refusal: there may be thousands. */
 export function countRows(
   { stats, log }: { readonly stats: PassStats; readonly log: ControlLog },
   command: PlacementCommand,
@@ -57,7 +54,7 @@ export function countRows(
     }
     totals.refused++;
     increment(stats.refused, result.result);
-    if (totals.refused > MAX_REFUSALS_LOGGED) return;
+    if (totals.refused > 1) return;
     const { shard, step } = row;
     log.warn({ shard, step, code: result.result, detail: result.detail }, 'placement row refused');
   });

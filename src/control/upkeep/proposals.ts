@@ -7,12 +7,13 @@ export interface Proposer {
   propose(command: Command): Promise<unknown>;
 }
 
-/** The leader's own proposals of one kind that are in flight. A failure is only logged: the next tick tries again. */
+/** The leader's own proposals of one kind that are in flight. After a failure the next tick tries again. Of a series of failures, the first is logged. */
 export class UpkeepProposals {
   readonly #keys = new Set<string>();
   readonly #leaderTerm: Proposer;
   readonly #log: ControlLog;
   readonly #failure: string;
+  #isFailing = false;
 
   /** @param failure the message to log if one fails */
   constructor(leaderTerm: Proposer, log: ControlLog, failure: string) {
@@ -35,8 +36,11 @@ export class UpkeepProposals {
     this.#keys.add(key);
     this.#leaderTerm
       .propose(command)
+      .then(() => (this.#isFailing = false))
       .catch((error: unknown) => {
-        if (!this.#leaderTerm.isOver) this.#log.warn({ ...subject, error: String(error) }, this.#failure);
+        if (!this.#leaderTerm.isOver && !this.#isFailing)
+          this.#log.warn({ ...subject, error: String(error) }, this.#failure);
+        this.#isFailing = true;
       })
       .finally(() => this.#keys.delete(key));
   }

@@ -34,7 +34,7 @@ export class SilenceWatch {
       passes.wake();
     }
     unawaited(this.#leaderTerm.failover.tick(overdue));
-    for (const [shard, served] of overdue) if (served === 'never') this.#placeAgain(shard);
+    this.#placeAgain([...overdue].flatMap(([shard, served]) => (served === 'never' ? shard : [])));
     for (const suspect of this.#leaderTerm.unresponsive.takeDue(overdue.keys(), nowMs)) this.#evict(suspect);
   }
 
@@ -51,14 +51,22 @@ export class SilenceWatch {
   }
 
   /** A shard that no broker ever served has no records. If none of its copies is up, it is placed like a new one. */
-  #placeAgain(shard: string): void {
+  #placeAgain(shards: readonly string[]): void {
     const { node, log } = this.#options;
     const { assignments, brokers } = node.state;
-    const row = assignments.get(shard);
-    if (row === undefined || this.#abandoning.has(shard)) return;
     const isUp = (id: string): boolean => ['live', 'draining'].includes(brokers.get(id)?.lifecycle ?? 'left');
-    if (row.inSync.some(isUp)) return;
-    log.info({ shard, leader: row.leader }, 'placing a shard again that no broker ever served');
-    this.#abandoning.propose({ type: 'abandonShard', shard, expectedGeneration: row.generation }, { shard });
+    const rows = shards
+      .flatMap((shard) => assignments.get(shard) ?? [])
+      .filter(({ shard, inSync }) => !this.#abandoning.has(shard) && !inSync.some(isUp));
+    const [first] = rows;
+    if (first === undefined) return;
+    const fields = {
+      shard: first.shard,
+      leader: first.leader,
+      ...(rows.length > 1 && { others: rows.length - 1 }),
+    };
+    log.info(fields, 'placing a shard again that no broker ever served');
+    for (const { shard, generation } of rows)
+      this.#abandoning.propose({ type: 'abandonShard', shard, expectedGeneration: generation }, { shard });
   }
 }

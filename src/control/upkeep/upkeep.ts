@@ -37,6 +37,8 @@ export class BrokerUpkeep {
   /** By `broker#incarnation`: since when it has been stopping, cluster time in ms. */
   #stoppingSinceMs = new Map<string, number>();
   readonly #ticker: ResettableTimer;
+  /** Whether the last declaration has failed. Of a series of failures, the first is logged. */
+  #failsToDeclare = false;
 
   constructor(leaderTerm: LeaderTerm, options: ControlOptions) {
     this.#leaderTerm = leaderTerm;
@@ -64,7 +66,7 @@ export class BrokerUpkeep {
 
   #tick(): void {
     const { liveness, leaving } = this.#leaderTerm;
-    liveness.tick();
+    liveness.tick({ lacksCpu: this.#options.lacksCpu?.() });
     for (const row of this.#options.node.state.brokers.values()) {
       const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';
       const isSilent = serves && liveness.isSilent(row);
@@ -92,10 +94,14 @@ export class BrokerUpkeep {
     log.info({ broker, incarnation, lifecycle }, 'declaring a broker gone');
     this.#leaderTerm
       .declare(broker, incarnation, lifecycle)
-      .then(() => leaving.delete(broker))
+      .then(() => {
+        leaving.delete(broker);
+        this.#failsToDeclare = false;
+      })
       .catch((error: unknown) => {
-        if (!this.#leaderTerm.isOver)
+        if (!this.#leaderTerm.isOver && !this.#failsToDeclare)
           log.warn({ broker, lifecycle, error: String(error) }, 'could not declare the broker gone');
+        this.#failsToDeclare = true;
         // A refusal means that the incarnation has already ended.
         if (error instanceof EvenkeelError && !error.retriable) leaving.delete(broker);
       })

@@ -3,6 +3,7 @@ import type { Metric } from '../metric.ts';
 import { ACCESS_METRICS } from './access.ts';
 import { BROKER_METRICS } from './brokers.ts';
 import { CLIENT_METRICS, LISTENER_METRICS } from './clients.ts';
+import { CPU_METRICS } from './cpu.ts';
 import { HISTORY_METRICS } from './history.ts';
 import { LOAD_METRICS } from './load.ts';
 import { MOVE_METRICS } from './moves.ts';
@@ -15,6 +16,7 @@ import { STORAGE_METRICS } from './storage.ts';
 export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
   Raft: RAFT_METRICS,
   'Disk and state': STORAGE_METRICS,
+  CPU: CPU_METRICS,
   Clients: CLIENT_METRICS,
   Access: ACCESS_METRICS,
   'Ports and TLS': LISTENER_METRICS,

@@ -55,6 +55,7 @@ export type BrokerRequest =
       readonly broker: string | null;
       readonly resources?: readonly string[];
       readonly otherBrokers?: false;
+      readonly runs?: true;
     }
   | { readonly type: 'unwatch'; readonly watchId: number }
   | {
@@ -129,6 +130,7 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         ...(filter !== null && readResources(filter)),
         ...(filter !== null &&
           optional(filter, 'otherBrokers', boolean) === false && { otherBrokers: false }),
+        ...(filter !== null && optional(filter, 'runs', boolean) === true && { runs: true }),
       };
     }
     case 'unwatch':

@@ -7,7 +7,8 @@ import { Semaphore } from '../../platform/semaphore.ts';
 import type { Change } from '../../state/index.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { FanOut } from '../../watch/index.ts';
-import { BrokerSession } from './session.ts';
+import { HeartbeatGatherer } from './heartbeats.ts';
+import { BrokerSession, LEADER_DEADLINE_MS } from './session.ts';
 import { SharedPushes } from './shared-pushes.ts';
 import { MAX_SNAPSHOTS_AT_ONCE } from './watch.ts';
 
@@ -40,8 +41,12 @@ class Surface implements BrokerSurface {
   readonly #sessions = new Map<BrokerSession, string | null>();
   readonly #byBroker = new Map<string, Set<BrokerSession>>();
   readonly #fanOut: FanOut;
+  readonly #heartbeats: HeartbeatGatherer;
   readonly #shared = new SharedPushes();
-  readonly #gate = new Semaphore(MAX_SNAPSHOTS_AT_ONCE);
+  readonly #gates = {
+    brokers: new Semaphore(MAX_SNAPSHOTS_AT_ONCE),
+    routers: new Semaphore(MAX_SNAPSHOTS_AT_ONCE),
+  };
   #draining = false;
   #unsubscribe: () => void = () => {};
 
@@ -50,6 +55,7 @@ class Surface implements BrokerSurface {
     this.#node = node;
     this.#clock = clock;
     this.#fanOut = new FanOut(node.feed, clock);
+    this.#heartbeats = new HeartbeatGatherer(node, clock, LEADER_DEADLINE_MS);
     this.route = {
       subprotocols: [JSON_SUBPROTOCOL, MSGPACK_SUBPROTOCOL],
       maxPayloadBytes: MAX_BROKER_REQUEST_BYTES,
@@ -65,6 +71,7 @@ class Surface implements BrokerSurface {
   drain(): void {
     this.#draining = true;
     this.#unsubscribe();
+    this.#heartbeats.flush();
     for (const session of [...this.#sessions.keys()])
       session.close(CLOSE.draining, 'this node is stopping: connect to another');
   }
@@ -85,9 +92,10 @@ class Surface implements BrokerSurface {
       node: this.#node,
       clock: this.#clock,
       guard: this.#guard,
-      gate: this.#gate,
+      gates: this.#gates,
       fanOut: this.#fanOut,
       shared: this.#shared,
+      heartbeats: this.#heartbeats,
       registered: (session: BrokerSession, broker: string) => this.#registered(session, broker),
       ended: (session: BrokerSession) => this.#ended(session),
     };

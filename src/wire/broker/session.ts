@@ -28,6 +28,7 @@ import { checkWatchStart } from '../watch-start.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { messageOf } from '../../platform/thrown.ts';
 import { isAudited, runGuarded } from './guarded.ts';
+import type { HeartbeatGatherer } from './heartbeats.ts';
 import { readEnvelope, ProtocolFault, type BrokerRequest } from './requests.ts';
 import { resolve } from './resolve.ts';
 import type { SharedPushes } from './shared-pushes.ts';
@@ -41,17 +42,19 @@ export const MAX_WATCHES = 16;
 /** A connection that keeps sending requests but leaves more bytes than this unread is closed. */
 export const MAX_UNREAD_ANSWER_BYTES = 64 * 1024 * 1024;
 /** How long the Raft leader may take to respond, ms. */
-const LEADER_DEADLINE_MS = 10_000;
+export const LEADER_DEADLINE_MS = 10_000;
 /** How long this node may take to reach the revision from which a watch continues, ms. */
 const CATCH_UP_MS = 5_000;
 
 export interface SessionHost {
-  readonly gate: Gate;
+  /** The turns of snapshots. A broker, whose lease may depend on its few rows, does not wait behind routers. */
+  readonly gates: { readonly brokers: Gate; readonly routers: Gate };
   readonly guard: Guard;
   readonly node: ControlNode;
   readonly clock: Clock;
   readonly fanOut: FanOut;
   readonly shared: SharedPushes;
+  readonly heartbeats: HeartbeatGatherer;
   /** Called whenever the connection has registered its broker. */
   registered(session: BrokerSession, broker: string): void;
   /** Called once, when the connection has closed. */
@@ -75,6 +78,9 @@ export class BrokerSession {
   #heartbeatsInFlight = 0;
   /** The broker's identity, once it has registered. */
   #self: SessionParams | null = null;
+  #heartbeatMs = 0;
+  /** Whether a heartbeat has followed the last `register`. */
+  #hasBeaten = false;
   #registering = false;
   /** What the last `register` said that the broker has seen. An inventory follows its refusal. */
   #seen: Request<'register'>['seen'];
@@ -164,12 +170,8 @@ export class BrokerSession {
     switch (request.type) {
       case 'register':
         return this.#register(request);
-      case 'heartbeat': {
-        const { type: _type, ...fields } = request;
-        const self = this.#signed(request.incarnation);
-        const answer = this.#ask('broker.heartbeat', fields.unserved ? { ...fields, ...self } : self);
-        return reported(answer, (ending) => node.activity.emit('heartbeat', ending));
-      }
+      case 'heartbeat':
+        return reported(this.#heartbeat(request), (ending) => node.activity.emit('heartbeat', ending));
       case 'report':
       case 'confirm':
       case 'leave': {
@@ -211,6 +213,8 @@ export class BrokerSession {
       if (params.incarnation === null) await checkWorker(node, broker);
       const { session, ...result } = await this.#ask('broker.register', params);
       this.#self = { broker: broker.id, incarnation: result.incarnation, session };
+      this.#heartbeatMs = result.heartbeatMs;
+      this.#hasBeaten = false;
       if (this.#closed) this.#tellDisconnected();
       else this.#host.registered(this, broker.id);
       return result;
@@ -219,6 +223,20 @@ export class BrokerSession {
       const row = node.state.brokers.get(broker.id);
       if (row !== undefined) this.endIfReplaced(row);
     }
+  }
+
+  /** A broker's first heartbeat waits for no other, because the broker may have no lease until it is answered. */
+  #heartbeat({ type: _type, ...fields }: Request<'heartbeat'>): Promise<BrokerAnswers['heartbeat']> {
+    const params = this.#signed(fields.incarnation);
+    const isFirst = !this.#hasBeaten;
+    this.#hasBeaten = true;
+    if (fields.unserved) return this.#ask('broker.heartbeat', { ...fields, ...params });
+    if (isFirst) return this.#ask('broker.heartbeat', params);
+    return this.#host.heartbeats.send({
+      params,
+      heartbeatMs: this.#heartbeatMs,
+      isConnected: () => !this.#closed,
+    });
   }
 
   async #shutdown({ step, incarnation }: Request<'shutdown'>): Promise<BrokerAnswers['shutdown']> {
@@ -252,7 +270,7 @@ export class BrokerSession {
   }
 
   async #watch(request: Request<'watch'>, quota: Quota): Promise<BrokerAnswers['watch']> {
-    const { node, clock, fanOut, shared } = this.#host;
+    const { node, clock, fanOut, shared, gates } = this.#host;
     if (this.#watches.size >= MAX_WATCHES) {
       const message = `this connection already has ${MAX_WATCHES} watches: end one with unwatch`;
       throw new EvenkeelError('limit_exceeded', message);
@@ -266,7 +284,7 @@ export class BrokerSession {
         clock,
         fanOut,
         shared,
-        gate: inSeries(quota.turns, this.#host.gate),
+        gate: inSeries(quota.turns, request.broker === null ? gates.routers : gates.brokers),
         push: (message) => this.#sendFrame(shared.frame(message, this.#codec)),
         unreadBytes: () => this.#connection.bufferedBytes,
         tooSlow: () => this.close(CLOSE.tryLater, 'the broker does not read its watch: connect again'),
@@ -337,11 +355,12 @@ export class BrokerSession {
   }
 }
 
-function filterOf({ broker, resources, otherBrokers }: Request<'watch'>): WatchFilter {
+function filterOf({ broker, resources, otherBrokers, runs }: Request<'watch'>): WatchFilter {
   return {
     ...(broker !== null && { broker }),
     ...(resources && { resources: resources.includes(ALL_RESOURCES) ? 'all' : new Set(resources) }),
     ...(otherBrokers === false && { otherBrokers }),
+    ...(resources && runs && { runs }),
   };
 }
 

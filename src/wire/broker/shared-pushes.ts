@@ -1,30 +1,72 @@
 import type { BrokerCodec, BrokerPush } from '../../protocol/index.ts';
-import type { Selection } from '../../watch/index.ts';
+import type { StateView } from '../../state/index.ts';
+import { filterKey, type Selection, type WatchFilter } from '../../watch/index.ts';
+import { snapshotParts, type SnapshotParts, type SnapshotPush } from './snapshot.ts';
 
 type Frame = ReturnType<BrokerCodec['encode']>;
 
-/**
- * Builds and encodes a message once for all watchers that get the same changes. They get them one after another, so
- * only the messages for the latest changes are kept.
- */
+/** One watcher's way through a snapshot. */
+export interface SnapshotReader {
+  readonly revision: number;
+  /** Returns the next message, or `null` if other work should get a turn first. Call it at once for the first. */
+  next(): SnapshotPush | null;
+  close(): void;
+}
+
+interface SharedSnapshot {
+  readonly revision: number;
+  readonly parts: SnapshotParts;
+  readonly made: SnapshotPush[];
+  readers: number;
+}
+
+/** Builds and encodes a message once for all watchers that get it. */
 export class SharedPushes {
+  /** Watchers get the same changes one after another, so only the messages for the latest are kept. */
   #selection: Selection | null = null;
   readonly #byWatchId = new Map<number, BrokerPush>();
-  readonly #frames = new Map<BrokerPush, Map<BrokerCodec, Frame>>();
+  /** By watch id and filter, while somebody reads them. */
+  readonly #snapshots = new Map<string, SharedSnapshot>();
+  readonly #frames = new WeakMap<BrokerPush, Map<BrokerCodec, Frame>>();
 
   /** Returns the message with these changes for a watch with this id. */
   message(selection: Selection, watchId: number, build: () => BrokerPush): BrokerPush {
     if (selection !== this.#selection) {
       this.#selection = selection;
       this.#byWatchId.clear();
-      this.#frames.clear();
     }
-    const known = this.#byWatchId.get(watchId);
-    if (known !== undefined) return known;
-    const message = build();
+    const message = this.#byWatchId.get(watchId) ?? this.#share(build());
     this.#byWatchId.set(watchId, message);
-    this.#frames.set(message, new Map());
     return message;
+  }
+
+  /** Opens a snapshot of `fromRevision` or later. Only one with runs is shared: rows would take too much memory. */
+  snapshot(
+    state: StateView,
+    filter: WatchFilter,
+    { watchId, fromRevision }: { readonly watchId: number; readonly fromRevision: number },
+  ): SnapshotReader {
+    const { revision } = state;
+    const parts = snapshotParts(state, filter, watchId);
+    if (filter.runs !== true) return { revision, next: () => parts.next().value, close: () => {} };
+    const key = `${watchId} ${filterKey(filter)}`;
+    const known = this.#snapshots.get(key);
+    const shared =
+      known && known.revision >= fromRevision ? known : { revision, parts, made: [], readers: 0 };
+    this.#snapshots.set(key, shared);
+    shared.readers++;
+    let at = 0;
+    return {
+      revision: shared.revision,
+      next: () => {
+        const part = shared.made[at] ?? shared.parts.next().value;
+        if (part !== null) shared.made[at++] = this.#share(part);
+        return part;
+      },
+      close: () => {
+        if (--shared.readers === 0 && this.#snapshots.get(key) === shared) this.#snapshots.delete(key);
+      },
+    };
   }
 
   /** Encodes any push. */
@@ -33,5 +75,10 @@ export class SharedPushes {
     const frame = frames?.get(codec) ?? codec.encode(message);
     frames?.set(codec, frame);
     return frame;
+  }
+
+  #share<Message extends BrokerPush>(message: Message): Message {
+    if (!this.#frames.has(message)) this.#frames.set(message, new Map());
+    return message;
   }
 }

@@ -1,39 +1,19 @@
 import type { Clock, Timer } from '../../platform/clock.ts';
-import { type BrokerPush, type WatchedChange, type WatchedResource } from '../../protocol/index.ts';
+import type { BrokerPush, WatchedChange } from '../../protocol/index.ts';
 import type { ControlNode, OpenWatch } from '../../node/index.ts';
 import type { Gate } from '../../platform/semaphore.ts';
-import {
-  positionAt,
-  rowsWithCopyOn,
-  type AssignmentRow,
-  type BrokerRow,
-  type Change,
-  type ChangeSet,
-} from '../../state/index.ts';
-import {
-  filterChanges,
-  matchesFilter,
-  Replay,
-  wantsBroker,
-  wantsResource,
-  type FanOut,
-  type Selection,
-  type WatchFilter,
-} from '../../watch/index.ts';
-import { watchedAssignment, watchedBroker, watchedChange, watchedResource } from './rows.ts';
-import type { SharedPushes } from './shared-pushes.ts';
+import { positionAt, type Change, type ChangeSet } from '../../state/index.ts';
+import { filterChanges, Replay, type FanOut, type Selection, type WatchFilter } from '../../watch/index.ts';
+import { watchedChange } from './rows.ts';
+import type { SharedPushes, SnapshotReader } from './shared-pushes.ts';
 
 /** The most changes in one message. */
 const MAX_WATCH_ROWS = 1_000;
-/** The most rows in one snapshot message, about 100 KiB. */
-const MAX_CHUNK_ROWS = 250;
 /**
  * The most changes that a watch filters in one turn. Many watchers may catch up at the same moment, so a long revision
  * is cut into parts.
  */
 const CHANGES_AT_ONCE = 400;
-/** The most snapshot rows that one turn filters, in one or two milliseconds. */
-const ROWS_AT_ONCE = 10_000;
 /** How often an idle watcher is sent the current revision, ms. */
 export const PROGRESS_MS = 10_000;
 /**
@@ -45,14 +25,8 @@ const MAX_UNREAD_BYTES = 64 * 1024;
 export const UNREAD_TIMEOUT_MS = 30_000;
 const UNREAD_POLL_MS = 20;
 
-/** The most snapshots that one node sends at once. Others wait, so that small, urgent messages do not. */
+/** The most snapshots that one node sends at once to brokers, and as many to routers. So small, urgent messages do not wait. */
 export const MAX_SNAPSHOTS_AT_ONCE = 4;
-
-/** The rows of a snapshot that come before the assignments. */
-interface Head {
-  readonly brokers: readonly BrokerRow[];
-  readonly resources: readonly WatchedResource[] | undefined;
-}
 
 export interface WatchHost {
   readonly gate: Gate;
@@ -87,6 +61,7 @@ export class BrokerWatch implements OpenWatch {
   /** Work continues in a later turn. Until then the watch takes nothing from the ring. */
   #isWaiting = false;
   #ended = false;
+  #snapshot: SnapshotReader | null = null;
   readonly #snapshotTask = (): void => this.#sendSnapshot();
 
   constructor(host: WatchHost, id: number, filter: WatchFilter) {
@@ -239,56 +214,32 @@ export class BrokerWatch implements OpenWatch {
   }
 
   #leaveGate(): void {
+    const snapshot = this.#snapshot;
+    this.#snapshot = null;
+    // In this order, the next watcher can still share it.
     this.#host.gate.leave(this.#snapshotTask);
+    snapshot?.close();
   }
 
   /** Sends all rows of one revision in chunks as the watcher reads them, and then the changes since, from the ring. */
   #sendSnapshot(): void {
-    const { state } = this.#host.node;
+    const { state, feed } = this.#host.node;
     if (state.revision < this.#revision)
       throw new Error(`the state is at revision ${state.revision}, but ${this.#revision} was sent already`);
-    this.#revision = state.revision;
-    const filter = this.#filter;
-    const { broker } = filter;
-    const resources =
-      filter.resources &&
-      [...state.resources.values()].map(watchedResource).filter(({ key }) => wantsResource(key, filter));
-    const brokers = [...state.brokers.values()].filter(({ id }) => wantsBroker(id, filter));
-    // Few brokers can have more rows than one turn may look up.
-    const hasFew = broker !== undefined && (state.copies.get(broker) ?? 0) <= ROWS_AT_ONCE;
-    const rows = hasFew ? rowsWithCopyOn(state, broker) : state.assignments.list();
-    this.#choose(rows, { brokers, resources }, 0, []);
+    const fromRevision = Math.max(this.#revision, feed.floor);
+    this.#snapshot = this.#host.shared.snapshot(state, this.#filter, { watchId: this.#id, fromRevision });
+    this.#revision = this.#snapshot.revision;
+    this.#sendPart();
   }
 
-  /** Filters the rows, a part each turn, and sends the result. The rows are immutable. */
-  #choose(rows: readonly AssignmentRow[], head: Head, from: number, chosen: AssignmentRow[]): void {
-    if (this.#ended) return;
-    const next = from + ROWS_AT_ONCE;
-    for (const row of rows.slice(from, next)) if (matchesFilter(row, this.#filter)) chosen.push(row);
-    if (next >= rows.length) this.#sendChunk(chosen, head, 0);
-    else this.#host.clock.defer(() => this.#choose(rows, head, next, chosen));
-  }
-
-  #sendChunk(rows: readonly AssignmentRow[], head: Head, from: number): void {
-    const { state } = this.#host.node;
-    const next = from + MAX_CHUNK_ROWS;
-    const { brokers, resources } = head;
-    // One list of brokers, resources and then assignments, cut into chunks.
-    const partOf = <T>(list: readonly T[], start: number): T[] =>
-      list.slice(Math.max(0, from - start), Math.max(0, next - start));
-    const headLength = brokers.length + (resources?.length ?? 0);
-    const done = next >= headLength + rows.length;
-    this.#push({
-      type: 'watch.snapshot',
-      watchId: this.#id,
-      revision: this.#revision,
-      assignments: partOf(rows, headLength).map((row) => watchedAssignment(row, state)),
-      brokers: partOf(brokers, 0).map(watchedBroker),
-      ...(resources && { resources: partOf(resources, brokers.length) }),
-      done,
-    });
-    if (done) this.#leaveGate();
-    this.#whenRead(() => (done ? this.#follow() : this.#sendChunk(rows, head, next)));
+  #sendPart(): void {
+    const part = this.#snapshot?.next();
+    if (part === undefined) return;
+    if (part === null) return this.#host.clock.defer(() => this.#sendPart());
+    this.#host.push(part);
+    // In a later turn, or a queue of watchers that share a short snapshot would be served in one recursion.
+    if (part.done) this.#host.clock.defer(() => this.#leaveGate());
+    this.#whenRead(() => (part.done ? this.#follow() : this.#sendPart()));
   }
 
   #armProgress(): void {

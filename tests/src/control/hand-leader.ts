@@ -73,6 +73,7 @@ export class HandLeader {
   onPropose: (command: Command) => unknown = () => undefined;
   /** While it is set, proposals wait in `open`. */
   isSlow = false;
+  lacksCpu = false;
   readonly open: { apply(): void; fail(error: Error): void }[] = [];
   onRound = async (): Promise<void> => {};
   onBarrier = async (): Promise<void> => {};
@@ -97,6 +98,7 @@ export class HandLeader {
       void this.logged.push({ level, message, fields });
     this.options = {
       ...{ node: this.#node(), planner: this.#planner(), clock: this.clock, timings: DEFAULT_BROKER_TIMINGS },
+      lacksCpu: () => this.lacksCpu,
       log: { info: at('info'), warn: at('warn'), error: at('error') },
     };
     this.term = new LeaderTerm(this.options, TERM, this.stats);

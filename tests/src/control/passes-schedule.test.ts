@@ -245,10 +245,10 @@ describe('a pass', () => {
     ]);
   });
 
-  it('logs twenty refusals and the total, however many there are', async () => {
+  it('logs one refusal and the total, however many there are', async () => {
     l.onPropose = (command) => resultsOf(command, () => 'stale');
     await run(40, steps(250));
-    expect(l.warnings).toHaveLength(20);
+    expect(l.warnings).toHaveLength(1);
     expect(l.logged.at(-1)?.fields).toMatchObject({ refused: 250 });
   });
 
@@ -286,6 +286,50 @@ describe('a pass', () => {
     l.open[2]!.apply();
     await l.run();
     expect(l.proposed).toHaveLength(5);
+  });
+
+  it('has one entry in flight while the node lacks CPU', async () => {
+    l.isSlow = true;
+    await run(0, steps(700));
+    l.lacksCpu = true;
+    for (const entry of l.open.slice(0, 3)) entry.apply();
+    await l.run();
+    expect(l.proposed).toHaveLength(4);
+    l.open[3]!.apply();
+    await l.run();
+    expect(l.proposed).toHaveLength(5);
+  });
+
+  it.each([
+    { lacksCpu: true, entries: [1, 2] },
+    { lacksCpu: false, entries: [3, 3] },
+  ])('waits for a slow quorum round, for a lease at most: %j', async ({ lacksCpu, entries }) => {
+    l.lacksCpu = lacksCpu;
+    l.onRound = () => new Promise(() => {});
+    void l.term.rounds.join();
+    await l.run(500);
+    await run(3_900, steps(300));
+    const before = l.proposed.length;
+    await l.run(600);
+    expect([before, l.proposed.length]).toEqual(entries);
+  });
+
+  it.each([
+    { step: 'place', broker: 'joins', waitMs: 3_000, entries: 4 },
+    { step: 'place', broker: 'joins', waitMs: 2_900, entries: 7 },
+    { step: 'place', broker: 'stays', waitMs: 3_000, entries: 7 },
+    { step: 'place', broker: 'dies', waitMs: 3_000, entries: 4 },
+    { step: 'promote', broker: 'joins', waitMs: 3_000, entries: 7 },
+  ] as const)('plans a slow first placement again if a broker has come or gone: %j', async (scene) => {
+    l.isSlow = true;
+    const { writes = [] } = steps(700);
+    await run(scene.waitMs, { writes: writes.map(({ shard }) => stepOf(shard, { step: scene.step })) });
+    if (scene.broker === 'joins') l.state.broker('b4');
+    if (scene.broker === 'dies') l.state.broker('b1', { lifecycle: 'down', downSinceMs: 0 });
+    l.isSlow = false;
+    for (const entry of l.open) entry.apply();
+    await l.run();
+    expect([l.proposed.length, l.planned.length]).toEqual([scene.entries, 2]);
   });
 
   it('lets other work run between its entries', async () => {

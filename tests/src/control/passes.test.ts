@@ -7,6 +7,8 @@ import { Passes } from '../../../src/control/passes/passes.ts';
 import { newPassStats, type PassStats } from '../../../src/control/passes/stats.ts';
 import type { PlacementCommand } from '../../../src/control/placement-rows.ts';
 import { SimProcess, SimWorld } from '../../../sim/index.ts';
+import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/brokers/timings.ts';
+import { Pace } from '../../../src/control/passes/pace.ts';
 import { QUIET } from '../../support/worlds/broker-world.ts';
 import { brokersOf, Fixture, input, wholePlan } from './planner/fixture.ts';
 import { replicated } from '../../support/rows.ts';
@@ -62,6 +64,7 @@ class World {
       reports: () => input().reports,
       propose: async (command) => (command.type === 'placement' ? this.#propose(command) : null),
       stats: this.stats,
+      pace: new Pace({ clock, timings: DEFAULT_BROKER_TIMINGS }, { latestMs: 0 }),
     });
   }
 

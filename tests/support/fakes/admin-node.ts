@@ -199,6 +199,7 @@ export class AdminNode {
       node: this.node,
       control,
       storage,
+      cpu: { status: { latePart: 0, isShort: false } },
       brokers: { connections: 0 },
       clock: this.clock,
       ofProcess: PROCESS,

@@ -70,6 +70,15 @@ groups:
           description: 'Look for slow disks, slow links and busy processors.'
           runbook_url: docs/guides/troubleshooting.md#the-raft-leader-keeps-changing
 
+      - alert: EvenkeelNodeLacksCpu
+        expr: evenkeel_cpu_short == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Node {{ $labels.node }} lacks CPU'
+          description: 'Leases are at risk if the shortage grows, and placement is slow while this node leads. Give the nodes more CPU.'
+          runbook_url: docs/guides/deploy.md#the-nodes-lack-cpu
+
       - alert: EvenkeelMemberLost
         expr: max by (job) (evenkeel_raft_lost_members) > 0
         for: 1m

@@ -1,17 +1,32 @@
 import type { Clock } from '../../clock.ts';
 import { Queue } from '../../queue.ts';
 
+/** A turn of the event loop that takes this long shows that the process is short of CPU, ms. */
+export const LATE_TURN_MS = 50;
+/** After a late turn, deferred work rests as long, but at most this, ms: the process may have been suspended. */
+export const LONGEST_REST_MS = 1_000;
+
 /**
- * Returns a clock that runs one deferred callback per turn, in the order of the calls. Otherwise the slices
- * of many clients' work would all run in the same turn and block the thread as if the work had not been
- * sliced.
+ * Returns the clock of bulk work, which gets the time that heartbeats, Raft and new connections leave.
+ *
+ * It runs one deferred callback per turn, in the order of the calls. Otherwise the slices of many clients' work would all
+ * run in the same turn and block the thread as if the work had not been sliced. After a late turn it runs none for a
+ * while, so that the turns of everything else are short.
  */
 export function onePerTurn(clock: Clock): Clock {
   const waiting = new Queue<() => void>();
   const run = (): void => {
     const callback = waiting.shift();
-    if (waiting.size > 0) clock.defer(run);
+    if (waiting.size > 0) runNextTurn();
     callback?.();
+  };
+  const runNextTurn = (): void => {
+    const askedAtMs = clock.now();
+    clock.defer(() => {
+      const turnMs = clock.now() - askedAtMs;
+      if (turnMs < LATE_TURN_MS) run();
+      else clock.setTimeout(run, Math.min(turnMs, LONGEST_REST_MS));
+    });
   };
   return {
     now: () => clock.now(),
@@ -20,7 +35,7 @@ export function onePerTurn(clock: Clock): Clock {
     clearTimeout: (timer) => clock.clearTimeout(timer),
     defer(callback) {
       waiting.push(callback);
-      if (waiting.size === 1) clock.defer(run);
+      if (waiting.size === 1) runNextTurn();
     },
   };
 }

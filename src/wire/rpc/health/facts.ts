@@ -14,6 +14,7 @@ export const FACTS = {
   directory_lost: ['member'],
   disk_nearly_full: ['member', 'freeBytes'],
   disk_slow: ['member', 'syncMs'],
+  cpu_short: ['member', 'latePercent'],
   state_differs: ['member'],
   state_nearly_full: ['percent'],
   certificate_problem: ['member', 'problem'],

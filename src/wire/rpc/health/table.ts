@@ -35,6 +35,7 @@ export const CHECKS = {
   members: { severity: 'risk', guide: 'deploy', command: STATUS },
   directories: { severity: 'risk', guide: 'backup', command: STATUS },
   disks: { severity: 'risk', guide: 'deploy', command: STATUS },
+  cpu: { severity: 'risk', guide: 'deploy', command: STATUS },
   hashes: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
   stateSize: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
   certificates: { severity: 'risk', guide: 'secure', command: STATUS },

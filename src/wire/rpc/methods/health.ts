@@ -7,6 +7,7 @@ import { conditionsNow } from '../leader-hint.ts';
 import { askMembers, MEMBER_TIMEOUT_MS } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health/shards.ts';
 import { certificateChecks } from '../health/certificates.ts';
+import { cpuChecks } from '../health/cpu.ts';
 import { historyChecks } from '../health/history.ts';
 import { loadChecks } from '../health/load.ts';
 import { askDisks, memberChecks } from '../health/members.ts';
@@ -40,20 +41,23 @@ const health = defineRead({
 async function clusterChecks(context: RpcContext): Promise<Finding[]> {
   const { node } = context;
   const timeoutMs = Math.min(MEMBER_TIMEOUT_MS, context.remainingMs());
-  const [members, disks, twins, certificates, history, versions, concerns, conditions] = await Promise.all([
-    askMembers(context),
-    askDisks(node, timeoutMs),
-    twinChecks(node, timeoutMs),
-    certificateChecks(node, timeoutMs),
-    historyChecks(node, timeoutMs),
-    versionChecks(node, timeoutMs),
-    askConcerns(context),
-    conditionsNow(context, undefined, timeoutMs),
-  ]);
+  const [members, disks, cpu, twins, certificates, history, versions, concerns, conditions] =
+    await Promise.all([
+      askMembers(context),
+      askDisks(node, timeoutMs),
+      cpuChecks(node, timeoutMs),
+      twinChecks(node, timeoutMs),
+      certificateChecks(node, timeoutMs),
+      historyChecks(node, timeoutMs),
+      versionChecks(node, timeoutMs),
+      askConcerns(context),
+      conditionsNow(context, undefined, timeoutMs),
+    ]);
   const ofMembers = memberChecks(node, members, disks);
   const hasQuorum = ofMembers.some(({ name, ok }) => name === 'leader' && ok);
   return [
     ...ofMembers,
+    ...cpu,
     ...twins,
     ...certificates,
     ...history,

@@ -30,6 +30,22 @@ describe('a broker that looks for a node', () => {
     expect(gapsOf(net.dials).slice(0, 8).map(Math.round)).toEqual(gaps);
   });
 
+  it('gives a dial twice the time after one has run out, up to 8 s, until a node accepts it', async () => {
+    const { net, clock, start } = clientRig();
+    const connect = net.connect.bind(net);
+    const given: number[] = [];
+    net.connect = async (address, options) => {
+      if (given.push(options.timeoutMs) > 4) return connect(address, options);
+      await new Promise<void>((resolve) => clock.setTimeout(resolve, options.timeoutMs));
+      throw new EvenkeelError('unreachable', 'timed out');
+    };
+    await start();
+    await clock.advance(25_000);
+    net.last.close(1000, '');
+    await clock.advance(5_000);
+    expect(given.slice(0, 6)).toEqual([2_000, 4_000, 8_000, 8_000, 8_000, 2_000]);
+  });
+
   it('also waits longer and longer if nodes accept its connections but not its registration', async () => {
     const { node, net, clock, events, start } = clientRig();
     node.always['register'] = 'no_leader';

@@ -4,21 +4,24 @@ import { Lease } from '../../../../src/client/session/lease.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 /** A worker whose node answers every heartbeat, and whose watch stands at `seen`. */
-function beating() {
+function beating(registerMs = 0, firstAnswerMs = 0) {
   const clock = new VirtualClock();
   const lease = new Lease(clock);
-  const scene = { seen: 0, leaseFromRevision: 7, dropped: 0 };
+  const scene = { seen: 0, leaseFromRevision: 7, answerMs: firstAnswerMs, dropped: 0 };
   const connection = {
-    get heardAtMs() {
-      return clock.now();
+    heardAtMs: clock.now(),
+    async request() {
+      if (scene.answerMs > 0) await new Promise<void>((resolve) => clock.setTimeout(resolve, scene.answerMs));
+      connection.heardAtMs = clock.now();
+      return { leaseMs: 4_000, leaseFromRevision: scene.leaseFromRevision };
     },
-    request: () => Promise.resolve({ leaseMs: 4_000, leaseFromRevision: scene.leaseFromRevision }),
   };
   const heartbeats = new Heartbeats({
     clock,
     lease,
     connection: connection as never,
     registered: { incarnation: 1, heartbeatMs: 1_000, leaseMs: 4_000, marginMs: 100 } as never,
+    registerMs,
     fields: () => ({}),
     lags: (revision) => scene.seen < revision,
     onAnswer: () => {},
@@ -51,4 +54,28 @@ it('a worker changes its node if the watch does not catch up within a lease', as
   const { clock, scene } = beating();
   await clock.advance(5_500);
   expect(scene.dropped).toBe(1);
+});
+
+/** Returns after how many whole seconds the worker gives up a node that has answered this slowly and then falls silent. */
+async function givesUpAfter(answersMs: readonly number[], registerMs = 0): Promise<number> {
+  const { clock, scene } = beating(registerMs, answersMs.length === 0 ? 60_000 : 0);
+  scene.seen = 7;
+  for (const answerMs of [...answersMs, 60_000]) {
+    scene.answerMs = answerMs;
+    await clock.advance(1_000);
+  }
+  let seconds = 0;
+  for (; scene.dropped === 0; seconds++) await clock.advance(1_000);
+  return seconds;
+}
+
+it.each([
+  { node: 'has been quick', answersMs: [10, 10], registerMs: 10, seconds: 2 },
+  { node: 'has become slow', answersMs: [500, 900, 1_500], registerMs: 10, seconds: 6 },
+  { node: 'was slow to register it', answersMs: [], registerMs: 1_500, seconds: 4 },
+  { node: 'was very slow to register it', answersMs: [], registerMs: 9_000, seconds: 8 },
+  { node: 'was slow only to register it', answersMs: [10], registerMs: 9_000, seconds: 2 },
+  { node: 'is quick again', answersMs: [900, 1_500, 600, 10, 10, 10], registerMs: 10, seconds: 2 },
+])('a worker waits $seconds s for a node that $node', async ({ answersMs, registerMs, seconds }) => {
+  expect(await givesUpAfter(answersMs, registerMs)).toBe(seconds);
 });

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { QuorumRounds } from '../../../../src/control/brokers/rounds.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 interface Round {
   readonly resolve: () => void;
@@ -11,6 +12,7 @@ function world(): { rounds: QuorumRounds; started: Round[]; join: (name: string)
   const started: Round[] = [];
   const ended: string[] = [];
   const rounds = new QuorumRounds(
+    new VirtualClock(),
     () => new Promise((resolve, reject) => void started.push({ resolve, reject })),
   );
   const join = (name: string): void =>

@@ -1,5 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { heartbeat, register, shutdown } from '../../../../src/control/brokers/session-service.ts';
+import {
+  heartbeat,
+  heartbeats,
+  register,
+  shutdown,
+} from '../../../../src/control/brokers/session-service.ts';
 import { DEFAULT_BROKER_TIMINGS as timings } from '../../../../src/control/index.ts';
 import type { RegisterParams } from '../../../../src/node/index.ts';
 import type { BrokerRow } from '../../../../src/state/index.ts';
@@ -75,6 +80,27 @@ describe('a heartbeat', () => {
     await registers({ incarnation: 2 });
     const refusal = { code: 'broker_connected', data: { replaced: true } };
     await expect(beats({ ...sessionOf('b1', 2), session })).rejects.toMatchObject(refusal);
+  });
+});
+
+describe('gathered heartbeats', () => {
+  it('share one quorum round, and a refusal before or during it costs only that broker its lease', async () => {
+    for (const id of ['b2', 'b3']) l.state.broker(id, { incarnation: 2 });
+    let rounds = 0;
+    l.onRound = async () => {
+      rounds++;
+      l.term.liveness.withholdLeases('b2');
+    };
+    const sessions = ['b1', 'b2', 'unknown', 'b3'].map((id) => sessionOf(id, 2));
+    const lease = { lifecycle: 'live', leaseMs: 4_000, term: TERM };
+    expect(await heartbeats(l.term, l.state.view, timings, sessions)).toEqual([lease, null, null, lease]);
+    expect(rounds).toBe(1);
+  });
+
+  it('get no lease if the term ends during their round', async () => {
+    l.onRound = async () => void l.leadership.term++;
+    const answers = heartbeats(l.term, l.state.view, timings, [sessionOf('b1', 2)]);
+    await expect(answers).rejects.toMatchObject({ code: 'no_leader' });
   });
 });
 

@@ -106,14 +106,14 @@ describe.each<[string, () => unknown, number, object, string]>([
     expect(l.commands()).toHaveLength(1);
   });
 
-  it('is logged and proposed again at the next tick each time it fails', async () => {
+  it('is proposed again at the next tick each time it fails, and logged once', async () => {
     await l.run(1);
     for (const n of [0, 1]) {
       l.open[n]!.fail(new EvenkeelError('overloaded', 'busy'));
       await l.run(TICK_MS);
     }
     expect(l.commands()).toMatchObject([command, command, command]);
-    expect(l.warnings).toEqual([warning, warning]);
+    expect(l.warnings).toEqual([warning]);
   });
 
   it('fails without a warning after the end of the term', async () => {
@@ -286,4 +286,32 @@ describe('a leader with a failed disk that misses a confirmation', () => {
     expect(l.term.unresponsive.spared).toEqual([{ broker: 'b1', why: 'it has the last copy' }]);
     expect(l.warnings).toEqual(['did not evict an unresponsive broker']);
   });
+});
+
+describe('a leader that lacks CPU', () => {
+  beforeEach(() => void (l.lacksCpu = l.isSlow = true));
+
+  it('waits four times as long for a silent broker', async () => {
+    await run(4 * 6_500 - 1);
+    expect(l.commands('setLifecycle')).toEqual([]);
+    await l.run(1);
+    expect(l.commands('setLifecycle')).toMatchObject([{ broker: 'b1', lifecycle: 'down' }]);
+  });
+
+  it('waits four times as long for a confirmation', async () => {
+    neverServed();
+    await run(4 * 500 - 1);
+    expect(l.commands('abandonShard')).toEqual([]);
+    await l.run(1);
+    expect(l.commands('abandonShard')).toHaveLength(1);
+  });
+});
+
+it('many shards that are placed again are one line in the log', async () => {
+  neverServed();
+  l.state.shards(50, ['b1'], { state: 'assigning', served: 'never' });
+  l.isSlow = true;
+  await run(500);
+  expect(l.commands('abandonShard')).toHaveLength(50);
+  expect(l.logged).toMatchObject([{ fields: { shard: S0, others: 49 } }]);
 });

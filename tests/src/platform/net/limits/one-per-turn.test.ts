@@ -1,7 +1,11 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { onePerTurn } from '../../../../../src/platform/net/limits/one-per-turn.ts';
+import {
+  LATE_TURN_MS,
+  LONGEST_REST_MS,
+  onePerTurn,
+} from '../../../../../src/platform/net/limits/one-per-turn.ts';
 import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 
 test('the clock runs one deferred callback per turn, in order', async () => {
@@ -55,4 +59,19 @@ test('finished callbacks are released, even if others always wait', async () => 
   collect();
   expect(made.length).toBeGreaterThan(5_000);
   expect(made.filter((callback) => callback.deref() !== undefined).length).toBeLessThan(10);
+});
+
+test.each([
+  { turnMs: LATE_TURN_MS - 1, restMs: 0 },
+  { turnMs: 200, restMs: 200 },
+  { turnMs: 60_000, restMs: LONGEST_REST_MS },
+])('after a turn of $turnMs ms, deferred work rests for $restMs ms', async ({ turnMs, restMs }) => {
+  const clock = new VirtualClock({ startMs: 0 });
+  const shared = onePerTurn(clock);
+  const ranAtMs: number[] = [];
+  shared.defer(() => clock.jump(turnMs));
+  for (let n = 0; n < 2; n++) shared.defer(() => ranAtMs.push(clock.now()));
+  await clock.settle();
+  await clock.advance(LONGEST_REST_MS);
+  expect(ranAtMs).toEqual([turnMs + restMs, turnMs + restMs]);
 });

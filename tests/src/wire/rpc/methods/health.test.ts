@@ -40,6 +40,7 @@ describe('cluster.health', () => {
     ['members differ only in how far they are', () => null],
     ['a new node waits to become a member', () => applies(false)],
     ['the state fills 80 % of its limit', () => fills(80)],
+    ['a member is late now and then', () => (other['node.cpu'] = { latePart: 0.2, isShort: false })],
     ['disks are in order', () => (other['node.disk'] = DISK)],
   ])('passes if %s', async (_, change) => {
     change();
@@ -57,6 +58,10 @@ describe('cluster.health', () => {
     ['directories: n2 has lost its data directory', () => applies(true)],
     ['disks: n2 has 1', () => (other['node.disk'] = { ...DISK, nearlyFull: true })],
     ['disks: a sync of n2 took 3 s', () => (other['node.disk'] = { ...DISK, slow: true })],
+    [
+      'cpu: the nodes lack CPU: n2 runs late 75 %',
+      () => (other['node.cpu'] = { latePart: 0.75, isShort: true }),
+    ],
     ['stateSize: the state fills 81 %', () => fills(80.1)],
     ['certificates: n2: it ends soon', () => (other['node.keys'] = { problems: ['it ends soon'] })],
     ['placement: the Raft leader did not report on placement: nobody serves', () => c.node.services.clear()],
@@ -167,7 +172,7 @@ describe('cluster.health', () => {
     expect((await failures()).at(-1)).toContain('constraints: stream:s needs 2 more live brokers');
   });
 
-  it.each(['node.status', 'node.disk', 'node.keys'])(
+  it.each(['node.status', 'node.disk', 'node.cpu', 'node.keys'])(
     'does not hide a malformed answer to %s',
     async (service) => {
       other[service] = {};

@@ -1,0 +1,61 @@
+import type { Clock } from '../platform/clock.ts';
+import type { Logger } from '../platform/logging/logger.ts';
+import { LATE_TURN_MS } from '../platform/net/limits/one-per-turn.ts';
+import { ResettableTimer } from '../platform/resettable-timer.ts';
+
+/** No multiple of the 100 ms in which Linux limits a container, or every sample would fall on the same part of them. */
+export const SAMPLE_EVERY_MS = 430;
+/** About ten seconds. A single stall, however long, is one sample. */
+export const SAMPLES = 24;
+/** A shortage begins when this part of the samples is late, and ends below the second. */
+const LATE_PART = { begins: 0.5, ends: 0.25 };
+
+/** Whether a member's main thread gets the CPU that its work needs. */
+export interface CpuStatus {
+  /** The part of the latest timers that ran late, from 0 to 1. */
+  readonly latePart: number;
+  readonly isShort: boolean;
+}
+
+/** Measures how often this process runs a timer late. Logs when a shortage of CPU starts or ends. */
+export class CpuWatch {
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #timer: ResettableTimer;
+  /** Whether each of the latest samples was late, the oldest first. */
+  readonly #late: boolean[] = [];
+  #status: CpuStatus = { latePart: 0, isShort: false };
+
+  constructor(clock: Clock, logger: Logger) {
+    this.#clock = clock;
+    this.#logger = logger;
+    this.#timer = new ResettableTimer(clock);
+  }
+
+  get status(): CpuStatus {
+    return this.#status;
+  }
+
+  start(): void {
+    const dueAtMs = this.#clock.now() + SAMPLE_EVERY_MS;
+    this.#timer.set(() => {
+      this.#note(this.#clock.now() - dueAtMs >= LATE_TURN_MS);
+      this.start();
+    }, SAMPLE_EVERY_MS);
+  }
+
+  stop(): void {
+    this.#timer.clear();
+  }
+
+  #note(isLate: boolean): void {
+    if (this.#late.push(isLate) > SAMPLES) this.#late.shift();
+    const latePart = this.#late.filter(Boolean).length / SAMPLES;
+    const wasShort = this.#status.isShort;
+    const isShort = latePart >= (wasShort ? LATE_PART.ends : LATE_PART.begins);
+    this.#status = { latePart, isShort };
+    if (isShort && !wasShort)
+      this.#logger.warn({}, 'this node lacks CPU: while it leads, placement slows down so that leases hold');
+    if (wasShort && !isShort) this.#logger.info({}, 'this node has enough CPU again');
+  }
+}

@@ -1,0 +1,86 @@
+import { splitShard } from '../../../placement/model/fields/names.ts';
+import { rowCause } from '../../../placement/model/shard/condition.ts';
+import type { BrokerPush, WatchedRun } from '../../protocol/index.ts';
+import { positionAt, rowsWithCopyOn, type AssignmentRow, type StateView } from '../../state/index.ts';
+import { matchesFilter, wantsBroker, wantsResource, type WatchFilter } from '../../watch/index.ts';
+import { watchedAssignment, watchedBroker, watchedResource } from './rows.ts';
+
+/** The most rows in one message, about 100 KiB. */
+const MAX_CHUNK_ROWS = 250;
+/** This many shards of a run take the space of a row. */
+const SHARDS_PER_RUN = 40;
+/** The most rows that one turn filters, in a few milliseconds. */
+const ROWS_AT_ONCE = 10_000;
+
+export type SnapshotPush = Extract<BrokerPush, { type: 'watch.snapshot' }>;
+
+/** The messages of a snapshot, up to the one with `done`. At each `null`, other work should get a turn. */
+export type SnapshotParts = Generator<SnapshotPush | null, never>;
+
+/** Returns the rows of the present revision. Call its first `next` at once; the state may change after that. */
+export function* snapshotParts(state: StateView, filter: WatchFilter, watchId: number): SnapshotParts {
+  const { revision } = state;
+  const { broker } = filter;
+  const brokers = [...state.brokers.values()].filter(({ id }) => wantsBroker(id, filter));
+  const wanted = filter.resources && [...state.resources].filter(([key]) => wantsResource(key, filter));
+  const resources = wanted?.map(([, resource]) => watchedResource(resource));
+  const runs = filter.runs === true ? new Runs(wanted ?? []) : undefined;
+  // Few brokers can have more rows than one turn may look up.
+  const hasFew = broker !== undefined && (state.copies.get(broker) ?? 0) <= ROWS_AT_ONCE;
+  const all = hasFew ? rowsWithCopyOn(state, broker) : state.assignments.list();
+  const rows: AssignmentRow[] = [];
+  for (let from = 0; from < all.length; from += ROWS_AT_ONCE) {
+    if (from > 0) yield null;
+    for (const row of all.slice(from, from + ROWS_AT_ONCE))
+      if (matchesFilter(row, filter) && runs?.take(row) !== true) rows.push(row);
+  }
+  // One list of brokers, resources, assignments and runs, cut into chunks.
+  const rowsAt = brokers.length + (resources?.length ?? 0);
+  const runsAt = rowsAt + rows.length;
+  for (let from = 0; ; from += MAX_CHUNK_ROWS) {
+    const next = from + MAX_CHUNK_ROWS;
+    const partOf = <T>(list: readonly T[], start: number): T[] =>
+      list.slice(Math.max(0, from - start), Math.max(0, next - start));
+    yield {
+      type: 'watch.snapshot',
+      watchId,
+      assignments: partOf(rows, rowsAt).map((row) => watchedAssignment(row, state)),
+      brokers: partOf(brokers, 0).map(watchedBroker),
+      ...(resources && { resources: partOf(resources, brokers.length) }),
+      ...(runs && { runs: partOf(runs.list, runsAt) }),
+      done: next >= runsAt + (runs?.list.length ?? 0),
+      ...positionAt(state, revision),
+    };
+  }
+}
+
+type OpenRun = WatchedRun & { readonly shards: number[]; readonly epochs: number[] };
+
+/** Gathers the shards that are simply served, by resource and leader. */
+class Runs {
+  readonly list: OpenRun[] = [];
+  /** By resource: its last run of each leader. */
+  readonly #open = new Map<string, { isExclusive: boolean; byLeader: Map<string, OpenRun> }>();
+
+  constructor(resources: readonly (readonly [string, { readonly exclusive?: boolean | undefined }])[]) {
+    for (const [key, { exclusive }] of resources)
+      this.#open.set(key, { isExclusive: exclusive !== false, byLeader: new Map() });
+  }
+
+  /** Returns `false` for a row that has more to say than a run can. */
+  take(row: AssignmentRow): boolean {
+    const { resource, number } = splitShard(row.shard);
+    const open = this.#open.get(resource);
+    if (open === undefined || rowCause(row) !== null) return false;
+    const { leader } = row;
+    let run = open.byLeader.get(leader);
+    if (run === undefined || run.shards.length === SHARDS_PER_RUN) {
+      run = { resource, leader, shards: [], epochs: [], ...(!open.isExclusive && { exclusive: false }) };
+      open.byLeader.set(leader, run);
+      this.list.push(run);
+    }
+    run.shards.push(number);
+    run.epochs.push(row.epoch);
+    return true;
+  }
+}
