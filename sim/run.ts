@@ -9,10 +9,11 @@ import { VirtualCluster } from './cluster.ts';
 import { scheduleFaults } from './faults/families.ts';
 import { Injector } from './faults/injector.ts';
 import { revertsOf } from './faults/operator.ts';
-import { OPERATOR_MISTAKES, QUORUM_RESTORED, SERVICE_TROUBLES } from './faults/restore.ts';
+import { NODES_OVERLOADED, OPERATOR_MISTAKES, QUORUM_RESTORED, SERVICE_TROUBLES } from './faults/restore.ts';
 import { playMistakes } from './mistakes/run.ts';
 import type { SimPlan } from './plan.ts';
 import { KEYS } from './scenario.ts';
+import { playOverload } from './services/overload.ts';
 import { playService } from './services/run.ts';
 import { IMPORT_MS } from './targets/server-operations.ts';
 import type { Member, SimTarget } from './targets/target.ts';
@@ -108,6 +109,7 @@ class Run {
       return;
     }
     if (this.#plan.faults.includes(SERVICE_TROUBLES)) return playService(world, this.#plan.seed);
+    if (this.#plan.faults.includes(NODES_OVERLOADED)) return playOverload(world, this.#plan.seed);
     const witness = new Witness(this.#cluster, this.#history);
     const faults = new Injector(this.#cluster, {
       onStranded: (leader) => this.#askStranded(leader),

@@ -9,6 +9,8 @@ export const QUORUM_RESTORED = 'quorumRestored';
 export const OPERATOR_MISTAKES = 'operatorMistakes';
 /** Another run of its own (`sim/services/`). */
 export const SERVICE_TROUBLES = 'serviceTroubles';
+/** And a third (`sim/services/overload.ts`). */
+export const NODES_OVERLOADED = 'nodesOverloaded';
 /** By then the founder's directory is written. */
 const DOWN_MS = 1_000;
 const ASK_EVERY_MS = 300;
@@ -27,7 +29,7 @@ export function drawRestore(
   { members }: DrawBasis,
   only: readonly string[],
 ): DrawnFaults<RestoreAction> {
-  const ownRun = [OPERATOR_MISTAKES, SERVICE_TROUBLES].find((kind) => only.includes(kind));
+  const ownRun = [OPERATOR_MISTAKES, SERVICE_TROUBLES, NODES_OVERLOADED].find((kind) => only.includes(kind));
   if (ownRun !== undefined) return { faults: [ownRun], actions: [] };
   if (!only.includes(QUORUM_RESTORED)) return { faults: [], actions: [] };
   const random = new SimRandom(seed, 'restore');
@@ -40,7 +42,7 @@ export function drawRestore(
 }
 
 export const RESTORE: Family<RestoreAction> = {
-  ownKinds: [QUORUM_RESTORED, OPERATOR_MISTAKES, SERVICE_TROUBLES],
+  ownKinds: [QUORUM_RESTORED, OPERATOR_MISTAKES, SERVICE_TROUBLES, NODES_OVERLOADED],
   inject: {
     restoreQuorum({ afterMs, founder }, injector) {
       injector.operate(async (placement) => {

@@ -40,6 +40,12 @@ export class Machines {
     return disk;
   }
 
+  /** Makes each message take time in the host's present process. */
+  slowDown(host: string, workMs: SimProcess['workMs']): void {
+    const process = this.#processes.get(host);
+    if (process !== undefined) process.workMs = workMs;
+  }
+
   /** Takes a snapshot of the host's volume, while its process runs. */
   snapshot(host: string): SimDiskCopy {
     return this.#disk(host).copy();

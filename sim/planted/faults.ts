@@ -796,4 +796,19 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  {
+    name: 'bulk-work-first',
+    fault: 'a node that lacks CPU writes plans and fills watches as fast as ever',
+    target: 'server',
+    seeds: 10,
+    only: 'nodesOverloaded',
+    edits: [
+      {
+        file: 'src/platform/net/limits/one-per-turn.ts',
+        find: 'if (turnMs < LATE_TURN_MS) run();',
+        replace: 'if (turnMs < Infinity) run();',
+      },
+      { file: 'src/server.ts', find: 'lacksCpu: () => cpu.status.isShort,', replace: '' },
+    ],
+  },
 ];

@@ -428,6 +428,7 @@ export class SimSocket implements Connection {
     const bytes = typeof data === 'string' ? Buffer.byteLength(data) : data.length;
     this.#inFlightBytes += bytes;
     this.#framesSent++;
+    this.process.work(bytes);
     const { sentBytes } = this.#network;
     sentBytes.set(this.process.host, (sentBytes.get(this.process.host) ?? 0) + bytes);
     const frame: Frame = { type: 'data', data: typeof data === 'string' ? data : copyOf(data), bytes };
@@ -574,6 +575,7 @@ export class SimSocket implements Connection {
     if (frame.type === 'data') {
       from.#inFlightBytes -= frame.bytes;
       this.#bytesRead += frame.bytes;
+      this.process.work(frame.bytes);
     }
     if (this.#state === 'closed') return;
     if (frame.type === 'accepted') {

@@ -207,6 +207,10 @@ export class SimProcess {
   readonly random: SimRandom;
   /** How long a deferred callback waits. Above 0 the machine is busy. */
   turnMs = 0;
+  /** How long it works on a message that it sends or receives. `null`: work takes no time. */
+  workMs: ((bytes: number) => number) | null = null;
+  /** The time for work that was done and has not passed yet; `null` while the process is idle. */
+  #owedMs: number | null = null;
   #alive = true;
   #stalled = false;
   #held: Pick<ScheduledEvent, 'kind' | 'run' | 'cancelled'>[] = [];
@@ -228,7 +232,7 @@ export class SimProcess {
   }
 
   get stalled(): boolean {
-    return this.#stalled;
+    return this.#stalled || this.#owedMs !== null;
   }
 
   /** Called when the process dies, for what the operating system then does with its sockets and locks. */
@@ -277,8 +281,25 @@ export class SimProcess {
   /** Delivers input from the kernel, now or once the process continues. */
   deliver(run: () => void): void {
     if (!this.#alive) return;
-    if (this.#stalled) this.hold({ kind: 'input', run, cancelled: false });
+    if (this.stalled) this.hold({ kind: 'input', run, cancelled: false });
     else run();
+  }
+
+  /** Works on a message. Meanwhile timers and inputs wait, and then they run in the order in which they were due. */
+  work(bytes: number): void {
+    if (this.workMs === null) return;
+    if (this.#owedMs === null) this.#continueAfterWork();
+    this.#owedMs = (this.#owedMs ?? 0) + this.workMs(bytes);
+  }
+
+  #continueAfterWork(delayMs = 0): void {
+    this.world.schedule(delayMs, 'work', () => {
+      const owedMs = this.#owedMs ?? 0;
+      const next = owedMs > 0 || this.#stalled ? undefined : this.#held.shift();
+      this.#owedMs = owedMs > 0 || next !== undefined ? 0 : null;
+      if (this.#owedMs !== null) this.#continueAfterWork(owedMs);
+      if (next?.cancelled === false) next.run();
+    });
   }
 }
 

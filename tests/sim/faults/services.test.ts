@@ -6,3 +6,12 @@ it.each([1, 2, 3])('no bad shard, release or outage takes a service down, in see
   expect(result.failure).toBeNull();
   expect(result.virtualMs).toBeGreaterThan(400_000);
 });
+
+it.each([1, 2])(
+  'nodes that lack CPU cost no lease, and the services become level, in seed %i',
+  async (seed) => {
+    const result = await runPlan(drawPlan(seed, { brokers: true, only: ['nodesOverloaded'] }), SERVER_TARGET);
+    expect(result.failure).toBeNull();
+    expect(result.virtualMs).toBeGreaterThan(30_000);
+  },
+);

@@ -1,0 +1,108 @@
+import { AdminClient, joinCluster, type Worker } from '../../src/client/index.ts';
+import { Machines } from '../mistakes/machines.ts';
+import { Nodes } from '../mistakes/nodes.ts';
+import { SimRandom } from '../world/random.ts';
+import type { SimWorld } from '../world/world.ts';
+
+/** What a message and each of its bytes cost a node that has a core to itself, ms. */
+const WORK_MS = { message: 0.05, byte: 0.000_2 };
+/** The nodes are this many times slower. */
+const SLOWNESS = { least: 10, most: 30 };
+const SMALL = { workers: 4, shards: 16 };
+const LARGE = { workers: 20, shards: 3_000 };
+const OVERLOAD_MS = { least: 20_000, most: 60_000 };
+/** After the overload, every worker has its share within this time, ms. */
+const LEVEL_MS = 30_000;
+const LONGEST_MS = 600_000;
+
+/** The workers of one resource. A worker that loses its lease fails the run. */
+class Service {
+  readonly #workers: Promise<Worker<string, void>>[] = [];
+  readonly #owned = new Map<string, number>();
+  readonly #machines: Machines;
+  readonly #endpoints: readonly string[];
+  readonly #name: string;
+  readonly #shards: number;
+  #started = 0;
+
+  constructor(machines: Machines, endpoints: readonly string[], name: string, shards: number) {
+    this.#machines = machines;
+    this.#endpoints = endpoints;
+    this.#name = name;
+    this.#shards = shards;
+  }
+
+  get isLevel(): boolean {
+    const counts = [...this.#owned.values()].filter((count) => count > 0);
+    const total = counts.reduce((sum, count) => sum + count, 0);
+    const isEven = Math.max(...counts) - Math.min(...counts) <= 1;
+    return counts.length === this.#workers.length && total === this.#shards && isEven;
+  }
+
+  async start(count: number): Promise<void> {
+    const started = Array.from({ length: count }, () => this.#join(`${this.#name}-${++this.#started}`));
+    this.#workers.push(...started);
+    await Promise.all(started);
+  }
+
+  async stopOldest(count: number): Promise<void> {
+    await Promise.all(this.#workers.splice(0, count).map(async (worker) => (await worker).close()));
+  }
+
+  #join(id: string): Promise<Worker<string, void>> {
+    const { clock, random, net } = this.#machines.begin(id);
+    const count = (by: number): void => void this.#owned.set(id, (this.#owned.get(id) ?? 0) + by);
+    return joinCluster({
+      ...{ id, endpoints: this.#endpoints, clock, random, net, timeoutMs: LONGEST_MS },
+      resources: { [this.#name]: { shards: this.#shards } },
+      onError: () => {},
+      onActivate: () => count(1),
+      onDeactivate: () => count(-1),
+      onEvent: (event) => {
+        if (event.type === 'state' && event.previous === 'serving' && event.state === 'withoutLease')
+          this.#machines.world.fail(new Error(`overload: ${id} has lost its lease`));
+      },
+    });
+  }
+}
+
+/** While the nodes are short of CPU, a large service starts beside a small one, and half of its workers are replaced. */
+export async function playOverload(world: SimWorld, seed: number): Promise<void> {
+  let isDone = false;
+  world.guard(play(world, new SimRandom(seed, 'overload')).then(() => void (isDone = true)));
+  await world.run({ untilMs: LONGEST_MS, until: () => isDone });
+  if (!isDone) throw new Error('no progress: the overload has not ended after ten minutes');
+}
+
+async function play(world: SimWorld, random: SimRandom): Promise<void> {
+  const machines = new Machines(world);
+  const ids = ['n1', 'n2', 'n3'];
+  const endpoints = ids.map((id) => `${id}:7401`);
+  const { net, clock } = machines.begin('operator');
+  await new Nodes(machines, ids, new AdminClient({ endpoints, net, clock })).formEmpty();
+  const small = new Service(machines, endpoints, 'small', SMALL.shards);
+  const large = new Service(machines, endpoints, 'large', LARGE.shards);
+  await small.start(SMALL.workers);
+  await world.pause(10_000);
+
+  const slowness = random.between(SLOWNESS.least, SLOWNESS.most);
+  for (const id of ids) machines.slowDown(id, (bytes) => slowness * (WORK_MS.message + bytes * WORK_MS.byte));
+  const deploy = async (): Promise<void> => {
+    await large.start(LARGE.workers);
+    await world.pause(random.between(0, OVERLOAD_MS.least));
+    await large.start(LARGE.workers / 2);
+    await large.stopOldest(LARGE.workers / 2);
+  };
+  const deployed = deploy();
+  world.guard(deployed);
+  await world.pause(random.between(OVERLOAD_MS.least, OVERLOAD_MS.most));
+  for (const id of ids) machines.slowDown(id, null);
+
+  const endMs = world.nowMs + LEVEL_MS;
+  await deployed;
+  while (!(small.isLevel && large.isLevel) && world.nowMs < endMs) await world.pause(250);
+  if (!small.isLevel || !large.isLevel)
+    throw new Error(
+      `overload: not level ${LEVEL_MS} ms after nodes were ${Math.round(slowness)} times slower`,
+    );
+}
