@@ -8,7 +8,7 @@ import type * as Client from '../../src/client/index.ts';
 import { Cluster, until } from '../../tests/support/processes/cluster.ts';
 import { built } from '../support/built.ts';
 
-const AT_ONCE = 20;
+const AT_ONCE = 50;
 const PATIENCE_MS = 1_800_000;
 
 const { connectRouter, joinCluster, shardOf } = await built<typeof Client>('src/client/index.js');
@@ -25,19 +25,23 @@ const size = {
   shards: Number(values.shards),
 };
 
-async function startAll<T>(count: number, atOnce: number, start: (n: number) => Promise<T>): Promise<T[]> {
+async function startAll<T>(count: number, start: (n: number) => Promise<T>): Promise<T[]> {
   const started: T[] = [];
   while (started.length < count) {
-    const length = Math.min(atOnce, count - started.length);
+    const length = Math.min(AT_ONCE, count - started.length);
     started.push(...(await Promise.all(Array.from({ length }, (_, n) => start(started.length + n)))));
   }
   return started;
 }
 
+/** Lost leases and other errors. */
+let errors = 0;
+
 async function timed<T>(what: string, work: () => Promise<T>): Promise<T> {
   const beganAtMs = performance.now();
+  errors = 0;
   const result = await work();
-  console.log(`${what}: ${Math.round(performance.now() - beganAtMs)} ms`);
+  console.log(`${what}: ${Math.round(performance.now() - beganAtMs)} ms, ${errors} errors`);
   return result;
 }
 
@@ -50,11 +54,10 @@ const cluster = await Cluster.start();
 try {
   console.log(size);
   const connection = { endpoints: cluster.endpoints, timeoutMs: 60_000 };
-  let errors = 0;
   const onError = (): void => void errors++;
   const resources = { jobs: { shards: size.shards } };
   const workers = await timed('all workers have joined', () =>
-    startAll(size.workers, AT_ONCE, (n) => joinCluster({ ...connection, id: `w${n}`, resources, onError })),
+    startAll(size.workers, (n) => joinCluster({ ...connection, id: `w${n}`, resources, onError })),
   );
   const least = Math.floor(size.shards / size.workers);
   const isLevel = async (): Promise<boolean> => workers.every((worker) => worker.shards().length >= least);
@@ -62,7 +65,7 @@ try {
 
   const before = heapBytes();
   const routers = await timed('all routers have their routes', () =>
-    startAll(size.routers, 2, () => connectRouter({ ...connection, resources: ['jobs'], onError })),
+    startAll(size.routers, () => connectRouter({ ...connection, resources: ['jobs'], onError })),
   );
   console.log(`memory of a router: ${((heapBytes() - before) / size.routers / 2 ** 20).toFixed(2)} MiB`);
 
@@ -79,7 +82,6 @@ try {
       await until('new routes', async () => routers.every(knows), PATIENCE_MS);
     },
   );
-  console.log(`lost leases and other errors: ${errors}`);
 } finally {
   await cluster.stop();
 }

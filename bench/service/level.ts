@@ -1,6 +1,6 @@
 /**
- * The time, revisions, CPU and memory until a fleet is level after a start, a join and a deploy, with default settings.
- *   npm run bench -- level [--workers 200] [--shards 20000] [--scenes start,join,deploy] [--release DIR]
+ * The time, revisions, CPU and memory until a fleet is level after a start, a join, a leave and a deploy, with default settings.
+ *   npm run bench -- level [--workers 200] [--shards 20000] [--scenes start,join,leave,deploy] [--release DIR]
  *   npm run bench -- level --scenes durable [--workers 100] [--shards 100000]
  * The three nodes are processes of their own, and all workers share this one. A deploy starts `--batch` new workers,
  * waits for `--step-ms`, and stops as many old ones. The scene `durable` creates a stream with three copies of each
@@ -21,7 +21,7 @@ const { values } = parseArgs({
   options: {
     workers: { type: 'string', default: '200' },
     shards: { type: 'string', default: '20000' },
-    scenes: { type: 'string', default: 'start,join,deploy' },
+    scenes: { type: 'string', default: 'start,join,leave,deploy' },
     batch: { type: 'string', default: '50' },
     'step-ms': { type: 'string', default: '0' },
     'limit-s': { type: 'string', default: '250' },
@@ -71,6 +71,7 @@ async function fleetScenes(cluster: Cluster): Promise<void> {
   };
   await play(`${workers} workers start on ${shards} shards`, () => fleet.start(workers));
   if (scenes.includes('join')) await play('one worker joins', () => fleet.start(1));
+  if (scenes.includes('leave')) await play('one worker leaves', () => fleet.stopOldest(1));
   if (scenes.includes('deploy'))
     await play(`${workers} are replaced, ${values.batch} at a time`, () => deploy(fleet));
   console.log(`lost leases and other errors: ${fleet.errors}`);

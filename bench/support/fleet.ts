@@ -43,6 +43,8 @@ export class Fleet {
   /** For each change of owner: the time without one, ms. */
   gapsMs: number[] = [];
   errors = 0;
+  /** How often a shard has started on any worker. */
+  starts = 0;
   readonly #client: typeof Client;
   readonly #endpoints: string;
   readonly #shards: number;
@@ -86,6 +88,7 @@ export class Fleet {
         const lostAtMs = this.#lostAtMs.get(shard);
         if (lostAtMs !== undefined) this.gapsMs.push(performance.now() - lostAtMs);
         member.owned++;
+        this.starts++;
         signal.addEventListener('abort', () => {
           member.owned--;
           this.#lostAtMs.set(shard, performance.now());

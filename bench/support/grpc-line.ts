@@ -71,9 +71,14 @@ export class GrpcLine {
     });
   }
 
-  /** Starts a call whose responses are a stream. */
-  stream(request: Buffer, onMessage: () => void): void {
+  /** Starts a call whose responses are a stream. Returns a function that sends a further request. */
+  stream(request: Buffer, onMessage: () => void): (request: Buffer) => void {
+    const stream = this.#nextStream;
     this.#start(request, 0, { onMessage, onEnd: () => undefined });
+    return (further) => {
+      const data = grpcMessage(further);
+      this.#send(frame(FRAME.data, 0, stream, data), data.length);
+    };
   }
 
   close(): void {
@@ -90,7 +95,11 @@ export class GrpcLine {
       frame(FRAME.data, flags, stream, data),
     ]);
     this.#headers = LATER_HEADERS;
-    if (this.#waiting.push({ frames, dataBytes: data.length }) === 1) process.nextTick(() => this.#flush());
+    this.#send(frames, data.length);
+  }
+
+  #send(frames: Buffer, dataBytes: number): void {
+    if (this.#waiting.push({ frames, dataBytes }) === 1) process.nextTick(() => this.#flush());
   }
 
   #flush(): void {
@@ -160,6 +169,11 @@ export function protobuf(...fields: Buffer[]): Buffer {
   return Buffer.concat(
     fields.flatMap((field, i) => [Buffer.from([((i + 1) << 3) | 2, ...varint(field.length)]), field]),
   );
+}
+
+/** Encodes a Protocol Buffers message whose fields 1, 2 and so on are small numbers. */
+export function protobufOfNumbers(...fields: number[]): Buffer {
+  return Buffer.from(fields.flatMap((field, i) => [(i + 1) << 3, ...varint(field)]));
 }
 
 function varint(value: number): number[] {
