@@ -22,15 +22,16 @@ async function scenes(workers: number): Promise<Record<'start' | 'deploy' | 'joi
 
 describe('a fleet with default settings', () => {
   it('costs entries, messages and bytes in proportion to what changes, not to its size squared', async () => {
-    const [small, large] = [await scenes(8), await scenes(32)];
+    const [small, large] = [await scenes(8), await scenes(64)];
     for (const count of ['messages', 'bytes'] as const) {
-      expect(large.start[count] / small.start[count], `${count} of a start`).toBeLessThan(4.5);
-      expect(large.deploy[count] / small.deploy[count], `${count} of a deploy`).toBeLessThan(4.5);
+      expect(large.start[count] / small.start[count], `${count} of a start`).toBeLessThan(9);
+      // At any size, a deploy costs a third more if its stops miss one pass. The square of the size would be 64 times.
+      expect(large.deploy[count] / small.deploy[count], `${count} of a deploy`).toBeLessThan(12);
     }
     expect(large.join.bytes / small.join.bytes).toBeLessThan(2);
     // Fewer entries than workers, though each registers and confirms.
     expect(large.start.entries).toBeLessThan(32);
-    expect(large.deploy.entries).toBeLessThan(32);
+    expect(large.deploy.entries).toBeLessThan(64);
     expect(large.join.entries).toBeLessThan(2 * SHARDS_EACH);
     expect(Math.max(large.start.ms, large.join.ms)).toBeLessThan(1_000);
   });

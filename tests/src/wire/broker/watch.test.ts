@@ -265,7 +265,10 @@ describe('watching', () => {
     expect(w.world.nowMs - sentMs).toBeLessThan(3_000);
   });
 
-  it('only a few snapshots are sent at a time, and the next starts when a slow one ends', async () => {
+  it.each([
+    { behind: 'brokers', filter: { broker: 'b1' }, waits: true },
+    { behind: 'routers', filter: {}, waits: false },
+  ])("a broker's snapshot waits for a few slow ones of $behind: $waits", async ({ filter, waits }) => {
     const w = await world();
     const b = await RawBroker.open(w, 'n2');
     await b.register('b1');
@@ -273,7 +276,7 @@ describe('watching', () => {
     for (let i = 0; i < 4_000; i++) await assign(w, `stream:big/${i}`, ['b1']);
     w.network.link('n2', 'raw').bytesPerMs = 0.001;
     // Each of their connections is full before its snapshot is complete, so all of them wait.
-    for (let i = 0; i < 5; i++) b.send('watch');
+    for (let i = 0; i < 5; i++) b.send('watch', { filter });
     await w.run(500);
     const quick = new BrokerClient({
       ...w.clientOptions(w.process('b2')),
@@ -284,7 +287,7 @@ describe('watching', () => {
     quick.start();
     await w.run(5_000);
     expect(quick.hasLease()).toBe(true);
-    expect(quick.view.revision).toBe(0);
+    expect(quick.view.revision === 0).toBe(waits);
     w.network.breakConnections('raw', 'n2');
     await w.until('the quick watcher has its snapshot', () => quick.view.brokers.size === 2, 5_000);
   });

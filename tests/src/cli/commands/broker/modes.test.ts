@@ -102,7 +102,9 @@ it('a broker that went down twice says how long it is damped, and leads again af
     await world.advance(20_000);
   };
   await crash();
-  expect(await shown('b2')).toMatchObject({ leaders: 1, outOfSync: 0 });
+  // Its share of the stream. Any broker may lead the cache's only shard.
+  expect((await run('shard list --leader b2')).match(/orders\/\d/g)).toHaveLength(1);
+  expect(await shown('b2')).toMatchObject({ outOfSync: 0 });
   for (const quiet of [
     /1 m \d+ s more \(it went down 2 times\)/,
     /3 m \d+ s more \(it went down 3 times\)/,
