@@ -1,6 +1,11 @@
+/** Like `instanceof Error`, but also for an error of another context, as those of Node's modules are under Jest. */
+export function isError(thrown: unknown): thrown is Error {
+  return thrown instanceof Error || Object.prototype.toString.call(thrown) === '[object Error]';
+}
+
 /** Returns the message of a thrown value, which need not be an `Error`. */
 export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
+  return isError(thrown) ? thrown.message : String(thrown);
 }
 
 /** Like `messageOf`, for what a user's code has thrown. It adds the cause, which is all that `fetch` and `AggregateError` tell. */
@@ -16,11 +21,12 @@ function textOf(thrown: unknown): string {
   return typeof message === 'string' ? message : String(thrown);
 }
 
-function fieldOf(thrown: unknown, key: string): unknown {
+/** Reads a property of a value of which nothing is known. */
+export function fieldOf(thrown: unknown, key: string): unknown {
   return typeof thrown === 'object' && thrown !== null ? (thrown as Record<string, unknown>)[key] : undefined;
 }
 
 /** Returns a thrown value as an `Error`. */
 export function asError(thrown: unknown): Error {
-  return thrown instanceof Error ? thrown : new Error(String(thrown));
+  return isError(thrown) ? thrown : new Error(String(thrown));
 }

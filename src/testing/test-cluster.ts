@@ -15,6 +15,7 @@ import { createSystemClock, type Clock } from '../platform/clock.ts';
 import type { Net } from '../platform/net/net.ts';
 import { createWebSocketNet } from '../platform/net/websocket-net.ts';
 import { sleep } from '../platform/waits.ts';
+import { checkRealTimers } from './real-timers.ts';
 import { startTestNode, type TestNode } from './test-node.ts';
 import { createTestWorker, type TestWorker } from './test-worker.ts';
 
@@ -78,7 +79,7 @@ export interface TestCluster {
 /**
  * Starts a real cluster of one node in this process, on free ports of loopback, with short timings.
  *
- * @throws {EvenkeelError} `invalid_argument` for a wrong option.
+ * @throws {EvenkeelError} `invalid_argument` for a wrong option; `refused` if the test's timers are fake.
  * @example
  * const cluster = await startTestCluster();
  * const worker = await cluster.join({ id: 'w1', resources: { jobs: { shards: 8 } } });
@@ -88,9 +89,10 @@ export interface TestCluster {
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkOptions('startTestCluster', options, RULES);
   const { leaseMs = DEFAULT_LEASE_MS, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  await checkRealTimers();
   const [clock, net, failure] = [createSystemClock(), createWebSocketNet(), new AbortController()];
   const node = await startTestNode({ clock, net, leaseMs, onFatal: (error) => failure.abort(error) });
-  return testClusterOf({ clock, net, node, timeoutMs, failure: failure.signal });
+  return testClusterOf({ clock, net, node, timeoutMs, failure: failure.signal, checkClock: checkRealTimers });
 }
 
 /** Makes a test cluster of a node that runs, on any clock and network. */
@@ -112,6 +114,8 @@ interface ClusterParts {
   readonly timeoutMs: number;
   /** Aborts if the node cannot go on. */
   readonly failure: AbortSignal;
+  /** Rejects if the clock stands still. A test may fake it at any time. */
+  readonly checkClock?: () => Promise<void>;
 }
 
 type Row = AdminResult<'shard.list'>['items'][number];
@@ -140,6 +144,7 @@ class LocalCluster implements TestCluster {
   readonly join = async <Name extends string, State, Prepared>(
     options: WorkerOptions<Name, State, Prepared>,
   ): Promise<Worker<Name, State>> => {
+    await this.#parts.checkClock?.();
     const host = { ...this.#connection, onStateChange: () => this.#pause(false) };
     const { session, control } = createTestWorker(options as WorkerOptions<Name, State>, host);
     this.#closers.push(() => control.kill());
@@ -149,6 +154,7 @@ class LocalCluster implements TestCluster {
   };
 
   readonly router: TestCluster['router'] = async (options) => {
+    await this.#parts.checkClock?.();
     const router = await connectRouter({ ...options, ...this.#connection });
     this.#closers.push(() => router.close());
     return router;
@@ -235,6 +241,7 @@ class LocalCluster implements TestCluster {
 
   async #until(failure: string, whyNot: () => Promise<string | null>): Promise<void> {
     const { clock, timeoutMs, failure: nodeFailure } = this.#parts;
+    await this.#parts.checkClock?.();
     const endMs = clock.now() + timeoutMs;
     for (;;) {
       nodeFailure.throwIfAborted();

@@ -1,4 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
+import { isError } from '../thrown.ts';
 
 const GRANT_ACCESS = 'give this user access to all of its files, for example with `chown -R`';
 const FREE_SPACE = 'free some space and restart the node';
@@ -38,15 +39,15 @@ function refusalOf(error: unknown): (typeof REFUSALS)[number] | undefined {
 
 /** The code of the error that `level` has wrapped, or else of the error itself. */
 export function causeCode(error: unknown): string | undefined {
-  return error instanceof Error && error.cause !== undefined ? codeOf(error.cause) : codeOf(error);
+  return isError(error) && error.cause !== undefined ? codeOf(error.cause) : codeOf(error);
 }
 
 export function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? error.cause.message : error.message;
+  if (!isError(error)) return String(error);
+  return isError(error.cause) ? error.cause.message : error.message;
 }
 
 export function codeOf(error: unknown): string | undefined {
-  if (!(error instanceof Error) || !('code' in error)) return undefined;
+  if (!isError(error) || !('code' in error)) return undefined;
   return typeof error.code === 'string' ? error.code : undefined;
 }
