@@ -61,13 +61,18 @@ export async function startCounters(
   });
 
   const next = (key: string): Promise<number> =>
-    worker.run('numbers', key, async ({ shard, state: { claim, counts } }) => {
+    worker.run('numbers', key, async ({ shard, state: { claim, counts }, reload }) => {
       const count = (counts.get(key) ?? 0) + 1;
       counts.set(key, count);
-      const { rows } = await database.query(WRITE, [key, count, shard, claim]);
-      if (rows.length === 1) return count;
-      // Nothing was written. With this code, a router asks the new owner.
-      throw Object.assign(new Error(`shard ${shard} has a new owner`), { code: 'unavailable' });
+      try {
+        const { rows } = await database.query(WRITE, [key, count, shard, claim]);
+        if (rows.length === 0) throw new Error(`shard ${shard} has a new owner`);
+        return count;
+      } catch (error) {
+        // Only the database knows what it has now. The new claim also stops this write, if it is still on its way.
+        reload();
+        throw error;
+      }
     });
 
   return { worker, next };

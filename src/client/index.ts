@@ -60,8 +60,12 @@ export type {
   NewShard,
   OwnedShard,
   ResourceOptions,
+  RunOptions,
+  ServedShard,
+  Work,
   WorkerOptions,
 } from './worker/options.ts';
+export type { HandleOptions, UpgradeOptions } from './http/options.ts';
 export { connectRouter, type Router, type RouterOptions } from './router/router.ts';
 export type { Target } from './router/routes.ts';
 export type { Attempt, SendOptions } from './router/send.ts';

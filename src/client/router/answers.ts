@@ -1,19 +1,15 @@
+import { fieldOf, isError } from '../../platform/thrown.ts';
 import { OWNER_HEADER, parseOwner, type Owner } from '../owner.ts';
 
 /** Misdirected Request. */
 const NOT_THE_OWNER = 421;
-
-/** Reads a property of a value of which nothing is known. */
-function fieldOf(value: unknown, name: string): unknown {
-  return typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined;
-}
 
 /**
  * Returns the HTTP response with status 421 that an attempt has returned or thrown, or `null`. `fetch` and axios call the
  * status `status`; `node:http`, undici and got call it `statusCode`. Clients that throw put the response into the error.
  */
 export function misdirected(outcome: unknown): unknown {
-  const candidates = outcome instanceof Error ? [fieldOf(outcome, 'response'), outcome] : [outcome];
+  const candidates = isError(outcome) ? [fieldOf(outcome, 'response'), outcome] : [outcome];
   const has421 = (each: unknown): boolean =>
     fieldOf(each, 'status') === NOT_THE_OWNER || fieldOf(each, 'statusCode') === NOT_THE_OWNER;
   return candidates.find(has421) ?? null;

@@ -67,6 +67,13 @@ export class Routes {
     return { shard, epoch: hint?.epoch ?? table.epochs[shard] ?? 0, leader, address, addresses };
   }
 
+  /** Whether a later leadership has replaced a target. The epoch also rises when a hand-over begins, while the old owner finishes its work. */
+  isSuperseded(resource: string, { shard, epoch, leader }: Target): boolean {
+    const table = this.#tables.get(resource);
+    if (table === undefined || (table.epochs[shard] ?? 0) <= epoch) return false;
+    return table.leaders[shard]?.current?.leader !== leader || !table.causes.has(shard);
+  }
+
   /** Returns why the shard of a key is not simply served, as far as rows tell. */
   causeOf(resource: string, key: string): ShardCause | null {
     const table = this.#tables.get(resource);

@@ -3,6 +3,7 @@ import { EvenkeelError, noResource } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { mayHaveBegun } from '../begun.ts';
 import type { Owner } from '../owner.ts';
 import { discard, hasCode, misdirected, ownerInError, ownerInResponse } from './answers.ts';
 import type { RouteWatch } from './route-watch.ts';
@@ -16,8 +17,12 @@ const BACKOFF = { firstMs: 5, maxMs: 250 };
 const SUSPECT_MS = 1_000;
 /** Errors of a connection that never opened, so that the request was not sent. */
 const NOT_SENT = ['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'UND_ERR_CONNECT_TIMEOUT'];
+const REFUSED = ['unavailable', ...NOT_SENT];
 /** Errors of a connection that broke. The request may have taken effect. */
 const BROKEN = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'UND_ERR_SOCKET', 'unreachable', 'outcome_unknown'];
+
+/** A signal is slow to make. */
+const NEVER_ABORTED = new AbortController();
 
 /** How `send` tries. */
 export interface SendOptions {
@@ -30,6 +35,11 @@ export interface SendOptions {
   readonly idempotent?: boolean | undefined;
   /** Ends the call, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
+}
+
+interface SendingOptions extends SendOptions {
+  /** Each attempt ends by itself, and is never given up. `timeoutMs` then says when the last one may begin. */
+  readonly awaitsAttempts?: boolean;
 }
 
 /** Makes one request to a target. The signal aborts if the router gives the attempt up. */
@@ -48,12 +58,12 @@ export class Sending {
   readonly #host: SendHost;
   readonly #resource: string;
   readonly #key: string;
-  readonly #options: SendOptions;
+  readonly #options: SendingOptions;
   /** Checks whether the present wait is over. */
   #recheck = (): void => {};
   #isLate = false;
 
-  constructor(host: SendHost, resource: string, key: string, options: SendOptions) {
+  constructor(host: SendHost, resource: string, key: string, options: SendingOptions) {
     this.#host = host;
     this.#resource = resource;
     this.#key = key;
@@ -113,23 +123,26 @@ export class Sending {
 
   /** Rejects with the attempt's error, unless another attempt is safe. */
   async #try<T>(attempt: Attempt<T>, target: Target): Promise<{ value: T } | Failure> {
-    const { idempotent = false } = this.#options;
-    const controller = new AbortController();
+    const { idempotent = false, awaitsAttempts = false } = this.#options;
+    const controller = awaitsAttempts ? NEVER_ABORTED : new AbortController();
     const hasMoved = (): boolean => (this.#target()?.leader ?? target.leader) !== target.leader;
     const answer = (async () => ({ value: await attempt(target, controller.signal) }))();
     try {
-      const outcome = await Promise.race([answer, this.#until(() => idempotent && hasMoved())]);
+      const outcome = await (awaitsAttempts
+        ? answer
+        : Promise.race([answer, this.#until(() => idempotent && hasMoved())]));
       if (outcome === undefined) {
         controller.abort();
         return { why: `${target.leader} has not answered`, isUncertain: true };
       }
       return notTheOwner(outcome.value, target) ?? outcome;
     } catch (cause) {
-      const refusal = notTheOwner(cause, target);
+      const hasBegun = mayHaveBegun(cause);
+      const refusal = hasBegun ? null : notTheOwner(cause, target);
       if (refusal !== null) return refusal;
       if (target.address === '' && hasCode(cause, ['ERR_INVALID_URL'])) throw noAddress(target, cause);
-      const isRefused = hasCode(cause, ['unavailable', ...NOT_SENT]);
-      if (!isRefused && !(idempotent && hasCode(cause, BROKEN))) throw cause;
+      const isRefused = !hasBegun && hasCode(cause, REFUSED);
+      if (!isRefused && !(idempotent && hasCode(cause, [...REFUSED, ...BROKEN]))) throw cause;
       return {
         why: `${target.leader}: ${String(cause)}`,
         isUncertain: !isRefused,

@@ -43,6 +43,8 @@ const HELP = {
   handler_failures_total: 'Errors thrown by onPrepare, onActivate, onShard or onDeactivate',
   hand_over_timeouts_total: 'Times that a shard stopped waiting for its work after handOverMs',
   leases_lost_total: 'Times that the worker lost its lease',
+  requests_forwarded_total: 'Requests and upgrades that were passed on, or waited for an owner',
+  requests_given_up_total: 'Requests and upgrades that the worker answered with 502 or 503',
 } as const;
 
 type Gauges = Record<'has_lease' | 'shards', number>;
@@ -74,6 +76,8 @@ export class WorkerMonitor<Name extends string> {
     handler_failures_total: 0,
     hand_over_timeouts_total: 0,
     leases_lost_total: 0,
+    requests_forwarded_total: 0,
+    requests_given_up_total: 0,
   };
   #state: WorkerState = 'joining';
   /** The last time that `onDeactivate` threw, or did not return in time. */
@@ -135,6 +139,14 @@ export class WorkerMonitor<Name extends string> {
 
   requestRefused(): void {
     this.#counts.requests_refused_total++;
+  }
+
+  requestForwarded(): void {
+    this.#counts.requests_forwarded_total++;
+  }
+
+  requestGivenUp(): void {
+    this.#counts.requests_given_up_total++;
   }
 
   handlerFailed(

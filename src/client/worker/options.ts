@@ -39,6 +39,41 @@ export interface ActiveShard<Name extends string = string, State = undefined> ex
   readonly state: State;
 }
 
+/** A shard as the work of `run` and `handle` gets it. Its `signal` lets the work finish during a hand-over. */
+export interface ServedShard<Name extends string = string, State = undefined> extends ActiveShard<
+  Name,
+  State
+> {
+  /** The shard's own signal, as `onShard` gets it: it aborts when a hand-over begins. End long answers with it. */
+  readonly leaving: AbortSignal;
+  /**
+   * Loads the shard again, as after a write of unknown outcome. No further work begins on this `state`. The calls under way
+   * finish, and then `onDeactivate` and `onActivate` run. It does nothing if the shard is leaving already.
+   */
+  readonly reload: () => void;
+}
+
+/** What a worker does for one request. */
+export type Work<Name extends string, State, T> = (shard: ServedShard<Name, State>) => T | Promise<T>;
+
+export const DEFAULT_MAX_QUEUED = 100;
+
+/** What `run` takes. */
+export interface RunOptions {
+  /** The work begins only after that of the earlier ordered calls with the same key has returned. */
+  readonly ordered?: boolean | undefined;
+  /** How many ordered calls of one key may wait; 100 by default. */
+  readonly maxQueued?: number | undefined;
+}
+
+export const RUN_RULES: Rules<RunOptions> = { ordered: FLAG, maxQueued: wholeNumber(0) };
+
+/** @throws {EvenkeelError} `invalid_argument` */
+export function checkWork(owner: string, work: unknown): void {
+  if (typeof work !== 'function')
+    throw new EvenkeelError('invalid_argument', `${owner}: the work must be a function, not ${typeof work}`);
+}
+
 /** How a worker declares one of its resources. */
 export interface ResourceOptions {
   readonly shards: number;
@@ -74,7 +109,7 @@ export interface WorkerOptions<
 > extends ConnectionOptions {
   /** Names this worker among the brokers of the cluster. No two running processes may share it. */
   readonly id: string;
-  /** Where routers reach this worker, in any form, such as `http://10.0.0.7:8080`. */
+  /** Where other workers and routers reach this worker, such as `http://10.0.0.7:8080`. Routers take any form. */
   readonly address?: string | undefined;
   /** The resources to work on, by name: `jobs`, or `cache:sessions`. Missing ones are created. */
   readonly resources: Readonly<Record<Name, ResourceOptions>>;

@@ -2,9 +2,12 @@ import { setMaxListeners } from 'node:events';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { isError } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { afterBeginning } from '../begun.ts';
+import { KeyQueues } from './key-queues.ts';
 import type { WorkerMonitor } from './monitor.ts';
-import type { ActiveShard, NewShard, OwnedShard, ShardHandlers } from './options.ts';
+import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers, Work } from './options.ts';
 
 export interface OwnershipHost<Name extends string, State> {
   readonly clock: Clock;
@@ -53,6 +56,7 @@ export class Ownership<Name extends string, State> {
   readonly #limit: ResettableTimer;
   /** Requests that wait for the end of `activating`. */
   readonly #waiting: (() => void)[] = [];
+  #queues: KeyQueues | null = null;
   #phase: Phase = 'activating';
   /** The handlers and requests that have not returned. */
   #tasks = 0;
@@ -85,17 +89,35 @@ export class Ownership<Name extends string, State> {
   }
 
   /** Runs a request once the shard is active. Returns `null`, without a call of `work`, if the ownership ends first. */
-  async run<T>(work: (shard: ActiveShard<Name, State>) => T | Promise<T>): Promise<{ value: T } | null> {
+  async run<T>(work: Work<Name, State, T>): Promise<{ value: T } | null> {
     if (this.#phase === 'activating') await new Promise<void>((resolve) => this.#waiting.push(resolve));
     if (!this.isActive || !this.#host.confirmRight()) return null;
     const { monitor } = this.#host;
     this.#tasks++;
     monitor.requestBegan();
     try {
-      return { value: await work(this.#forWork()) };
+      return { value: await work(this.#forRequest()) };
+    } catch (thrown) {
+      throw afterBeginning(thrown);
     } finally {
       monitor.requestEnded();
       this.#taskEnded();
+    }
+  }
+
+  /** Like `run`, after the earlier calls of this method with the same key. Rejects with `overloaded` if too many wait. */
+  async runInOrder<T>(
+    key: string,
+    maxQueued: number,
+    work: Work<Name, State, T>,
+  ): Promise<{ value: T } | null> {
+    const queues = (this.#queues ??= new KeyQueues());
+    const turn = queues.enter(key, maxQueued);
+    if (turn !== null) await turn;
+    try {
+      return await this.run(work);
+    } finally {
+      queues.leave(key);
     }
   }
 
@@ -103,6 +125,7 @@ export class Ownership<Name extends string, State> {
   end(): void {
     if (!this.isOwned) return;
     this.#enter('ending');
+    this.#queues?.dissolve();
     this.#endingAtMs = this.#host.clock.now();
     this.#limit.set(() => this.#stopWaiting(), this.#host.handOverMs);
     // The listeners of the signal come before `onDeactivate`.
@@ -128,10 +151,15 @@ export class Ownership<Name extends string, State> {
     if (this.#working === null) {
       this.#working = new AbortController();
       // Any number of requests may listen.
-      setMaxListeners(0, this.#working.signal);
+      setMaxListeners(0, this.#working.signal, this.#owning.signal);
       if (!this.#mayWork) this.#working.abort();
     }
     return withSure({ ...this.#active, signal: this.#working.signal }, this.#host.isSure);
+  }
+
+  #forRequest(): ServedShard<Name, State> {
+    // The runner begins the next ownership, since the worker is still meant to serve the shard.
+    return Object.assign(this.#forWork(), { leaving: this.#owning.signal, reload: () => this.end() });
   }
 
   #stopWork(): void {
@@ -195,7 +223,7 @@ export class Ownership<Name extends string, State> {
   }
 
   #failedWhileEnding(cause: unknown): EvenkeelError | null {
-    if (cause instanceof Error && cause.name === 'AbortError') return null;
+    if (isError(cause) && cause.name === 'AbortError') return null;
     return this.#host.monitor.handlerFailed(this.shard, 'failed while it stopped', cause);
   }
 

@@ -8,13 +8,18 @@ import { within } from '../../platform/waits.ts';
 import { SERVICE_ADDRESS, type Registration } from '../../protocol/index.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import { connectingOf, type Connecting } from '../connecting/connection-options.ts';
+import { checkOptions } from '../connecting/option-checks.ts';
 import type { Owner } from '../owner.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
 import { statesNonExclusive } from './exclusivity.ts';
 import { WorkerMonitor, type WorkerMetric, type WorkerState } from './monitor.ts';
 import {
   checkedResources,
-  type ActiveShard,
+  checkWork,
+  DEFAULT_MAX_QUEUED,
+  RUN_RULES,
+  type RunOptions,
+  type Work,
   type OwnedShard,
   type WorkerOptions,
   type WorkerResource,
@@ -57,12 +62,12 @@ type Phase =
 export class WorkerSession<Name extends string, State> {
   /** Resolves when the worker has stopped: with `null` after a `close` that has saved every shard, else with the cause. */
   readonly stopped: Promise<EvenkeelError | null>;
-  readonly #options: WorkerOptions<Name, State>;
+  readonly options: WorkerOptions<Name, State>;
   readonly #resources: readonly WorkerResource<Name>[];
-  readonly #connecting: Connecting;
+  readonly connecting: Connecting;
   readonly #client: BrokerClient;
   readonly #shards: WorkerShards<Name, State>;
-  readonly #monitor: WorkerMonitor<Name>;
+  readonly monitor: WorkerMonitor<Name>;
   readonly #loads: LoadReporter;
   /** A worker that measures nothing must not report that its shards are idle. */
   #measuresLoad = false;
@@ -79,16 +84,16 @@ export class WorkerSession<Name extends string, State> {
   #hadLease = false;
 
   constructor(options: WorkerOptions<Name, State>) {
-    this.#options = options;
+    this.options = options;
     this.#resources = checkedResources(options);
-    this.#connecting = connectingOf(options);
-    this.#monitor = new WorkerMonitor(options);
+    this.connecting = connectingOf(options);
+    this.monitor = new WorkerMonitor(options);
     this.#joined = new Promise((resolve, reject) => (this.#phase = { name: 'joining', resolve, reject }));
     this.stopped = new Promise((resolve) => (this.#onStopped = resolve));
-    this.#leaseTimer = new ResettableTimer(this.#connecting.clock);
-    this.#reserveTimer = new ResettableTimer(this.#connecting.clock);
+    this.#leaseTimer = new ResettableTimer(this.connecting.clock);
+    this.#reserveTimer = new ResettableTimer(this.connecting.clock);
     this.#client = new BrokerClient({
-      ...this.#connecting,
+      ...this.connecting,
       random: options.random,
       clusterId: options.clusterId,
       registration: registrationOf(options, this.#resources),
@@ -123,20 +128,20 @@ export class WorkerSession<Name extends string, State> {
       id: options.id,
       resources: this.#resources,
       client: this.#client,
-      clock: this.#connecting.clock,
+      clock: this.connecting.clock,
       handOverMs: options.handOverMs ?? DEFAULT_HAND_OVER_MS,
       prepareMs: options.prepareMs ?? DEFAULT_PREPARE_MS,
       activateMs: options.activateMs ?? DEFAULT_ACTIVATE_MS,
       handlers: options,
-      monitor: this.#monitor,
+      monitor: this.monitor,
       onLeaseOver: () => this.#update('all'),
       isLeaseEnding: () => this.#reserveTimer.isSet && this.#client.hasLease(),
     });
     this.#loads = new LoadReporter({
-      clock: this.#connecting.clock,
+      clock: this.connecting.clock,
       served: () => this.#shards.measured(),
       send: (loads) => this.#client.reportLoads(loads),
-      onRefused: (error) => this.#monitor.report(error),
+      onRefused: (error) => this.monitor.report(error),
     });
   }
 
@@ -161,10 +166,10 @@ export class WorkerSession<Name extends string, State> {
 
   /** Resolves once the worker is registered and has a lease. If it rejects, the worker has stopped. */
   async join(): Promise<void> {
-    const { id, timeoutMs = DEFAULT_JOIN_MS } = this.#options;
+    const { id, timeoutMs = DEFAULT_JOIN_MS } = this.options;
     this.#client.start();
     try {
-      await within(this.#connecting.clock, timeoutMs, this.#joined, () => {
+      await within(this.connecting.clock, timeoutMs, this.#joined, () => {
         const { code = 'unreachable', message = 'no node has answered', data } = this.#trouble ?? {};
         const late = `worker ${id} could not join within ${timeoutMs} ms: ${message}`;
         return Promise.reject(new EvenkeelError(code, late, data));
@@ -181,20 +186,27 @@ export class WorkerSession<Name extends string, State> {
 
   ownerOf(resource: Name, key: string): Owner | null {
     const owner = this.#shards.ownerOf(resource, key);
-    return owner?.leader === this.#options.id && this.owns(resource, key) === null ? null : owner;
+    return owner?.leader === this.options.id && this.owns(resource, key) === null ? null : owner;
   }
 
-  async run<T>(
+  /** Like `run`, but the result is `null` in place of a refusal. */
+  tryRun<T>(
     resource: Name,
     key: string,
-    work: (shard: ActiveShard<Name, State>) => T | Promise<T>,
-  ): Promise<T> {
-    if (typeof work !== 'function')
-      throw new EvenkeelError('invalid_argument', `run: the work must be a function, not ${typeof work}`);
-    const outcome = await this.#shards.ownershipOf(resource, key)?.run(work);
+    work: Work<Name, State, T>,
+    { ordered = false, maxQueued = DEFAULT_MAX_QUEUED }: RunOptions,
+  ): Promise<{ value: T } | null> | null {
+    const ownership = this.#shards.ownershipOf(resource, key);
+    return ownership && (ordered ? ownership.runInOrder(key, maxQueued, work) : ownership.run(work));
+  }
+
+  async run<T>(resource: Name, key: string, work: Work<Name, State, T>, options?: RunOptions): Promise<T> {
+    checkWork('run', work);
+    if (options !== undefined) checkOptions('run', options, RUN_RULES);
+    const outcome = await this.tryRun(resource, key, work, options ?? {});
     if (outcome) return outcome.value;
-    this.#monitor.requestRefused();
-    const message = `worker ${this.#options.id} does not own this key of ${resource} now: send the request to its owner`;
+    this.monitor.requestRefused();
+    const message = `worker ${this.options.id} does not own this key of ${resource} now: send the request to its owner`;
     const owner = this.ownerOf(resource, key);
     throw new EvenkeelError('unavailable', message, { reason: 'not_owner', ...(owner && { owner }) });
   }
@@ -217,7 +229,7 @@ export class WorkerSession<Name extends string, State> {
   }
 
   metrics(): WorkerMetric[] {
-    return this.#monitor.metrics({
+    return this.monitor.metrics({
       has_lease: Number(this.#client.hasLease()),
       shards: this.shards().length,
     });
@@ -239,16 +251,16 @@ export class WorkerSession<Name extends string, State> {
   }
 
   async #leave(givenMs: number | undefined): Promise<void> {
-    const { clock } = this.#connecting;
-    const { handOverMs = DEFAULT_HAND_OVER_MS, prepareMs = DEFAULT_PREPARE_MS, onPrepare } = this.#options;
+    const { clock } = this.connecting;
+    const { handOverMs = DEFAULT_HAND_OVER_MS, prepareMs = DEFAULT_PREPARE_MS, onPrepare } = this.options;
     const timeoutMs =
       givenMs ?? Math.max(CLOSE_MS.least, (onPrepare ? prepareMs : 0) + handOverMs + CLOSE_MS.spare);
     const endMs = clock.now() + timeoutMs;
-    const earlierFailure = this.#monitor.lastFailedSave;
+    const earlierFailure = this.monitor.lastFailedSave;
     const quiesce = (): boolean => {
       const left =
         this.#phase.name === 'closing' && timeoutMs > 0 && clock.now() >= endMs ? this.shards().length : 0;
-      if (left > 0) this.#monitor.report(cutShort(left, timeoutMs));
+      if (left > 0) this.monitor.report(cutShort(left, timeoutMs));
       this.#enter('quiescing');
       this.#shards.quiesce();
       return this.#shards.isIdle;
@@ -260,9 +272,9 @@ export class WorkerSession<Name extends string, State> {
       await this.#client.leave(false, { timeoutMs, quiesce, quiesceMs: handOverMs + 100 });
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
-      this.#monitor.report(error);
+      this.monitor.report(error);
     } finally {
-      const { lastFailedSave } = this.#monitor;
+      const { lastFailedSave } = this.monitor;
       this.stop(lastFailedSave === earlierFailure ? null : lastFailedSave);
     }
   }
@@ -275,7 +287,7 @@ export class WorkerSession<Name extends string, State> {
 
   #standing(): Standing {
     const { view, incarnation, isViewCurrent, leaseLeftMs } = this.#client;
-    const isCurrent = isViewCurrent && view.brokers.get(this.#options.id)?.incarnation === incarnation;
+    const isCurrent = isViewCurrent && view.brokers.get(this.options.id)?.incarnation === incarnation;
     if (!isCurrent || this.#phase.name === 'stopped') return 'outdated';
     if (this.#leaseTimer.isSet && leaseLeftMs > 0) return 'serving';
     return this.#client.mayServeWithoutLease ? 'nonExclusiveOnly' : 'withoutLease';
@@ -287,18 +299,18 @@ export class WorkerSession<Name extends string, State> {
       this.#phase.resolve();
       this.#phase = { name: 'member' };
     }
-    if (this.#hadLease && standing !== 'serving' && this.#phase.name === 'member') this.#monitor.leaseLost();
+    if (this.#hadLease && standing !== 'serving' && this.#phase.name === 'member') this.monitor.leaseLost();
     this.#hadLease = standing === 'serving';
-    this.#monitor.stateIs(this.state);
+    this.monitor.stateIs(this.state);
     this.#shards.update(standing, shards);
   }
 
   #renewed(leaseMs: number): void {
     const usableMs = this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE.inOrder;
     if (usableMs <= 0) return;
-    const dueAtMs = this.#connecting.clock.now() + usableMs;
+    const dueAtMs = this.connecting.clock.now() + usableMs;
     this.#trouble = null;
-    this.#leaseTimer.set(() => this.#expiring(this.#connecting.clock.now() - dueAtMs), usableMs);
+    this.#leaseTimer.set(() => this.#expiring(this.connecting.clock.now() - dueAtMs), usableMs);
     this.#reserveTimer.set(
       () => this.#update('all'),
       this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE.atOnce,
@@ -315,7 +327,7 @@ export class WorkerSession<Name extends string, State> {
         : (this.#trouble?.message ?? 'no heartbeat was answered in time');
     const stopped = this.#standing() === 'nonExclusiveOnly' ? this.#shards.needLease : 'all';
     const message = `the lease was not renewed, so the worker ${WITHOUT_LEASE[stopped]}: ${why}`;
-    this.#monitor.report(new EvenkeelError('unreachable', message));
+    this.monitor.report(new EvenkeelError('unreachable', message));
   }
 
   #refused(error: EvenkeelError): void {
@@ -330,7 +342,7 @@ export class WorkerSession<Name extends string, State> {
     try {
       for (const resource of this.#resources)
         if (keys.includes(resource.key) && this.#phase.name !== 'stopped')
-          await createResource(this.#connecting, resource);
+          await createResource(this.connecting, resource);
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
       this.#failed(error);
@@ -345,11 +357,11 @@ export class WorkerSession<Name extends string, State> {
     this.#trouble = error;
     if (this.#phase.name === 'joining') {
       if (!error.retriable && !PASSING.has(error.code)) this.#phase.reject(error);
-    } else if (isNew && this.#phase.name !== 'stopped') this.#monitor.report(error);
+    } else if (isNew && this.#phase.name !== 'stopped') this.monitor.report(error);
   }
 
   #replaced(): void {
-    const message = `another process has joined as ${this.#options.id}, so this worker has stopped for good`;
+    const message = `another process has joined as ${this.options.id}, so this worker has stopped for good`;
     const error = new EvenkeelError('stale_incarnation', message);
     this.#failed(error);
     this.stop(error);

@@ -1,9 +1,13 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
 import { MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
 import type { EvenkeelError } from '../../errors.ts';
 import { checkOptions, wholeNumber } from '../connecting/option-checks.ts';
+import { Gateway } from '../http/gateway.ts';
+import type { HandleOptions, UpgradeOptions } from '../http/options.ts';
 import type { Owner } from '../owner.ts';
 import type { WorkerMetric, WorkerState } from './monitor.ts';
-import type { ActiveShard, OwnedShard, WorkerOptions } from './options.ts';
+import type { OwnedShard, RunOptions, Work, WorkerOptions } from './options.ts';
 import { WorkerSession } from './session.ts';
 
 /** A process that owns some shards of its resources. `joinCluster` returns it. */
@@ -23,16 +27,53 @@ export interface Worker<Name extends string = string, State = undefined> {
   readonly stopped: Promise<EvenkeelError | null>;
   /**
    * Runs `work` on the shard of a key, if this worker owns it, and returns the result. The call first waits for
-   * `onActivate`, and a hand-over waits for the call. Calls run concurrently, also those of one key.
+   * `onActivate`, and a hand-over waits for the call. Calls run concurrently, unless they are `ordered` and have one key.
    *
    * @param work gets the shard with its `state` and `epoch`. Its `signal` does not abort when a hand-over begins, but only
    *   when another worker may own the shard: the lease is ending, or `handOverMs` has passed.
    * @throws {EvenkeelError} `unavailable` with `data.reason === 'not_owner'`, without a call of `work`, if the worker does not
    *   own the shard. `data.owner` is what `ownerOf` returns, if anything. Answer such a request with status 421.
+   *   `overloaded` if the key's queue is full. What `work` throws is passed on, but `unavailable` becomes `outcome_unknown`.
    * @example
    * const count = await worker.run('counters', key, ({ state }) => state.get(key));
    */
-  run<T>(resource: Name, key: string, work: (shard: ActiveShard<Name, State>) => T | Promise<T>): Promise<T>;
+  run<T>(resource: Name, key: string, work: Work<Name, State, T>, options?: RunOptions): Promise<T>;
+  /**
+   * Takes an HTTP request on any worker. If this one owns the key, it runs `work` as `run` does, and the work answers the
+   * request. Otherwise it passes the request to the owner's `address`, and the answer back. It answers 503 if no owner takes
+   * the request in time, and 502 if the owner fails after it may have begun.
+   *
+   * @returns what `work` returns; or `undefined`, once the request has been answered without it.
+   * @throws what `run` throws once the work has begun; `invalid_argument`. The request is then yours to answer.
+   * @example
+   * await worker.handle('carts', key, request, response, ({ state }) => response.end(state.get(key)));
+   */
+  handle<T>(
+    resource: Name,
+    key: string,
+    request: IncomingMessage,
+    response: ServerResponse,
+    work: Work<Name, State, T>,
+    options?: HandleOptions,
+  ): Promise<T | undefined>;
+  /**
+   * Like `handle`, for the event `upgrade` of a server. `work` accepts the socket, and returns. The socket holds no hand-over
+   * up: a WebSocket is closed with 1012 when its shard leaves, and when a worker that tunnels it stops.
+   *
+   * @example
+   * await worker.handleUpgrade('rooms', room, request, socket, head, ({ state }) =>
+   *   webSockets.handleUpgrade(request, socket, head, (member) => state.join(room, member)),
+   * );
+   */
+  handleUpgrade<T>(
+    resource: Name,
+    key: string,
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+    work: Work<Name, State, T>,
+    options?: UpgradeOptions,
+  ): Promise<T | undefined>;
   /**
    * Returns the shard of a key if this worker owns it now, else `null`. It does no I/O, and never returns a shard of an
    * exclusive resource on two workers at once. The answer holds for this moment: ask again after an `await`, or fence the write with `epoch`.
@@ -95,6 +136,7 @@ export function workerOf<Name extends string, State>(
   session: WorkerSession<Name, State>,
 ): Worker<Name, State> {
   let closing: Promise<void> | undefined;
+  let gateway: Gateway<Name, State> | undefined;
   return {
     id,
     get state() {
@@ -104,7 +146,16 @@ export function workerOf<Name extends string, State>(
       return session.isReady;
     },
     stopped: session.stopped,
-    run: (resource, key, work) => session.run(resource, key, work),
+    run: (resource, key, work, options) => session.run(resource, key, work, options),
+    handle: async (resource, key, request, response, work, options = {}) =>
+      (gateway ??= new Gateway(session)).handle({ resource, key, work, options }, request, response),
+    handleUpgrade: async (resource, key, request, socket, head, work, options = {}) =>
+      (gateway ??= new Gateway(session)).handleUpgrade(
+        { resource, key, work, options },
+        request,
+        socket,
+        head,
+      ),
     owns: (resource, key) => session.owns(resource, key),
     ownerOf: (resource, key) => session.ownerOf(resource, key),
     addLoad: (resource, key, amount = 1) => session.addLoad(resource, key, amount),

@@ -1,0 +1,94 @@
+import { STATUS_CODES, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
+import type { Duplex, Writable } from 'node:stream';
+import { NO_BODY, type Body } from './body.ts';
+
+/** The sender of a request or of an upgrade, and the way to answer it. */
+export interface Caller {
+  readonly request: IncomingMessage;
+  readonly body: Body;
+  /** Takes the body of the answer. */
+  readonly stream: Writable;
+  /** For an upgrade: the connection, and the bytes that followed the request. */
+  readonly upgrade: { readonly socket: Duplex; readonly head: Buffer } | null;
+  /** Whether some attempt may have reached the work. */
+  mayHaveBegun: boolean;
+  writeHead(status: number, headers: OutgoingHttpHeaders, message?: string): void;
+}
+
+export function callerOfRequest(request: IncomingMessage, response: ServerResponse, body: Body): Caller {
+  return {
+    request,
+    body,
+    stream: response,
+    upgrade: null,
+    mayHaveBegun: false,
+    // Middleware that wraps `writeHead` may drop the headers if the message is not a text.
+    writeHead(status, headers, message = STATUS_CODES[status] ?? '') {
+      response.writeHead(status, message, headers);
+      // An answer of unknown length may take long to send its first byte.
+      if (headers['content-length'] === undefined) response.flushHeaders();
+    },
+  };
+}
+
+export function callerOfUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Caller {
+  // The server has handed the socket over without a listener, and an error would end the process.
+  socket.on('error', () => {});
+  return {
+    request,
+    body: NO_BODY,
+    stream: socket,
+    upgrade: { socket, head },
+    mayHaveBegun: false,
+    writeHead(status, headers, message = STATUS_CODES[status] ?? '') {
+      const isLast = status !== 101;
+      const lines = Object.entries({ ...headers, ...(isLast && { connection: 'close' }) }).flatMap(
+        ([name, values]) => [values ?? []].flat().map((value) => `${name}: ${value}\r\n`),
+      );
+      socket.write(`HTTP/1.1 ${status} ${message}\r\n${lines.join('')}\r\n`, 'latin1');
+      if (isLast) socket.resume().once('finish', () => socket.destroy());
+    },
+  };
+}
+
+export function hasLeft({ stream, request }: Caller): boolean {
+  return stream.destroyed || request.socket.destroyed;
+}
+
+/** By connection: what waits for its end. A caller may pipeline any number of requests. */
+const awaitingClose = new WeakMap<Duplex, Set<() => void>>();
+
+/**
+ * Calls back when the answer has ended, or the caller has left. A response that waits behind others hears nothing of that itself.
+ * @returns a function that removes the callback
+ */
+export function onEnd(caller: Caller, callback: () => void): () => void {
+  const { socket } = caller.request;
+  const waiting = awaitingClose.get(socket) ?? new Set();
+  if (!awaitingClose.has(socket)) socket.once('close', () => waiting.forEach((end) => end()));
+  awaitingClose.set(socket, waiting);
+  waiting.add(callback);
+  caller.stream.once('close', callback);
+  return () => {
+    waiting.delete(callback);
+    caller.stream.off('close', callback);
+  };
+}
+
+/** Sends an answer in place of the service. */
+export function answer(
+  caller: Caller,
+  status: number,
+  body: object,
+  headers: OutgoingHttpHeaders = {},
+): void {
+  if (hasLeft(caller)) return;
+  const text = `${JSON.stringify(body)}\n`;
+  caller.writeHead(status, {
+    ...headers,
+    'content-type': 'application/json',
+    'content-length': Buffer.byteLength(text),
+    'cache-control': 'no-store',
+  });
+  caller.stream.end(text);
+}

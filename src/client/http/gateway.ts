@@ -1,0 +1,239 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { EvenkeelError } from '../../errors.ts';
+import { createSystemRandom } from '../../platform/random.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { within } from '../../platform/waits.ts';
+import { checkOptions } from '../connecting/option-checks.ts';
+import { resourceOf } from '../keys.ts';
+import { ownerHeaders } from '../owner.ts';
+import { checkWork, type ServedShard, type Work } from '../worker/options.ts';
+import type { WorkerSession } from '../worker/session.ts';
+import { bodyOf } from './body.ts';
+import { answer, callerOfRequest, callerOfUpgrade, hasLeft, type Caller } from './caller.ts';
+import { Forwarder } from './forwarder.ts';
+import { HOP_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
+import {
+  DEFAULT_KEPT_BODY_BYTES,
+  DEFAULT_WAIT_MS,
+  HANDLE_RULES,
+  UPGRADE_RULES,
+  type HandleOptions,
+  type UpgradeOptions,
+} from './options.ts';
+import { originOf } from './origin.ts';
+import { closeForRestart, isWebSocket } from './web-socket.ts';
+
+/** The caller may be a stranger, so these name no worker and no address. */
+const NOT_BEGUN = { code: 'unavailable', message: 'the request has not been processed; send it again' };
+const UNKNOWN = {
+  code: 'outcome_unknown',
+  message: 'the request may have been processed, but has no answer',
+};
+const NOT_OWNER = { code: 'unavailable', message: 'this worker does not own the key' };
+/** Many requests fail for one cause. */
+const REPORT_EVERY_MS = 10_000;
+const RETRY_SOON = { 'retry-after': '1' };
+
+interface Call<Name extends string, State, T> {
+  readonly resource: Name;
+  readonly key: string;
+  readonly caller: Caller;
+  readonly work: Work<Name, State, T>;
+  readonly options: UpgradeOptions;
+}
+
+/** Takes a worker's HTTP requests and upgrades. It runs each here, passes it to the owner, or answers that it cannot. */
+export class Gateway<Name extends string, State> {
+  readonly #session: WorkerSession<Name, State>;
+  /** From the first request on. Once the worker has stopped, only while a request is being passed on. */
+  #forwarder: Forwarder | null = null;
+  #forwarding = 0;
+  #quietUntilMs = -Infinity;
+
+  /** @throws {EvenkeelError} `invalid_argument` if other workers could not reach this one */
+  constructor(session: WorkerSession<Name, State>) {
+    this.#session = session;
+    if (originOf(session.options.address ?? '') === null) {
+      const message = 'handle: give joinCluster the address of this server, such as http://10.0.0.7:8080';
+      throw new EvenkeelError('invalid_argument', message);
+    }
+    // The routes must be there before an outage of the nodes.
+    this.#openForwarder();
+    unawaited(
+      session.stopped.then(() => {
+        this.#forwarder?.closeTunnels();
+        this.#closeIfDone();
+      }),
+    );
+  }
+
+  handle<T>(
+    call: Omit<Call<Name, State, T>, 'caller'> & { readonly options: HandleOptions },
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<T | undefined> {
+    checkWork('handle', call.work);
+    checkOptions('handle', call.options, HANDLE_RULES);
+    const { body, maxKeptBytes = DEFAULT_KEPT_BODY_BYTES } = call.options;
+    const caller = callerOfRequest(request, response, bodyOf(request, body, maxKeptBytes));
+    return this.#take(Object.assign(call, { caller }));
+  }
+
+  async handleUpgrade<T>(
+    call: Omit<Call<Name, State, T>, 'caller'>,
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+  ): Promise<T | undefined> {
+    checkWork('handleUpgrade', call.work);
+    checkOptions('handleUpgrade', call.options, UPGRADE_RULES);
+    const caller = callerOfUpgrade(request, socket, head);
+    // A new tunnel would keep the process from ending.
+    if (this.#session.state === 'stopped') return this.#giveUp(caller);
+    return this.#take({ ...call, caller, work: (shard) => this.#accept(shard, caller, socket, call.work) });
+  }
+
+  async #take<T>(call: Call<Name, State, T>): Promise<T | undefined> {
+    const { resource, key, caller, options } = call;
+    const { clock } = this.#session.connecting;
+    const { headers } = caller.request;
+    const mark = headers[HOP_HEADER]?.toString();
+    // Work that passes its headers to another service must not pass the mark on.
+    if (mark !== undefined) delete headers[HOP_HEADER];
+    const { timeoutMs = DEFAULT_WAIT_MS } = options;
+    const endMs = clock.now() + (mark === undefined ? timeoutMs : Math.min(timeoutMs, waitOf(mark)));
+    do {
+      const outcome = await this.#runHere(call, endMs);
+      if (outcome === 'busy') break;
+      if (outcome !== null) return outcome.value;
+      if (mark !== undefined) {
+        this.#session.monitor.requestRefused();
+        const owner = ownerHeaders(this.#session.ownerOf(resource, key));
+        answer(caller, 421, NOT_OWNER, { ...owner, [REFUSED_HEADER]: mark });
+        return undefined;
+      }
+      if (await this.#passOn(call, endMs)) return undefined;
+    } while (clock.now() < endMs);
+    return this.#giveUp(caller);
+  }
+
+  /** Returns `null` if the worker does not own the key, and `busy` if the work could not begin in time. */
+  async #runHere<T>(
+    { resource, key, caller, work, options }: Call<Name, State, T>,
+    endMs: number,
+  ): Promise<{ value: T | undefined } | 'busy' | null> {
+    const { clock } = this.#session.connecting;
+    const call = { isWanted: true, hasBegun: false };
+    const begin: Work<Name, State, T | undefined> = (shard) => {
+      if (!call.isWanted || hasLeft(caller)) return undefined;
+      call.hasBegun = true;
+      return work(shard);
+    };
+    const running = this.#session.tryRun(resource, key, begin, options);
+    if (running === null || call.hasBegun) return running;
+    try {
+      // It waits for `onActivate`, or in the queue of its key.
+      return await within(clock, endMs - clock.now(), running, async () => {
+        call.isWanted = false;
+        return call.hasBegun ? running : 'busy';
+      });
+    } catch (error) {
+      if (call.hasBegun) throw error;
+      return 'busy';
+    }
+  }
+
+  /** Returns `false` if this worker has become the owner, and `true` if the caller has been answered. */
+  async #passOn(call: Call<Name, State, unknown>, endMs: number): Promise<boolean> {
+    const { resource, key, caller, options } = call;
+    const session = this.#session;
+    this.#forwarding++;
+    session.monitor.requestForwarded();
+    try {
+      const isAnswered = await this.#openForwarder().forward(caller, {
+        idempotent: options.idempotent,
+        agent: options.agent,
+        resource: resourceOf(resource).key,
+        key,
+        timeoutMs: endMs - session.connecting.clock.now(),
+        isOwned: () => session.owns(resource, key) !== null,
+      });
+      if (!isAnswered) return false;
+    } catch (error) {
+      if (!(error instanceof EvenkeelError)) throw error;
+      if (!hasLeft(caller)) this.#report(error);
+      this.#giveUp(caller, error.data['shardCause']);
+    } finally {
+      caller.body.discard();
+      this.#forwarding--;
+      this.#closeIfDone();
+    }
+    return true;
+  }
+
+  /** The caller's answer names no cause, so the operator must get it. */
+  #report({ code, message, data }: EvenkeelError): void {
+    const { connecting, monitor } = this.#session;
+    if (connecting.clock.now() < this.#quietUntilMs) return;
+    this.#quietUntilMs = connecting.clock.now() + REPORT_EVERY_MS;
+    monitor.report(new EvenkeelError(code, `a request could not be passed to its owner: ${message}`, data));
+  }
+
+  #giveUp(caller: Caller, shardCause?: unknown): undefined {
+    if (hasLeft(caller)) return;
+    this.#session.monitor.requestGivenUp();
+    if (caller.mayHaveBegun) answer(caller, 502, UNKNOWN);
+    else answer(caller, 503, { ...NOT_BEGUN, shardCause }, RETRY_SOON);
+  }
+
+  /**
+   * Runs the work of an upgrade, and closes the socket when the shard leaves. A server writes each frame of a WebSocket in one
+   * turn, so a listener of a signal finds the socket between two.
+   */
+  async #accept<T>(
+    shard: ServedShard<Name, State>,
+    caller: Caller,
+    socket: Duplex,
+    work: Work<Name, State, T>,
+  ): Promise<T> {
+    const written = (): number => (socket as Socket).bytesWritten;
+    const before = written();
+    let isWorking = true;
+    const close = (): void => {
+      if (written() > before)
+        closeForRestart(socket, isWebSocket(caller.request), this.#session.connecting.clock);
+      // Work under way may still accept the socket, for as long as the hand-over waits for it.
+      else if (!isWorking || shard.signal.aborted) this.#giveUp(caller);
+    };
+    const signals = [shard.leaving, shard.signal];
+    for (const signal of signals) signal.addEventListener('abort', close);
+    socket.once('close', () => signals.forEach((signal) => signal.removeEventListener('abort', close)));
+    caller.mayHaveBegun = true;
+    try {
+      return await work(shard);
+    } finally {
+      isWorking = false;
+      if (shard.leaving.aborted) close();
+    }
+  }
+
+  #openForwarder(): Forwarder {
+    const { connecting, options, monitor } = this.#session;
+    return (this.#forwarder ??= new Forwarder({
+      ...connecting,
+      id: options.id,
+      address: options.address,
+      random: options.random ?? createSystemRandom(),
+      resources: Object.keys(options.resources).map((resource) => resourceOf(resource).key),
+      onError: (error) => monitor.report(error),
+    }));
+  }
+
+  #closeIfDone(): void {
+    if (this.#session.state !== 'stopped' || this.#forwarding > 0) return;
+    this.#forwarder?.close();
+    this.#forwarder = null;
+  }
+}

@@ -1,0 +1,190 @@
+import { randomUUID } from 'node:crypto';
+import { request as httpRequest, type Agent, type ClientRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import type { Duplex } from 'node:stream';
+import { EvenkeelError } from '../../errors.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { fieldOf } from '../../platform/thrown.ts';
+import { OWNER_HEADER, parseOwner } from '../owner.ts';
+import { hasLeft, onEnd, type Caller } from './caller.ts';
+import { endToEnd, forwardedHeaders, HOP_HEADER, REFUSED_HEADER } from './headers.ts';
+import type { Origin } from './origin.ts';
+import { closeForRestart, FrameEnds, isWebSocket } from './web-socket.ts';
+
+const CONNECT_MS = 3_000;
+/** An owner whose shard has a newer owner is cut off once it has been silent this long, ms. Its last answer may be on its way. */
+const SILENCE_MS = 1_000;
+
+interface HopOptions {
+  readonly origin: Origin;
+  readonly agent: Agent;
+  readonly clock: Clock;
+  /** How long the owner may let the request wait before the work begins, ms. */
+  readonly waitMs: number;
+}
+
+/** One attempt to pass a request or an upgrade to an owner, and its answer back to the caller. */
+export class Hop {
+  readonly #caller: Caller;
+  readonly #options: HopOptions;
+  readonly #mark: string;
+  readonly #owner: ClientRequest;
+  readonly #silence: ResettableTimer;
+  #isSent = false;
+  #mayTunnel = true;
+  #closeTunnel: (() => void) | null = null;
+
+  constructor(caller: Caller, options: HopOptions) {
+    const { origin, agent, clock, waitMs } = options;
+    const { request, body, upgrade } = caller;
+    this.#caller = caller;
+    this.#options = options;
+    this.#mark = `${randomUUID()};wait=${Math.max(1, Math.round(waitMs))}`;
+    this.#silence = new ResettableTimer(clock);
+    const headers = forwardedHeaders(request);
+    headers[HOP_HEADER] = this.#mark;
+    body.describe(headers);
+    if (upgrade !== null) Object.assign(headers, { connection: 'upgrade', upgrade: request.headers.upgrade });
+    // A framework's router may have cut the beginning of the path off.
+    const original = fieldOf(request, 'originalUrl');
+    const path = typeof original === 'string' ? original : request.url;
+    const { protocol, hostname, port, servername } = origin;
+    const send = protocol === 'https:' ? httpsRequest : httpRequest;
+    this.#owner = send({
+      protocol,
+      hostname,
+      port,
+      servername,
+      agent,
+      method: request.method,
+      path,
+      headers,
+    });
+  }
+
+  /**
+   * Resolves once the owner's answer has been passed on, in whole or in part, or the tunnel has closed.
+   *
+   * @throws {EvenkeelError} `unavailable` if the work has not begun, or else `outcome_unknown`. The caller has then got nothing.
+   */
+  async run(): Promise<void> {
+    const { body } = this.#caller;
+    let stopListening = (): void => {};
+    const ended = new Promise<void>((resolve) => {
+      stopListening = onEnd(this.#caller, () => {
+        this.#owner.destroy();
+        resolve();
+      });
+    });
+    try {
+      const { answer, upgraded } = await this.#send();
+      if (answer.headers[REFUSED_HEADER] === this.#mark) throw refusalIn(answer.resume());
+      if (upgraded !== null) this.#tunnel(answer, upgraded.socket, upgraded.head);
+      else this.#relay(answer);
+      await ended;
+    } finally {
+      stopListening();
+      this.#silence.clear();
+      body.detach();
+      if (!this.#owner.writableEnded) this.#owner.destroy();
+    }
+  }
+
+  /** The shard has a newer owner. This one may be frozen, and would then keep the caller for ever. */
+  superseded(): void {
+    if (this.#silence.isSet) return;
+    const bytesRead = (): number => this.#owner.socket?.bytesRead ?? 0;
+    const before = bytesRead();
+    this.#silence.set(() => {
+      if (this.#closeTunnel !== null) this.#closeTunnel();
+      else if (bytesRead() > before || this.#caller.stream.writableNeedDrain) this.superseded();
+      else this.#owner.destroy(new Error('it has lost the shard, and is silent'));
+    }, SILENCE_MS);
+  }
+
+  /** Ends the tunnel, now or as soon as it opens. */
+  closeTunnel(): void {
+    this.#mayTunnel = false;
+    this.#closeTunnel?.();
+  }
+
+  #send(): Promise<{ answer: IncomingMessage; upgraded: Caller['upgrade'] }> {
+    const { clock, origin } = this.#options;
+    const owner = this.#owner;
+    const begin = (): void => {
+      this.#isSent = true;
+      this.#caller.body.sendTo(owner);
+    };
+    // Nothing is written before the connection stands, so that a failure until then is certain to have had no effect.
+    owner.once('socket', (socket) => {
+      if (!socket.connecting) return begin();
+      const timer = clock.setTimeout(() => owner.destroy(new Error('it accepts no connection')), CONNECT_MS);
+      owner.once('close', () => clock.clearTimeout(timer));
+      socket.once(origin.protocol === 'https:' ? 'secureConnect' : 'connect', () => {
+        clock.clearTimeout(timer);
+        begin();
+      });
+    });
+    return new Promise((resolve, reject) => {
+      owner.once('response', (answer) => resolve({ answer, upgraded: null }));
+      if (this.#caller.upgrade !== null)
+        owner.once('upgrade', (answer, socket, head) => resolve({ answer, upgraded: { socket, head } }));
+      const fail = ({ message }: Error): void =>
+        reject(
+          this.#isSent
+            ? new EvenkeelError(
+                'outcome_unknown',
+                `${origin.hostname}:${origin.port} has not answered: ${message}`,
+                { outcome: 'unknown' },
+              )
+            : new EvenkeelError('unavailable', message),
+        );
+      owner.on('error', fail);
+    });
+  }
+
+  #relay(answer: IncomingMessage): void {
+    const { stream } = this.#caller;
+    // Only a broken connection tells the caller that the answer is not whole.
+    answer.on('error', () => stream.destroy());
+    if (hasLeft(this.#caller)) return;
+    this.#caller.writeHead(answer.statusCode ?? 502, endToEnd(answer.headers), answer.statusMessage);
+    answer.pipe(stream);
+  }
+
+  #tunnel(answer: IncomingMessage, owner: Duplex, ownersHead: Buffer): void {
+    const { request, upgrade } = this.#caller;
+    if (upgrade === null || upgrade.socket.destroyed) {
+      owner.destroy();
+      return;
+    }
+    const { socket, head } = upgrade;
+    const frames = new FrameEnds();
+    const headers = { ...endToEnd(answer.headers), connection: 'upgrade', upgrade: answer.headers.upgrade };
+    this.#caller.writeHead(101, headers, answer.statusMessage);
+    if (ownersHead.length > 0) owner.unshift(ownersHead);
+    if (head.length > 0) socket.unshift(head);
+    let isClosing = false;
+    const close = (mayTakeFrame: boolean): void => {
+      if (isClosing) return;
+      isClosing = true;
+      owner.unpipe().destroy();
+      closeForRestart(socket, mayTakeFrame, this.#options.clock);
+    };
+    this.#closeTunnel = () => close(isWebSocket(request) && frames.isBetweenFrames);
+    owner.on('error', () => close(false));
+    // What the owner has sent last may still wait for a slow caller.
+    socket.once('finish', () => close(false));
+    socket.once('close', () => owner.destroy());
+    owner.pipe(socket).pipe(owner);
+    if (isWebSocket(request)) owner.on('data', (chunk: Buffer) => frames.read(chunk));
+    if (!this.#mayTunnel) this.#closeTunnel();
+  }
+}
+
+function refusalIn({ headers }: IncomingMessage): EvenkeelError {
+  return new EvenkeelError('unavailable', 'the server at its address does not own the shard', {
+    owner: parseOwner(headers[OWNER_HEADER]),
+  });
+}

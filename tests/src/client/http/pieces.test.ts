@@ -1,0 +1,68 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { originOf } from '../../../../src/client/http/origin.ts';
+import { encoderOf } from '../../../../src/client/http/parsed-body.ts';
+import { FrameEnds } from '../../../../src/client/http/web-socket.ts';
+
+function frameOf(length: number): Buffer {
+  const size = Buffer.alloc(8);
+  size.writeBigUInt64BE(BigInt(length));
+  const header = length < 126 ? [length] : length < 65_536 ? [126, ...size.subarray(6)] : [127, ...size];
+  return Buffer.concat([Buffer.from([0x82, ...header]), Buffer.alloc(length, 0x7f)]);
+}
+
+it('a tunnel knows where frames end, however the bytes are cut', () => {
+  const lengths = fc.array(fc.constantFrom(0, 1, 125, 126, 300, 65_535, 65_536), { maxLength: 6 });
+  const cuts = fc.infiniteStream(fc.constantFrom(1, 2, 3, 127, 130, 65_540));
+  const property = fc.property(lengths, cuts, (drawn, steps) => {
+    const frames = drawn.map(frameOf);
+    const ends = frames.map((_, n) => Buffer.concat(frames.slice(0, n + 1)).length);
+    const [bytes, reader] = [Buffer.concat(frames), new FrameEnds()];
+    for (let at = 0; at < bytes.length;) {
+      const chunk = bytes.subarray(at, at + steps.next().value);
+      reader.read(chunk);
+      at += chunk.length;
+      expect(reader.isBetweenFrames).toBe(ends.includes(at));
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 100 });
+});
+
+it.each([
+  ['http://10.0.0.7:8080/', 'http: 10.0.0.7 8080 '],
+  ['10.0.0.7:8080', 'http: 10.0.0.7 8080 '],
+  ['wss://w1.example.org', 'https: w1.example.org  w1.example.org'],
+  ['http://[::1]:81', 'http: ::1 81 '],
+  ['grpc://w1:1', ''],
+  ['', ''],
+])('the address %j is the origin %j', (address, origin) => {
+  expect(Object.values(originOf(address) ?? {}).join(' ')).toBe(origin);
+});
+
+const FORM = 'application/x-www-form-urlencoded';
+
+it.each([
+  ['application/json', '{"a":[1]}', { a: [1] }],
+  ['application/merge-patch+json; charset=utf-8', 'null', null],
+  ['application/json', '"{}"', '{}'],
+  ['application/json', '{"a":"é"}', '{"a":"é"}'],
+  ['text/plain', 'é', 'é'],
+  ['image/png', 'png', Buffer.from('png')],
+  [FORM, 'a=1&b=x%20y&b=z', { a: '1', b: ['x y', 'z'] }],
+])('a parsed body of %s becomes %s again', (type, sent, parsed) => {
+  const encode = encoderOf(parsed, {
+    'content-type': type,
+    'content-length': String(Buffer.byteLength(sent)),
+  });
+  expect(Buffer.from(encode()).toString()).toBe(sent);
+});
+
+it.each([
+  ['application/json', undefined],
+  ['application/json', '123'],
+  ['multipart/form-data; boundary=x', { a: '1' }],
+  [FORM, { a: { b: '1' } }],
+  [FORM, { a: ['1'] }],
+])('a body of %s that was read as %j is refused', (type, parsed) => {
+  expect(() => encoderOf(parsed, { 'content-type': type })).toThrow('call handle before the parser');
+});
