@@ -20,7 +20,7 @@ const SLOW = [
   'tests/placement/{balance,cases,layout/large,layout/load/skews,layout/load/stage,same-everywhere,tight-caps,what-if/modes}.test.ts',
   'tests/scripts/{audit,release}.test.ts',
   'tests/sim/{faults/*,checks/linearizability}.test.ts',
-  'tests/src/access/{guard,limits,matrix,tokens}.test.ts',
+  'tests/src/access/{guard,limited,limits,matrix,tokens}.test.ts',
   'tests/src/apply/{same-bytes,slices}.test.ts',
   'tests/src/backup/new-group.test.ts',
   'tests/src/broker/{hanging-leader,import,repetition}.test.ts',

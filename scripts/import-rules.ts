@@ -9,7 +9,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   version: 'placement',
   platform: 'errors raft',
   state: 'errors platform placement version',
-  watch: 'state',
+  watch: 'placement state',
   views: 'platform state raft placement',
   protocol: 'errors platform placement',
   log: 'errors platform raft',

@@ -1,9 +1,11 @@
 import type { Clock } from '../platform/clock.ts';
+import { quote } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';
 import { withoutSecrets } from '../platform/text/secrets.ts';
 import type { AuditedRequest, AuditLog } from './audit.ts';
 import type { FailedLogin } from './failed-logins.ts';
+import { covers, limitedFor, type Reach } from './limited-role.ts';
 import { ANONYMOUS, grants, unauthenticated, type Need, type Principal } from './principal.ts';
 import { noQuota, type Quota } from './quota.ts';
 import type { TokenKeeper } from './token-keeper.ts';
@@ -20,9 +22,10 @@ export interface Authorization {
   refusal(): EvenkeelError | null;
   /**
    * Lets a request through, or records its denial.
+   * @param reach asked only if a limited role has to do. Without it, the request concerns the whole cluster
    * @throws EvenkeelError the refusal, or `permission_denied` with the missing role in `data.role`
    */
-  require(need: Need, request: AuditedRequest): void;
+  require(need: Need, request: AuditedRequest, reach?: () => Reach): void;
   /** Whether this node is behind, so that it may not know of a revocation. If so, a write needs `readBarrier`. */
   mayBeRevoked(): boolean;
   /** Waits like `ControlNode.readBarrier`, and rejects if the credentials have lapsed by then. */
@@ -75,10 +78,10 @@ export function grantedAuthorization(
     record,
     close,
     refusal: () => lapseOf(principal, host),
-    require(need, request) {
+    require(need, request, reach) {
       if (principal === ANONYMOUS) return;
       if (principal.tokenId !== null) tokens.noteUse(principal.tokenId);
-      const error = lapseOf(principal, host) ?? denialOf(principal, need, request);
+      const error = lapseOf(principal, host) ?? denialOf(principal, need, request, reach);
       if (error === null) return;
       quota.throttle?.charge(DENIAL_COST);
       host.onDenied(error.code);
@@ -123,9 +126,34 @@ export function refusedAuthorization(
   };
 }
 
-function denialOf({ name, role }: Principal, need: Need, { method }: AuditedRequest): EvenkeelError | null {
-  if (grants(role, need)) return null;
+function denialOf(
+  principal: Principal,
+  need: Need,
+  { method }: AuditedRequest,
+  reach: () => Reach = () => null,
+): EvenkeelError | null {
+  if (grants(principal.role, need)) return null;
   const needed = need === 'any' ? 'a role' : `the role ${need}`;
-  const message = `${method} needs ${needed}, but ${name} has ${role ?? 'none'}`;
-  return new EvenkeelError('permission_denied', message, { role: withoutSecrets(need) });
+  const denial = (scope: string): EvenkeelError =>
+    new EvenkeelError(
+      'permission_denied',
+      `${method} needs ${needed}${scope}, but ${rightsText(principal)}`,
+      {
+        role: withoutSecrets(need),
+      },
+    );
+  const limited = limitedFor(principal, need);
+  if (limited.length === 0) return denial('');
+  const resources = reach();
+  if (resources === null) return denial(' for the whole cluster');
+  const other = resources.find((key) => !limited.some((each) => covers(each, key)));
+  return other === undefined ? null : denial(` for ${quote(other)}`);
+}
+
+function rightsText({ name, role, limited = [] }: Principal): string {
+  const all = [
+    ...(role === null ? [] : [role]),
+    ...limited.map((each) => `${each.role} only for ${each.resources.join(', ')}`),
+  ];
+  return `${name} has ${all.length === 0 ? 'none' : all.join(' and ')}`;
 }

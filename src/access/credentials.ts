@@ -1,7 +1,8 @@
 import { idProblem } from '../command/index.ts';
 import type { Certificate, Handshake } from '../platform/net/net.ts';
 import { BEARER_SUBPROTOCOL_PREFIX } from '../protocol/index.ts';
-import { isRole, type Principal } from './principal.ts';
+import { parseRights } from './limited-role.ts';
+import type { Principal } from './principal.ts';
 
 /** What a caller has shown. A token counts before a certificate. */
 export interface Credentials {
@@ -25,13 +26,14 @@ export function credentialsOf({ host, headers, certificate }: Handshake, cluster
   return { address: host, token: token ?? null, certified };
 }
 
-/** The first name `evenkeel://<cluster>/<role>/<name>` counts. A member's certificate has none. */
+/** The first name `evenkeel://<cluster>/<role>/<name>` counts, which may end in `@<resources>`. A member's certificate has none. */
 function principalOf({ uris, expiresAtMs }: Certificate, clusterId: string): Principal | null {
   for (const uri of uris) {
-    const [, cluster, kind = '', name = ''] = /^evenkeel:\/\/([^/]+)\/([a-z]+)\/(.+)$/.exec(uri) ?? [];
-    const role = kind === 'broker' ? `broker:${name}` : kind;
-    if (cluster !== clusterId || !isRole(role) || idProblem('name', name) !== null) continue;
-    return { name: `cert:${kind}/${name}`, role, expiresAtMs, tokenId: null };
+    const [, cluster, kind = '', name = '', limit = ''] =
+      /^evenkeel:\/\/([^/]+)\/([a-z]+)\/([^@]+)(@.*)?$/.exec(uri) ?? [];
+    const rights = parseRights(`${kind === 'broker' ? `broker:${name}` : kind}${limit}`);
+    if (cluster !== clusterId || rights === null || idProblem('name', name) !== null) continue;
+    return { name: `cert:${kind}/${name}`, ...rights, expiresAtMs, tokenId: null };
   }
   return null;
 }

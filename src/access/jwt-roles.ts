@@ -1,11 +1,12 @@
-import { OPERATOR_ROLES, type PrincipalRole } from '../protocol/index.ts';
+import { OPERATOR_ROLES } from '../protocol/index.ts';
+import { LIMIT_SYNTAX, parseRights, type Rights } from './limited-role.ts';
 import type { JwtConfig, RoleRule } from './options.ts';
 import { isRole } from './principal.ts';
 
 type Claims = Readonly<Record<string, unknown>>;
 
-/** A broker's role whose id is the value of a claim. */
-const BROKER_BY_CLAIM = /^broker:\{(.+)\}$/;
+/** A broker's role whose id is the value of a claim, and its limit. */
+const BROKER_BY_CLAIM = /^broker:\{(.+)\}(@.*)?$/;
 
 /**
  * Parses `claim=value=role,…`. A value may contain `=`, and `\,` for a comma.
@@ -18,8 +19,8 @@ export function parseRoleMap(text: string): RoleRule[] | string {
     const [, claim, value, role] = /^([^=]+)=(.+)=([^=]+)$/.exec(part.replaceAll('\\,', ',')) ?? [];
     if (claim === undefined || value === undefined || role === undefined)
       return `"${part}" is not claim=value=role, as in sub=ci=operate`;
-    if (!isRole(role) && !BROKER_BY_CLAIM.test(role))
-      return `"${role}" is not a role: give ${OPERATOR_ROLES.join(', ')}, broker:ID or broker:{CLAIM}`;
+    if (parseRights(role.replace(BROKER_BY_CLAIM, 'broker:any$2')) === null)
+      return `"${role}" is not a role: give ${OPERATOR_ROLES.join(', ')}, broker:ID or broker:{CLAIM}; ${LIMIT_SYNTAX}`;
     rules.push({ claim, value, role });
   }
   return rules;
@@ -27,21 +28,28 @@ export function parseRoleMap(text: string): RoleRule[] | string {
 
 /**
  * Returns the strongest operator's role that the claim with the roles or a rule gives, or else the first broker's role.
- * `isShared`: a rule gives the subject one of many brokers' roles.
+ * Limited roles add to it. `sharedRole`: a rule gives the subject this one of many brokers' roles.
  */
-export function roleOf(
+export function rightsOf(
   claims: Claims,
   { rolesClaim, roleMap = [] }: JwtConfig,
-): { readonly role: PrincipalRole | null; readonly isShared: boolean } {
+): Rights & { readonly sharedRole: string | null } {
   const named = claimAt(claims, rolesClaim);
   const rules = roleMap.filter((rule) => matches(rule, claims));
-  const roles = [
+  const texts = [
     ...(typeof named === 'string' ? named.split(' ') : textsOf(named)),
     ...rules.map(({ role }) => filledIn(role, claims)),
-  ].filter(isRole);
+  ];
+  const roles = texts.filter(isRole);
   const role = OPERATOR_ROLES.findLast((each) => roles.includes(each)) ?? roles[0] ?? null;
-  const isShared = rules.some((rule) => rule.role !== role && filledIn(rule.role, claims) === role);
-  return { role, isShared };
+  const limited = texts.flatMap((text) => parseRights(text)?.limited ?? []);
+  const byClaim = rules
+    .filter((rule) => BROKER_BY_CLAIM.test(rule.role))
+    .map((rule) => filledIn(rule.role, claims).split('@')[0]);
+  const sharedRole =
+    [role, ...limited.map((each) => each.role)].find((each) => each !== null && byClaim.includes(each)) ??
+    null;
+  return { role, ...(limited.length > 0 && { limited }), sharedRole };
 }
 
 function matches({ claim, value }: RoleRule, claims: Claims): boolean {
@@ -53,10 +61,10 @@ function matches({ claim, value }: RoleRule, claims: Claims): boolean {
 }
 
 function filledIn(role: string, claims: Claims): string {
-  const claim = BROKER_BY_CLAIM.exec(role)?.[1];
+  const [, claim, limit = ''] = BROKER_BY_CLAIM.exec(role) ?? [];
   if (claim === undefined) return role;
   const id = claimAt(claims, claim);
-  return typeof id === 'string' ? `broker:${id}` : '';
+  return typeof id === 'string' && isRole(`broker:${id}`) ? `broker:${id}${limit}` : '';
 }
 
 function textsOf(value: unknown): string[] {

@@ -2,7 +2,7 @@ import type * as joseModule from 'jose';
 import type { JSONWebKeySet, JWTVerifyGetKey, JWTVerifyOptions, JWTVerifyResult } from 'jose';
 import { EvenkeelError } from '../errors.ts';
 import { IssuerKeys, type Surroundings } from './jwt-keys.ts';
-import { roleOf } from './jwt-roles.ts';
+import { rightsOf } from './jwt-roles.ts';
 import type { JwtConfig } from './options.ts';
 import { unauthenticated, type Principal } from './principal.ts';
 
@@ -48,10 +48,10 @@ export async function createJwtVerifier(config: JwtConfig, around: Surroundings)
     }
     if (NOT_FOR_LOGIN.test(String(protectedHeader.typ)))
       throw unauthenticated(`a JWT of the type ${protectedHeader.typ} is not meant for a login`);
-    const { role, isShared } = roleOf(payload, config);
+    const { sharedRole, ...rights } = rightsOf(payload, config);
     // Brokers that share a service account must not share the limits of one principal.
-    const name = isShared ? `jwt:${sub}/${role}` : `jwt:${sub}`;
-    return { name, role, expiresAtMs: exp * 1_000 + JWT_CLOCK_SKEW_MS, tokenId: null };
+    const name = sharedRole === null ? `jwt:${sub}` : `jwt:${sub}/${sharedRole}`;
+    return { name, ...rights, expiresAtMs: exp * 1_000 + JWT_CLOCK_SKEW_MS, tokenId: null };
   };
 }
 

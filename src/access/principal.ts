@@ -2,12 +2,20 @@ import { idProblem } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { OPERATOR_ROLES, type PrincipalRole } from '../protocol/index.ts';
 
+/** A role that holds only for some resources. */
+export interface LimitedRole {
+  readonly role: PrincipalRole;
+  /** Keys such as `stream:carts`, and prefixes such as `stream:ads-*`. */
+  readonly resources: readonly string[];
+}
+
 /** A caller that has proven who it is. */
 export interface Principal {
   /** `token:<name>`, `cert:<role>/<name>` or `jwt:<subject>`. Limits, sessions and the audit log go by it. */
   readonly name: string;
-  /** `null`: its JWT names none. */
+  /** Its role for the whole cluster. `null`: it has only limited ones, or its JWT names none. */
   readonly role: PrincipalRole | null;
+  readonly limited?: readonly LimitedRole[];
   /** Ms since 1970; `null`: never. */
   readonly expiresAtMs: number | null;
   /** The id of its token in the replicated state, if it has one. */

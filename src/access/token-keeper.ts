@@ -2,7 +2,8 @@ import type { Clock } from '../platform/clock.ts';
 import { MAX_TOKENS_PER_ENTRY } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';
-import { isRole, unauthenticated, type Principal } from './principal.ts';
+import { parseRights } from './limited-role.ts';
+import { unauthenticated, type Principal } from './principal.ts';
 import { idOfToken, idOfVerifier, verifies } from './token.ts';
 
 /** The state has the last use of a token to about this precision, so that few uses cost an entry. */
@@ -35,10 +36,11 @@ export class TokenKeeper {
     // Another node may have made it a moment ago.
     if (!this.#node.state.tokens.has(id)) await this.#catchUp();
     const row = this.#node.state.tokens.get(id);
-    if (row === undefined || row.revoked || !verifies(row.verifier, token) || !isRole(row.role)) {
+    const rights = parseRights(row?.role ?? '');
+    if (row === undefined || row.revoked || !verifies(row.verifier, token) || rights === null) {
       throw unauthenticated('the token is unknown or revoked: ask an admin for a new one');
     }
-    return { name: `token:${row.name}`, role: row.role, expiresAtMs: row.expiresAtMs, tokenId: id };
+    return { name: `token:${row.name}`, ...rights, expiresAtMs: row.expiresAtMs, tokenId: id };
   }
 
   isRevoked(id: string): boolean {

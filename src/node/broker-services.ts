@@ -45,6 +45,8 @@ export interface RegisterParams {
   readonly revivable?: true;
   /** The worker reports when a shard works while its own row has `untried`. */
   readonly trials?: true;
+  /** Its credentials are limited to resources, so its refusal says nothing about the whole cluster. */
+  readonly isLimited?: true;
 }
 
 /** One part of an inventory, and the store that it is of. */

@@ -1,4 +1,5 @@
-import { isOnlyMeasured, type AssignmentRow, type Change } from '../state/index.ts';
+import { hasWorkerLabel, worksOn } from '../../placement/model/broker/workers.ts';
+import { isOnlyMeasured, type AssignmentRow, type BrokerRow, type Change } from '../state/index.ts';
 
 /** Which rows a watch wants. An empty filter selects all assignments and all brokers. */
 export interface WatchFilter {
@@ -7,16 +8,19 @@ export interface WatchFilter {
   readonly resources?: ReadonlySet<string> | 'all';
   /** `false`: of all brokers, the watch wants only the row of `broker`. */
   readonly otherBrokers?: boolean;
+  /** `false`: of all workers, the watch gets only `broker` and those of `resources`. */
+  readonly otherWorkers?: boolean;
   /** In a snapshot, the shards of `resources` that are simply served come in runs. */
   readonly runs?: boolean;
 }
 
 /** Returns a text that is the same for filters that select the same rows. */
-export function filterKey({ broker, resources, otherBrokers }: WatchFilter): string {
+export function filterKey({ broker, resources, otherBrokers, otherWorkers }: WatchFilter): string {
   return JSON.stringify([
     broker,
     typeof resources === 'object' ? [...resources].sort() : resources,
     otherBrokers,
+    otherWorkers,
   ]);
 }
 
@@ -43,8 +47,12 @@ export function wantsResource(key: string, { resources }: WatchFilter): boolean 
 }
 
 /** A copy needs the addresses of the others, so a watch gets every broker unless it declines. */
-export function wantsBroker(id: string, filter: WatchFilter): boolean {
-  return filter.otherBrokers !== false || id === filter.broker;
+export function wantsBroker({ id, labels }: Pick<BrokerRow, 'id' | 'labels'>, filter: WatchFilter): boolean {
+  const { broker, resources = [], otherBrokers, otherWorkers } = filter;
+  if (id === broker) return true;
+  if (otherBrokers === false) return false;
+  if (otherWorkers !== false || resources === 'all' || !hasWorkerLabel(labels)) return true;
+  return [...resources].some((resource) => worksOn(labels, resource));
 }
 
 /** Selects the changes of one revision for a watch. */
@@ -69,9 +77,12 @@ export function wantsChange(change: Change, filter: WatchFilter): change is Watc
       // Brokers know a shard by its id, which a rename keeps.
       return change.renamedTo === undefined && matchesFilter(change.previous, filter);
     case 'broker':
-      return wantsBroker(change.broker.id, filter);
+      return (
+        wantsBroker(change.broker, filter) ||
+        (change.previous !== undefined && wantsBroker(change.previous, filter))
+      );
     case 'brokerRemoved':
-      return wantsBroker(change.id, filter);
+      return wantsBroker({ id: change.id, labels: {} }, filter);
     case 'resource':
       return wantsResource(`${change.resource.kind}:${change.resource.name}`, filter);
     case 'resourceRemoved':

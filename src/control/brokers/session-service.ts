@@ -187,7 +187,7 @@ async function refuseUnknown(
   const found = breakOf(state, params);
   if (found === null) return;
   // The broker may exit at the answer. If this write fails, the next tick tries again.
-  const entry = leaderTerm.refusedBrokers.add(params, found);
+  const entry = params.isLimited ? null : leaderTerm.refusedBrokers.add(params, found);
   if (entry !== null) await leaderTerm.propose(entry).catch(() => {});
   if (
     found.reason === 'other_lineage' &&

@@ -1,5 +1,9 @@
-import type { Guard, Authorization, Need } from '../../access/index.ts';
+import { hasWorkerLabel } from '../../../placement/model/broker/workers.ts';
+import { hasRole, type Guard, type Authorization, type Need, type Principal } from '../../access/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import type { ControlNode } from '../../node/index.ts';
+import type { StateView } from '../../state/index.ts';
+import { reachOfRequest } from './reach.ts';
 import { readRequest, type BrokerRequest } from './requests.ts';
 import type { BrokerRequestType, PrincipalRole } from '../../protocol/index.ts';
 
@@ -15,7 +19,11 @@ const CATCH_UP_MS = 5_000;
  */
 export async function runGuarded<T extends object>(
   { type, fields }: { readonly type: string; readonly fields: Readonly<Record<string, unknown>> },
-  { guard, authorization }: { readonly guard: Guard; readonly authorization: Authorization },
+  {
+    guard,
+    node,
+    authorization,
+  }: { readonly guard: Guard; readonly node: ControlNode; readonly authorization: Authorization },
   run: (request: BrokerRequest) => Promise<T>,
 ): Promise<T> {
   const method = `broker/${type}`;
@@ -23,7 +31,16 @@ export async function runGuarded<T extends object>(
   const request = readRequest(type, fields);
   const { type: _named, ...params } = request;
   const audited = { method, params: { requestId: String(fields['id']), ...flat(request, params) } };
-  authorization.require(needOf(request, authorization.principal?.role ?? null), audited);
+  const { principal } = authorization;
+  // What a limited principal may register or watch depends on rows that this node may not have yet.
+  if (
+    principal?.limited !== undefined &&
+    (type === 'register' || (request.type === 'watch' && request.broker !== null))
+  )
+    await authorization.readBarrier(CATCH_UP_MS);
+  authorization.require(needOf(request, principal, node.state), audited, () =>
+    reachOfRequest(request, node.state),
+  );
   if ('shards' in request) authorization.quota.throttle?.charge(request.shards.length / SHARDS_PER_REQUEST);
   let release = (): void => {};
   try {
@@ -68,19 +85,27 @@ export const BROKER_REQUEST_ROLES = {
   shutdown: 'broker',
   watch: 'view',
   'watch (own shards)': 'broker',
+  'watch (routes of services)': 'any',
   unwatch: 'any',
   resolve: 'any',
-} as const satisfies Record<BrokerRequestType | 'watch (own shards)', Need>;
+} as const satisfies Record<BrokerRequestType | 'watch (own shards)' | 'watch (routes of services)', Need>;
 
 /**
- * Returns what a request needs from a sender with this role. Requests that name no broker act for the one that has
+ * Returns what a request needs from its sender. Requests that name no broker act for the one that has
  * registered on their connection, and a connection never changes its principal.
  */
-export function needOf(request: BrokerRequest, role: PrincipalRole | null): Need {
+export function needOf(request: BrokerRequest, sender: Principal | null, state: StateView): Need {
   if (request.type === 'register') return brokerRole(request.broker.id);
   if (request.type === 'lastStart' || request.type === 'inventory') return brokerRole(request.broker);
-  const isOwn = request.type === 'watch' && request.broker !== null && role === brokerRole(request.broker);
-  return BROKER_REQUEST_ROLES[isOwn ? 'watch (own shards)' : request.type];
+  if (request.type !== 'watch') return BROKER_REQUEST_ROLES[request.type];
+  if (request.broker !== null && hasRole(sender, brokerRole(request.broker)))
+    return BROKER_REQUEST_ROLES['watch (own shards)'];
+  // A worker passes requests on by these routes, which `resolve` would tell it one by one.
+  const isService = (key: string): boolean => hasWorkerLabel(state.resources.get(key)?.constraints?.brokers);
+  const { resources = [] } = request;
+  return BROKER_REQUEST_ROLES[
+    resources.length > 0 && resources.every(isService) ? 'watch (routes of services)' : 'watch'
+  ];
 }
 
 /** The id is not checked yet. One that is cut here is still too long to be valid. */

@@ -1,6 +1,6 @@
 import { hasWorkerLabel } from '../../../placement/model/broker/workers.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { Guard, Authorization, Quota } from '../../access/index.ts';
+import type { Guard, Authorization } from '../../access/index.ts';
 import {
   ALL_RESOURCES,
   brokerCodec,
@@ -147,12 +147,12 @@ export class BrokerSession {
     isHeartbeat: boolean,
   ): Promise<void> {
     const { id, type } = envelope;
-    const { guard } = this.#host;
+    const { guard, node } = this.#host;
     if (isHeartbeat) this.#heartbeatsInFlight++;
     else this.#inFlight++;
     try {
-      const result = await runGuarded(envelope, { guard, authorization }, (request) =>
-        this.#run(request, authorization.quota),
+      const result = await runGuarded(envelope, { guard, node, authorization }, (request) =>
+        this.#run(request, authorization),
       );
       this.#send({ id, type: `${type}.ok`, ...result });
     } catch (error) {
@@ -165,11 +165,14 @@ export class BrokerSession {
     }
   }
 
-  async #run(request: BrokerRequest, quota: Quota): Promise<BrokerAnswers[keyof BrokerAnswers]> {
+  async #run(
+    request: BrokerRequest,
+    authorization: Authorization,
+  ): Promise<BrokerAnswers[keyof BrokerAnswers]> {
     const { node } = this.#host;
     switch (request.type) {
       case 'register':
-        return this.#register(request);
+        return this.#register({ ...request, ...(isLimited(authorization) && { isLimited: true }) });
       case 'heartbeat':
         return reported(this.#heartbeat(request), (ending) => node.activity.emit('heartbeat', ending));
       case 'report':
@@ -189,13 +192,13 @@ export class BrokerSession {
       case 'resolve':
         return resolve(node, request);
       case 'watch':
-        return this.#watch(request, quota);
+        return this.#watch(request, authorization);
       case 'unwatch':
         return this.#unwatch(request.watchId);
     }
   }
 
-  async #register(request: Request<'register'>): Promise<BrokerAnswers['register']> {
+  async #register(request: Request<'register'> & { isLimited?: true }): Promise<BrokerAnswers['register']> {
     const { node } = this.#host;
     const { type: _type, clusterId, ...params } = request;
     const { broker } = params;
@@ -269,8 +272,9 @@ export class BrokerSession {
     return this.#self;
   }
 
-  async #watch(request: Request<'watch'>, quota: Quota): Promise<BrokerAnswers['watch']> {
+  async #watch(request: Request<'watch'>, authorization: Authorization): Promise<BrokerAnswers['watch']> {
     const { node, clock, fanOut, shared, gates } = this.#host;
+    const { quota } = authorization;
     if (this.#watches.size >= MAX_WATCHES) {
       const message = `this connection already has ${MAX_WATCHES} watches: end one with unwatch`;
       throw new EvenkeelError('limit_exceeded', message);
@@ -290,7 +294,7 @@ export class BrokerSession {
         tooSlow: () => this.close(CLOSE.tryLater, 'the broker does not read its watch: connect again'),
       },
       watchId,
-      filterOf(request),
+      { ...filterOf(request), ...(isLimited(authorization) && { otherWorkers: false }) },
     );
     // Before the wait, so that waiting watches count towards the limit.
     this.#watches.set(watchId, {
@@ -353,6 +357,10 @@ export class BrokerSession {
       ...(!this.#isClosedByNode && { byBroker: true }),
     }).catch(() => {});
   }
+}
+
+function isLimited({ principal }: Authorization): boolean {
+  return principal?.limited !== undefined && principal.role === null;
 }
 
 function filterOf({ broker, resources, otherBrokers, runs }: Request<'watch'>): WatchFilter {

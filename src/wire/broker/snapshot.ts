@@ -21,7 +21,7 @@ export type SnapshotParts = Generator<SnapshotPush | null, never>;
 export function* snapshotParts(state: StateView, filter: WatchFilter, watchId: number): SnapshotParts {
   const { revision } = state;
   const { broker } = filter;
-  const brokers = [...state.brokers.values()].filter(({ id }) => wantsBroker(id, filter));
+  const brokers = [...state.brokers.values()].filter((row) => wantsBroker(row, filter));
   const wanted = filter.resources && [...state.resources].filter(([key]) => wantsResource(key, filter));
   const resources = wanted?.map(([, resource]) => watchedResource(resource));
   const runs = filter.runs === true ? new Runs(wanted ?? []) : undefined;

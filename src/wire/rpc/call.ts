@@ -8,6 +8,7 @@ import { CallContext, type CallOptions } from './context.ts';
 import { AnswerMemory, type Reply } from './limits/answer-memory.ts';
 import { CallSlots } from './limits/call-slots.ts';
 import type { MethodResult, Params, RpcContext, RpcMethod } from './method.ts';
+import { METHOD_REACH } from './reach.ts';
 
 /** An error in the form in which every surface sends it. */
 export interface WireError {
@@ -61,7 +62,11 @@ export class Caller {
     let ending: 'ok' | ErrorCode = 'ok';
     try {
       // 1. Authorize. This step audits its own denials.
-      authorization.require(method.role, audited);
+      authorization.require(
+        method.role,
+        audited,
+        () => METHOD_REACH.get(method.name)?.(method.parse(raw) as object, node.state) ?? null,
+      );
       isAuthorized = true;
       // 2. Admit.
       freeSlot = this.#slots.take(client, method.name);

@@ -50,6 +50,7 @@ const BROKER_FIELDS: Readonly<Record<string, object>> = {
   lastStart: { broker: 'b1', storeId: 's' },
   inventory: { broker: 'b1', storeId: 's', brokers: [], resources: [], copies: [] },
   'watch (own shards)': { filter: { broker: 'b1' } },
+  'watch (routes of services)': { filter: { resources: ['stream:jobs'] } },
   unwatch: { watchId: 99 },
   shutdown: { incarnation: 1, step: 'stopping' },
   resolve: { resource: 'stream:s', shard: 0 },
@@ -136,6 +137,8 @@ beforeAll(async () => {
     ["member's certificate", 'stranger', { keys: member }],
   );
   await cluster.admin.call('security.token.revoke', { name: 'revoked' });
+  const constraints = { brokers: { 'evenkeel/worker/stream:jobs': '1' } };
+  await cluster.admin.call('resource.create', { name: 'jobs', shards: 1, durable: false, constraints });
   cluster.aheadMs = 1_000;
 }, 60_000);
 afterAll(() => cluster.stop());

@@ -1,5 +1,6 @@
 import type { PreviewItem, ResourceChangeItem } from '../../../wire/index.ts';
 import type { Session } from '../../framework/cluster-command.ts';
+import { unlessDenied } from '../../framework/denied.ts';
 import { knownResources } from '../../framework/known-names.ts';
 import { findingsLines, layoutText } from './plan-text.ts';
 
@@ -7,12 +8,18 @@ import { findingsLines, layoutText } from './plan-text.ts';
 const MAX_SHARDS_UNASKED = 20_000;
 
 /** The parameters that ask a method for a preview of the layout, which it returns as `price`. */
-export const WITH_PREVIEW = { dryRun: true, price: true } as const;
+const WITH_PREVIEW = { dryRun: true, price: true } as const;
 
 /** Calls a method with these parameters added. */
-export type DryRun<Answer = object> = (
-  how: typeof WITH_PREVIEW,
-) => Promise<Answer & { readonly price?: PreviewItem }>;
+export type DryRun<Answer = object> = (how: {
+  readonly dryRun: true;
+  readonly price: boolean;
+}) => Promise<Answer & { readonly price?: PreviewItem }>;
+
+/** Makes a dry run. It lacks the preview if the credentials are limited to resources. */
+export async function withPreview<Answer>(callDryRun: DryRun<Answer>): ReturnType<DryRun<Answer>> {
+  return (await callDryRun(WITH_PREVIEW).catch(unlessDenied)) ?? callDryRun({ dryRun: true, price: false });
+}
 
 export function previewLines(preview: PreviewItem): string[] {
   if (preview === undefined) return [];
@@ -23,7 +30,7 @@ export function previewLines(preview: PreviewItem): string[] {
 
 /** Carries out `--dry-run` for a change that one line describes. */
 export async function showDryRun({ show }: Session, callDryRun: DryRun, line: string): Promise<void> {
-  const data = await callDryRun(WITH_PREVIEW);
+  const data = await withPreview(callDryRun);
   show({ data, text: () => [line, ...previewLines(data.price)].join('\n') });
 }
 
@@ -40,6 +47,6 @@ export async function notePreview(
   const isLarge = resources.reduce((sum, { shards }) => sum + shards, 0) > MAX_SHARDS_UNASKED;
   const lines = isLarge
     ? ['`evenkeel placement plan` will show the moves and conflicts']
-    : previewLines((await callDryRun(WITH_PREVIEW)).price);
+    : previewLines((await withPreview(callDryRun)).price);
   for (const line of lines) environment.note(`${line}\n`);
 }

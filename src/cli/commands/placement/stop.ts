@@ -6,6 +6,7 @@ import { exactDuration } from '../../../platform/text/durations.ts';
 import { parseCount, parseDuration, resourceArgument } from '../../framework/arguments.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { unlessDenied } from '../../framework/denied.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
@@ -63,8 +64,11 @@ export function addPause(noun: CliCommand, environment: CliEnvironment): void {
     environment,
     async (session, { broker, resource }: ScopeOptions) => {
       const { scope, name } = scopeOf({ broker, resource });
-      const { stops = [] } = await session.client.call('placement.policy.get');
-      const isIdle = scope !== 'all' && !stops.some((stop) => stop.kind === 'paused' && stop.name === name);
+      const policy = await session.client.call('placement.policy.get').catch(unlessDenied);
+      const isIdle =
+        scope !== 'all' &&
+        policy !== null &&
+        !(policy.stops ?? []).some((stop) => stop.kind === 'paused' && stop.name === name);
       const answer = await session.client.call('placement.resume', { broker, resource });
       session.done(isIdle ? `${name} had no pause of its own` : 'resumed', answer);
       await warnOfPauses(session);

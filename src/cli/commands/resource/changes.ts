@@ -2,7 +2,7 @@ import type { Resource } from '../../../../placement/model/index.ts';
 import type { ResourceChangeItem } from '../../../wire/index.ts';
 import type { Session } from '../../framework/cluster-command.ts';
 import { counted, resourceText } from '../../framework/output/output.ts';
-import { WITH_PREVIEW, previewLines, notePreview, type DryRun } from '../placement/preview.ts';
+import { previewLines, notePreview, withPreview, type DryRun } from '../placement/preview.ts';
 import { finalQuestions, omissionQuestions } from './questions.ts';
 
 /** What a field means that a row lacks, if not `null`. */
@@ -21,7 +21,7 @@ type Call = (
 
 /** Prints the result of `--dry-run`: the changes, and the layout that would follow. */
 export async function showPreview({ show }: Session, callDryRun: DryRun<DryRunAnswer>): Promise<void> {
-  const preview = await callDryRun(WITH_PREVIEW);
+  const preview = await withPreview(callDryRun);
   const { changes = [], price } = preview;
   const lines =
     changes.length === 0 ? ['nothing would change'] : changes.map((each) => `would ${changeText(each)}`);

@@ -5,6 +5,7 @@ import { EvenkeelError } from '../../../errors.ts';
 import { parseCount, resourceArgument } from '../../framework/arguments.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { unlessDenied } from '../../framework/denied.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted, resourceText } from '../../framework/output/output.ts';
 import { dryRunOption, waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
@@ -58,8 +59,8 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
     if (options.dryRun) return showPreview(session, callDryRun);
     if (settings.constraints || resource.leaderZones)
       await previewRules(session, await callDryRun({ dryRun: true }), callDryRun);
-    const all = await client.call('broker.list');
-    const items = all.items.filter(({ labels }) =>
+    const all = await client.call('broker.list').catch(unlessDenied);
+    const items = (all?.items ?? []).filter(({ labels }) =>
       workers ? worksOn(labels, key) : !hasWorkerLabel(labels),
     );
     const live = items.filter(({ lifecycle }) => lifecycle === 'live').length;
@@ -67,8 +68,8 @@ export function addCreate(noun: CliCommand, environment: CliEnvironment): void {
     const answer = await client.call('resource.create', resource);
     session.done(`created ${resourceText(key)}: ${counted(shards, 'shard')}`, answer, [key]);
     const { replicationFactor = 1 } = resource;
-    if (workers) {
-      if (live === 0) environment.note('its shards are placed once a worker names it\n');
+    if (workers || all === null) {
+      if (workers && live === 0) environment.note('its shards are placed once a worker names it\n');
     } else if (live < replicationFactor) {
       const lack = `each shard wants ${counted(replicationFactor, 'copy', 'copies')}, but the cluster has ${counted(live, 'live broker')}`;
       environment.note(`warning: ${lack}; the cluster is unhealthy until more brokers run\n`);

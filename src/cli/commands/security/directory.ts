@@ -12,6 +12,7 @@ import {
 import { readPublicFile, writePrivateFile } from '../../../platform/disk/private-file.ts';
 import { createSystemRandom } from '../../../platform/random.ts';
 import { readTlsFiles, tlsPathsIn } from '../../../platform/tls/files.ts';
+import { limitedTo } from './limit.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 /** Short, because a certificate cannot be revoked. */
@@ -109,12 +110,16 @@ export class SecurityDirectory {
   }
 
   /** Writes the files of a broker or operator. Its certificate cannot pass for a node's. */
-  issueClient(name: string, lifeMs = name.startsWith('broker/') ? YEAR_MS : OPERATOR_LIFE_MS): Promise<void> {
-    return this.#issue({ name, hosts: [], uses: ['clientAuth'], ...validFor(lifeMs) });
+  issueClient(
+    name: string,
+    lifeMs = name.startsWith('broker/') ? YEAR_MS : OPERATOR_LIFE_MS,
+    limit?: string,
+  ): Promise<void> {
+    return this.#issue({ name, hosts: [], uses: ['clientAuth'], ...validFor(lifeMs) }, limit);
   }
 
-  async #issue(subject: Omit<Subject, 'uris'>): Promise<void> {
-    const uris = [`evenkeel://${this.clusterId}/${subject.name}`];
+  async #issue(subject: Omit<Subject, 'uris'>, limit?: string): Promise<void> {
+    const uris = [`evenkeel://${this.clusterId}/${limitedTo(subject.name, limit)}`];
     const { cert = '', key = '' } = readTlsFiles({ cert: this.caFile, key: this.caKeyFile });
     const issued = await issueCertificate({ cert, key }, { ...subject, uris });
     const paths = tlsPathsIn(this.directoryOf(subject.name));

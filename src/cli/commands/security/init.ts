@@ -7,6 +7,7 @@ import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption, shellWord, type View } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
+import { resourcesOption } from './limit.ts';
 
 interface InitOptions {
   readonly dir: string;
@@ -46,17 +47,23 @@ export function addSecurityInit(noun: CliCommand, environment: CliEnvironment): 
     .argument('<principal>', 'broker/ID, view/NAME, operate/NAME or admin/NAME', parsePrincipal)
     .example('security issue broker/b1 --dir secrets', 'security issue view/ann --dir secrets --valid-for 7d')
     .requiredOption('--dir <dir>', 'directory of the CA')
+    .addOption(resourcesOption())
     .option('--valid-for <duration>', 'life of the certificate (365d for a broker, else 30d)', parseLife)
     .addOption(outputOption());
-  issue.action(async (name: string, { dir, validFor }: Pick<InitOptions, 'dir' | 'validFor'>) => {
-    const { SecurityDirectory } = await import('./directory.ts');
-    const { tlsPathsIn } = await import('../../../platform/tls/files.ts');
-    const secrets = new SecurityDirectory(dir);
-    await secrets.issueClient(name, validFor);
-    const data = tlsPathsIn(secrets.directoryOf(name));
-    const flags = ['--ca', data.ca, '--cert', data.cert, '--key', data.key];
-    print(issue, environment, { data, text: () => flags.map(shellWord).join(' ') });
-  });
+  issue.action(
+    async (
+      name: string,
+      { dir, validFor, resources }: Pick<InitOptions, 'dir' | 'validFor'> & { resources?: string },
+    ) => {
+      const { SecurityDirectory } = await import('./directory.ts');
+      const { tlsPathsIn } = await import('../../../platform/tls/files.ts');
+      const secrets = new SecurityDirectory(dir);
+      await secrets.issueClient(name, validFor, resources);
+      const data = tlsPathsIn(secrets.directoryOf(name));
+      const flags = ['--ca', data.ca, '--cert', data.cert, '--key', data.key];
+      print(issue, environment, { data, text: () => flags.map(shellWord).join(' ') });
+    },
+  );
 }
 
 async function initialize(options: InitOptions): Promise<View> {

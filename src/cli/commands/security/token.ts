@@ -7,6 +7,7 @@ import type { CliCommand } from '../../framework/command.ts';
 import { finalAct } from '../../framework/confirm.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { table, type Column } from '../../framework/output/output.ts';
+import { limitedTo, resourcesOption } from './limit.ts';
 
 const COLUMNS: readonly Column<AdminResult<'security.token.list'>['items'][number]>[] = [
   { name: 'NAME', cell: ({ name }) => name },
@@ -63,8 +64,9 @@ function addCreate(token: CliCommand, environment: CliEnvironment): void {
       .command('create <name>')
       .description('make a token and print it; it is shown only once')
       .requiredOption('--role <role>', 'view, operate, admin or broker:<id>', (text) =>
-        text.replace(/^[^:]+/, (role) => role.toLowerCase()),
+        text.replace(/^[^:@]+/, (role) => role.toLowerCase()),
       )
+      .addOption(resourcesOption())
       .option('--expires-in <duration>', 'its lifetime, or never (90d)', (text) =>
         text.toLowerCase() === 'never' ? 'never' : parseDuration(text),
       )
@@ -72,14 +74,16 @@ function addCreate(token: CliCommand, environment: CliEnvironment): void {
       .example(
         'security token create ci --role operate --expires-in 30d',
         'security token create b1 --role broker:b1 --out b1.token',
+        'security token create carts-1 --role broker:carts-1 --resources carts',
       ),
     environment,
     async (
       { client, format, done },
-      options: { role: string; expiresIn?: number | 'never'; out?: string },
+      options: { role: string; resources?: string; expiresIn?: number | 'never'; out?: string },
       [name = ''],
     ) => {
-      const { role, expiresIn, out } = options;
+      const { resources, expiresIn, out } = options;
+      const role = limitedTo(options.role, resources);
       if (out === undefined && format !== 'table' && format !== 'wide') {
         throw new EvenkeelError('usage', `-o ${format} never shows a secret: add --out FILE for the token`);
       }

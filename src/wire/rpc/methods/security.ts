@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { compareStrings } from '../../../../placement/model/index.ts';
-import { ANONYMOUS, AUTH_MODES, isRole } from '../../../access/index.ts';
+import { ANONYMOUS, AUTH_MODES, hasRole, LIMIT_SYNTAX, parseRights } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { OPERATOR_ROLES } from '../../../protocol/index.ts';
 import { counterSchema, idSchema } from '../schemas/common.ts';
@@ -12,7 +12,9 @@ const MAX_LIFETIME_MS = 3_650 * DAY_MS;
 
 const id = z.string().describe('the public part of the token, after `evk_`');
 const name = idSchema.describe('the name of the token; its principal is `token:<name>`');
-const role = z.string().describe('`view`, `operate`, `admin` or `broker:<id>`');
+const ROLE_TEXT =
+  '`view`, `operate`, `admin` or `broker:<id>`; limited to resources as in `operate@carts+ads-*`';
+const role = z.string().describe(ROLE_TEXT);
 const expiresAtMs = counterSchema.nullable().describe('when it expires, ms since 1970; `null`: never');
 
 const tokenItem = z.object({
@@ -38,8 +40,11 @@ const create = defineWrite({
       .describe('unique among tokens; its principal is `token:<name>`'),
     role: z
       .string()
-      .refine((text): boolean => isRole(text), 'a role is view, operate, admin or broker:<id>')
-      .describe('`view`, `operate`, `admin` or `broker:<id>`'),
+      .refine(
+        (text): boolean => parseRights(text) !== null,
+        `a role is view, operate, admin or broker:<id>; ${LIMIT_SYNTAX}`,
+      )
+      .describe(ROLE_TEXT),
     expiresInMs: z
       .int()
       .min(1)
@@ -112,6 +117,15 @@ const whoami = defineRead({
   answer: {
     principal: z.string().nullable().describe('the name of the caller; `null` without credentials'),
     role: z.enum(OPERATOR_ROLES).describe('its role; `admin` if the node asks for no credentials'),
+    limited: z
+      .array(
+        z.object({
+          role: z.string().describe('the role'),
+          resources: z.array(z.string()).describe('their keys, and prefixes that end in `*`'),
+        }),
+      )
+      .optional()
+      .describe('its roles that hold only for some resources; `role` may be one of them'),
     authMode: z.enum(AUTH_MODES).describe('the `--auth` of this node'),
     nodeId: z.string().describe('the id of this node'),
     clusterId: z.string().describe('the id of the cluster'),
@@ -120,7 +134,8 @@ const whoami = defineRead({
   http: { verb: 'GET', path: '/security/whoami' },
   handler: ({ node, principal, authorization, authMode }) => ({
     principal,
-    role: authorization.principal?.role ?? 'admin',
+    role: OPERATOR_ROLES.findLast((each) => hasRole(authorization.principal, each)) ?? 'admin',
+    ...(authorization.principal?.limited && { limited: authorization.principal.limited }),
     authMode,
     nodeId: node.nodeId,
     clusterId: node.clusterId,

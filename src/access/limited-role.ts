@@ -1,0 +1,50 @@
+import { parseResource } from '../command/index.ts';
+import type { PrincipalRole } from '../protocol/index.ts';
+import { grants, isRole, type LimitedRole, type Need, type Principal } from './principal.ts';
+
+const MAX_PATTERNS = 32;
+
+/** How a limit is written, for messages. */
+export const LIMIT_SYNTAX = `add @ and up to ${MAX_PATTERNS} resources or prefixes to limit it, as in operate@carts+ads-*`;
+
+/** What a principal may do. */
+export type Rights = Pick<Principal, 'role' | 'limited'>;
+
+/** The keys of the resources that a request reads or changes; `null` if it concerns the whole cluster. */
+export type Reach = readonly string[] | null;
+
+/** Reads a role such as `operate`, or a limited one such as `broker:w1@carts+cache:ads-*`. Returns `null` for other texts. */
+export function parseRights(text: string): Rights | null {
+  const [role = '', limit, ...more] = text.split('@');
+  if (!isRole(role) || more.length > 0) return null;
+  if (limit === undefined) return { role };
+  const resources = limit.split('+').map(patternOf);
+  if (resources.length > MAX_PATTERNS || !resources.every((pattern) => pattern !== null)) return null;
+  return { role: null, limited: [{ role, resources }] };
+}
+
+/** Returns the limited roles of a principal that meet a need. */
+export function limitedFor({ limited = [] }: Rights, need: Need): LimitedRole[] {
+  return limited.filter(({ role }) => grants(role, need));
+}
+
+export function covers({ resources }: LimitedRole, key: string): boolean {
+  return resources.some((pattern) =>
+    pattern.endsWith('*') ? key.startsWith(pattern.slice(0, -1)) : key === pattern,
+  );
+}
+
+/** Whether a principal has a role, for all resources or for some. */
+export function hasRole(rights: Rights | null, role: PrincipalRole): boolean {
+  return rights !== null && (rights.role === role || limitedFor(rights, role).length > 0);
+}
+
+/** Returns a key, or the beginning of keys and a `*`. */
+function patternOf(text: string): string | null {
+  const isPrefix = text.endsWith('*');
+  // A prefix is valid if a name can begin with it.
+  const parsed = parseResource(isPrefix ? `${text.slice(0, -1)}x` : text);
+  if (parsed === null) return null;
+  const key = `${parsed.kind}:${parsed.name}`;
+  return isPrefix ? `${key.slice(0, -1)}*` : key;
+}

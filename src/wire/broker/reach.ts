@@ -1,0 +1,50 @@
+import type { Reach } from '../../access/index.ts';
+import { ALL_RESOURCES } from '../../protocol/index.ts';
+import type { StateView } from '../../state/index.ts';
+import { keyOfResource, keyOfShard, reachOfBroker } from '../reach.ts';
+import type { BrokerRequest } from './requests.ts';
+
+/** Returns the resources that a broker's request concerns, for credentials that are limited. */
+export function reachOfRequest(request: BrokerRequest, state: StateView): Reach {
+  switch (request.type) {
+    case 'register': {
+      // A worker keeps no records. The refusal of a store would be a finding of health.
+      if (request.broker.storeId !== null) return null;
+      // Else a team could end another's worker by taking its id.
+      const before = state.brokers.get(request.broker.id);
+      const [named, taken] = [
+        reachOfBroker(request.broker.labels),
+        before ? reachOfBroker(before.labels) : [],
+      ];
+      return named && taken && [...named, ...taken];
+    }
+    case 'watch':
+      if (request.resources !== undefined)
+        return request.resources.includes(ALL_RESOURCES) ? null : request.resources;
+      return request.broker === null ? null : reachOfOwner(request.broker, state);
+    case 'heartbeat':
+      return request.unserved?.flatMap(({ shards }) => Object.keys(shards).map(keyOfShard)) ?? [];
+    case 'confirm':
+      return request.shards.map(({ shard }) => keyOfShard(shard));
+    case 'report': {
+      const { shards, copies = [], loads = [], discards = [], prepared = [], kept } = request;
+      // A worker keeps no records.
+      if (kept !== undefined) return null;
+      return [...shards, ...copies, ...loads, ...discards, ...prepared].map(({ shard }) => keyOfShard(shard));
+    }
+    case 'resolve':
+      return [keyOfResource(request.resource)];
+    case 'inventory':
+      return null;
+    case 'lastStart':
+    case 'leave':
+    case 'shutdown':
+    case 'unwatch':
+      return [];
+  }
+}
+
+/** A watch of an id that is not registered would show the shards of any team that takes it later. */
+function reachOfOwner(broker: string, state: StateView): Reach {
+  return reachOfBroker(state.brokers.get(broker)?.labels);
+}
