@@ -2,7 +2,7 @@
  * What the callers of a sharded service see when workers or nodes start, stop and fail, beside Effect cluster.
  *   npm run bench -- service [--effect DIR] [--jobs 1] [--away-s 60] [--limit-s 45]
  *     [--systems evenkeel,non-exclusive,effect,effect-tuned,brokers]
- *     [--scenes start,join,sigterm,kill,sigstop,deploy,away,database,throws,hangs,poison,node]
+ *     [--scenes start,join,sigterm,kill,sigstop,deploy,away,database,throws,hangs,poison,node,forward]
  *     [--workers 4] [--shards 24] [--crowd 200]
  * `--effect` names the folder in which Effect is installed, and `--jobs` says how many systems run side by side.
  * docs/reference/benchmarks.md explains the scenes and the columns.
@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { missingForEffect, TUNED } from '../support/service/effect.ts';
+import { measureForwarding } from '../support/service/forwarding.ts';
 import { DEPLOY } from '../support/service/scenes.ts';
 import { JOIN_MS, type Options, type Result } from '../support/service/system.ts';
 
@@ -74,8 +75,9 @@ function count(flag: keyof typeof values, min = 1): number {
     : refuse(`--${flag} must be a whole number from ${min}`);
 }
 
+const scenes = chosen('scenes', { ...SCENES, forward: 'a table of its own' });
 const options: Options = {
-  scenes: chosen('scenes', SCENES),
+  scenes: scenes.filter((scene) => scene in SCENES),
   workers: count('workers', 2),
   shards: count('shards'),
   crowd: count('crowd'),
@@ -159,10 +161,13 @@ Settings that are not the default:
 }
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
-const waiting = chosen('systems', SYSTEMS).filter(canRun).values();
-await Promise.all(
-  Array.from({ length: count('jobs') }, async () => {
-    for (const system of waiting) await play(system);
-  }),
-);
-printTable();
+if (options.scenes.length > 0) {
+  const waiting = chosen('systems', SYSTEMS).filter(canRun).values();
+  await Promise.all(
+    Array.from({ length: count('jobs') }, async () => {
+      for (const system of waiting) await play(system);
+    }),
+  );
+  printTable();
+}
+if (scenes.includes('forward')) console.log(['', ...(await measureForwarding())].join('\n'));

@@ -1,0 +1,116 @@
+/**
+ * What a request costs that a worker passes on, beside one that reaches the owner and one through a plain proxy.
+ * Each server is a process of this file.
+ */
+import { fork, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { Agent, createServer, request as httpRequest, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { joinCluster } from 'evenkeel/client';
+import { Cluster } from '../../../tests/support/processes/cluster.ts';
+import { cpuSeconds, median } from '../load.ts';
+
+const ROUNDS = 5;
+const ROUND_MS = 1_500;
+const BODY = JSON.stringify({ amount: 1, note: 'x'.repeat(200) });
+
+interface Server {
+  readonly child: ChildProcess;
+  readonly port: number;
+}
+
+/** The least that `node:http` needs to be a proxy: it keeps connections alive, and pipes in both directions. */
+function plainProxy(port: number): RequestListener {
+  const agent = new Agent({ keepAlive: true });
+  return (request, response) => {
+    const { method, url: path, headers } = request;
+    const upstream = httpRequest({ host: '127.0.0.1', port, agent, method, path, headers }, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+    );
+    request.pipe(upstream);
+  };
+}
+
+async function worker(id: string, endpoints: string, port: number): Promise<RequestListener> {
+  const member = await joinCluster({
+    id,
+    endpoints,
+    address: `127.0.0.1:${port}`,
+    resources: { one: { shards: 1 } },
+  });
+  return (request, response) => {
+    member
+      .handle('one', 'a', request, response, async () => response.end(await text(request)))
+      .catch(() => response.destroy());
+  };
+}
+
+async function serve([role = '', target = '']: string[]): Promise<void> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  server.on('request', role === 'proxy' ? plainProxy(Number(target)) : await worker(role, target, port));
+  process.on('disconnect', () => process.exit()).send?.(port);
+}
+
+async function start(role: string, target: string | number): Promise<Server> {
+  const child = fork(import.meta.filename, [role, String(target)]);
+  const [port] = (await once(child, 'message')) as [number];
+  return { child, port };
+}
+
+function post(port: number, agent: Agent): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const call = httpRequest({ host: '127.0.0.1', port, agent, method: 'POST' }, (answer) => {
+      if (answer.statusCode !== 200) reject(new Error(`status ${answer.statusCode}`));
+      answer.resume().on('end', resolve);
+    });
+    call.on('error', reject).end(BODY);
+  });
+}
+
+/** Returns the requests a second, and the CPU of the server that takes them, in µs for each. */
+async function round({ child, port }: Server, inFlight: number): Promise<{ rate: number; cpuUs: number }> {
+  const agent = new Agent({ keepAlive: true });
+  const [cpu, endMs] = [cpuSeconds(child.pid ?? 0), performance.now() + ROUND_MS];
+  let count = 0;
+  const caller = async (): Promise<void> => {
+    for (; performance.now() < endMs; count++) await post(port, agent);
+  };
+  await Promise.all(Array.from({ length: inFlight }, caller));
+  agent.destroy();
+  return { rate: (count * 1_000) / ROUND_MS, cpuUs: ((cpuSeconds(child.pid ?? 0) - cpu) * 1e6) / count };
+}
+
+/** Returns the lines of a table. */
+export async function measureForwarding(): Promise<string[]> {
+  const cluster = await Cluster.start({ nodes: 1 });
+  const owner = await start('owner', cluster.endpoints);
+  await post(owner.port, new Agent());
+  const ways = Object.entries({
+    'to the owner': owner,
+    'through another worker': await start('other', cluster.endpoints),
+    'through a plain proxy': await start('proxy', owner.port),
+  });
+  const lines = [
+    '| request | in flight | a second | CPU of the first server, µs |',
+    '| --- | ---: | ---: | ---: |',
+  ];
+  for (let warmUp = 0; warmUp < 2; warmUp++) for (const [, server] of ways) await round(server, 32);
+  for (const inFlight of [1, 32]) {
+    const results = ways.map(() => [] as Awaited<ReturnType<typeof round>>[]);
+    for (let n = 0; n < ROUNDS; n++)
+      for (const [at, [, server]] of ways.entries()) results[at]?.push(await round(server, inFlight));
+    for (const [at, [name]] of ways.entries()) {
+      const middle = (key: 'rate' | 'cpuUs'): string =>
+        Math.round(median(results[at]?.map((each) => each[key]) ?? [])).toLocaleString('en-US');
+      lines.push(`| ${name} | ${inFlight} | ${middle('rate')} | ${middle('cpuUs')} |`);
+    }
+  }
+  for (const [, { child }] of ways) child.kill('SIGKILL');
+  await cluster.stop();
+  return lines;
+}
+
+if (process.argv[1] === import.meta.filename) await serve(process.argv.slice(2));
