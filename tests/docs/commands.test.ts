@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
 import { RPC_METHODS } from '../../src/wire/index.ts';
 import { needs } from '../support/processes/installed.ts';
-import { until } from '../support/processes/cluster.ts';
+import { Cluster, freePorts, until } from '../support/processes/cluster.ts';
 import { blocksOf, commandsOf, isAsShown, isProjectTask, type Block, type Command } from './blocks.ts';
 import { DevCluster } from './dev-cluster.ts';
 import { PAGES, readPage } from './pages.ts';
@@ -14,10 +14,10 @@ const TOOLS = /\b(?:curl|jq|openssl|promtool|python3)(?= )/g;
 const runnable = (block: Block): Command[] =>
   block.mayRun ? commandsOf(block).filter((command) => !isProjectTask(command)) : [];
 
-/** The tutorial comes last, because it kills a broker. */
-const WITH_COMMANDS = PAGES.filter((page) => blocksOf(readPage(page)).flatMap(runnable).length > 0).sort(
-  (a, b) => Number(a === 'docs/tutorial.md') - Number(b === 'docs/tutorial.md'),
-);
+/** The tutorial comes last, because it kills a broker. The README needs a cluster without credentials. */
+const WITH_COMMANDS = PAGES.filter(
+  (page) => page !== 'README.md' && blocksOf(readPage(page)).flatMap(runnable).length > 0,
+).sort((a, b) => Number(a === 'docs/tutorial.md') - Number(b === 'docs/tutorial.md'));
 
 let cluster: DevCluster;
 beforeAll(() => (cluster = new DevCluster()).start(), 120_000);
@@ -42,10 +42,23 @@ it('the reads of a real cluster return exactly the documented fields', async () 
 });
 
 it.for(WITH_COMMANDS)('the commands of %s work, and print what it shows', async (page, context) => {
-  const blocks = blocksOf(cluster.localize(readPage(page)));
-  needs(context, 'bash', ...blocks.flatMap(runnable).flatMap(({ line }) => line.match(TOOLS) ?? []));
   await cluster.reset();
-  const shell = new Shell(cluster.env);
+  await follow(cluster.localize(readPage(page)), cluster.env, context);
+});
+
+it('the example of the README runs as pasted', async (context) => {
+  const plain = await Cluster.start({ nodes: 1 });
+  context.onTestFinished(() => plain.stop());
+  const ports = await freePorts(2);
+  const text = readPage('README.md').replaceAll(/\b870([12])\b/g, (_, n) => String(ports[n - 1]));
+  expect(text).toContain('$ node counter.mjs');
+  await follow(text, { EVENKEEL_ENDPOINTS: plain.endpoints }, context);
+});
+
+async function follow(text: string, env: Record<string, string>, context: TestContext): Promise<void> {
+  const blocks = blocksOf(text);
+  needs(context, 'bash', ...blocks.flatMap(runnable).flatMap(({ line }) => line.match(TOOLS) ?? []));
+  const shell = new Shell(env);
   context.onTestFinished(() => shell.close());
   for (const { file, text } of blocks) if (file !== null) writeFileSync(join(shell.directory, file), text);
   for (const command of blocks.flatMap(runnable)) {
@@ -58,4 +71,4 @@ it.for(WITH_COMMANDS)('the commands of %s work, and print what it shows', async 
     const id = /broker run --id (\w+) .*&$/.exec(command.line)?.[1];
     if (id !== undefined) await until(`${id} to register`, () => cluster.client.call('broker.show', { id }));
   }
-});
+}
