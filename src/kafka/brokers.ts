@@ -80,8 +80,12 @@ export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
   if (stranger !== undefined)
     throw invalid(`--racks names broker ${stranger}, which is not live: name a new broker with --add`);
   const targets = ascending(live).filter((id) => !remove.includes(id) && !demote.includes(id));
-  const broken = brokenAmong(targets, [
+  const errors = [
+    [`it did not answer when ${list?.source} was made`, list?.failed ?? []],
     ['a log directory has failed', [...(options.failedDisks ?? [])]],
+  ] as const;
+  const broken = brokenAmong(targets, [
+    ...errors,
     ['a replica is offline', listing.withOfflineReplicas ?? []],
     ['no replica is in sync', silent],
   ]);
@@ -102,6 +106,11 @@ export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
       ...[...broken].map(([id, sign]): Note => ({
         code: 'broker_broken',
         detail: `broker ${id} looks broken (${sign}), so a plan gives it no new replica or leadership. Mend it, or empty it with --remove ${id}`,
+        names: [String(id)],
+      })),
+      ...[...brokenAmong([...remove, ...demote], errors)].map(([id, sign]): Note => ({
+        code: 'broker_broken',
+        detail: `broker ${id} looks broken (${sign}), so the input may lack some of its replicas`,
         names: [String(id)],
       })),
       ...noteOn('not_started', `start these brokers first, which are not live in ${source}`, unstarted),

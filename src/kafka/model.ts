@@ -57,6 +57,9 @@ export interface Note {
     | 'topic_gone'
     | 'changed'
     | 'blocked'
+    | 'below_min_isr'
+    | 'not_confirmed'
+    | 'not_reordered'
     | 'throttle_left';
   readonly detail: string;
   /** The topics, partitions or brokers that it is about. */

@@ -13,6 +13,8 @@ const API = /^\s*\w+\(\d+\): /;
 export interface BrokerList {
   readonly source: string;
   readonly live: readonly number[];
+  /** The live brokers for which the tool has printed an error in place of their APIs. */
+  readonly failed?: readonly number[];
   /** Also of brokers that are fenced. */
   readonly racks: Racks;
 }
@@ -26,6 +28,7 @@ export function readBrokers(text: string, source: string): BrokerList {
   const isTable = ENDPOINTS_HEADER.test(paste.text);
   const live = new Set<number>();
   const racks = new Map<number, string | null>();
+  const failed: number[] = [];
   let isAmongApis = false;
   for (const { line, place } of paste.lines()) {
     if (API.test(line)) isAmongApis = true;
@@ -42,12 +45,13 @@ export function readBrokers(text: string, source: string): BrokerList {
       throw invalid(`${place}: broker ${id} is listed with two racks`);
     racks.set(id, rack);
     if (state !== 'true' && state !== 'fenced') live.add(id);
+    if (/\)\s*->\s*ERROR\b/.test(line)) failed.push(id);
   }
   if (racks.size === 0)
     throw paste.unrecognised('the output of kafka-broker-api-versions or kafka-cluster list-endpoints');
   if (isAmongApis)
     throw invalid(`${source} is cut: it ends among the APIs of a broker, so more brokers may be missing`);
-  return { source, live: [...live], racks };
+  return { source, live: [...live], racks, ...(failed.length > 0 && { failed }) };
 }
 
 function unreadRow(line: string, place: string): Error {

@@ -71,7 +71,9 @@ export function arrange(
   return {
     places: partitions.map((partition, i) => ({
       partition,
-      to: demotes ? ledBy(replicas[i]![0]!, partition.replicas) : replicas[i]!,
+      to: demotes
+        ? ledBy(replicas[i]![0]!, partition.replicas)
+        : keepingInSync(partition, replicas[i]!, brokers),
     })),
     leastLeaderChanges: placed.minimumLeaderMoves ?? 0,
     leastCopies: placed.copiesLowerBound,
@@ -123,6 +125,13 @@ function rowOf({ topic, replicas, state }: Partition, factor: number): Row {
   if (state === null || factor >= replicas.length) return { group: topic, factor, replicas };
   const inSync = replicas.filter((id, i) => i === 0 || state.isr.includes(id));
   return { group: topic, factor, replicas, inSync };
+}
+
+/** The planner may keep a lagging replica for the sake of balance or racks. A lower factor must not drop one in sync for that. */
+function keepingInSync({ replicas, state }: Partition, to: Replicas, { removed }: Brokers): Replicas {
+  if (state === null || to.length >= replicas.length) return to;
+  const dropped = state.isr.filter((id) => !to.includes(id) && !removed.has(id));
+  return to.map((id) => (replicas.includes(id) && !state.isr.includes(id) ? (dropped.shift() ?? id) : id));
 }
 
 /** Offers only the replicas that can lead at once. A demoted leader stays in front, so that none of them is the favourite. */

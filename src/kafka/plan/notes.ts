@@ -18,6 +18,7 @@ export function notesOf(plan: Plan, all: readonly Partition[], after: Levels): N
     ...partialNotes(plan),
     ...unlistedNotes(all, plan),
     ...fewerReplicasNotes(plan),
+    ...belowMinimumNotes(plan),
     ...notDemotedNotes(all, plan),
     ...noteOn(
       'size_uneven',
@@ -51,6 +52,19 @@ function fewerReplicasNotes({ changes }: Plan): Note[] {
   });
   const detail = `these topics lose replicas. If that is not intended, choose topics with --include: ${texts.join(', ')}`;
   return [{ code: 'fewer_replicas', detail, names: [...byTopic.keys()] }];
+}
+
+/** A new replica is in sync when its move ends. Every partition is named, since each would refuse writes. */
+function belowMinimumNotes({ changes, listing }: Plan): Note[] {
+  const minimums = new Map(listing.topics.map(({ name, minInSync }) => [name, minInSync ?? 1]));
+  const names = changes.flatMap(({ partition, to }) => {
+    const { topic, replicas, state } = partition;
+    const isr = state?.isr ?? replicas;
+    const inSync = to.filter((id) => isr.includes(id) || !replicas.includes(id)).length;
+    return inSync < Math.min(isr.length, minimums.get(topic) ?? 1) ? [nameOf(partition)] : [];
+  });
+  const detail = `these partitions would fall below min.insync.replicas, since a replica that stays is out of sync. The run waits for that replica: ${names.join(', ')}`;
+  return names.length === 0 ? [] : [{ code: 'below_min_isr', detail, names }];
 }
 
 function notDemotedNotes(all: readonly Partition[], { brokers, scope }: Plan): Note[] {
