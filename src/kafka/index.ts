@@ -26,6 +26,7 @@ export { ONLY } from './plan/scope.ts';
 export { summaryOf, type BrokerSummary, type Figures, type Price, type Summary } from './plan/summary.ts';
 export { reportOn, type BrokerReport, type Report, type TopicReport } from './report.ts';
 export type { RunEvent, RunOptions } from './run/context.ts';
+export { askCluster, TOOL_INPUTS, type ToolInput } from './run/inputs.ts';
 export { DEFAULT_STALL_TIMEOUT_MS, Run } from './run/run.ts';
 export { readStoredPlan } from './run/stored-plan.ts';
 export { findTools } from './run/tools.ts';

@@ -6,14 +6,14 @@ import { without, type Topic } from '../model.ts';
 import { electionJson, reassignmentJson } from '../output/json.ts';
 import type { Move } from '../steps.ts';
 import type { Cluster, Rates, Reassignment } from './cluster.ts';
-import type { Tool, ToolResult, Tools } from './tools.ts';
+import { explained, reasonOf, ToolFailure, unlessToolFailure, type ToolResult } from './failures.ts';
+import type { Tool, Tools } from './tools.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Up to this size, describing a whole cluster takes little longer than starting the tool. */
 const MOST_PARTITIONS_TO_DESCRIBE = 2_000;
 /** Windows allows 8,191 characters in a line, which Kafka's class path shares. */
 const MAX_LIST_CHARS = process.platform === 'win32' ? 2_000 : 100_000;
-const MAX_REASON_CHARS = 300;
 
 const IN_FLIGHT = new RegExp(
   String.raw`^([\w.-]+-\d+): replicas: (${ID_LIST})\.(?: adding: (${ID_LIST})\.)?(?: removing: (${ID_LIST})\.)?`,
@@ -22,13 +22,6 @@ const IN_FLIGHT = new RegExp(
 const CONFIGS_HEADER = /^(?:Dynamic configs for broker (\d+)|Default configs for .*) are:/;
 const RATE =
   /^\s+((?:\w+\.replication\.throttled\.rate|replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second))=(\S*)/;
-
-/** A tool has failed, or has printed something else than it should. Another try may succeed. */
-export class ToolFailure extends EvenkeelError {
-  constructor(call: string, reason: string) {
-    super('unavailable', `${call} failed: ${reason}`);
-  }
-}
 
 /** A broker or a topic, as `kafka-configs` names it. */
 export interface Entity {
@@ -42,6 +35,7 @@ export class Admin {
   readonly #workspace: Workspace;
   readonly #signal: AbortSignal | undefined;
   #isLarge = false;
+  #hasReached = false;
 
   constructor(tools: Tools, workspace: Workspace, signal?: AbortSignal) {
     this.#tools = tools;
@@ -49,37 +43,51 @@ export class Admin {
     this.#signal = signal;
   }
 
-  /**
-   * Reads the cluster. The reassignments come first: a partition that is not in flight then has its final replicas.
-   * @param wanted the topics that matter; default: all
-   */
-  async look(wanted?: readonly string[]): Promise<Cluster> {
-    const moving = await this.#reassignments();
-    const brokers = this.#tools.has('kafka-configs') ? await this.#brokers() : null;
+  has(tool: Tool): boolean {
+    return this.#tools.has(tool);
+  }
+
+  /** Describes the wanted topics, and perhaps others; by default all. */
+  async topics(wanted?: readonly string[]): Promise<Map<string, Topic>> {
     const some = wanted === undefined || !this.#isLarge ? null : await this.#someTopics(wanted);
-    return { moving, brokers, topics: some ?? (await this.#allTopics()) };
+    return some ?? this.#allTopics();
   }
 
-  /** Returns the sizes of replicas; `null` if the tool is missing or fails, since they only serve to show progress. */
-  async logDirs(topics: readonly string[]): Promise<LogDirs | null> {
+  /** Returns what the brokers have on their disks; `null` if the tool is missing. A run goes on without it, so it returns a failure. */
+  async logDirs(only: {
+    readonly topics?: readonly string[];
+    readonly brokers?: readonly number[];
+  }): Promise<LogDirs | ToolFailure | null> {
     if (!this.#tools.has('kafka-log-dirs')) return null;
-    const list = topics.join();
-    const filter = list !== '' && list.length <= MAX_LIST_CHARS ? ['--topic-list', list] : [];
-    return this.#read('kafka-log-dirs', ['--describe', ...filter], readLogDirs).catch(unlessToolFailure);
+    const filter = (flag: string, list = ''): string[] =>
+      list !== '' && list.length <= MAX_LIST_CHARS ? [flag, list] : [];
+    const args = [
+      '--describe',
+      ...filter('--topic-list', only.topics?.join()),
+      ...filter('--broker-list', only.brokers?.join()),
+    ];
+    return this.#read('kafka-log-dirs', args, readLogDirs).catch((error: unknown) => {
+      if (error instanceof ToolFailure) return error;
+      throw error;
+    });
   }
 
-  /** Starts the moves, or submits those in flight again. A throttle overwrites the settings of their topics and brokers. */
+  /**
+   * Starts the moves, or submits those in flight again. A throttle overwrites the settings of their topics and brokers.
+   * @returns whether the tool says that Kafka has taken them
+   */
   async execute(
     moves: readonly Move[],
     {
       isAdditional,
       throttleBytes,
     }: { readonly isAdditional: boolean; readonly throttleBytes: number | null },
-  ): Promise<void> {
-    await this.#reassign('--execute', moves, [
+  ): Promise<boolean> {
+    const { stdout } = await this.#reassign('--execute', moves, [
       ...(isAdditional ? ['--additional'] : []),
       ...(throttleBytes === null ? [] : ['--throttle', String(throttleBytes)]),
     ]);
+    return stdout.includes('Successfully started');
   }
 
   async cancel(moves: readonly Move[]): Promise<void> {
@@ -91,9 +99,17 @@ export class Admin {
     await this.#reassign('--verify', moves, []);
   }
 
-  async elect(moves: readonly Move[]): Promise<void> {
+  /** Returns what the tool has printed. That of Kafka 3.7.0 exits with 0 even if it fails. */
+  async elect(moves: readonly Move[]): Promise<string> {
     const file = this.#workspace.request(electionJson(moves));
-    await this.#call('kafka-leader-election', ['--election-type', 'preferred', '--path-to-json-file', file]);
+    return reasonOf(
+      await this.#call('kafka-leader-election', [
+        '--election-type',
+        'preferred',
+        '--path-to-json-file',
+        file,
+      ]),
+    );
   }
 
   /** Sets each setting of the entity, or deletes it if its value is `null`. */
@@ -111,7 +127,7 @@ export class Admin {
     ]);
   }
 
-  #reassignments(): Promise<Map<string, Reassignment>> {
+  reassignments(): Promise<Map<string, Reassignment>> {
     return this.#read('kafka-reassign-partitions', ['--list'], (text, source) => {
       const moving = new Map<string, Reassignment>();
       for (const [, name = '', all, adding, removing] of text.matchAll(IN_FLIGHT)) {
@@ -127,18 +143,22 @@ export class Admin {
   }
 
   /** Without an entity name, the tool describes each live broker, and then the defaults. */
-  #brokers(): Promise<Map<number, Rates>> {
+  async brokers(): Promise<Pick<Cluster, 'brokers' | 'defaults'>> {
+    if (!this.#tools.has('kafka-configs')) return { brokers: null, defaults: new Map() };
     return this.#read('kafka-configs', ['--describe', '--entity-type', 'brokers'], (text, source) => {
       const brokers = new Map<number, Rates>();
+      const defaults = new Map<string, string | null>();
       let rates = new Map<string, string | null>();
       for (const line of text.split('\n')) {
         const header = CONFIGS_HEADER.exec(line);
-        if (header !== null) rates = new Map();
+        if (header !== null) rates = header[1] === undefined ? defaults : new Map();
         if (header?.[1] !== undefined) brokers.set(Number(header[1]), rates);
         const [, key, value = ''] = RATE.exec(line) ?? [];
         if (key !== undefined) rates.set(key, value === 'null' ? null : value);
       }
-      if (brokers.size > 0) return brokers;
+      // The largest number of Java is the usual way to write "no limit".
+      for (const [key, value] of defaults) if (Number(value) > Number.MAX_SAFE_INTEGER) defaults.delete(key);
+      if (brokers.size > 0) return { brokers, defaults };
       throw new ToolFailure(source, 'its output names no broker');
     });
   }
@@ -167,9 +187,9 @@ export class Admin {
     action: string,
     moves: readonly Omit<Move, 'from'>[],
     more: readonly string[],
-  ): Promise<void> {
+  ): Promise<ToolResult> {
     const file = this.#workspace.request(reassignmentJson(moves));
-    await this.#call('kafka-reassign-partitions', [action, '--reassignment-json-file', file, ...more]);
+    return this.#call('kafka-reassign-partitions', [action, '--reassignment-json-file', file, ...more]);
   }
 
   async #read<T>(
@@ -177,7 +197,7 @@ export class Admin {
     args: readonly string[],
     reader: (text: string, source: string) => T,
   ): Promise<T> {
-    const text = await this.#call(tool, args);
+    const { stdout: text } = await this.#call(tool, args);
     try {
       return reader(text, `${tool} ${args[0]}`);
     } catch (error) {
@@ -186,33 +206,15 @@ export class Admin {
     }
   }
 
-  async #call(tool: Tool, args: readonly string[]): Promise<string> {
+  async #call(tool: Tool, args: readonly string[]): Promise<ToolResult> {
     this.#signal?.throwIfAborted();
     const result = await this.#tools.run(tool, args, this.#signal);
     this.#signal?.throwIfAborted();
-    if (result.isOk) return result.stdout;
-    throw new ToolFailure(tool === 'kafka-leader-election' ? tool : `${tool} ${args[0]}`, reasonOf(result));
+    this.#hasReached ||= result.isOk;
+    if (result.isOk) return result;
+    throw new ToolFailure(
+      tool === 'kafka-leader-election' ? tool : `${tool} ${args[0]}`,
+      explained(result, this.#hasReached),
+    );
   }
-}
-
-/** For `catch`: turns the failure of a tool into `null`. */
-export function unlessToolFailure(error: unknown): null {
-  if (error instanceof ToolFailure) return null;
-  throw error;
-}
-
-/** The tools print their errors on either stream, among log lines, JSON and stack traces. */
-function reasonOf({ stdout, stderr }: ToolResult): string {
-  const lines = `${stdout}\n${stderr}`
-    .split(/\r?\n/)
-    .filter((line) => !/^(?:\s*$|\s+at |\s+\.\.\. |\{|SLF4J|\[[^\]]*\] (?:WARN|INFO))/.test(line));
-  const at = lines.findIndex((line) => /^Error|Exception|not a recognized option/.test(line));
-  const first = lines[at];
-  // Some messages are only a heading for the lines below.
-  const isHeading = first !== undefined && /(?::|with args '.*')$/.test(first);
-  const reason = first === undefined ? lines.slice(-2) : lines.slice(at, at + (isHeading ? 2 : 1));
-  const text = reason.join(' ').replace(/^Error while executing config command with args '.*?' /, '');
-  return (
-    text.replaceAll(/\b(?:[a-z]+\.){2,}(?=[A-Z])/g, '').slice(0, MAX_REASON_CHARS) || 'it printed no reason'
-  );
 }

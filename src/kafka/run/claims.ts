@@ -21,7 +21,7 @@ export interface Claim extends Entity {
 /** The record of a plan's own throttle settings. It outlasts the process, so that a later run can remove them. */
 export class Claims {
   readonly #workspace: Workspace;
-  readonly #claims = new Map<string, Claim>();
+  readonly #claims = new Map<string, Omit<Claim, 'values'> & { readonly values: Set<string> }>();
 
   /** @throws EvenkeelError `invalid_argument` if the record is damaged */
   constructor(workspace: Workspace) {
@@ -30,24 +30,25 @@ export class Claims {
     if (stored === null) return;
     const paste = new Paste(stored.text, stored.source);
     const { claims } = paste.checked(DOCUMENT, paste.documents('claims')[0]?.value ?? {}, 'throttle JSON');
-    for (const claim of claims) this.#claims.set(idOf(claim), claim);
+    this.#merge(claims);
   }
 
   get all(): Claim[] {
-    return [...this.#claims.values()];
+    return [...this.#claims.values()].map((claim) => ({ ...claim, values: [...claim.values] }));
+  }
+
+  get isEmpty(): boolean {
+    return this.#claims.size === 0;
   }
 
   /** Returns `undefined` for a setting that is not claimed. */
-  valuesOf(setting: Omit<Claim, 'values'>): readonly string[] | undefined {
+  valuesOf(setting: Omit<Claim, 'values'>): ReadonlySet<string> | undefined {
     return this.#claims.get(idOf(setting))?.values;
   }
 
   /** Call it before the settings are made. */
   async add(claims: readonly Claim[]): Promise<void> {
-    for (const claim of claims) {
-      const values = [...new Set([...(this.valuesOf(claim) ?? []), ...claim.values])];
-      this.#claims.set(idOf(claim), { ...claim, values });
-    }
+    this.#merge(claims);
     if (claims.length > 0) await this.#save();
   }
 
@@ -55,6 +56,19 @@ export class Claims {
   async remove(claims: readonly Claim[]): Promise<void> {
     for (const claim of claims) this.#claims.delete(idOf(claim));
     if (claims.length > 0) await this.#save();
+  }
+
+  #merge(claims: readonly Claim[]): void {
+    for (const { type, name, key, values } of claims) {
+      const claim = this.#claims.get(idOf({ type, name, key })) ?? {
+        type,
+        name,
+        key,
+        values: new Set<string>(),
+      };
+      for (const value of values) claim.values.add(value);
+      this.#claims.set(idOf(claim), claim);
+    }
   }
 
   #save(): Promise<void> {

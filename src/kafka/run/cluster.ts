@@ -18,6 +18,12 @@ export interface Cluster {
   readonly moving: ReadonlyMap<string, Reassignment>;
   /** The live brokers; `null` without `kafka-configs`. */
   readonly brokers: ReadonlyMap<number, Rates> | null;
+  /** The rates of brokers that have none of their own. */
+  readonly defaults: Rates;
+  /** The topics of the plan that the listing lacks although the brokers have them. */
+  readonly hidden: ReadonlySet<string>;
+  /** Those, and the ones that it lacks and the brokers could not be asked about. */
+  readonly unseen: ReadonlySet<string>;
 }
 
 export function partitionIn(

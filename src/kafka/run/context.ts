@@ -1,6 +1,9 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { Move, Step, Steps } from '../steps.ts';
 import type { Admin } from './admin.ts';
+import type { Elections } from './elections.ts';
+import type { Observer } from './observer.ts';
+import type { Pace } from './pace.ts';
 import type { ByteMeter, Progress } from './progress.ts';
 import type { Throttles } from './throttles.ts';
 
@@ -18,6 +21,8 @@ export interface RunOptions {
   readonly keepGoing?: boolean | undefined;
   /** Whether a batch may start while somebody else's reassignment is in flight. */
   readonly additional?: boolean | undefined;
+  /** Whether a move may be cancelled even if its partition then falls below `min.insync.replicas`. */
+  readonly belowMinIsr?: boolean | undefined;
 }
 
 /** What a run tells the operator as it goes. */
@@ -28,6 +33,8 @@ export type RunEvent =
       readonly isRejoined: boolean;
       /** The partitions that it starts or rejoins. */
       readonly partitions: number;
+      /** Those of them that lack a replica, and so are copied without a throttle. */
+      readonly repairs: number;
       /** `null` if it has no throttle. */
       readonly throttleBytes: number | null;
     }
@@ -43,7 +50,10 @@ export interface Context {
   readonly options: RunOptions;
   readonly clock: Clock;
   readonly admin: Admin;
+  readonly observer: Observer;
   readonly throttles: Throttles;
+  readonly elections: Elections;
+  readonly pace: Pace;
   readonly meter: ByteMeter;
   readonly outcomes: Map<Move, Outcome>;
   readonly tell: (event: RunEvent) => void;
@@ -51,6 +61,4 @@ export interface Context {
   readonly noteOnce: (text: string) => void;
   /** Whether the run has started or rejoined a batch. Until then the operator is at hand, and no obstacle is waited for. */
   hasBegun: boolean;
-  /** Whether a reassignment of this plan was in flight when the run last knew. */
-  isInFlight: boolean;
 }

@@ -1,13 +1,16 @@
 import { ascending, isSameOrder, nameOf, without, type Replicas } from '../model.ts';
 import { reversed, type Move, type Steps } from '../steps.ts';
 import { brokersText, listed } from '../words.ts';
-import { isDown, partitionIn, type Cluster } from './cluster.ts';
+import { isDown, originIn, partitionIn, type Cluster } from './cluster.ts';
+
+const BELOW_MINIMUM =
+  'without their new replicas they would fall below min.insync.replicas, which needs --below-min-isr';
 
 /**
  * Where a partition is on its way.
  *
  * - `opposite`: it is in flight from its target to its start, as when a rollback meets the run that it undoes.
- * - `gone`: its topic was deleted, or created again.
+ * - `gone`: its topic was deleted, created again, or hidden.
  * - `changed`: somebody else has given it replicas that the plan does not know, or is doing so.
  */
 export type Standing = 'pending' | 'moving' | 'done' | 'opposite' | 'gone' | 'changed';
@@ -24,7 +27,7 @@ export function standingOf(move: Move, cluster: Cluster, plan: Pick<Steps, 'topi
 }
 
 /** Returns `null` unless the partition is in flight between the start and the target of the move. */
-export function flightOf(move: Move, { moving }: Cluster): 'moving' | 'opposite' | null {
+export function flightOf(move: Move, { moving }: Pick<Cluster, 'moving'>): 'moving' | 'opposite' | null {
   const flight = moving.get(nameOf(move));
   if (flight === undefined || isSameOrder(move.from, move.to)) return null;
   if (isSameOrder(flight.target, move.to)) return 'moving';
@@ -40,7 +43,7 @@ export function hasTopic({ topics }: Cluster, name: string, plan: Pick<Steps, 't
 }
 
 /** A cancelled reassignment keeps the old replicas, but those that were to stay come first, in their new order. */
-function isCancelled({ from, to }: Move, present: Replicas): boolean {
+export function isCancelled({ from, to }: Move, present: Replicas): boolean {
   const kept = to.filter((id) => from.includes(id));
   return isSameSet(present, from) && isSameOrder(present.slice(0, kept.length), kept);
 }
@@ -73,13 +76,53 @@ export function whyNotEnd(move: Move, cluster: Cluster): string | null {
   return whyNoCopy(move, cluster) ?? whyLagging(move, cluster);
 }
 
-/** Where unclean elections are allowed, Kafka cancels a reassignment even if only its new replicas have all records. */
-export function whyNotCancel(move: Move, cluster: Cluster): string | null {
-  const { origin } = cluster.moving.get(nameOf(move))!;
+/** Whether the move replaces a replica that is lost for now, so that its partition lacks one until the copy ends. */
+export function isRepair(move: Move, cluster: Cluster): boolean {
+  const origin = originIn(cluster, move);
   const { isr } = partitionIn(cluster, move)!.state!;
-  return origin.some((id) => isr.includes(id) && !isDown(cluster, id))
-    ? null
-    : 'no old replica is in sync, so cancelling could lose records';
+  const isLost = (id: number): boolean =>
+    !isr.includes(id) && (cluster.brokers === null ? !isInSyncAnywhere(id, cluster) : isDown(cluster, id));
+  return without(move.to, origin).length > 0 && without(origin, move.to).some(isLost);
+}
+
+function isInSyncAnywhere(id: number, { topics }: Cluster): boolean {
+  return [...topics.values()].some(({ partitions }) =>
+    partitions.some(({ state }) => state?.leader !== null && state?.isr.includes(id)),
+  );
+}
+
+/** Why a reassignment in flight must not be cancelled, or `null`. */
+export function whyNotCancel(
+  move: Move,
+  cluster: Cluster,
+  { belowMinIsr }: { readonly belowMinIsr?: boolean | undefined },
+): string | null {
+  // Where unclean elections are allowed, Kafka cancels even if only the new replicas have all records.
+  if (inSyncAfterCancel(move, cluster) === 0)
+    return 'no old replica is in sync, so cancelling could lose records';
+  return belowMinIsr !== true && fallsBelowMinimum(move, cluster) ? BELOW_MINIMUM : null;
+}
+
+/** Returns what the operator must hear before these moves are cancelled. */
+export function warningsOfCancel(moves: readonly Move[], cluster: Cluster): string[] {
+  const names = moves.filter((move) => fallsBelowMinimum(move, cluster)).map(nameOf);
+  return names.length === 0
+    ? []
+    : [
+        `these partitions will fall below min.insync.replicas, and refuse writes with acks=all: ${names.join(', ')}`,
+      ];
+}
+
+function inSyncAfterCancel(move: Move, cluster: Cluster): number {
+  const { isr } = partitionIn(cluster, move)!.state!;
+  return originIn(cluster, move).filter((id) => isr.includes(id) && !isDown(cluster, id)).length;
+}
+
+function fallsBelowMinimum(move: Move, cluster: Cluster): boolean {
+  const { isr } = partitionIn(cluster, move)!.state!;
+  return (
+    inSyncAfterCancel(move, cluster) < Math.min(isr.length, cluster.topics.get(move.topic)!.minInSync ?? 1)
+  );
 }
 
 function whyNoCopy(move: Move, cluster: Cluster): string | null {
@@ -95,12 +138,15 @@ function whyLagging(move: Move, cluster: Cluster): string | null {
   return lagging.length === 0 ? null : `a replica that stays on ${brokersText(lagging)} is out of sync`;
 }
 
-/** Returns a line for each cause, with the partitions that it holds up. */
+/** Returns a line for each cause, with the partitions that it holds up. Those that could refuse writes are all named. */
 export function causesOf(moves: readonly Move[], why: (move: Move) => string | null): string[] {
   const byCause = new Map<string, string[]>();
   for (const move of moves) {
     const cause = why(move);
     if (cause !== null) byCause.set(cause, [...(byCause.get(cause) ?? []), nameOf(move)]);
   }
-  return [...byCause].map(([cause, names]) => `${cause} (${listed(names)})`);
+  return [...byCause].map(
+    ([cause, names]) =>
+      `${cause} (${cause.includes('min.insync.replicas') ? names.join(', ') : listed(names)})`,
+  );
 }

@@ -1,68 +1,152 @@
 import { EvenkeelError } from '../../errors.ts';
 import { groupBy, nameOf, without } from '../model.ts';
 import type { Move, Step } from '../steps.ts';
-import { brokersText, listed } from '../words.ts';
-import { isDown, originIn, type Cluster } from './cluster.ts';
+import { listed } from '../words.ts';
+import { originIn, type Cluster } from './cluster.ts';
 import type { Context, Outcome } from './context.ts';
-import { causesOf, changeText, standingOf, whyNotCancel, whyNotStart, type Standing } from './standing.ts';
-import { StepWatch } from './watch.ts';
+import { ToolFailure } from './failures.ts';
+import { Probes, type Waiting } from './probes.ts';
+import {
+  causesOf,
+  changeText,
+  isRepair,
+  standingOf,
+  whyNotCancel,
+  whyNotEnd,
+  whyNotStart,
+  type Standing,
+} from './standing.ts';
+import { Submitter } from './submitter.ts';
+import { StepWatch, type Sight } from './watch.ts';
 
 /** A broker may learn of a change a moment late, so a surprise counts only once it has been seen this often in a row. */
 const LOOKS_TO_BELIEVE = 3;
 
-/** Brings the partitions of one step to their targets. It decides again at each look, so a failed call can be repeated. */
+/** Brings the partitions of one step to their targets. It decides again at each full look, so a failed call can be repeated. */
 export class StepRun {
   readonly #step: Step;
   readonly #context: Context;
-  /** The moves that this run has started, or seen in flight. */
-  readonly #started = new Set<Move>();
-  #surprises = 0;
-  /** The live brokers when the throttle was last set. One that returns needs its rate. */
-  #throttledOn: string | null = null;
   readonly #watch: StepWatch;
+  readonly #probes: Probes;
+  readonly #submitter: Submitter;
+  #surprises = 0;
+  /** Set while nothing is to do until the cluster changes. */
+  #waiting: (Waiting & Sight) | null = null;
 
   constructor(step: Step, context: Context) {
     this.#step = step;
     this.#context = context;
     this.#watch = new StepWatch(step, context);
+    this.#probes = new Probes(context);
+    this.#submitter = new Submitter(step, context);
   }
 
   /**
-   * Acts on one look at the cluster. Returns whether every partition has arrived or is skipped.
-   * @throws EvenkeelError `stale`, `conflict` or `deadline_exceeded` if the run must stop
+   * Returns the look in which every partition has arrived or is skipped. It acts only on full looks, and takes one only if
+   * it has acted or a probe has found news.
+   *
+   * @param seen a look of a moment ago
+   * @param topics those that a full look must show; default: all
+   * @throws EvenkeelError `stale`, `conflict`, `unavailable` or `deadline_exceeded` if the run must stop
    */
-  async advance(cluster: Cluster): Promise<boolean> {
+  async run(seen: Cluster | null, topics: readonly string[] | undefined): Promise<Cluster> {
+    const { pace } = this.#context;
+    for (let looks = 0; ; looks++) {
+      const ended = await pace.retried(async (isFirstTry) => {
+        const cluster = (looks === 0 && isFirstTry ? seen : null) ?? (await this.#look(topics));
+        return cluster !== null && (await this.#advance(cluster)) ? cluster : null;
+      });
+      if (ended !== null) return ended;
+      await pace.pause(this.#waiting === null ? this.#submitter.repeats + this.#surprises - 1 : looks);
+    }
+  }
+
+  /** Returns `null` if a probe has found nothing to do. */
+  async #look(topics: readonly string[] | undefined): Promise<Cluster | null> {
+    const waiting = this.#waiting;
+    this.#waiting = null;
+    const finding = waiting && (await this.#probes.next(waiting));
+    if (waiting === null || finding?.isNews !== false)
+      return this.#context.observer.look(topics, finding?.isNews ? finding.moving : undefined);
+    const { inFlight, logDirs } = finding;
+    this.#submitter.sawInFlight(inFlight ?? []);
+    this.#waiting = { ...waiting, ...(inFlight && { open: inFlight.length + waiting.blocked.length }) };
+    this.#watch.look({ ...this.#waiting, logDirs });
+    return null;
+  }
+
+  /** Acts on one look at the cluster. Returns whether every partition has arrived or is skipped. */
+  async #advance(cluster: Cluster): Promise<boolean> {
     const context = this.#context;
-    const open = this.#step.moves.filter((move) => !context.outcomes.has(move));
-    const by = groupBy(open, (move) => this.#standingOf(move, cluster));
+    const isOpen = (move: Move): boolean => !context.outcomes.has(move);
+    const by = groupBy(this.#step.moves.filter(isOpen), (move) => this.#standingOf(move, cluster));
     const of = (standing: Standing): Move[] => by.get(standing) ?? [];
     const moving = of('moving');
-    for (const move of moving) this.#started.add(move);
-    for (const move of of('done')) this.#end(move, this.#started.has(move) ? 'moved' : 'found');
-    for (const move of of('gone')) {
-      context.noteOnce(`topic ${move.topic} was deleted or created again, so the run skips it`);
-      this.#end(move, 'gone');
-    }
+    this.#submitter.sawInFlight(moving);
+    for (const move of of('done')) this.#end(move, this.#submitter.submitted.has(move) ? 'moved' : 'found');
+    this.#judgeGone(of('gone'), cluster);
     const isClear = this.#judgeChanged(of('changed'), cluster);
-    const waiting = [...of('opposite'), ...of('pending')];
-    if (isClear && waiting.length + moving.length === 0) return true;
+    const unstarted = [...of('opposite'), ...of('pending')];
+    if (isClear && unstarted.length + moving.length === 0) return true;
 
-    const obstacles = isClear ? this.#obstaclesTo(waiting, cluster) : [];
+    const obstacles = isClear ? this.#obstaclesTo(unstarted, cluster) : [];
     const ready =
-      isClear && obstacles.length === 0 ? waiting.filter((move) => !context.outcomes.has(move)) : [];
+      isClear && obstacles.length === 0 ? startable(unstarted.filter(isOpen), moving, cluster) : [];
     const opposite = ready.filter((move) => cluster.moving.has(nameOf(move)));
     if (opposite.length > 0) {
-      context.noteOnce(`cancelling what moves the other way: ${listed(opposite.map(nameOf))}`);
-      await context.admin.cancel(opposite);
-    } else await this.#start(ready, moving, cluster);
-    if (ready.length === 0) await this.#watch.look(moving, obstacles, cluster);
+      await this.#submitter.cancel(opposite, cluster);
+    } else if (await this.#submitter.start(ready, moving, cluster)) {
+      this.#wait({
+        cluster,
+        moving,
+        ready,
+        obstacles,
+        isSure: isClear || this.#surprises >= LOOKS_TO_BELIEVE,
+      });
+    }
     return false;
+  }
+
+  /** Says what the step waits for, and lets probes take over if the cluster's next change is not due at once. */
+  #wait(
+    now: Pick<Waiting, 'cluster' | 'moving'> & { ready: Move[]; obstacles: string[]; isSure: boolean },
+  ): void {
+    const copying = now.ready.filter((move) => without(move.to, originIn(now.cluster, move)).length > 0);
+    const flights = copying.map(
+      (move) => [nameOf(move), { origin: originIn(now.cluster, move), target: move.to }] as const,
+    );
+    const cluster = { ...now.cluster, moving: new Map([...now.cluster.moving, ...flights]) };
+    const moving = [...now.moving, ...copying];
+    const active = new Set([...now.moving, ...now.ready]);
+    const blocked = this.#step.moves.filter((move) => !this.#context.outcomes.has(move) && !active.has(move));
+    const faults = [...now.obstacles, ...causesOf(now.moving, (move) => whyNotEnd(move, cluster))];
+    const waiting = { cluster, moving, blocked, faults, open: moving.length + blocked.length };
+    if (now.ready.length === 0) this.#watch.look(waiting);
+    if (now.isSure && (moving.length > 0 || now.obstacles.length > 0)) this.#waiting = waiting;
+  }
+
+  /** A topic that is being deleted looks hidden for a moment, so that is a failure that is tried again. */
+  #judgeGone(gone: readonly Move[], { hidden, unseen, moving }: Cluster): void {
+    const { options, noteOnce } = this.#context;
+    for (const move of gone) {
+      const { topic } = move;
+      // A deleted topic has no move in flight.
+      const isHidden = hidden.has(topic) || (unseen.has(topic) && moving.has(nameOf(move)));
+      const why = `the brokers have topic ${topic}, but it is not listed. The user of --command-config must be allowed to describe it`;
+      if (isHidden && (options.keepGoing !== true || moving.has(nameOf(move))))
+        throw new ToolFailure('kafka-topics --describe', why);
+      const how = unseen.has(topic)
+        ? 'was deleted, or may not be described by this user'
+        : 'was deleted or created again';
+      noteOnce(`${isHidden ? why : `topic ${topic} ${how}`}, so the run skips it`);
+      this.#end(move, isHidden ? 'blocked' : 'gone');
+    }
   }
 
   /** A move that is back at its start was cancelled by somebody, and starting it again would overrule them. */
   #standingOf(move: Move, cluster: Cluster): Standing {
     const standing = standingOf(move, cluster, this.#context.plan);
-    return standing === 'pending' && this.#started.has(move) ? 'changed' : standing;
+    return standing === 'pending' && this.#submitter.started.has(move) ? 'changed' : standing;
   }
 
   #end(move: Move, outcome: Outcome): void {
@@ -107,7 +191,8 @@ export class StepRun {
   #obstaclesTo(waiting: readonly Move[], cluster: Cluster): string[] {
     const { options, hasBegun, noteOnce } = this.#context;
     const why = (move: Move): string | null =>
-      (cluster.moving.has(nameOf(move)) ? whyNotCancel(move, cluster) : null) ?? whyNotStart(move, cluster);
+      (cluster.moving.has(nameOf(move)) ? whyNotCancel(move, cluster, options) : null) ??
+      whyNotStart(move, cluster);
     const causes = causesOf(waiting, why);
     if (options.keepGoing === true) {
       for (const cause of causes.splice(0)) noteOnce(`skipping partitions, because ${cause}`);
@@ -125,46 +210,12 @@ export class StepRun {
       `step ${this.#step.name} cannot start: ${causes.join('; ')}. Run it again once that is over, or ${advice}`,
     );
   }
+}
 
-  /** Starts the pending moves, and brings the throttle of those in flight up to date. */
-  async #start(pending: readonly Move[], moving: readonly Move[], cluster: Cluster): Promise<void> {
-    const context = this.#context;
-    const { admin, throttles, options, plan } = context;
-    const live = [...(cluster.brokers?.keys() ?? [])].sort((a, b) => a - b).join();
-    if (pending.length === 0 && (moving.length === 0 || this.#throttledOn === live)) return;
-    const moves = [...moving, ...pending];
-    const throttleBytes = this.#needsThrottle(moves, cluster)
-      ? (options.throttleBytes ?? plan.throttleBytes)
-      : null;
-    if (pending.length > 0 || this.#throttledOn === null) {
-      const isRejoined = pending.length === 0;
-      context.tell({ type: 'step', step: this.#step, isRejoined, partitions: moves.length, throttleBytes });
-    }
-    context.hasBegun = true;
-    await throttles.adopt(moving, cluster);
-    const throttling = throttleBytes === null ? null : await throttles.apply(moves, cluster, throttleBytes);
-    if (throttling !== null && throttling.foreign.length > 0) {
-      context.noteOnce(
-        `somebody else has set a replication throttle on ${brokersText(throttling.foreign)}. That rate stays in force there`,
-      );
-    }
-    const withThrottle = throttling?.needsExecute === true;
-    if (withThrottle || pending.length > 0) {
-      context.isInFlight = true;
-      await admin.execute(withThrottle ? moves : pending, {
-        isAdditional: cluster.moving.size > 0,
-        throttleBytes: withThrottle ? throttleBytes : null,
-      });
-    }
-    for (const move of pending) this.#started.add(move);
-    this.#throttledOn = live;
-  }
-
-  /** Partitions that lack a replica are repaired at full speed, unless the broker has come back. */
-  #needsThrottle(moves: readonly Move[], cluster: Cluster): boolean {
-    const lacksReplica = ({ from }: Move): boolean =>
-      cluster.brokers === null || from.some((id) => isDown(cluster, id));
-    if (this.#step.kind === 'restore' && moves.some(lacksReplica)) return false;
-    return moves.some((move) => without(move.to, originIn(cluster, move)).length > 0);
-  }
+/** Without `kafka-configs`, a throttle covers all moves in flight or none. So repairs then go first, and alone. */
+function startable(unstarted: Move[], moving: readonly Move[], cluster: Cluster): Move[] {
+  const repairs = (moves: readonly Move[]): Move[] => moves.filter((move) => isRepair(move, cluster));
+  return cluster.brokers === null && repairs([...unstarted, ...moving]).length > 0
+    ? repairs(unstarted)
+    : unstarted;
 }

@@ -2,22 +2,28 @@ import { spawn } from 'node:child_process';
 import { accessSync, constants, statSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { EvenkeelError } from '../../errors.ts';
+import type { Clock } from '../../platform/clock.ts';
 import { invalid } from '../words.ts';
+import { BROKER_SILENT, UNREACHABLE, type ToolResult } from './failures.ts';
 
-const NEEDED = ['kafka-topics', 'kafka-reassign-partitions', 'kafka-leader-election'] as const;
-/** A run does without these, and says what it then cannot do. */
-const OPTIONAL = ['kafka-configs', 'kafka-log-dirs'] as const;
-export type Tool = (typeof NEEDED)[number] | (typeof OPTIONAL)[number];
+const TOOLS = [
+  'kafka-topics',
+  'kafka-reassign-partitions',
+  'kafka-leader-election',
+  'kafka-configs',
+  'kafka-log-dirs',
+  'kafka-broker-api-versions',
+] as const;
+export type Tool = (typeof TOOLS)[number];
 
+/** A run does without the others, and says what it then cannot do. */
+const NEEDED_TO_RUN = TOOLS.slice(0, 3);
+
+/** A tool needs a few seconds to start. One that takes longer than this is named. */
+const SLOW_MS = 15_000;
 /** The tools give up by themselves after a minute without an answer. This limit is for one that hangs. */
 const TOOL_TIMEOUT_MS = 10 * 60_000;
 const IS_WINDOWS = process.platform === 'win32';
-
-export interface ToolResult {
-  readonly isOk: boolean;
-  readonly stdout: string;
-  readonly stderr: string;
-}
 
 /** Kafka's command-line tools, for one cluster. */
 export interface Tools {
@@ -32,38 +38,50 @@ export interface ToolOptions {
   readonly kafkaBin?: string | undefined;
   readonly commandConfig?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
+  readonly clock: Clock;
+  /** Gets a line about a tool that takes long. */
+  readonly note: (text: string) => void;
 }
 
 /**
  * Finds the tools of Apache Kafka, which end in `.sh` or `.bat`, or those of Confluent.
  * @throws EvenkeelError `not_found`
  */
-export function findTools({ bootstrapServer, kafkaBin, commandConfig, env }: ToolOptions): Tools {
+export function findTools(options: ToolOptions, needed: readonly Tool[] = NEEDED_TO_RUN): Tools {
+  const { bootstrapServer, kafkaBin, commandConfig, env, clock, note } = options;
   const directories =
     kafkaBin === undefined
       ? (env['PATH'] ?? '').split(delimiter).filter((each) => each !== '')
       : ['.', 'bin', 'windows', 'bin/windows'].map((each) => resolve(kafkaBin, each));
   const endings = IS_WINDOWS ? ['.bat', '.cmd'] : ['.sh', ''];
   const paths = new Map(
-    [...NEEDED, ...OPTIONAL].map((tool) => {
+    TOOLS.map((tool) => {
       const places = directories.flatMap((each) => endings.map((ending) => join(each, tool + ending)));
       return [tool, places.find(isProgram)];
     }),
   );
-  const missing = NEEDED.find((tool) => paths.get(tool) === undefined);
+  const missing = needed.find((tool) => paths.get(tool) === undefined);
   if (missing !== undefined) {
     throw new EvenkeelError(
       'not_found',
       `cannot find ${missing} in ${kafkaBin ?? 'the PATH'}: give the directory of Kafka's tools with --kafka-bin or KAFKA_BIN. Nothing was changed`,
     );
   }
+  let hasReached = false;
   return {
     has: (tool) => paths.get(tool) !== undefined,
-    run(tool, args, signal) {
+    async run(tool, args, signal) {
       const flag = tool === 'kafka-leader-election' ? '--admin.config' : '--command-config';
       const config = commandConfig === undefined ? [] : [flag, commandConfig];
       const words = [paths.get(tool)!, '--bootstrap-server', bootstrapServer, ...args, ...config];
-      return runProgram(words, env, signal);
+      const timer = clock.setTimeout(() => {
+        note(
+          `${[tool, ...args.slice(0, 1)].join(' ')} has not answered for ${SLOW_MS / 1_000} s. ${hasReached ? BROKER_SILENT : UNREACHABLE}`,
+        );
+      }, SLOW_MS);
+      const result = await runProgram(words, env, signal).finally(() => clock.clearTimeout(timer));
+      hasReached ||= result.isOk;
+      return result;
     },
   };
 }
@@ -112,7 +130,14 @@ function runProgram(
       settle({ isOk: false, stdout: '', stderr: why });
     };
     child.on('error', (error) => abandon(error.message));
-    child.once('exit', (_code, by) => by !== null && abandon(`it was ended by ${by}`));
+    child.once('exit', (_code, by) => {
+      if (by !== null)
+        abandon(
+          child.killed
+            ? `it has not ended within ${TOOL_TIMEOUT_MS / 60_000} minutes`
+            : `it was ended by ${by}`,
+        );
+    });
     child.once('close', (code) => settle({ isOk: code === 0, stdout, stderr }));
   });
 }

@@ -1,10 +1,10 @@
 import { EvenkeelError } from '../../errors.ts';
-import { counted } from '../../platform/text/counted.ts';
-import { nameOf, type Note, type Partition } from '../model.ts';
-import type { Move, Steps } from '../steps.ts';
+import { nameOf, type Note } from '../model.ts';
+import { topicsOf, type Move } from '../steps.ts';
 import { listed, noteOn } from '../words.ts';
 import { partitionIn, type Cluster } from './cluster.ts';
-import type { Outcome } from './context.ts';
+import type { Context, Outcome } from './context.ts';
+import type { Evidence } from './evidence.ts';
 import { standingOf } from './standing.ts';
 
 /** What a run has done, and what it saw at its end. */
@@ -15,7 +15,7 @@ export interface RunResult {
   readonly alreadyDone: number;
   /** The partitions that it has left as they are. The notes name them. */
   readonly skipped: number;
-  /** The removed brokers, which it has seen without a replica in any topic. */
+  /** The removed brokers, whose own log directories it has seen empty. */
   readonly emptied: readonly number[];
   /** The demoted brokers, which it has seen lead no partition. */
   readonly demoted: readonly number[];
@@ -24,26 +24,13 @@ export interface RunResult {
 
 /**
  * Compares the last look at all topics with the plan.
- * @throws EvenkeelError `conflict` if a removed broker has a replica, or a demoted one leads
+ * @throws EvenkeelError `unavailable` if elections have had no effect, or a topic is hidden
  */
-export function verdictOn(plan: Steps, outcomes: ReadonlyMap<Move, Outcome>, cluster: Cluster): RunResult {
-  const partitions = [...cluster.topics.values()].flatMap((topic) => topic.partitions);
-  const problems = [
-    ...plan.removed.flatMap((id) => {
-      const kept = partitions.filter(({ replicas }) => replicas.includes(id));
-      return problemOf(kept, `do not retire broker ${id}: it still has ${counted(kept.length, 'replica')}`);
-    }),
-    ...plan.demoted.flatMap((id) => {
-      const led = partitions.filter(({ state }) => state?.leader === id);
-      return problemOf(led, `broker ${id} still leads ${counted(led.length, 'partition')}`);
-    }),
-  ];
-  if (problems.length > 0) {
-    throw new EvenkeelError(
-      'conflict',
-      `the steps have ended, but ${problems.join('; ')}. Describe all topics again, and make a new plan`,
-    );
-  }
+export function verdictOn(
+  { plan, options, outcomes, elections }: Context,
+  cluster: Cluster,
+  evidence: Evidence,
+): RunResult {
   const moves = (...wanted: Outcome[]): Move[] =>
     [...outcomes].flatMap(([move, outcome]) => (wanted.includes(outcome) ? [move] : []));
   const arrived = moves('moved', 'found');
@@ -52,14 +39,27 @@ export function verdictOn(plan: Steps, outcomes: ReadonlyMap<Move, Outcome>, clu
   const unelected = arrived.filter(
     (move) => standings.get(move) === 'done' && partitionIn(cluster, move)!.state!.leader !== move.to[0],
   );
+  elections.check(unelected, cluster);
+  const unchecked = topicsOf(arrived).filter((topic) => cluster.unseen.has(topic));
+  const hidden = unchecked.filter((topic) => cluster.hidden.has(topic));
+  if (hidden.length > 0 && options.keepGoing !== true) {
+    const message = `the steps have ended, but the run cannot check ${listed(hidden)}, which the brokers have and kafka-topics does not list. Let the user of --command-config describe all topics, and run the plan again`;
+    throw new EvenkeelError('unavailable', message);
+  }
   const gone = [...new Set(moves('gone').map(({ topic }) => topic))];
   return {
     moved: moves('moved').length,
     alreadyDone: moves('found').filter(({ from, to }) => from.join() !== to.join()).length,
     skipped: outcomes.size - arrived.length,
-    emptied: plan.removed,
-    demoted: plan.demoted,
+    emptied: evidence.emptied,
+    demoted: evidence.demoted,
     notes: [
+      ...evidence.notes,
+      ...noteOn(
+        'not_confirmed',
+        'kafka-topics no longer lists these topics, so their end was not checked',
+        unchecked,
+      ),
       ...noteOn('topic_gone', 'the run skipped topics that were deleted or created again', gone),
       ...noteOn(
         'changed',
@@ -74,8 +74,4 @@ export function verdictOn(plan: Steps, outcomes: ReadonlyMap<Move, Outcome>, clu
       ),
     ],
   };
-}
-
-function problemOf(partitions: readonly Partition[], text: string): string[] {
-  return partitions.length === 0 ? [] : [`${text} (${listed(partitions.map(nameOf))})`];
 }

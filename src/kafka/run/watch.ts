@@ -3,63 +3,115 @@ import { bytesText } from '../../platform/text/byte-sizes.ts';
 import { exactDuration } from '../../platform/text/durations.ts';
 import type { LogDirs } from '../input/log-dirs.ts';
 import { nameOf, without } from '../model.ts';
-import { topicsOf, type Move, type Step } from '../steps.ts';
+import type { Move, Step } from '../steps.ts';
 import { brokersText } from '../words.ts';
-import type { Cluster } from './cluster.ts';
 import type { Context } from './context.ts';
-import type { Lag } from './progress.ts';
-import { causesOf, whyNotEnd } from './standing.ts';
+import type { Lag, Progress } from './progress.ts';
+import { causesOf } from './standing.ts';
 
-/** A throttled replica fetches in bursts, so a few looks without a gain are no stall yet. */
-const LOOKS_TO_STALL = 4;
+/** A throttled replica fetches in bursts, so a few measurements without a gain are no stall yet. */
+const SAMPLES_TO_STALL = 3;
+
+const IF_DOWN = '. Start the broker. If it is lost, use --cancel, and make a new plan that removes it';
+
+/** What one look knows of a step that waits. */
+export interface Sight {
+  /** The moves that were in flight at the last full look, or were started after it. */
+  readonly moving: readonly Move[];
+  /** How many of the step's partitions have not arrived. */
+  readonly open: number;
+  /** What holds moves up. */
+  readonly faults: readonly string[];
+  /** Absent if this look has not asked for the sizes, and `null` if it has not got them. */
+  readonly logDirs?: LogDirs | null | undefined;
+}
 
 /** Shows the progress of a step, names what it waits for, and stops it if it gets no further for too long. */
 export class StepWatch {
   readonly #step: Step;
   readonly #context: Context;
-  /** The least work that was ever left, and when and how many looks ago that was. */
-  #best: { partitions: number; bytes: number; atMs: number; looks: number };
-  #told = '';
+  /** The open partitions and the faults, and since when they have been the same. */
+  #situation = { text: '', sinceMs: 0 };
+  /** The bytes that were left to copy, in this situation. */
+  #samples: { readonly atMs: number; readonly left: number }[] = [];
+  #logDirs: LogDirs | null = null;
+  #lags: readonly Lag[] = [];
+  #progress: Progress = { bytes: null, leftMs: null };
+  #told = { progress: '', waits: '' };
 
   constructor(step: Step, context: Context) {
     this.#step = step;
     this.#context = context;
-    this.#best = { partitions: Infinity, bytes: Infinity, atMs: context.clock.now(), looks: 0 };
   }
 
-  /**
-   * @param obstacles what keeps other moves of the step from starting
-   * @throws EvenkeelError `deadline_exceeded`
-   */
-  async look(moving: readonly Move[], obstacles: readonly string[], cluster: Cluster): Promise<void> {
-    const { admin, meter, clock, outcomes, options, tell } = this.#context;
-    const step = this.#step;
-    const logDirs = moving.length === 0 ? null : await admin.logDirs(topicsOf(moving));
-    const lags = logDirs === null ? [] : meter.measure(moving, logDirs);
-    const partitions = step.moves.filter((move) => !outcomes.has(move)).length;
-    const bytes = logDirs === null ? Infinity : lags.reduce((total, lag) => total + lag.bytes, 0);
+  /** @throws EvenkeelError `deadline_exceeded` */
+  look({ moving, open, faults: known, logDirs }: Sight): void {
+    const { clock, options, tell } = this.#context;
     const nowMs = clock.now();
-    if (moving.length > 0)
-      tell({ type: 'progress', step, arrived: step.moves.length - partitions, ...meter.progress(nowMs) });
-    if (partitions < this.#best.partitions || bytes < this.#best.bytes)
-      this.#best = { partitions, bytes, atMs: nowMs, looks: 0 };
+    if (logDirs !== undefined) this.#logDirs = logDirs;
+    const faults = [...known, ...causesOf(moving, (move) => whyDiskFails(move, this.#logDirs))];
+    const situation = [open, ...faults].join();
+    if (situation !== this.#situation.text) {
+      this.#situation = { text: situation, sinceMs: nowMs };
+      this.#samples = [];
+    }
+    if (logDirs) this.#measure(moving, logDirs, nowMs);
+    if (moving.length > 0) this.#showProgress(this.#step.moves.length - open);
 
-    const faults = [
-      ...obstacles,
-      ...causesOf(moving, (move) => whyNotEnd(move, cluster) ?? whyDiskFails(move, logDirs)),
-    ];
-    const isSlow = ++this.#best.looks > LOOKS_TO_STALL && moving.length > 0;
-    const text = faults.length === 0 && isSlow ? slowText(moving, lags) : faults.join('; ');
-    if (text !== '' && text !== this.#told) tell({ type: 'note', text: `step ${step.name} waits: ${text}` });
-    this.#told = text;
+    const isSlow = moving.length > 0 && this.#isSlow();
+    const text = faults.length === 0 && isSlow ? slowText(moving, this.#lags) : faults.join('; ');
+    const advice = / down \(/.test(text) ? IF_DOWN : '';
+    if (text !== '' && text !== this.#told.waits)
+      tell({ type: 'note', text: `step ${this.#step.name} waits: ${text}${advice}` });
+    this.#told.waits = text;
 
     // Without sizes, a long copy looks like a stall.
-    const isStalled = faults.length > 0 || (isSlow && logDirs !== null);
-    if (!isStalled || nowMs - this.#best.atMs < options.stallTimeoutMs) return;
-    const left = lags.length === 0 ? '' : `, with ${bytesText(bytes)} left to copy`;
+    const isStalled =
+      text !== '' && nowMs - this.#situation.sinceMs >= options.stallTimeoutMs && !this.#hasGained(nowMs);
+    if (!isStalled) return;
+    const left = this.#samples.at(-1)?.left ?? 0;
     throw new EvenkeelError(
       'deadline_exceeded',
-      `step ${step.name} has got no further for ${exactDuration(options.stallTimeoutMs)}${left}: ${text}`,
+      `step ${this.#step.name} has got no further for ${exactDuration(options.stallTimeoutMs)}${left === 0 ? '' : `, with ${bytesText(left)} left to copy`}: ${text}${advice}`,
+    );
+  }
+
+  #measure(moving: readonly Move[], logDirs: LogDirs, nowMs: number): void {
+    const { meter, options } = this.#context;
+    this.#lags = meter.measure(moving, logDirs);
+    this.#progress = meter.progress(nowMs);
+    this.#samples.push({ atMs: nowMs, left: this.#lags.reduce((total, lag) => total + lag.bytes, 0) });
+    while (
+      this.#samples.length > SAMPLES_TO_STALL &&
+      this.#samples[1]!.atMs <= nowMs - options.stallTimeoutMs
+    )
+      this.#samples.shift();
+  }
+
+  #showProgress(arrived: number): void {
+    const text = JSON.stringify([arrived, this.#progress]);
+    if (text !== this.#told.progress)
+      this.#context.tell({ type: 'progress', step: this.#step, arrived, ...this.#progress });
+    this.#told.progress = text;
+  }
+
+  /** Whether none of the latest measurements has shown a gain. */
+  #isSlow(): boolean {
+    const latest = this.#samples.slice(-SAMPLES_TO_STALL);
+    return (
+      this.#logDirs !== null &&
+      latest.length === SAMPLES_TO_STALL &&
+      latest.every(({ left }, at) => left >= (latest[at - 1]?.left ?? 0))
+    );
+  }
+
+  /** It does not compare with the least that was ever left: a copy may fall behind, or begin again, and then catch up. */
+  #hasGained(nowMs: number): boolean {
+    const { stallTimeoutMs } = this.#context.options;
+    const samples = this.#samples;
+    const halfway = samples.findLast(({ atMs }) => atMs <= nowMs - stallTimeoutMs / 2);
+    return [samples[0], halfway, samples.at(-2)].some(
+      (earlier) => earlier !== undefined && earlier.left > samples.at(-1)!.left,
     );
   }
 }

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { EvenkeelError } from '../../errors.ts';
@@ -9,6 +9,11 @@ import { invalid } from '../words.ts';
 const LOCK = 'run.lock';
 const REQUEST = 'request.json';
 const CLAIMS = 'throttles.json';
+/** The last word of a lock whose holder keeps its time current. Another machine cannot ask whether that process runs. */
+const RENEWED = 'renewed';
+const RENEW_EVERY_MS = 10_000;
+/** Far more than the clocks of two machines should differ by. */
+const ABANDONED_AFTER_MS = 10 * 60_000;
 
 /** The files that a run writes. */
 export interface Workspace {
@@ -22,20 +27,30 @@ export interface Workspace {
 
 /**
  * Takes the directory of a plan for one run.
- * @throws EvenkeelError `directory_in_use` while another run on this machine has it, or `invalid_argument`
+ * @throws EvenkeelError `directory_in_use` while another run has it, or `invalid_argument`
  */
-export function openWorkspace(directory: string): Workspace & { close(): void } {
+export function openWorkspace(
+  directory: string,
+  note: (text: string) => void,
+): Workspace & { close(): void } {
   const lock = join(directory, LOCK);
   const request = resolve(directory, REQUEST);
   const claims = join(directory, CLAIMS);
-  if (existsSync(lock)) {
-    const [pid = '', host] = readFileSync(lock, 'utf8').trim().split(' ');
-    if (host === hostname() && isOtherProcess(Number(pid))) throw inUse(lock, `process ${pid}`);
-    rmSync(lock, { force: true });
-  }
-  write(lock, `${process.pid} ${hostname()}\n`, 'wx');
+  if (existsSync(lock)) removeAbandoned(lock, note);
+  const own = `${process.pid} ${hostname()} ${RENEWED}\n`;
+  write(lock, own, 'wx');
+  const isOwn = (): boolean => !existsSync(lock) || readFileSync(lock, 'utf8') === own;
+  const renewal = setInterval(() => {
+    try {
+      if (isOwn()) utimesSync(lock, new Date(), new Date());
+    } catch {
+      // The next write to the directory reports what is wrong with it.
+    }
+  }, RENEW_EVERY_MS).unref();
   return {
     request(json) {
+      // This process may have been suspended for so long that its lock was taken.
+      if (!isOwn()) throw inUse(lock, 'another process');
       write(request, json, 'w');
       return request;
     },
@@ -43,9 +58,24 @@ export function openWorkspace(directory: string): Workspace & { close(): void } 
     writeClaims: async (text) =>
       text === null ? rmSync(claims, { force: true }) : writeWholeFile(claims, [text]),
     close() {
-      for (const path of [request, lock]) rmSync(path, { force: true });
+      clearInterval(renewal);
+      if (isOwn()) for (const path of [request, lock]) rmSync(path, { force: true });
     },
   };
+}
+
+function removeAbandoned(lock: string, note: (text: string) => void): void {
+  const [pid = '', host = hostname(), mark] = readFileSync(lock, 'utf8').trim().split(' ');
+  if (host !== hostname()) {
+    const holder = `process ${pid} on ${host}`;
+    const lapse = mark === RENEWED ? `wait ${ABANDONED_AFTER_MS / 60_000} minutes, or ` : '';
+    if (mark !== RENEWED || Date.now() - statSync(lock).mtimeMs < ABANDONED_AFTER_MS)
+      throw inUse(lock, holder, lapse);
+    note(
+      `${holder} has not renewed its lock for ${ABANDONED_AFTER_MS / 60_000} minutes, so this run takes the plan over`,
+    );
+  } else if (isOtherProcess(Number(pid))) throw inUse(lock, `process ${pid}`);
+  rmSync(lock, { force: true });
 }
 
 function write(path: string, text: string, flag: 'w' | 'wx'): void {
@@ -57,10 +87,10 @@ function write(path: string, text: string, flag: 'w' | 'wx'): void {
   }
 }
 
-function inUse(lock: string, holder: string): EvenkeelError {
+function inUse(lock: string, holder: string, otherWay = ''): EvenkeelError {
   return new EvenkeelError(
     'directory_in_use',
-    `${holder} is running this plan: interrupt it first, which is safe. If that process is not evenkeel, delete ${lock}`,
+    `${holder} is running this plan: interrupt it first, which is safe. If that run has ended, ${otherWay}delete ${lock}`,
   );
 }
 

@@ -1,5 +1,8 @@
 import { InvalidArgumentError, Option } from 'commander';
 import {
+  askCluster,
+  TOOL_INPUTS,
+  type ToolInput,
   MAX_BROKER_ID,
   RACK_POLICIES,
   readBrokers,
@@ -17,9 +20,11 @@ import { sourceOf } from '../../../platform/encoding/text-file.ts';
 import { parseBytes } from '../../../platform/text/byte-sizes.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
+import { addToolOptions, toolFlagsOf, type ToolFlags } from './tools.ts';
 
 /** The options that describe the cluster. */
-export interface InputOptions {
+export interface InputOptions extends ToolFlags {
+  readonly bootstrapServer?: string;
   readonly topics?: string;
   readonly brokers?: string;
   readonly racks?: Racks | false;
@@ -33,6 +38,8 @@ export interface Inputs extends BrokerOptions {
   readonly listing: Listing;
   readonly sizes: Sizes | undefined;
   readonly loads: Loads | undefined;
+  /** By the name of a file: what Kafka's tools have printed, with `--bootstrap-server`. */
+  readonly printed: ReadonlyMap<string, string>;
 }
 
 /** Below this a copy hardly moves, and the number was probably meant as megabytes. */
@@ -45,6 +52,23 @@ export function topicsOption(): Option {
     '--topics <path>',
     'output of kafka-topics --describe or kcat -L, or reassignment JSON; - is standard input',
   );
+}
+
+/** Adds `--topics`, and the options that ask a cluster in its place. One of the two is required. */
+export function addTopicOptions(command: CliCommand): CliCommand {
+  command
+    .addOption(topicsOption().conflicts('bootstrapServer'))
+    .option(
+      '--bootstrap-server <host:port>',
+      "read the topics, brokers and sizes with Kafka's tools, in place of files",
+    );
+  return addToolOptions(command).hook('preAction', () => {
+    const { topics, bootstrapServer } = command.opts<InputOptions>();
+    if ((topics ?? bootstrapServer) === undefined)
+      command.error(
+        "error: required option '--topics <path>' or '--bootstrap-server <host:port>' not specified",
+      );
+  });
 }
 
 export function logDirsOption(): Option {
@@ -83,17 +107,26 @@ export function addChangeOptions(command: CliCommand): CliCommand {
     .option('--remove <id,…>', 'brokers that are to have no replicas', parseIds);
 }
 
-/** Reads the files that the options name. */
+/** Reads the files that the options name. With `--bootstrap-server`, it asks the cluster for the others. */
 export async function readInputs(command: CliCommand, environment: CliEnvironment): Promise<Inputs> {
-  const { topics, brokers, logDirs, load, racks, add, remove } = command.opts<InputOptions>();
+  const options = command.opts<InputOptions>();
+  const { topics, brokers, logDirs, load, racks, add, remove } = options;
   if ([topics, brokers, logDirs, load].filter((path) => path === '-').length > 1)
     command.error('error: only one file can be standard input');
   const read = async <T>(path: string | undefined, reader: (text: string, source: string) => T) =>
     path === undefined ? undefined : reader(await environment.readText(path), sourceOf(path));
-  const listing = (await read(topics, readTopics)) ?? NO_TOPICS;
-  const list = await read(brokers, readBrokers);
-  const directories = await read(logDirs, readLogDirs);
+  const texts = await askedFor(options, environment);
+  const get = async <T>(input: ToolInput, reader: (text: string, source: string) => T) => {
+    const text = texts.get(input);
+    return text === undefined
+      ? read(options[input], reader)
+      : reader(text, `the output of ${TOOL_INPUTS[input].tool}`);
+  };
+  const listing = (await get('topics', readTopics)) ?? NO_TOPICS;
+  const list = await get('brokers', readBrokers);
+  const directories = await get('logDirs', readLogDirs);
   return {
+    printed: new Map([...texts].map(([input, text]) => [TOOL_INPUTS[input].file, text])),
     listing,
     list,
     sizes: directories?.sizes,
@@ -103,6 +136,15 @@ export async function readInputs(command: CliCommand, environment: CliEnvironmen
     add,
     remove,
   };
+}
+
+async function askedFor(options: InputOptions, environment: CliEnvironment): Promise<Map<ToolInput, string>> {
+  const { bootstrapServer } = options;
+  if (bootstrapServer === undefined) return new Map();
+  const { env, clock } = environment;
+  const wanted = (Object.keys(TOOL_INPUTS) as ToolInput[]).filter((input) => options[input] === undefined);
+  const note = (text: string): void => environment.note(`note: ${text}\n`);
+  return askCluster(wanted, { bootstrapServer, ...toolFlagsOf(options, environment), env, clock, note });
 }
 
 export function noteLines(notes: readonly Note[]): string[] {

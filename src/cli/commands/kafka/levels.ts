@@ -1,7 +1,9 @@
+import { Option } from 'commander';
 import { loadText } from '../../../../placement/layout/index.ts';
 import {
   nameOf,
   reportOn,
+  writePlan,
   type BrokerReport,
   type RackViolation,
   type Report,
@@ -15,11 +17,11 @@ import { print } from '../../framework/output/print.ts';
 import { pairLines } from '../placement/pair-text.ts';
 import {
   addBrokerOptions,
+  addTopicOptions,
   loadOption,
   logDirsOption,
   noteLines,
   readInputs,
-  topicsOption,
 } from './inputs.ts';
 
 /** More brokers get their columns, and more violations their rows, only with `-o wide`. */
@@ -29,16 +31,20 @@ export function defineLevels(command: CliCommand, environment: CliEnvironment): 
   command
     .description('show leaders and copies for each topic and broker, the worst topic first')
     .example(
+      'kafka levels --bootstrap-server kafka-1:9092',
       'kafka levels --topics topics.txt',
       'kafka levels --topics topics.txt --brokers brokers.txt -o wide',
-    )
-    .addOption(topicsOption().makeOptionMandatory());
-  addBrokerOptions(command)
+    );
+  addBrokerOptions(addTopicOptions(command))
     .addOption(logDirsOption())
     .addOption(loadOption())
+    .addOption(
+      new Option('--out <dir>', "save what Kafka's tools have printed in this directory").conflicts('topics'),
+    )
     .addOption(outputOption('wide'))
-    .action(async () => {
-      const { listing, ...options } = await readInputs(command, environment);
+    .action(async ({ out }: { out?: string }) => {
+      const { listing, printed, ...options } = await readInputs(command, environment);
+      if (out !== undefined) writePlan(out, printed);
       const report = reportOn(listing, options);
       const { whyNotLive: _text, ...data } = report;
       print(command, environment, {

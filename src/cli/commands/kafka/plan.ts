@@ -18,26 +18,28 @@ import { parseBytes } from '../../../platform/text/byte-sizes.ts';
 import { parseCount, parsePositive } from '../../framework/arguments.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-import { outputOption } from '../../framework/output/output.ts';
+import { outputOption, shellWord } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
 import {
   addBrokerOptions,
   addChangeOptions,
+  addTopicOptions,
   loadOption,
   logDirsOption,
   parseIds,
   parseItems,
   parseThrottle,
   readInputs,
-  topicsOption,
   zonePolicyOption,
 } from './inputs.ts';
 import { summaryText } from './summary-text.ts';
+import type { ToolFlags } from './tools.ts';
 
 /** The file that `run.sh` starts. */
 const MAIN = fileURLToPath(new URL('../../../main.js', import.meta.url));
 
-interface Options extends Omit<PlanOptions, 'racks'> {
+interface Options extends Omit<PlanOptions, 'racks'>, ToolFlags {
+  readonly bootstrapServer?: string;
   readonly out?: string;
   readonly throttle?: number;
   readonly batchFiles?: boolean;
@@ -47,11 +49,11 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
   command
     .description('plan a reassignment that levels every topic, and write its files')
     .example(
+      'kafka plan --bootstrap-server kafka-1:9092 --remove 4 --out plan/',
       'kafka plan --topics topics.txt --brokers brokers.txt --remove 4 --out plan/',
       'kafka plan --topics topics.txt --racks 1=a,2=b,3=c --only leaders',
-    )
-    .addOption(topicsOption().makeOptionMandatory());
-  addChangeOptions(addBrokerOptions(command))
+    );
+  addChangeOptions(addBrokerOptions(addTopicOptions(command)))
     .option('--demote <id,…>', 'brokers that are to lead nothing; copies nothing', parseIds)
     .addOption(logDirsOption())
     .addOption(loadOption())
@@ -104,7 +106,7 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     )
     .addOption(outputOption())
     .action(async ({ out, throttle, batchFiles, ...options }: Options) => {
-      const { listing, ...inputs } = await readInputs(command, environment);
+      const { listing, printed, ...inputs } = await readInputs(command, environment);
       if (options.loadTolerance !== undefined && inputs.loads === undefined)
         command.error('error: --load-tolerance needs --load');
       if (options.maxBytesPerBroker !== undefined && inputs.sizes === undefined)
@@ -114,13 +116,29 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       const files =
         out === undefined
           ? new Map<string, string>()
-          : filesOf(plan, { throttleBytes: throttle, batchFiles, launcher: [process.execPath, MAIN] });
+          : new Map([
+              ...printed,
+              ...filesOf(plan, { throttleBytes: throttle, batchFiles, launcher: [process.execPath, MAIN] }),
+            ]);
       if (out !== undefined) writePlan(out, files);
       print(command, environment, {
         data: { ...summary, files: [...files.keys()].sort() },
-        text: () => summaryText(summary, out),
+        text: () => summaryText(summary, out, connectionText(options)),
       });
     });
+}
+
+/** Returns the options with which the run reaches the cluster that the plan was read from. */
+function connectionText({ bootstrapServer, kafkaBin, commandConfig }: Options): string | undefined {
+  const flags = {
+    '--bootstrap-server': bootstrapServer,
+    '--kafka-bin': kafkaBin,
+    '--command-config': commandConfig,
+  };
+  const words = Object.entries(flags).flatMap(([flag, value]) =>
+    value === undefined ? [] : [flag, shellWord(value)],
+  );
+  return bootstrapServer === undefined ? undefined : words.join(' ');
 }
 
 function percentUpTo(max: number): (text: string) => number {

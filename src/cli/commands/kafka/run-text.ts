@@ -8,16 +8,17 @@ export function eventText(event: RunEvent, plan: Steps): string {
   if (event.type === 'note') return event.text;
   const name = stepText(event.step, plan);
   if (event.type === 'step') {
-    const { isRejoined, partitions, throttleBytes, step } = event;
-    const unthrottled =
-      step.kind === 'restore' ? 'no throttle, since they lack a replica' : 'nothing to copy';
-    const speed = throttleBytes === null ? unthrottled : `throttle ${bytesText(throttleBytes)}/s`;
+    const { isRejoined, partitions, repairs, throttleBytes } = event;
+    const unthrottled = repairs > 0 ? 'no throttle, since they lack a replica' : 'nothing to copy';
+    const except =
+      repairs > 0 ? `, except for ${repairs} that ${repairs === 1 ? 'lacks' : 'lack'} a replica` : '';
+    const speed = throttleBytes === null ? unthrottled : `throttle ${bytesText(throttleBytes)}/s${except}`;
     return `${name}: ${isRejoined ? 'rejoining' : 'starting'} ${counted(partitions, 'partition')}, ${speed}`;
   }
   const { step, arrived, bytes, leftMs } = event;
   return [
     `${name}: ${arrived} of ${step.moves.length} arrived`,
-    ...(bytes === null ? [] : [`in all ${bytesText(bytes.copied)} of ${bytesText(bytes.total)}`]),
+    ...(bytes === null ? [] : [`of the whole plan ${bytesText(bytes.copied)} of ${bytesText(bytes.total)}`]),
     ...(leftMs === null ? [] : [`about ${durationText(leftMs)} left`]),
   ].join(', ');
 }
@@ -26,7 +27,10 @@ function stepText({ name }: Step, { steps }: Steps): string {
   return `step ${name} of ${steps.filter(({ kind }) => kind !== 'election').length}`;
 }
 
-export function resultText({ moved, alreadyDone, skipped, emptied, demoted, notes }: RunResult): string {
+export function resultText(
+  { moved, alreadyDone, skipped, emptied, demoted, notes }: RunResult,
+  { step, rollback }: { readonly step?: string | undefined; readonly rollback?: boolean },
+): string {
   const counts = [
     `${counted(moved, 'partition')} moved`,
     ...(alreadyDone === 0 ? [] : [`${alreadyDone} in place already`]),
@@ -36,6 +40,8 @@ export function resultText({ moved, alreadyDone, skipped, emptied, demoted, note
     ...noteLines(notes),
     ...emptied.map((id) => `broker ${id} has no replica left in any topic`),
     ...demoted.map((id) => `broker ${id} leads no partition`),
+    ...(step === undefined ? [] : [`only step ${step} was run`]),
+    ...(rollback === true && step === undefined && skipped === 0 ? ['the plan is rolled back'] : []),
     `done: ${counts.join(', ')}`,
   ].join('\n');
 }
@@ -44,5 +50,13 @@ export function cancelText(result: { cancelled: readonly string[]; notes: readon
   const { length } = result.cancelled;
   const verdict =
     length === 0 ? 'no partition of this plan is in flight' : `cancelled ${counted(length, 'partition')}`;
-  return [...noteLines(result.notes), verdict].join('\n');
+  const throttle = result.notes.some(({ code }) => code === 'throttle_left')
+    ? []
+    : ['no throttle of this plan is left'];
+  return [
+    ...noteLines(result.notes),
+    ...throttle,
+    'finished batches stay; --rollback without --cancel undoes them',
+    verdict,
+  ].join('\n');
 }

@@ -19,11 +19,10 @@ import { print } from '../../framework/output/print.ts';
 import { ProgressLine } from '../../framework/output/progress.ts';
 import { parseThrottle } from './inputs.ts';
 import { cancelText, eventText, resultText } from './run-text.ts';
+import { addToolOptions, toolFlagsOf, type ToolFlags } from './tools.ts';
 
-interface Options extends Pick<RunOptions, 'step' | 'keepGoing' | 'additional'> {
+interface Options extends Pick<RunOptions, 'step' | 'keepGoing' | 'additional' | 'belowMinIsr'>, ToolFlags {
   readonly bootstrapServer: string;
-  readonly kafkaBin?: string;
-  readonly commandConfig?: string;
   readonly throttle?: number;
   readonly poll?: number;
   readonly stallTimeout?: number;
@@ -40,9 +39,8 @@ export function defineRun(command: CliCommand, environment: CliEnvironment): voi
       'kafka run plan/ --bootstrap-server kafka-1:9092 --rollback',
     )
     .argument('<dir>', 'the directory that kafka plan --out has written')
-    .requiredOption('--bootstrap-server <host:port>', 'a broker of the Kafka cluster')
-    .option('--kafka-bin <dir>', "the directory of Kafka's tools, if they are not on the PATH (KAFKA_BIN)")
-    .option('--command-config <path>', 'properties for the tools, as for TLS or SASL (COMMAND_CONFIG)')
+    .requiredOption('--bootstrap-server <host:port>', 'a broker of the Kafka cluster');
+  addToolOptions(command)
     .option(
       '--throttle <size>',
       'what a broker may spend on copies in a second (THROTTLE, or that of the plan)',
@@ -58,6 +56,7 @@ export function defineRun(command: CliCommand, environment: CliEnvironment): voi
     .option('--step <name>', 'run only this step, such as 3 or elect-1')
     .option('--keep-going', 'skip partitions that have changed or cannot start, in place of stopping')
     .option('--additional', "start batches even while somebody else's reassignment is in flight")
+    .option('--below-min-isr', 'cancel moves even if their partitions then fall below min.insync.replicas')
     .option(
       '--stall-timeout <duration>',
       `stop when a batch has got no further for this long (${exactDuration(DEFAULT_STALL_TIMEOUT_MS)})`,
@@ -65,7 +64,7 @@ export function defineRun(command: CliCommand, environment: CliEnvironment): voi
     )
     .option(
       '--poll <duration>',
-      'the pause between looks at the cluster (POLL_SECONDS, or 1s to 30s)',
+      'the pause between looks at the cluster (POLL_SECONDS, or 1s to 10s)',
       parsePause,
     )
     .addOption(outputOption())
@@ -87,9 +86,11 @@ async function run(
   environment: CliEnvironment,
 ): Promise<View> {
   const { throttle: throttleBytes, poll: pollMs, stallTimeout = DEFAULT_STALL_TIMEOUT_MS } = options;
-  const tools = findTools({ ...options, env: environment.env });
-  const workspace = openWorkspace(directory);
+  const { env, clock } = environment;
   const line = new ProgressLine(environment);
+  const note = (text: string): void => line.note(text);
+  const tools = findTools({ ...options, ...toolFlagsOf(options, environment), env, clock, note });
+  const workspace = openWorkspace(directory, note);
   const { signal, release } = untilInterrupted(environment);
   try {
     const job = new Run(
@@ -99,7 +100,7 @@ async function run(
         tools,
         workspace,
         signal,
-        clock: environment.clock,
+        clock,
         tell: (event) => line[event.type === 'progress' ? 'update' : 'note'](eventText(event, plan)),
       },
     );
@@ -108,7 +109,7 @@ async function run(
       return { data: result, text: () => cancelText(result) };
     }
     const result = await job.finish();
-    return { data: result, text: () => resultText(result) };
+    return { data: result, text: () => resultText(result, options) };
   } finally {
     line.update('');
     release();
@@ -128,8 +129,6 @@ function withVariables(options: Options, { env }: CliEnvironment): Options {
   };
   return {
     ...options,
-    ...read('kafkaBin', 'KAFKA_BIN', String),
-    ...read('commandConfig', 'COMMAND_CONFIG', String),
     ...read('throttle', 'THROTTLE', parseThrottle),
     ...read('poll', 'POLL_SECONDS', parsePause),
   };

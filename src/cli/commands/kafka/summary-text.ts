@@ -60,7 +60,11 @@ const PRICE_COLUMNS: readonly Column<Price>[] = [
 ];
 
 /** @param out the directory that has the files, if they were written */
-export function summaryText(summary: Summary, out: string | undefined): string {
+export function summaryText(
+  summary: Summary,
+  out: string | undefined,
+  connection = '--bootstrap-server HOST:PORT',
+): string {
   const { topics, partitions, brokers, before, after, notes } = summary;
   const withoutOptional: Column<(typeof FIGURES)[number]> = {
     name: 'WITHOUT OPTIONAL COPIES',
@@ -81,7 +85,7 @@ export function summaryText(summary: Summary, out: string | undefined): string {
     pricesText(summary),
     costLines(summary).join('\n'),
     noteLines(notes).join('\n'),
-    nextText(summary, out),
+    nextText(summary, out, connection),
   ]
     .filter((part) => part !== '')
     .join('\n\n');
@@ -163,10 +167,10 @@ function copiesText({ copies, bytes }: Copies): string {
   return counted(copies, 'copy', 'copies') + (bytes === null ? '' : ` (${bytesText(bytes)})`);
 }
 
-function nextText({ changes, elections }: Summary, out: string | undefined): string {
+function nextText({ changes, elections }: Summary, out: string | undefined, connection: string): string {
   if (changes.partitions + elections === 0) return '';
   if (out === undefined) return 'Add --out DIR to write the files.';
-  const run = `evenkeel kafka run ${shellWord(out.startsWith('-') ? `./${out}` : out)} --bootstrap-server HOST:PORT`;
+  const run = `evenkeel kafka run ${shellWord(out.startsWith('-') ? `./${out}` : out)} ${connection}`;
   return [
     `To run the plan:  ${run}`,
     ...(changes.partitions === 0 ? [] : [`To undo it:       ${run} --rollback`]),

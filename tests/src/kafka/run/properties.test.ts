@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { EvenkeelError } from '../../../../src/errors.ts';
+import type { Claim } from '../../../../src/kafka/run/claims.ts';
 import { SEED } from '../../../placement/support/seed.ts';
 import { scaled } from '../../../support/scale.ts';
 import { Dice } from '../support/dice.ts';
@@ -24,8 +25,11 @@ const CAUSES: Record<string, RegExp> = {
   stale: /\w-\d+ is (?:on|moving to) \d/,
   conflict: /\w-\d+/,
   deadline_exceeded: /\w-\d+/,
-  unavailable: /kafka-[\w-]+ .*failed: \w/,
+  unavailable: /kafka-[\w-]+ .*(?:failed: |no effect on )\S|cannot check \S/,
 };
+
+/** Each fact is read at every sixth look. */
+const LOOKS_TO_MEND = 7;
 
 class Killed extends Error {}
 
@@ -40,6 +44,9 @@ class World {
   readonly chosen = new Map<string, number[]>();
   faultsLeft = 0;
   isKilled = false;
+  readonly hidesRates: boolean;
+  /** By partition: for how many pauses in a row it has lacked a throttle that it should have. */
+  readonly unthrottledFor = new Map<string, number>();
 
   constructor(seed: number) {
     const dice = (this.dice = new Dice(seed));
@@ -57,13 +64,14 @@ class World {
       });
     });
     const kafka = (this.kafka = new FakeKafka(BROKERS, partitions, dice.oneIn(2) ? 3 : 4));
-    kafka.bytesPerTick = PARTITION_BYTES / (1 + dice.below(3));
+    kafka.bytesPerTick = PARTITION_BYTES / dice.drawn([1, 2, 3, 24], 1)[0]!;
     const remove = dice.oneIn(2) ? [partitions[0]!.replicas[0]!] : [];
     if (remove.length > 0 && dice.oneIn(3)) kafka.stop(remove[0]!);
     const replicationFactor = dice.oneIn(4) ? 2 : undefined;
     this.operator = new Operator(kafka, { remove, replicationFactor, maxMovesPerBroker: 1 + dice.below(4) });
     while (dice.oneIn(2)) this.#addSetting();
-    const hidesRates = kafka.major === 4 && dice.oneIn(4);
+    const hidesRates = (this.hidesRates = kafka.major === 4 && dice.oneIn(4));
+    this.operator.onPause = () => this.#checkThrottles();
     this.operator.around = (call) => this.#call(Object.assign(call, { hidesRates }));
   }
 
@@ -73,13 +81,40 @@ class World {
     const isFaulty = this.faultsLeft > 0 && dice.oneIn(8);
     if (isFaulty) this.faultsLeft--;
     // Kafka has no conditional write, so no run can respect a change that falls between its look and its next call.
-    const fault = isFaulty ? dice.below(call.action.endsWith('--list') ? 14 : 8) : -1;
-    this.#happen(fault);
+    const fault = isFaulty ? dice.below(call.action.endsWith('--list') ? 21 : 8) : -1;
+    const isSilent = isFaulty && dice.oneIn(4);
+    // The run gets a few looks to mend each fault.
+    if (isFaulty) this.unthrottledFor.clear();
+    // That holds for the settings that a returning broker brings along, too.
+    if (fault !== 5 || !call.action.endsWith('--verify')) this.#happen(fault);
     if (call.action.endsWith('--execute')) this.#checkExecute(call);
-    const result = fault === 0 ? null : call.run();
+    const result = fault === 0 || isSilent ? null : call.run();
     if (this.isKilled) throw new Killed();
     this.#checkSettings();
+    if (isSilent) return { isOk: true, stdout: '', stderr: '' };
     return result === null || fault === 1 ? { isOk: false, stdout: '', stderr: 'TimeoutException' } : result;
+  }
+
+  /** A copy of the plan needs a throttle unless it replaces a replica on a broker that is down. */
+  #checkThrottles(): void {
+    const { kafka, unthrottledFor } = this;
+    // A run that cannot see a topic acts on nothing, and says so.
+    if (kafka.hidden.size > 0) return unthrottledFor.clear();
+    const step = this.operator.events.findLast((event) => event.type === 'step')?.step;
+    for (const { topic, partition, to } of step?.moves ?? []) {
+      const present = kafka.topics.get(topic)?.partitions[partition];
+      if (present === undefined) continue;
+      const isOwn =
+        lacking(present.replicas, present.removing).join() === to.join() && !this.chosen.has(present.name);
+      const needsThrottle = isOwn && lacking(present.removing, kafka.live).length === 0;
+      const isFree = present.adding.some((id) => kafka.live.includes(id) && !kafka.isThrottled(present, id));
+      const pauses = needsThrottle && isFree ? (unthrottledFor.get(present.name) ?? 0) + 1 : 0;
+      unthrottledFor.set(present.name, pauses);
+      expect(
+        pauses,
+        `${present.name} is copied without a throttle\n${this.operator.notes}`,
+      ).toBeLessThanOrEqual(LOOKS_TO_MEND);
+    }
   }
 
   /** 0 and 1 are calls that fail, before and after their effect. */
@@ -99,10 +134,29 @@ class World {
     } else if (fault === 9) this.#addSetting();
     else if (fault === 10 && isMoving(partition!) && !this.chosen.has(name)) {
       if (lacking(partition!.isr, partition!.adding).length > 0) kafka.cancel(partition!);
-    } else if (fault > 10 && !isMoving(partition!)) {
+    } else if (fault === 14 && topic !== 'keep') kafka.hidden.add(topic);
+    else if (fault === 15) kafka.hidden.clear();
+    else if (fault === 16) kafka.defaults.set(dice.oneIn(2) ? LEADER_RATE : FOLLOWER_RATE, '555');
+    else if (fault === 17) kafka.defaults.clear();
+    else if (fault > 17) this.#removeSettings();
+    else if (fault > 10 && fault < 14 && !isMoving(partition!)) {
       const target = [...replicas, ...lacking(kafka.live, replicas)].slice(0, 4);
+      // No plan has four replicas, so the run cannot take this for a move of its own.
+      if (target.length < 4) return;
       kafka.reassign(partition!, target);
-      if (target.length === 4) this.chosen.set(name, target);
+      this.chosen.set(name, target);
+    }
+  }
+
+  #removeSettings(): void {
+    const { dice, kafka } = this;
+    const entities = [
+      ...kafka.live.map((id) => [`brokers ${id} `, kafka.brokers.get(id)!] as const),
+      ...[...kafka.topics].map(([name, each]) => [`topics ${name} `, each] as const),
+    ];
+    for (const [prefix, { configs }] of dice.drawn(entities, 3)) {
+      configs.clear();
+      for (const id of this.foreign.keys()) if (id.startsWith(prefix)) this.foreign.delete(id);
     }
   }
 
@@ -117,6 +171,10 @@ class World {
     const { configs } = isBroker ? kafka.brokers.get(name as number)! : kafka.topics.get(name as string)!;
     if (configs.has(key!)) return;
     const value = isBroker ? '777' : dice.drawn(['*', '9:1', '9:2,0:6'], 1)[0]!;
+    // A setting has no owner in Kafka. One that looks like a recorded setting of the run is taken for that.
+    const claims: Claim[] = JSON.parse(this.operator.claims ?? '{}').claims ?? [];
+    const own = claims.find((claim) => claim.name === String(name) && claim.key === key)?.values;
+    if (own !== undefined && (isBroker ? this.hidesRates : own.includes('0:6'))) return;
     configs.set(key!, value);
     this.foreign.set(`${isBroker ? 'brokers' : 'topics'} ${name} ${key}`, value);
   }
@@ -143,9 +201,19 @@ class World {
 
   /** Returns whether the run has reached its end. */
   async attempt(options: Parameters<Operator['finish']>[0]): Promise<boolean> {
+    const faults = this.faultsLeft;
     this.isKilled = false;
+    this.operator.events.length = 0;
+    this.unthrottledFor.clear();
     try {
-      await this.operator.finish({ throttleBytes: 2_000 + this.dice.below(3), ...options });
+      const { emptied } = await this.operator.finish({
+        throttleBytes: 2_000 + this.dice.below(3),
+        ...options,
+      });
+      if (this.faultsLeft === faults)
+        expect(
+          this.kafka.partitions.filter(({ replicas }) => lacking(emptied, replicas).length < emptied.length),
+        ).toEqual([]);
       return true;
     } catch (error) {
       if (error instanceof Killed) return false;
@@ -171,7 +239,7 @@ describe('a run on a cluster that changes at any call', () => {
   const seeds = Array.from({ length: scaled(120) }, (_, i) => SEED * 100_000 + i);
 
   it.each(seeds)(
-    'loses no replica, changes no foreign setting, and ends or names the cause (seed %i)',
+    'loses no replica, changes no foreign setting, keeps its copies throttled, and ends or names the cause (seed %i)',
     async (seed) => {
       const world = new World(seed);
       const { dice, kafka, operator } = world;
@@ -182,7 +250,8 @@ describe('a run on a cluster that changes at any call', () => {
 
       world.faultsLeft = 0;
       for (const id of BROKERS) kafka.start(id);
-      for (let ticks = world.chosen.size > 0 ? 4 : 1; ticks > 0; ticks--) kafka.tick();
+      kafka.hidden.clear();
+      for (let ticks = world.chosen.size > 0 ? 25 : 1; ticks > 0; ticks--) kafka.tick();
       const rollback = dice.oneIn(3);
       const hasEnded = await world.attempt({ rollback, keepGoing: true });
       const keepsRemoved = kafka.partitions.some(({ replicas }) =>

@@ -60,15 +60,25 @@ describe('a run', () => {
     await operator.finish();
     operator.calls.length = 0;
     expect(await operator.finish()).toMatchObject({ moved: 0, alreadyDone: 4 });
-    expect(operator.calls).toHaveLength(3);
+    expect(operator.calls.map(({ action }) => action.split(' ')[1])).toEqual([
+      '--list',
+      '--describe',
+      '--describe',
+      '--describe',
+    ]);
   });
 
   it('shows the bytes that have arrived, and the time left', async () => {
-    const { operator } = drain();
+    const { kafka, operator } = drain();
+    // Every sixth look reads the sizes.
+    kafka.bytesPerTick = PARTITION_BYTES / 20;
     await operator.finish();
-    const progress = operator.events.filter((event) => event.type === 'progress');
+    const progress = operator.events.filter((event) => event.type === 'progress').slice(1);
     expect(progress.map(({ bytes }) => bytes)).toEqual(
-      [1, 2, 3].map((quarters) => ({ copied: quarters * PARTITION_BYTES, total: 4 * PARTITION_BYTES })),
+      [1, 2, 3].map((turns) => ({
+        copied: (turns * 6 * 4 * PARTITION_BYTES) / 20,
+        total: 4 * PARTITION_BYTES,
+      })),
     );
     expect(progress.map(({ leftMs }) => leftMs !== null)).toEqual([false, true, true]);
   });
@@ -230,12 +240,16 @@ describe('a run that is interrupted', () => {
     await interruptInFlight(operator);
     kafka.stop(2);
     expect(await operator.cancel()).toMatchObject({
-      notes: [{ code: 'throttle_left', names: ['broker 2'] }],
+      notes: [
+        { code: 'not_reordered', names: ['b-0'] },
+        { code: 'throttle_left', names: ['broker 2'] },
+      ],
     });
     expect(kafka.partitions.some(isMoving)).toBe(false);
     expect(kafka.settings.filter((each) => !each.startsWith('brokers 2'))).toEqual([]);
     kafka.start(2);
     expect([await operator.cancel(), kafka.settings]).toEqual([{ cancelled: [], notes: [] }, []]);
+    expect(replicasOf(kafka)).toEqual(AT_START);
   });
 
   it('is not cancelled where only a new replica has all records', async () => {
@@ -249,7 +263,7 @@ describe('a run that is interrupted', () => {
 
 describe('a run that stalls', () => {
   it.each<[string, (kafka: FakeKafka) => void]>([
-    ['broker 2 is down (a-0, a-1', (kafka) => kafka.stop(2)],
+    ['broker 2 is down (a-0, b-0, a-1, b-1)', (kafka) => kafka.stop(2)],
     [
       'a log directory of broker 2 has failed (a-0, a-1)',
       (kafka) => (kafka.brokers.get(2)!.hasFailedDisk = true),
@@ -257,6 +271,7 @@ describe('a run that stalls', () => {
     ['is not catching up with a-0', (kafka) => (kafka.bytesPerTick = 0)],
   ])('says that %s, and stops in the end', async (cause, fault) => {
     const { kafka, operator } = drain();
+    kafka.bytesPerTick = PARTITION_BYTES / 8;
     operator.after('--execute', () => fault(kafka));
     await expect(operator.finish()).rejects.toMatchObject({
       code: 'deadline_exceeded',
@@ -278,7 +293,7 @@ describe('a run that stalls', () => {
     operator.around = (call) =>
       [1, 7, 8].includes(operator.calls.length) ? { isOk: false, stdout, stderr: '' } : call.run();
     await expect(operator.finish()).rejects.toThrow(
-      /^kafka-reassign-partitions --list failed: Error: TimeoutException: Timed out$/,
+      /^kafka-reassign-partitions --list failed: Error: TimeoutException: Timed out\. Check --bootstrap-server/,
     );
     expect(await operator.finish()).toMatchObject({ moved: 4 });
   });

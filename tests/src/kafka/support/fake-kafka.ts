@@ -42,6 +42,10 @@ export class FakeKafka {
   readonly major: 3 | 4;
   readonly brokers = new Map<number, FakeBroker>();
   readonly topics = new Map<string, FakeTopic>();
+  /** The settings of brokers that have none of their own. */
+  readonly defaults = new Map<string, string>();
+  /** The topics that the user of the tools may not describe. */
+  readonly hidden = new Set<string>();
   /** What a replica fetches in one tick. */
   bytesPerTick = PARTITION_BYTES / 4;
   /** The partitions that have lost records, by an unclean election. */
@@ -134,7 +138,7 @@ export class FakeKafka {
       for (const id of lacking(partition.replicas, partition.isr)) {
         const { isLive, hasFailedDisk } = this.brokers.get(id)!;
         if (!isLive || hasFailedDisk) continue;
-        if (partition.adding.includes(id) && !this.#isThrottled(partition, id))
+        if (partition.adding.includes(id) && !this.isThrottled(partition, id))
           this.unthrottled.add(partition.name);
         const left = Math.max(0, (partition.behind.get(id) ?? 0) - this.bytesPerTick);
         partition.behind.set(id, left);
@@ -144,10 +148,10 @@ export class FakeKafka {
     }
   }
 
-  #isThrottled({ topic, partition }: FakePartition, id: number): boolean {
+  isThrottled({ topic, partition }: FakePartition, id: number): boolean {
     const entries = this.topics.get(topic)!.configs.get(FOLLOWER_LIST)?.split(',') ?? [];
     const isListed = entries.includes('*') || entries.includes(`${partition}:${id}`);
-    return isListed && this.brokers.get(id)!.configs.has(FOLLOWER_RATE);
+    return isListed && (this.brokers.get(id)!.configs.has(FOLLOWER_RATE) || this.defaults.has(FOLLOWER_RATE));
   }
 
   /** ZooKeeper's controller waits for the whole target. KRaft waits for the new replicas, and keeps one in sync. */

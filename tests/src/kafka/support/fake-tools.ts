@@ -20,7 +20,7 @@ const PERMITTED: Record<string, string[]> = {
   'kafka-reassign-partitions --verify': ['--reassignment-json-file', '--preserve-throttles'],
   'kafka-reassign-partitions --cancel': ['--reassignment-json-file', '--preserve-throttles'],
   'kafka-topics --describe': ['--topic'],
-  'kafka-log-dirs --describe': ['--topic-list'],
+  'kafka-log-dirs --describe': ['--topic-list', '--broker-list'],
   'kafka-configs --describe': ['--entity-type'],
   'kafka-configs --alter': ['--entity-type', '--entity-name', '--add-config', '--delete-config'],
   'kafka-leader-election --election-type': ['--path-to-json-file'],
@@ -35,7 +35,22 @@ export interface Row {
 }
 
 /** Ends a tool with exit code 1. */
-class Failure extends Error {}
+class Failure extends Error {
+  /** What goes to standard error, if the message goes to standard output. */
+  readonly logged: string;
+
+  constructor(message: string, logged = '') {
+    super(message);
+    this.logged = logged;
+  }
+}
+
+const FRAMES = '\n\tat org.apache.kafka.tools.Command.main(Command.java:1)';
+
+/** An error of the cluster, as the tool for reassignments prints it. */
+const wrapped = (error: string) =>
+  `Error: ${error}\njava.util.concurrent.ExecutionException: ${error}${FRAMES}\nCaused by: ${error}`;
+const nameOf = ({ topic, partition }: Row) => `${topic}-${partition}`;
 
 /** One run of a tool. */
 export class ToolCall {
@@ -48,6 +63,8 @@ export class ToolCall {
   readonly rows: Row[];
   /** Some versions print `null` for the value of a rate. */
   hidesRates = false;
+  /** What goes wrong before the tool reaches the cluster, or while it asks a broker that has just died. */
+  trouble: 'no properties' | 'wrong password' | 'unfenced broker' | null = null;
 
   constructor(kafka: FakeKafka, tool: string, args: readonly string[], readFile: (path: string) => string) {
     this.#kafka = kafka;
@@ -73,15 +90,24 @@ export class ToolCall {
       return { isOk: true, stdout: text(), stderr: '' };
     } catch (error) {
       if (!(error instanceof Failure)) throw error;
-      const trace = `${error.message}\n\tat org.apache.kafka.tools.Command.main(Command.java:1)\n`;
       return /^kafka-(?:reassign|topics)/.test(this.action)
-        ? { isOk: false, stdout: text() + trace, stderr: '' }
-        : { isOk: false, stdout: text(), stderr: trace };
+        ? { isOk: false, stdout: `${text()}${error.message}\n`, stderr: error.logged }
+        : { isOk: false, stdout: text(), stderr: `${error.message}${FRAMES}\n` };
     }
   }
 
   #act(): void {
     const { action } = this;
+    if (this.trouble === 'no properties')
+      throw new Failure(`Error: admin.client\njava.nio.file.NoSuchFileException: admin.client${FRAMES}`);
+    if (this.trouble === 'wrong password') {
+      const error =
+        'org.apache.kafka.common.errors.SaslAuthenticationException: Authentication failed: Invalid username or password';
+      throw new Failure(
+        wrapped(error),
+        `[2026-01-01 00:00:00,000] ERROR [AdminClient] Connection to node -1 failed authentication\n${error}\n`,
+      );
+    }
     if (action.endsWith('--list')) this.#list();
     else if (action.endsWith('--execute')) this.#execute();
     else if (action.endsWith('--verify')) this.#verify();
@@ -94,7 +120,7 @@ export class ToolCall {
   }
 
   #find({ topic, partition }: Row): FakePartition | undefined {
-    return this.#kafka.topics.get(topic)?.partitions[partition];
+    return this.#kafka.hidden.has(topic) ? undefined : this.#kafka.topics.get(topic)?.partitions[partition];
   }
 
   #list(): void {
@@ -115,19 +141,38 @@ export class ToolCall {
     const kafka = this.#kafka;
     if (this.rows.length === 0) throw new Failure('Error: Partition reassignment list cannot be empty');
     if (kafka.partitions.some(isMoving) && !this.#args.includes('--additional'))
-      throw new Failure('Cannot execute because there is an existing partition assignment.');
+      throw new Failure(
+        'Cannot execute because there is an existing partition assignment.  Use --additional to override this.',
+      );
     const [unknown] = lacking(
       this.rows.flatMap(({ replicas }) => replicas),
       kafka.live,
     );
-    if (unknown !== undefined) throw new Failure(`Error: Unknown broker id ${unknown}`);
+    if (unknown !== undefined)
+      throw new Failure(
+        `Error: Unknown broker id ${unknown}\norg.apache.kafka.tools.AdminCommandFailedException: Unknown broker id ${unknown}${FRAMES}`,
+      );
     const gone = this.rows.find((row) => this.#find(row) === undefined);
-    if (gone !== undefined) throw new Failure(`Error: ${UNKNOWN}: Topic ${gone.topic} not found.`);
-    this.#lines.push('Current partition replica assignment', '', '{"version":1,"partitions":[]}', '');
+    if (gone !== undefined)
+      throw new Failure(wrapped(`${UNKNOWN}: The topic '${gone.topic}' does not exist.`));
+    const partitions = this.rows.map((row) => ({ ...row, replicas: this.#find(row)!.replicas }));
+    this.#lines.push(
+      'Current partition replica assignment',
+      '',
+      JSON.stringify({ version: 1, partitions }),
+      '',
+    );
+    this.#lines.push('Save this to use as the --reassignment-json-file option during rollback');
     const rate = this.value('--throttle');
-    if (rate !== undefined) this.#throttle(rate);
+    if (rate !== undefined) {
+      this.#lines.push(
+        'Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.',
+      );
+      this.#throttle(rate);
+      this.#lines.push(`The inter-broker throttle limit was set to ${rate} B/s`);
+    }
     for (const row of this.rows) kafka.reassign(this.#find(row)!, row.replicas);
-    this.#lines.push('Successfully started partition reassignments');
+    this.#lines.push(`Successfully started partition reassignments for ${this.rows.map(nameOf).join()}`);
   }
 
   /** It covers every reassignment in flight, and overwrites the lists before it turns to the brokers. */
@@ -157,38 +202,49 @@ export class ToolCall {
   #onBrokers(ids: number[], change: (configs: Map<string, string>) => void): void {
     const { live, brokers } = this.#kafka;
     for (const id of ids) if (live.includes(id)) change(brokers.get(id)!.configs);
-    if (lacking(ids, live).length > 0) throw new Failure(`Error: ${TIMEOUT}`);
+    if (lacking(ids, live).length > 0) throw new Failure(wrapped(TIMEOUT));
   }
 
   #verify(): void {
     this.#lines.push('Status of partition reassignment:');
-    if (!this.#kafka.partitions.some(isMoving)) this.#clearThrottles();
+    if (this.#kafka.partitions.some(isMoving)) return;
+    this.#lines.push(...this.rows.map((row) => `Reassignment of partition ${nameOf(row)} is completed.`), '');
+    this.#clearThrottles();
   }
 
   #cancel(): void {
     for (const partition of this.rows.map((row) => this.#find(row)))
       if (partition !== undefined && isMoving(partition)) this.#kafka.cancel(partition);
+    this.#lines.push(
+      `Successfully cancelled partition reassignments for: ${this.rows.map(nameOf).join()}`,
+      'None of the specified partition moves are active.',
+    );
     this.#clearThrottles();
   }
 
   #clearThrottles(): void {
     if (this.#args.includes('--preserve-throttles')) return;
+    this.#lines.push(`Clearing broker-level throttles on brokers ${this.#kafka.live.join()}`);
     this.#onBrokers([...this.#kafka.live, ...this.rows.flatMap(({ replicas }) => replicas)], (configs) => {
       for (const key of [LEADER_RATE, FOLLOWER_RATE, LOG_DIR_RATE]) configs.delete(key);
     });
-    const topics = this.rows.map(({ topic }) => this.#kafka.topics.get(topic));
+    this.#lines.push(
+      `Clearing topic-level throttles on topics ${this.rows.map(({ topic }) => topic).join()}`,
+    );
+    const topics = this.rows.map((row) => this.#find(row) && this.#kafka.topics.get(row.topic));
     for (const topic of topics) for (const key of [LEADER_LIST, FOLLOWER_LIST]) topic?.configs.delete(key);
-    if (topics.includes(undefined)) throw new Failure(`Error: ${UNKNOWN}`);
+    if (topics.includes(undefined)) throw new Failure(wrapped(UNKNOWN));
   }
 
   #describeTopics(): void {
     const pattern = this.value('--topic');
-    const topics = [...this.#kafka.topics].filter(([name]) =>
-      new RegExp(`^(?:${pattern ?? '.*'})$`).test(name),
+    const topics = [...this.#kafka.topics].filter(
+      ([name]) => !this.#kafka.hidden.has(name) && new RegExp(`^(?:${pattern ?? '.*'})$`).test(name),
     );
     if (pattern !== undefined && topics.length === 0)
       throw new Failure(
         `Error while executing topic command : Topic '${pattern}' does not exist as expected`,
+        `[2026-01-01 00:00:00,000] ERROR java.lang.IllegalArgumentException: Topic '${pattern}' does not exist as expected${FRAMES}\n`,
       );
     for (const [name, { id, configs, partitions }] of topics) {
       const settings = [...configs].map(([key, value]) => `${key}=${value}`).join();
@@ -208,14 +264,20 @@ export class ToolCall {
   }
 
   #describeBrokers(): void {
-    const lineOf = (key: string, value: string) =>
-      `  ${key}=${value} sensitive=${value === 'null'} synonyms={DYNAMIC_BROKER_CONFIG:${key}=${value}}`;
+    const lineOf = (key: string, value: string, source = 'DYNAMIC_BROKER_CONFIG') =>
+      `  ${key}=${value} sensitive=${value === 'null'} synonyms={${source}:${key}=${value}}`;
     for (const id of this.#kafka.live) {
       this.#lines.push(`Dynamic configs for broker ${id} are:`);
+      if (this.trouble === 'unfenced broker' && id === this.#kafka.live.at(-1))
+        throw new Failure(
+          `Error while executing config command with args '${this.#args.join(' ')}'\njava.util.concurrent.TimeoutException`,
+        );
       for (const [key, value] of this.#kafka.brokers.get(id)!.configs)
         this.#lines.push(lineOf(key, this.hidesRates || key.endsWith('password') ? 'null' : value));
     }
-    this.#lines.push('Default configs for brokers in the cluster are:', lineOf(LEADER_RATE, '7'));
+    this.#lines.push('Default configs for brokers in the cluster are:');
+    for (const [key, value] of this.#kafka.defaults)
+      this.#lines.push(lineOf(key, this.hidesRates ? 'null' : value, 'DYNAMIC_DEFAULT_BROKER_CONFIG'));
   }
 
   #alter(): void {
@@ -225,7 +287,7 @@ export class ToolCall {
     const failed = `Error while executing config command with args '${this.#args.join(' ')}'\n`;
     if (isBroker && !live.includes(Number(name))) throw new Failure(failed + TIMEOUT);
     const configs = (isBroker ? brokers.get(Number(name)) : topics.get(name))?.configs;
-    if (configs === undefined) throw new Failure(failed + UNKNOWN);
+    if (configs === undefined || this.#kafka.hidden.has(name)) throw new Failure(failed + UNKNOWN);
     const added = (this.value('--add-config')?.split(/,(?=[^\]]*(?:\[|$))/) ?? []).map((pair) =>
       pair.split('='),
     );
@@ -239,12 +301,16 @@ export class ToolCall {
       throw new Failure('All sensitive broker config entries must be specified for --alter');
     for (const [key, value] of added) configs.set(key!, value!.replaceAll(/[[\]]/g, ''));
     for (const key of deleted) configs.delete(key);
+    this.#lines.push(`Completed updating config for ${isBroker ? 'broker' : 'topic'} ${name}.`);
   }
 
   #logDirs(): void {
     const wanted = this.value('--topic-list')?.split(',');
     const all = this.#kafka.partitions.filter(({ topic }) => wanted?.includes(topic) ?? true);
-    const brokers = this.#kafka.live.map((broker) => {
+    const asked = this.value('--broker-list')?.split(',').map(Number) ?? this.#kafka.live;
+    if (lacking(asked, this.#kafka.live).length > 0)
+      throw new Failure('ERROR: The given brokers do not exist from --broker-list');
+    const brokers = asked.map((broker) => {
       const { hasFailedDisk } = this.#kafka.brokers.get(broker)!;
       const partitions = all
         .filter(({ replicas }) => replicas.includes(broker) && !hasFailedDisk)
@@ -259,7 +325,7 @@ export class ToolCall {
     });
     this.#lines.push(
       'Querying brokers for log directories information',
-      `Received log directory information from brokers ${this.#kafka.live.join()}`,
+      `Received log directory information from brokers ${asked.join()}`,
       JSON.stringify({ brokers, version: 1 }),
     );
   }
@@ -272,8 +338,18 @@ export class ToolCall {
       partition.leader = preferred;
       return false;
     });
-    for (const { topic, partition } of failed)
-      this.#lines.push(`Error completing leader election (PREFERRED) for partition: ${topic}-${partition}`);
-    if (failed.length > 0) throw new Failure(`${failed.length} replica(s) could not be elected`);
+    for (const row of failed) {
+      const why = this.#find(row)
+        ? 'org.apache.kafka.common.errors.PreferredLeaderNotAvailableException'
+        : `${UNKNOWN}: No such topic as ${row.topic}`;
+      this.#lines.push(`Error completing leader election (PREFERRED) for partition: ${nameOf(row)}: ${why}`);
+    }
+    if (failed.length > 0)
+      throw new Failure(
+        `${failed.length} replica(s) could not be elected\norg.apache.kafka.tools.AdminCommandFailedException: ${failed.length} replica(s) could not be elected`,
+      );
+    this.#lines.push(
+      `Successfully completed leader election (PREFERRED) for partitions ${this.rows.map(nameOf).join(', ')}`,
+    );
   }
 }

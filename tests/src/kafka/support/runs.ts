@@ -31,6 +31,10 @@ export class Operator {
   readonly missing = new Set<string>();
   /** Makes each call of a tool. A test replaces it, to act before or after the call. */
   around: (call: ToolCall) => Result = (call) => call.run();
+  /** The number of calls before each pause. */
+  readonly pauses: number[] = [];
+  /** Called at each pause, before the replicas fetch. */
+  onPause = (): void => {};
   claims: string | null = null;
   #request = '';
   #nowMs = 0;
@@ -82,8 +86,8 @@ export class Operator {
     return this.#run(options).finish();
   }
 
-  cancel() {
-    return this.#run({}).cancel();
+  cancel(options: Options = {}) {
+    return this.#run(options).cancel();
   }
 
   #run({ rollback, ...options }: Options): Run {
@@ -107,6 +111,8 @@ export class Operator {
       clearTimeout() {},
       setTimeout: (callback: () => void, ms: number) => {
         this.#nowMs += ms;
+        this.pauses.push(this.calls.length);
+        this.onPause();
         this.kafka.tick();
         queueMicrotask(callback);
         return {};

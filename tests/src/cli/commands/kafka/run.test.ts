@@ -1,9 +1,19 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { writePlan } from '../../../../../src/kafka/index.ts';
+import { findTools, openWorkspace, writePlan } from '../../../../../src/kafka/index.ts';
 import { windowsCommandLine } from '../../../../../src/kafka/run/tools.ts';
+import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 import { runCli, type CliOptions } from '../../../../support/worlds/cli.ts';
 import { describeText, topic } from '../../../kafka/support/clusters.ts';
 import { on, planOf } from '../../../kafka/support/plans.ts';
@@ -14,6 +24,8 @@ IFS='|'; echo "$(basename "$0")|$*" >>"$HOME/calls"
 case $0$* in
   *--list*) echo 'No partition reassignments found.' ;;
   *kafka-topics*) cat "$HOME/0" ;;
+  *kafka-log-dirs*) cat "$HOME/dirs" ;;
+  *api-versions*) cat "$HOME/apis" ;;
   *--execute*) cp "$HOME/1" "$HOME/0" ;;
   *--election-type*) cp "$HOME/2" "$HOME/0" ;;
 esac
@@ -28,12 +40,20 @@ const calls = () => readFileSync(at('calls'), 'utf8').replaceAll(home, '').split
 beforeEach(() => {
   home = mkdtempSync(join(tmpdir(), 'evenkeel-kafka-'));
   mkdirSync(at('kafka home', 'bin'), { recursive: true });
-  for (const name of ['kafka-topics.sh', 'kafka-reassign-partitions.sh', 'kafka-leader-election'])
+  for (const name of [
+    'kafka-topics.sh',
+    'kafka-reassign-partitions.sh',
+    'kafka-leader-election',
+    'kafka-log-dirs.sh',
+    'kafka-broker-api-versions.sh',
+  ])
     writeFileSync(at('kafka home', 'bin', name), TOOL, { mode: 0o755 });
   [BEFORE, [{ ...AFTER[0]!, leader: 1 }], AFTER].forEach((each, i) =>
     writeFileSync(at(String(i)), describeText(each)),
   );
   writeFileSync(at('calls'), '');
+  writeFileSync(at('dirs'), JSON.stringify({ brokers: [{ broker: 3, logDirs: [{ partitions: [] }] }] }));
+  writeFileSync(at('apis'), [1, 2, 3].map((id) => `k:${id} (id: ${id} rack: null) -> (\n)\n`).join(''));
   const { files } = planOf([...BEFORE, ...topic('u', '1')], { ...on('---'), remove: [3] });
   writePlan(at('plan'), files);
 });
@@ -94,9 +114,63 @@ describe('kafka run', () => {
     ['moves[0].to: a broker is listed twice', edit('plan.json', '"to":[2,1]', '"to":[2,2]')],
     ['batch-001.json differs from step 1', edit('batch-001.json', '[2,1]', '[1,2]')],
     ['is running this plan', () => writeFileSync(at('plan', 'run.lock'), `${process.ppid} ${hostname()}\n`)],
+    ['process 7 on other is running', () => writeFileSync(at('plan', 'run.lock'), '7 other\n')],
+    ['process 8 on other is running', () => writeFileSync(at('plan', 'run.lock'), '8 other renewed\n')],
   ])('calls nothing, and says: %s', async (message, spoil) => {
     spoil();
     expect([(await run()).note, calls()]).toEqual([expect.stringContaining(message), []]);
+  });
+
+  it.each([
+    [['--rollback'], /^the plan is rolled back\ndone: 0/],
+    [['--step', '1'], /^only step 1 was run\ndone: 1/],
+    [['--cancel'], /^no throttle of this plan is left\nfinished batches stay.*\nno partition/],
+  ])('with %j does not sound like a finished plan', async (args, text) => {
+    expect((await run(args)).out).toMatch(text);
+  });
+
+  it('says what it has checked if it cannot ask the log directories', async () => {
+    rmSync(at('kafka home', 'bin', 'kafka-log-dirs.sh'));
+    const { out } = await run();
+    expect(out).toMatch(/^note: broker 3 is not among the replicas of the 1 topic .* were not checked/);
+    expect(out).not.toContain('no replica left');
+  });
+
+  it('takes over the lock of another machine that no longer renews it', async () => {
+    writeFileSync(at('plan', 'run.lock'), '8 other renewed\n');
+    utimesSync(at('plan', 'run.lock'), 0, 0);
+    expect(await run()).toMatchObject({
+      code: 0,
+      note: expect.stringContaining('8 on other has not renewed'),
+    });
+  });
+
+  it('writes no request once its lock has been taken, and leaves that lock', () => {
+    const workspace = openWorkspace(at('plan'), () => {});
+    writeFileSync(at('plan', 'run.lock'), '8 other renewed\n');
+    expect(() => workspace.request('{}')).toThrow('is running this plan');
+    workspace.close();
+    expect(existsSync(at('plan', 'run.lock'))).toBe(true);
+  });
+
+  it('names a tool that hangs after 15 s', async () => {
+    writeFileSync(at('kafka home', 'bin', 'kafka-topics.sh'), '#!/bin/sh\nexec sleep 600\n');
+    const [clock, notes, end] = [new VirtualClock(), [] as string[], new AbortController()];
+    const note = (text: string) => notes.push(text);
+    const tools = findTools({
+      bootstrapServer: 'k:1',
+      kafkaBin: at('kafka home'),
+      env: process.env,
+      clock,
+      note,
+    });
+    const call = tools.run('kafka-topics', ['--describe'], end.signal);
+    await clock.advance(15_000);
+    end.abort();
+    expect([(await call).isOk, notes]).toEqual([
+      false,
+      [expect.stringMatching(/^kafka-topics --describe has not answered .* Check --bootstrap-server/)],
+    ]);
   });
 
   it('names a variable that it cannot read', async () => {
@@ -104,6 +178,63 @@ describe('kafka run', () => {
       code: 2,
       note: expect.stringContaining('THROTTLE=fast is invalid. It must be a size like 50MB'),
     });
+  });
+});
+
+describe('with --bootstrap-server', () => {
+  const kafka = (...args: string[]) =>
+    runCli(['kafka', ...args, '--bootstrap-server', 'k:1', '--command-config', 'c'], {
+      env: { PATH: process.env['PATH']!, HOME: home, KAFKA_BIN: at('kafka home') },
+    });
+
+  it.each([['plan', '--remove', '3'], ['levels']])(
+    '%s asks three tools, and saves what they print',
+    async (...args) => {
+      const { code, out, note } = await kafka(...args, '--out', at('new'));
+      expect([code, note, calls()]).toEqual([
+        0,
+        '',
+        [
+          'kafka-topics.sh|--bootstrap-server|k:1|--describe|--command-config|c',
+          'kafka-broker-api-versions.sh|--bootstrap-server|k:1|--command-config|c',
+          'kafka-log-dirs.sh|--bootstrap-server|k:1|--describe|--command-config|c',
+        ],
+      ]);
+      expect(out).toMatch(
+        args[0] === 'plan' ? /kafka run .* --bootstrap-server k:1 --command-config c\n/ : /^3 .*\b1 +1 +1\b/m,
+      );
+      const read = (...names: string[]) => readFileSync(at(...names), 'utf8');
+      expect(['topics', 'brokers', 'log-dirs'].map((name) => read('new', `kafka-${name}.txt`))).toEqual(
+        ['0', 'apis', 'dirs'].map((name) => read(name)),
+      );
+    },
+  );
+
+  it('a plan does without the sizes, but not without the brokers', async () => {
+    rmSync(at('dirs'));
+    expect(await kafka('plan')).toMatchObject({
+      code: 0,
+      note: expect.stringContaining('kafka-log-dirs failed'),
+    });
+    rmSync(at('apis'));
+    expect(await kafka('plan')).toMatchObject({
+      code: 5,
+      note: expect.stringContaining('kafka-broker-api-versions failed'),
+    });
+  });
+
+  it('a broker that answers with an error gets a note, and no copy', async () => {
+    const text = readFileSync(at('apis'), 'utf8');
+    writeFileSync(
+      at('apis'),
+      `${text}k:4 (id: 4 rack: null) -> ERROR: org.apache.kafka.common.errors.DisconnectException\n`,
+    );
+    writeFileSync(at('0'), describeText(topic('t', '1 1 2 3')));
+    const { notes, changes } = JSON.parse((await kafka('plan', '-o', 'json')).out);
+    expect([notes, changes]).toMatchObject([
+      expect.arrayContaining([expect.objectContaining({ code: 'broker_broken', names: ['4'] })]),
+      { partitions: 0 },
+    ]);
   });
 });
 

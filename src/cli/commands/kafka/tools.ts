@@ -1,0 +1,22 @@
+import type { CliCommand } from '../../framework/command.ts';
+import type { CliEnvironment } from '../../framework/environment.ts';
+
+/** The options that say how to call Kafka's tools. */
+export interface ToolFlags {
+  readonly kafkaBin?: string | undefined;
+  readonly commandConfig?: string | undefined;
+}
+
+export function addToolOptions(command: CliCommand): CliCommand {
+  return command
+    .option('--kafka-bin <dir>', "the directory of Kafka's tools, if they are not on the PATH (KAFKA_BIN)")
+    .option('--command-config <path>', 'properties for the tools, as for TLS or SASL (COMMAND_CONFIG)');
+}
+
+/** The variables of `run.sh` stand in for the options that are not given. */
+export function toolFlagsOf({ kafkaBin, commandConfig }: ToolFlags, { env }: CliEnvironment): ToolFlags {
+  return {
+    kafkaBin: kafkaBin ?? (env['KAFKA_BIN'] || undefined),
+    commandConfig: commandConfig ?? (env['COMMAND_CONFIG'] || undefined),
+  };
+}

@@ -1,0 +1,107 @@
+import { EvenkeelError } from '../../errors.ts';
+import { isSameOrder, nameOf, without, type Note } from '../model.ts';
+import { reversed, type Move } from '../steps.ts';
+import { listed, noteOn } from '../words.ts';
+import { isDown, partitionIn, type Cluster } from './cluster.ts';
+import type { Context } from './context.ts';
+import { MOST_TRIES } from './pace.ts';
+import { causesOf, hasTopic, isCancelled, isRepair, warningsOfCancel, whyNotCancel } from './standing.ts';
+import { tidy } from './tidy.ts';
+
+/** What `--cancel` has done. */
+export interface CancelResult {
+  /** The partitions that were in flight, and that it has seen back on their old replicas. */
+  readonly cancelled: readonly string[];
+  readonly notes: readonly Note[];
+}
+
+/**
+ * Cancels the moves of a plan that are in flight, in either direction. Puts their old order and leaders back, and removes the throttle.
+ * @throws EvenkeelError `conflict` if some stay in flight
+ */
+export async function cancelPlan(context: Context, first: Cluster): Promise<CancelResult> {
+  const { admin, observer, throttles, options, pace, plan, noteOnce } = context;
+  const asked = new Map<string, Move>();
+  const whyNot = (move: Move, cluster: Cluster): string | null =>
+    partitionIn(cluster, move) === undefined
+      ? 'kafka-topics does not show their topic'
+      : whyNotCancel(move, cluster, options);
+
+  /** Returns whether it has called a tool. */
+  async function act(cluster: Cluster): Promise<boolean> {
+    const moving = observer.inFlight(cluster);
+    const safe = moving.filter((move) => whyNot(move, cluster) === null);
+    const orderable = misordered(context, cluster, asked).filter(
+      ({ from }) => !from.some((id) => isDown(cluster, id)),
+    );
+    for (const move of safe) asked.set(nameOf(move), move);
+    if (safe.length > 0) {
+      const repairs = safe.filter((move) => isRepair(move, cluster)).map(nameOf);
+      if (repairs.length > 0)
+        noteOnce(`cancelling repairs, so these partitions will lack a replica: ${listed(repairs)}`);
+      for (const warning of warningsOfCancel(safe, cluster)) noteOnce(warning);
+      await throttles.adopt(
+        moving.filter((move) => partitionIn(cluster, move) !== undefined),
+        cluster,
+      );
+      await admin.cancel(safe);
+    } else if (orderable.length > 0) {
+      noteOnce(
+        `putting back the order of replicas, and so the preferred leaders: ${listed(orderable.map(nameOf))}`,
+      );
+      for (const move of orderable) reordered.add(move);
+      await admin.execute(orderable.map(reversed), {
+        isAdditional: cluster.moving.size > 0,
+        throttleBytes: null,
+      });
+    }
+    return safe.length + orderable.length > 0;
+  }
+
+  const reordered = new Set<Move>();
+  let cluster = first;
+  for (let round = 0; round < MOST_TRIES; round++) {
+    const hasActed = await pace.retried(async (isFirstTry) =>
+      act(isFirstTry ? cluster : (cluster = await observer.look())),
+    );
+    if (!hasActed) break;
+    if (round > 1) await pace.pause(round);
+    cluster = await pace.retried(() => observer.look());
+  }
+  const undone = [
+    ...new Map([...asked, ...[...reordered].map((move) => [nameOf(move), move] as const)]).values(),
+  ].map(reversed);
+  cluster = await tidy(context, cluster, undone);
+  const left = observer.inFlight(cluster);
+  if (left.length > 0) {
+    const causes = causesOf(left, (move) => whyNot(move, cluster) ?? 'Kafka keeps them in flight');
+    throw new EvenkeelError('conflict', `cannot cancel some partitions: ${causes.join('; ')}`, {
+      partitions: left.map(nameOf),
+    });
+  }
+  context.elections.check(undone, cluster);
+  const isBack = (move: Move): boolean => {
+    const replicas = hasTopic(cluster, move.topic, plan) ? partitionIn(cluster, move)?.replicas : undefined;
+    return replicas?.length === move.from.length && without(replicas, move.from).length === 0;
+  };
+  const text =
+    'these partitions have their old replicas in another order, and so perhaps another preferred leader. Run --cancel again once their brokers are up';
+  return {
+    cancelled: [...asked.values()].filter(isBack).map(nameOf),
+    notes: noteOn('not_reordered', text, misordered(context, cluster, asked).map(nameOf)),
+  };
+}
+
+/**
+ * Returns the moves whose partitions are as a cancellation leaves them, and not as they began. An earlier call may have cancelled them.
+ * @param asked the moves that this call has cancelled, in the direction that they had
+ */
+function misordered({ plan }: Context, cluster: Cluster, asked: ReadonlyMap<string, Move>): Move[] {
+  return plan.steps
+    .flatMap(({ moves }) => moves.map((move) => asked.get(nameOf(move)) ?? move))
+    .filter((move) => {
+      if (!hasTopic(cluster, move.topic, plan) || cluster.moving.has(nameOf(move))) return false;
+      const present = partitionIn(cluster, move)?.replicas ?? [];
+      return isCancelled(move, present) && !isSameOrder(present, move.from) && !isSameOrder(present, move.to);
+    });
+}

@@ -1,0 +1,75 @@
+import { EvenkeelError } from '../../errors.ts';
+import { counted } from '../../platform/text/counted.ts';
+import { nameOf } from '../model.ts';
+import type { Move, Steps } from '../steps.ts';
+import { listed } from '../words.ts';
+import type { Admin } from './admin.ts';
+import { isDown, partitionIn, type Cluster } from './cluster.ts';
+import { ToolFailure } from './failures.ts';
+import { standingOf } from './standing.ts';
+
+/** Elections in a row, until a partition is left for the end of the run. */
+const MOST_ELECTIONS = 3;
+
+/** Gives partitions that have arrived their preferred leaders. Only a later look shows whether an election has worked. */
+export class Elections {
+  /** What the tool said when it last ran. */
+  #lastAnswer = '';
+  #actedOn: Cluster | null = null;
+  readonly #admin: Admin;
+  readonly #plan: Steps;
+  readonly #note: (text: string) => void;
+  /** By move: its elections so far. */
+  #unconfirmed = new Map<Move, number>();
+
+  constructor(admin: Admin, plan: Steps, note: (text: string) => void) {
+    this.#admin = admin;
+    this.#plan = plan;
+    this.#note = note;
+  }
+
+  /** The moves that the next look must show. */
+  get unconfirmed(): Move[] {
+    return [...this.#unconfirmed.keys()];
+  }
+
+  /** Whether the preferred leader of a partition at its target could lead, and does not. */
+  #isDue(move: Move, cluster: Cluster): boolean {
+    if (standingOf(move, cluster, this.#plan) !== 'done') return false;
+    const { leader, isr } = partitionIn(cluster, move)!.state!;
+    const preferred = move.to[0]!;
+    return leader !== preferred && isr.includes(preferred) && !isDown(cluster, preferred);
+  }
+
+  /** @throws EvenkeelError `unavailable` if elections have left some of these moves with the wrong leader */
+  check(moves: readonly Move[], cluster: Cluster): void {
+    const failed = moves.filter((move) => this.#isDue(move, cluster)).map(nameOf);
+    if (failed.length === 0 || this.#actedOn === null) return;
+    const message = `the replicas are in place, but kafka-leader-election has had no effect on ${listed(failed)}: ${this.#lastAnswer}`;
+    throw new EvenkeelError('unavailable', message, { partitions: failed });
+  }
+
+  /** Elects for these moves, and again for those whose election has had no effect. Returns whether it has called the tool. */
+  async mend(moves: readonly Move[], cluster: Cluster): Promise<boolean> {
+    // The look on which it last acted is older than that election.
+    const earlier = cluster === this.#actedOn ? this.#unconfirmed : new Map<Move, number>();
+    const tries = new Map([...moves.map((move) => [move, 0] as const), ...this.#unconfirmed]);
+    const due = [...tries].filter(
+      ([move, count]) => !earlier.has(move) && count < MOST_ELECTIONS && this.#isDue(move, cluster),
+    );
+    const failed = due.filter(([, count]) => count > 0).length;
+    this.#unconfirmed = new Map([...earlier, ...due.map(([move, count]) => [move, count + 1] as const)]);
+    if (due.length === 0) return false;
+    this.#actedOn = cluster;
+    if (failed > 0)
+      this.#note(`the election has had no effect on ${counted(failed, 'partition')}: ${this.#lastAnswer}`);
+    this.#note(`electing ${counted(due.length, 'preferred leader')}`);
+    try {
+      this.#lastAnswer = await this.#admin.elect(due.map(([move]) => move));
+    } catch (error) {
+      if (!(error instanceof ToolFailure)) throw error;
+      this.#lastAnswer = error.message;
+    }
+    return true;
+  }
+}

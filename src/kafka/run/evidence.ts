@@ -1,0 +1,130 @@
+import { EvenkeelError } from '../../errors.ts';
+import { counted } from '../../platform/text/counted.ts';
+import type { LogDirs } from '../input/log-dirs.ts';
+import { nameOf, type Note, type Partition } from '../model.ts';
+import type { Steps } from '../steps.ts';
+import { listed } from '../words.ts';
+import { isDown, type Cluster } from './cluster.ts';
+import type { Context } from './context.ts';
+import { ToolFailure } from './failures.ts';
+import { topicOf } from './observer.ts';
+
+/** A broker deletes a replica a moment after the move has ended. */
+const MOST_LOOKS = 4;
+
+type Goal = Pick<Steps, 'removed' | 'demoted'>;
+
+/** The removed and demoted brokers of which the run has seen all replicas, and a note on each of the others. */
+export interface Evidence {
+  readonly emptied: readonly number[];
+  readonly demoted: readonly number[];
+  readonly notes: readonly Note[];
+}
+
+/**
+ * Checks that the removed brokers are empty, and that the demoted ones lead nothing. A listing lacks the topics that its
+ * user may not see, so it also asks the brokers' own log directories.
+ *
+ * @param cluster a look at all topics
+ * @throws EvenkeelError `conflict` if they are not
+ */
+export async function evidenceFor(goal: Goal, cluster: Cluster, context: Context): Promise<Evidence> {
+  checkListing(goal, cluster);
+  const ids = [...goal.removed, ...goal.demoted];
+  if (ids.length === 0) return { emptied: [], demoted: [], notes: [] };
+  const logDirs = await readLogDirs(goal, cluster, context);
+  const doubts = new Map(ids.map((id) => [id, doubtAbout(id, logDirs, cluster)]));
+  const topics = `the ${counted(cluster.topics.size, 'topic')} that kafka-topics shows`;
+  const noteOn = (id: number, seen: string): Note[] => {
+    const doubt = doubts.get(id) ?? null;
+    const detail = `broker ${id} ${seen} ${topics}, but ${doubt}. That proves enough only if the tools' user may describe all topics`;
+    return doubt === null ? [] : [{ code: 'not_confirmed', detail, names: [String(id)] }];
+  };
+  return {
+    emptied: goal.removed.filter((id) => doubts.get(id) === null),
+    demoted: goal.demoted.filter((id) => doubts.get(id) === null),
+    notes: [
+      ...goal.removed.flatMap((id) => noteOn(id, 'is not among the replicas of')),
+      ...goal.demoted.flatMap((id) => noteOn(id, 'leads nothing in')),
+    ],
+  };
+}
+
+function checkListing({ removed, demoted }: Goal, cluster: Cluster): void {
+  const partitions = [...cluster.topics.values()].flatMap((topic) => topic.partitions);
+  const names = (holds: (partition: Partition) => boolean): string[] => partitions.filter(holds).map(nameOf);
+  refuse(
+    [
+      ...removed.flatMap((id) =>
+        keptText(
+          id,
+          names(({ replicas }) => replicas.includes(id)),
+        ),
+      ),
+      ...demoted.flatMap((id) => {
+        const led = names(({ state }) => state?.leader === id);
+        return led.length === 0
+          ? []
+          : [`broker ${id} still leads ${counted(led.length, 'partition')} (${listed(led)})`];
+      }),
+    ],
+    'Describe all topics again, and make a new plan',
+  );
+}
+
+async function readLogDirs(
+  { removed, demoted }: Goal,
+  cluster: Cluster,
+  { admin, pace }: Context,
+): Promise<LogDirs | ToolFailure | null> {
+  const ids = [...removed, ...demoted];
+  // In place of a broker that is down, the others may show that the listing lacks topics.
+  const filter = ids.some((id) => isDown(cluster, id)) ? {} : { brokers: ids };
+  for (let looks = 1; ; looks++) {
+    const logDirs = await admin.logDirs(filter);
+    if (logDirs === null) return null;
+    const kept =
+      logDirs instanceof ToolFailure
+        ? null
+        : removed.flatMap((id) => keptText(id, [...(logDirs.replicas.get(id)?.keys() ?? [])]));
+    if (kept?.length === 0) return logDirs;
+    if (looks === MOST_LOOKS) {
+      const advice =
+        "The broker's log directories have them, though kafka-topics does not show them there. Let the user of --command-config describe all topics, and make a new plan";
+      refuse(kept ?? [], advice);
+      return logDirs;
+    }
+    await pace.pause(looks);
+  }
+}
+
+/** Returns why the broker may have replicas that the listing lacks, or `null`. */
+function doubtAbout(id: number, logDirs: LogDirs | ToolFailure | null, cluster: Cluster): string | null {
+  if (logDirs === null)
+    return 'its log directories were not checked, since kafka-log-dirs is not among the tools';
+  if (logDirs instanceof ToolFailure) return `its log directories were not checked, since ${logDirs.message}`;
+  const own = logDirs.replicas.get(id);
+  const unlisted = [...new Set([...(own ?? logDirs.sizes).keys()].map(topicOf))].filter(
+    (topic) => !cluster.topics.has(topic),
+  );
+  const doubts = [
+    ...(own === undefined
+      ? [
+          `it ${isDown(cluster, id) ? 'is down' : 'has not answered'}, so its log directories were not checked`,
+        ]
+      : []),
+    ...(logDirs.failed.has(id) ? ['one of its log directories has failed, and was not checked'] : []),
+    ...(unlisted.length > 0 ? [`the cluster also has ${listed(unlisted)}`] : []),
+  ];
+  return doubts.length === 0 ? null : doubts.join(', and ');
+}
+
+function keptText(id: number, names: readonly string[]): string[] {
+  if (names.length === 0) return [];
+  return [`do not retire broker ${id}: it still has ${counted(names.length, 'replica')} (${listed(names)})`];
+}
+
+function refuse(problems: readonly string[], advice: string): void {
+  if (problems.length > 0)
+    throw new EvenkeelError('conflict', `the steps have ended, but ${problems.join('; ')}. ${advice}`);
+}

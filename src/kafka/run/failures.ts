@@ -1,0 +1,75 @@
+import { EvenkeelError } from '../../errors.ts';
+
+export interface ToolResult {
+  readonly isOk: boolean;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+const MAX_REASON_CHARS = 300;
+
+export const UNREACHABLE =
+  'Check --bootstrap-server, and whether the port needs TLS or SASL settings in --command-config';
+export const BROKER_SILENT = 'Probably a broker has just died, or cannot be reached from this machine';
+
+/** What the tools' errors usually mean. */
+const CAUSES: readonly (readonly [RegExp, string])[] = [
+  [/SaslAuthentication/, 'Check the user and the password in --command-config'],
+  [/Ssl|SSL/, 'Check the certificates in --command-config'],
+  [
+    /Authorization/,
+    'The user of --command-config must be allowed to describe and alter the cluster and all topics',
+  ],
+  [/NoSuchFile|FileNotFound/, 'Check the path of --command-config, and the paths in that file'],
+  // A client without TLS reads the server's alert as the length of a message.
+  [/OutOfMemory|No resolvable bootstrap/, UNREACHABLE],
+  [
+    /java:? (?:command )?not found|JAVA_HOME|UnsupportedClassVersion/,
+    "Kafka's tools need a recent Java on the PATH, or in JAVA_HOME",
+  ],
+];
+
+/** A tool has failed, or has printed something else than it should. Another try may succeed. */
+export class ToolFailure extends EvenkeelError {
+  constructor(call: string, reason: string) {
+    super('unavailable', `${call} failed: ${reason}`);
+  }
+}
+
+/** For `catch`: turns the failure of a tool into `null`. */
+export function unlessToolFailure(error: unknown): null {
+  if (error instanceof ToolFailure) return null;
+  throw error;
+}
+
+/**
+ * Returns the error of a tool, and its likely cause.
+ * @param hasReached whether the cluster has answered an earlier call
+ */
+export function explained(result: ToolResult, hasReached: boolean): string {
+  const reason = reasonOf(result);
+  const timeout = /Timeout|Timed out/.test(reason) ? (hasReached ? BROKER_SILENT : UNREACHABLE) : undefined;
+  const cause = CAUSES.find(([sign]) => sign.test(reason))?.[1] ?? timeout;
+  return cause === undefined ? reason : `${reason.replace(/\.$/, '')}. ${cause}`;
+}
+
+/** The tools print their errors on either stream, among log lines, JSON and stack traces. */
+export function reasonOf({ stdout, stderr }: ToolResult): string {
+  const lines = `${stdout}\n${stderr}`
+    .split(/\r?\n/)
+    .filter(
+      (line) =>
+        !/^(?:\s*$|\s+at |\s+\.\.\. |\{|SLF4J|\[[^\]]*\] (?:WARN|INFO)|Option --\S+ has been deprecated)/.test(
+          line,
+        ),
+    );
+  const at = lines.findIndex((line) => /^Error|Exception|not a recognized option/.test(line));
+  const first = lines[at];
+  // Some messages are only a heading for the lines below, or only the name of a file.
+  const isHeading = first !== undefined && /(?::|with args '.*'|^Error: \S+)$/.test(first);
+  const reason = first === undefined ? lines.slice(-2) : lines.slice(at, at + (isHeading ? 2 : 1));
+  const text = reason.join(' ').replace(/^Error while executing config command with args '.*?' /, '');
+  return (
+    text.replaceAll(/\b(?:[a-z]+\.){2,}(?=[A-Z])/g, '').slice(0, MAX_REASON_CHARS) || 'it printed no reason'
+  );
+}

@@ -1,0 +1,42 @@
+import { explained, ToolFailure } from './failures.ts';
+import { findTools, type Tool, type ToolOptions } from './tools.ts';
+
+/** The inputs of a plan that Kafka's tools print, and the files in which they are saved. */
+export const TOOL_INPUTS = {
+  topics: { tool: 'kafka-topics', args: ['--describe'], file: 'kafka-topics.txt' },
+  brokers: { tool: 'kafka-broker-api-versions', args: [], file: 'kafka-brokers.txt' },
+  logDirs: { tool: 'kafka-log-dirs', args: ['--describe'], file: 'kafka-log-dirs.txt' },
+} as const satisfies Record<string, { tool: Tool; args: readonly string[]; file: string }>;
+
+export type ToolInput = keyof typeof TOOL_INPUTS;
+
+/**
+ * Asks a cluster for some inputs of a plan. The sizes are optional, so a note says if they are left out.
+ * @throws EvenkeelError `not_found` if a tool is missing, or `unavailable` if it fails
+ */
+export async function askCluster(
+  wanted: readonly ToolInput[],
+  options: ToolOptions,
+): Promise<Map<ToolInput, string>> {
+  const needed = wanted.filter((input) => input !== 'logDirs').map((input) => TOOL_INPUTS[input].tool);
+  const tools = findTools(options, needed);
+  const texts = new Map<ToolInput, string>();
+  for (const input of wanted) {
+    const { tool, args } = TOOL_INPUTS[input];
+    const result = tools.has(tool) ? await tools.run(tool, args) : null;
+    if (result?.isOk === true && result.stdout.trim() !== '') {
+      texts.set(input, result.stdout);
+      continue;
+    }
+    const reason =
+      result === null
+        ? 'it is not among the tools'
+        : result.isOk
+          ? 'it has listed nothing'
+          : explained(result, texts.size > 0);
+    const failure = new ToolFailure(tool, reason);
+    if (input !== 'logDirs') throw failure;
+    options.note(`${failure.message}. So the sizes of partitions and the state of disks are unknown`);
+  }
+  return texts;
+}

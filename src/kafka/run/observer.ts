@@ -1,0 +1,107 @@
+import { ascending, nameOf } from '../model.ts';
+import { reversed, topicsOf, type Move, type Steps } from '../steps.ts';
+import { brokersText, listed } from '../words.ts';
+import type { Admin } from './admin.ts';
+import type { Cluster } from './cluster.ts';
+import { ToolFailure } from './failures.ts';
+import { flightOf } from './standing.ts';
+
+/** A tool may fail in silence. So a topic that is not known to be deleted must be missing this often in a row to count as missing. */
+const LOOKS_TO_MISS = 3;
+
+/** Takes full looks at the cluster, and tells of brokers that go down or come back. */
+export class Observer {
+  /** Whether a reassignment of this plan was in flight when the run last knew. */
+  isInFlight = false;
+  /** Set whenever a broker goes down. */
+  hasLostBroker = false;
+  /** The last full look. */
+  last: Cluster | null = null;
+  readonly #admin: Admin;
+  readonly #note: (text: string) => void;
+  /** By `nameOf` a partition. */
+  readonly #moves: ReadonlyMap<string, Move>;
+  /** The topics of the moves, without those that are known to be deleted. */
+  readonly #topics: Set<string>;
+  /** The brokers of the moves, and all that were live at some look. */
+  readonly #brokers: Set<number>;
+  #emptyLooks = 0;
+  #down: readonly number[] = [];
+  /** By topic: the looks in a row that have lacked it. */
+  readonly #misses = new Map<string, number>();
+
+  constructor(admin: Admin, plan: Steps, note: (text: string) => void) {
+    const moves = plan.steps.flatMap((step) => step.moves);
+    this.#admin = admin;
+    this.#note = note;
+    this.#moves = new Map(moves.map((move) => [nameOf(move), move]));
+    this.#topics = new Set(topicsOf(moves));
+    this.#brokers = new Set(moves.flatMap(({ from, to }) => [...from, ...to]));
+  }
+
+  /**
+   * Reads the cluster. The reassignments come first: a partition that is not in flight then has its final replicas.
+   * @param wanted the topics that matter; default: all
+   * @param justRead the reassignments, if they have been read a moment ago
+   */
+  async look(wanted?: readonly string[], justRead?: Cluster['moving']): Promise<Cluster> {
+    const moving = justRead ?? (await this.#admin.reassignments());
+    this.isInFlight = this.inFlight({ moving }).length > 0;
+    const settings = await this.#admin.brokers();
+    if (settings.brokers !== null) this.#compareBrokers(settings.brokers);
+    const topics = await this.#admin.topics(wanted?.filter((name) => this.#topics.has(name)));
+    this.#emptyLooks = topics.size === 0 ? this.#emptyLooks + 1 : 0;
+    if (this.#emptyLooks > 0 && this.#emptyLooks < LOOKS_TO_MISS)
+      throw new ToolFailure('kafka-topics --describe', 'it lists no topic');
+    const missing = (wanted ?? [...this.#topics]).filter(
+      (name) => this.#topics.has(name) && !topics.has(name),
+    );
+    for (const name of this.#misses.keys()) if (topics.has(name)) this.#misses.delete(name);
+    this.last = { moving, ...settings, topics, ...(await this.#whereAre(missing)) };
+    return this.last;
+  }
+
+  /** Returns the moves of the plan that are in flight, each in the direction that it takes. */
+  inFlight(cluster: Pick<Cluster, 'moving'>): Move[] {
+    return [...cluster.moving.keys()].flatMap((name) => {
+      const move = this.#moves.get(name);
+      const flight = move && flightOf(move, cluster);
+      return flight === 'moving' ? [move!] : flight === 'opposite' ? [reversed(move!)] : [];
+    });
+  }
+
+  #compareBrokers(live: ReadonlyMap<number, unknown>): void {
+    const before = this.#down;
+    for (const id of live.keys()) this.#brokers.add(id);
+    this.#down = ascending(this.#brokers).filter((id) => !live.has(id));
+    const lost = this.#down.filter((id) => !before.includes(id));
+    const back = before.filter((id) => live.has(id));
+    const are = (ids: readonly number[]): string => `${brokersText(ids)} ${ids.length === 1 ? 'is' : 'are'}`;
+    if (lost.length > 0) this.#note(`${are(lost)} down`);
+    if (back.length > 0) this.#note(`${are(back)} up again`);
+    this.hasLostBroker ||= lost.length > 0;
+  }
+
+  /** `kafka-topics` leaves out what its user may not see, but the log directories list it all the same. */
+  async #whereAre(missing: readonly string[]): Promise<Pick<Cluster, 'hidden' | 'unseen'>> {
+    const logDirs = missing.length === 0 ? null : await this.#admin.logDirs({ topics: missing });
+    const stored =
+      logDirs === null || logDirs instanceof ToolFailure
+        ? null
+        : new Set([...logDirs.sizes.keys()].map(topicOf));
+    for (const name of missing) {
+      if (stored?.has(name) === false) this.#topics.delete(name);
+      else this.#misses.set(name, (this.#misses.get(name) ?? 0) + 1);
+    }
+    const unseen = missing.filter((name) => this.#topics.has(name));
+    const fresh = unseen.filter((name) => this.#misses.get(name)! < LOOKS_TO_MISS);
+    if (fresh.length > 0)
+      throw new ToolFailure('kafka-topics --describe', `it does not list ${listed(fresh)}`);
+    return { hidden: new Set(stored === null ? [] : unseen), unseen: new Set(unseen) };
+  }
+}
+
+/** Returns the topic of a partition's name. */
+export function topicOf(name: string): string {
+  return name.slice(0, name.lastIndexOf('-'));
+}

@@ -1,0 +1,54 @@
+import type { Clock } from '../../platform/clock.ts';
+import { ToolFailure } from './failures.ts';
+
+/** Each look starts a Java process, so the pauses of a long batch grow. */
+const PAUSE_MS = { first: 1_000, longest: 10_000 };
+/** Tries in a row. A tool waits a minute for a cluster that does not answer. */
+export const MOST_TRIES = 10;
+
+interface PaceOptions {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly pollMs: number | undefined;
+  readonly noteOnce: (text: string) => void;
+}
+
+/** The waits of a run. Each rejects with the reason of the signal once that aborts. */
+export class Pace {
+  readonly #options: PaceOptions;
+
+  constructor(options: PaceOptions) {
+    this.#options = options;
+  }
+
+  /** Does the work again after the failure of a tool. */
+  async retried<T>(work: (isFirstTry: boolean) => Promise<T>): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await work(tries === 1);
+      } catch (error) {
+        if (!(error instanceof ToolFailure) || tries === MOST_TRIES) throw error;
+        this.#options.noteOnce(`${error.message}. The run tries again`);
+        await this.pause(tries);
+      }
+    }
+  }
+
+  /** @param count the pauses before this one, in the same wait */
+  pause(count: number): Promise<void> {
+    const { clock, signal, pollMs } = this.#options;
+    const ms = pollMs ?? Math.min(PAUSE_MS.first * 2 ** count, PAUSE_MS.longest);
+    signal.throwIfAborted();
+    return new Promise((resolve, reject) => {
+      const abort = (): void => {
+        clock.clearTimeout(timer);
+        reject(signal.reason as Error);
+      };
+      const timer = clock.setTimeout(() => {
+        signal.removeEventListener('abort', abort);
+        resolve();
+      }, ms);
+      signal.addEventListener('abort', abort, { once: true });
+    });
+  }
+}

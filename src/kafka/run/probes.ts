@@ -1,0 +1,96 @@
+import type { LogDirs } from '../input/log-dirs.ts';
+import { ascending, isSameOrder, nameOf, without } from '../model.ts';
+import { topicsOf, type Move } from '../steps.ts';
+import { partitionIn, type Cluster } from './cluster.ts';
+import type { Context } from './context.ts';
+import { ToolFailure } from './failures.ts';
+
+/** What the looks read in turn. Every other one can see the end of the batch. */
+const TURNS = ['moving', 'brokers', 'moving', 'topics', 'moving', 'sizes'] as const;
+
+/** A step that has nothing to do but wait, and the cluster as it should be meanwhile. */
+export interface Waiting {
+  readonly cluster: Cluster;
+  readonly moving: readonly Move[];
+  /** The moves that cannot start yet. */
+  readonly blocked: readonly Move[];
+}
+
+/** Either the step needs a full look, which may begin with `moving`, or it goes on waiting. */
+export type Finding =
+  | { readonly isNews: true; readonly moving?: Cluster['moving'] }
+  | { readonly isNews: false; readonly inFlight?: readonly Move[]; readonly logDirs?: LogDirs | null };
+
+/** Looks that start one tool each, and find out whether a step that waits has to act. */
+export class Probes {
+  readonly #context: Context;
+  readonly #turns: readonly (typeof TURNS)[number][];
+  #count = 0;
+
+  constructor(context: Context) {
+    const { admin } = context;
+    const lacks = {
+      moving: false,
+      topics: false,
+      brokers: !admin.has('kafka-configs'),
+      sizes: !admin.has('kafka-log-dirs'),
+    };
+    this.#context = context;
+    this.#turns = TURNS.filter((turn) => !lacks[turn]);
+  }
+
+  next(waiting: Waiting): Promise<Finding> {
+    const turn = this.#turns[this.#count++ % this.#turns.length];
+    if (turn === 'brokers') return this.#brokers(waiting);
+    if (turn === 'topics') return this.#topics(waiting);
+    return turn === 'sizes' && waiting.moving.length > 0 ? this.#sizes(waiting) : this.#moving(waiting);
+  }
+
+  /** That some moves arrive is news only with the last one. */
+  async #moving({ cluster, moving: own }: Waiting): Promise<Finding> {
+    const moving = await this.#context.admin.reassignments();
+    const targets = new Map(own.map((move) => [nameOf(move), move.to]));
+    const others = (all: Cluster['moving']): string =>
+      JSON.stringify([...all].filter(([name, { target }]) => !isSameOrder(target, targets.get(name) ?? [])));
+    const inFlight = own.filter((move) => moving.has(nameOf(move)));
+    const hasEnded = own.length > 0 && inFlight.length === 0;
+    return hasEnded || others(moving) !== others(cluster.moving)
+      ? { isNews: true, moving }
+      : { isNews: false, inFlight };
+  }
+
+  async #brokers({ cluster, moving }: Waiting): Promise<Finding> {
+    const now = { ...cluster, ...(await this.#context.admin.brokers()) };
+    const { throttles } = this.#context;
+    const textOf = (each: Cluster): string =>
+      JSON.stringify([ascending(each.brokers?.keys() ?? []), throttles.compare(moving, each).foreign]);
+    return { isNews: textOf(now) !== textOf(cluster) || throttles.differs('brokers', moving, now) };
+  }
+
+  async #topics({ cluster, moving, blocked }: Waiting): Promise<Finding> {
+    const { admin, throttles } = this.#context;
+    const moves = [...moving, ...blocked];
+    const now = { ...cluster, topics: await admin.topics(topicsOf(moves)) };
+    const isCalledOff = (move: Move): boolean =>
+      without(move.to, partitionIn(now, move)!.replicas).length > 0;
+    const hasChanged = moves.some((move) => healthOf(move, now) !== healthOf(move, cluster));
+    return { isNews: hasChanged || moving.some(isCalledOff) || throttles.differs('topics', moving, now) };
+  }
+
+  async #sizes({ moving }: Waiting): Promise<Finding> {
+    const logDirs = await this.#context.admin.logDirs({ topics: topicsOf(moving) });
+    if (!(logDirs instanceof ToolFailure)) return { isNews: false, logDirs };
+    this.#context.noteOnce(`${logDirs.message}. The progress lacks the bytes`);
+    return { isNews: false, logDirs: null };
+  }
+}
+
+/** Returns a text that changes with what could hold a move up, and not with its start or its arrival. */
+function healthOf(move: Move, cluster: Cluster): string {
+  const { replicas = [], state } = partitionIn(cluster, move) ?? {};
+  const { id, minInSync } = cluster.topics.get(move.topic) ?? {};
+  const lagging = move.from.filter(
+    (broker) => replicas.includes(broker) && state?.isr.includes(broker) === false,
+  );
+  return JSON.stringify([replicas.length > 0, id, minInSync, state?.leader === null, lagging]);
+}

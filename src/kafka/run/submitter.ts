@@ -1,0 +1,146 @@
+import { EvenkeelError } from '../../errors.ts';
+import { nameOf } from '../model.ts';
+import type { Move, Step } from '../steps.ts';
+import { brokersText, listed } from '../words.ts';
+import type { Cluster } from './cluster.ts';
+import type { Context } from './context.ts';
+import { isRepair, warningsOfCancel } from './standing.ts';
+import type { Throttling } from './throttles.ts';
+
+/** The run stops if it has made the same call this often in a row, and the cluster still needs it. */
+const MOST_CALLS_WITHOUT_EFFECT = 5;
+
+/** Makes the calls that change the cluster for one step: it starts, throttles and cancels moves, and says so. */
+export class Submitter {
+  /** The moves that this run has submitted, or seen in flight. */
+  readonly submitted = new Set<Move>();
+  /** Those of them that Kafka is known to have taken. */
+  readonly started = new Set<Move>();
+  readonly #step: Step;
+  readonly #context: Context;
+  #isAnnounced = false;
+  /** The last call that was to change something, and how often in a row it was made. */
+  #lastCall = { text: '', count: 0 };
+
+  constructor(step: Step, context: Context) {
+    this.#step = step;
+    this.#context = context;
+  }
+
+  /** How often in a row it has made the same call. */
+  get repeats(): number {
+    return this.#lastCall.count;
+  }
+
+  sawInFlight(moves: readonly Move[]): void {
+    for (const move of moves) for (const known of [this.started, this.submitted]) known.add(move);
+  }
+
+  /** Cancels what is in flight in the direction opposite to these moves. */
+  async cancel(moves: readonly Move[], cluster: Cluster): Promise<void> {
+    const { admin, noteOnce } = this.#context;
+    noteOnce(`cancelling what moves the other way: ${listed(moves.map(nameOf))}`);
+    for (const warning of warningsOfCancel(moves, cluster)) noteOnce(warning);
+    await this.#call('kafka-reassign-partitions --cancel', moves.map(nameOf), () => admin.cancel(moves));
+  }
+
+  /**
+   * Starts the pending moves, and brings the throttle of all up to date.
+   * @returns `false` if it has only changed settings. No copy starts before a look has shown them
+   */
+  async start(pending: readonly Move[], moving: readonly Move[], cluster: Cluster): Promise<boolean> {
+    const { admin, observer, throttles } = this.#context;
+    const moves = [...moving, ...pending];
+    if (moves.length === 0) return true;
+    if (!this.#isAnnounced) await throttles.adopt(moving, cluster);
+    const throttling = throttles.compare(moves, cluster);
+    this.#announce(pending, moving, throttling, cluster);
+    const { changes, byExecute, bytes } = throttling;
+    const settings = changes.map(({ type, name, key }) => `${key} of ${type.slice(0, -1)} ${name}`);
+    if (changes.length > 0 && byExecute === null) {
+      await this.#call('kafka-configs --alter', settings, () => throttles.alter(changes));
+      return false;
+    }
+    const withThrottle = byExecute !== null && changes.length > 0;
+    if (!withThrottle && pending.length === 0) {
+      this.#lastCall = { text: '', count: 0 };
+      return true;
+    }
+    for (const move of pending) this.submitted.add(move);
+    observer.isInFlight = true;
+    const how = { isAdditional: cluster.moving.size > 0, throttleBytes: withThrottle ? bytes : null };
+    const execute = (): Promise<boolean> =>
+      throttles.make(withThrottle ? byExecute : [], () => admin.execute(withThrottle ? moves : pending, how));
+    const isTaken = await this.#call(
+      'kafka-reassign-partitions --execute',
+      pending.length > 0 ? pending.map(nameOf) : settings,
+      execute,
+    );
+    if (isTaken) for (const move of pending) this.started.add(move);
+    // A copy in flight must not wait long for a throttle that the call has not set.
+    return pending.length > 0;
+  }
+
+  #announce(
+    pending: readonly Move[],
+    moving: readonly Move[],
+    throttling: Throttling,
+    cluster: Cluster,
+  ): void {
+    const context = this.#context;
+    const { bytes: throttleBytes, foreign, isDefault, changes, slowRepairs } = throttling;
+    const moves = [...moving, ...pending];
+    const repairs = moves.filter((move) => isRepair(move, cluster));
+    if (!this.#isAnnounced) {
+      const counts = { partitions: moves.length, repairs: repairs.length };
+      context.tell({
+        type: 'step',
+        step: this.#step,
+        isRejoined: pending.length === 0,
+        ...counts,
+        throttleBytes,
+      });
+    } else if (pending.length === 0) {
+      const lacking = changes
+        .filter(({ values }) => values.length > 0)
+        .map(({ type, name }) => `${type.slice(0, -1)} ${name}`);
+      const prefix = `step ${this.#step.name}:`;
+      if (lacking.length > 0)
+        context.noteOnce(
+          `${prefix} the throttle is missing or has changed on ${listed([...new Set(lacking)])}, so the run sets it`,
+        );
+      if (changes.length > 0 && repairs.length > 0)
+        context.noteOnce(
+          `${prefix} these partitions lack a replica now, so they are copied without a throttle: ${listed(repairs.map(nameOf))}`,
+        );
+    }
+    this.#isAnnounced = true;
+    context.hasBegun = true;
+    if (foreign.length > 0)
+      context.noteOnce(
+        `somebody else has set a replication throttle on ${brokersText(foreign)}. That rate stays in force there`,
+      );
+    if (slowRepairs.length > 0)
+      context.noteOnce(
+        `somebody else's list of throttled replicas still slows these repairs down: ${listed(slowRepairs.map(nameOf))}`,
+      );
+    if (isDefault) {
+      context.noteOnce(
+        'the cluster has a default replication throttle for all brokers. It applies in place of --throttle',
+      );
+    }
+  }
+
+  /** Makes a call that changes these things. An exit code does not show that, so it counts how often the same call was needed. */
+  async #call<T>(tool: string, things: readonly string[], call: () => Promise<T>): Promise<T> {
+    const text = [tool, ...things].join();
+    const count = text === this.#lastCall.text ? this.#lastCall.count : 0;
+    const problem = `${tool} reports no error, but has had no effect on ${listed(things)}`;
+    if (count === MOST_CALLS_WITHOUT_EFFECT)
+      throw new EvenkeelError('unavailable', `${problem}, in ${count} tries`);
+    if (count > 0) this.#context.noteOnce(`${problem}. The run tries again`);
+    const result = await call();
+    this.#lastCall = { text, count: count + 1 };
+    return result;
+  }
+}
