@@ -204,6 +204,8 @@ it('every command of the CLI is denied to the role below its own, and names the 
   }
   const below: Record<string, string> = { operate: 'view', admin: 'operate' };
   const files = { 'cluster.json': read('examples/lopsided.json'), 'resources.yaml': 'resources: []' };
+  // An import needs an empty cluster.
+  await cluster.admin.call('resource.delete', { name: 'jobs' });
   // Some commands look up what their example names before they write.
   const rows = {
     brokers: [importedBroker('b2')],
