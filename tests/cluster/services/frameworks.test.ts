@@ -7,6 +7,14 @@ import { WebSocket } from 'ws';
 import { until } from '../../support/processes/cluster.ts';
 import { EXAMPLES, startExampleService } from '../../support/processes/example-service.ts';
 
+/** The provider expects a browser's socket, on which an error without a listener ends nothing. */
+class BrowserSocket extends WebSocket {
+  constructor(url: string) {
+    super(url);
+    this.on('error', () => {});
+  }
+}
+
 const KEYS = Array.from({ length: 12 }, (_, n) => `key-${n}`);
 
 it.each(['express', 'fastify', 'yjs'])('the %s service has at most 15 lines of plumbing', (name) => {
@@ -66,7 +74,7 @@ it('the Yjs service keeps every acknowledged edit through a join, a deploy and k
     const url = `ws://${service.host}/${name}`;
     const websocketProvider = new HocuspocusProviderWebsocket({
       url,
-      WebSocketPolyfill: WebSocket,
+      WebSocketPolyfill: BrowserSocket,
       delay: 50,
       minDelay: 50,
       maxDelay: 200,
