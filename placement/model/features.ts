@@ -117,6 +117,11 @@ export const FEATURES = {
     enables: 'fleets that cost little CPU at rest',
     changes: 'no entry; a member passes many heartbeats to the Raft leader in one call',
   },
+  longLeases: {
+    since: 5,
+    enables: 'longer leases while the Raft leader lacks CPU',
+    changes: "`longLeasesUntilMs` of a snapshot's header, and the entry that raises it",
+  },
   containment: {
     since: 5,
     enables: 'parked shards, trials of releases, and failures that count against nobody',

@@ -39,7 +39,7 @@ import { approveLayout, discardLayout, layoutPart, rebalance } from './layout.ts
 import { setMeasures } from './measures.ts';
 import { done, type Outcome, type Sliced } from './outcome.ts';
 import { placement } from './placement.ts';
-import { setPolicy, cancelMoves, setPause, raiseVersion } from './settings.ts';
+import { allowLongLeases, setPolicy, cancelMoves, setPause, raiseVersion } from './settings.ts';
 import { renameResource } from './rename.ts';
 import { abandonShard, changeResources } from './resource.ts';
 import { confirm, report, setCondition } from './report.ts';
@@ -215,6 +215,7 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'rebalance':
     case 'noteGroup':
     case 'raiseVersion':
+    case 'allowLongLeases':
     case 'setDrain':
     case 'setMode':
     case 'overrideBroker':
@@ -349,6 +350,8 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return noteGroup(state);
     case 'raiseVersion':
       return raiseVersion(state, command);
+    case 'allowLongLeases':
+      return allowLongLeases(state, command);
     case 'setPause':
       return setPause(state, command);
     case 'cancelMoves':

@@ -28,6 +28,11 @@ export function raiseVersion(state: ClusterState, { to }: CommandOf<'raiseVersio
   return done({ version: state.clusterVersion });
 }
 
+export function allowLongLeases(state: ClusterState, { untilMs }: CommandOf<'allowLongLeases'>): Outcome {
+  state.allowLongLeases(untilMs);
+  return done({});
+}
+
 /** Begins, prolongs or ends the pause of a broker or resource. */
 export function setPause(state: ClusterState, command: CommandOf<'setPause'>): Outcome {
   return setStops(state, command, withPause(state.stops, command, state.timeMs));

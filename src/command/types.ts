@@ -243,6 +243,8 @@ const SINGLE_COMMANDS = {
   noteGroup: { event: { type: 'oneOf', of: GROUP_EVENTS }, member: { type: 'id' }, term: counter },
   /** Every member has stated that it speaks this cluster version. */
   raiseVersion: { to: counter },
+  /** Lets the Raft leader grant leases that are longer than usual, and end before this cluster time. It never falls. */
+  allowLongLeases: since(versionOf('longLeases'), { untilMs: counter }),
   setPause: pauseFields,
   cancelMoves: { ...scopeFields, scope: { type: 'oneOf', of: ['all', 'broker', 'resource'] } },
   report: {

@@ -132,6 +132,7 @@ export function commandProblem(command: Command): Problem | null {
     case 'rebalance':
     case 'noteGroup':
     case 'raiseVersion':
+    case 'allowLongLeases':
     case 'setDrain':
     case 'endModes':
     case 'setCondition':

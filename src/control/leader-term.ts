@@ -7,6 +7,7 @@ import { sleep, within } from '../platform/waits.ts';
 import { Batcher } from './brokers/batcher.ts';
 import { CutOvers } from './brokers/cut-over.ts';
 import { leasedUntil, Liveness } from './brokers/liveness.ts';
+import { leaseAt, type Lease } from './brokers/long-leases.ts';
 import { OwnerReports } from './brokers/owner-reports.ts';
 import { Returns } from './brokers/returns.ts';
 import { UnservedShards } from './brokers/unserved-shards.ts';
@@ -77,7 +78,7 @@ export class LeaderTerm {
     this.term = term;
     this.liveness = new Liveness(clock, timings);
     this.#batcher = new Batcher({ clock, state: node.state, propose: (command) => this.propose(command) });
-    this.#restartLoops = new RestartLoops(timings);
+    this.#restartLoops = new RestartLoops(node.state, timings);
     this.recovery = new Recovery(node.state);
     this.refusedBrokers = new RefusedBrokers(node.state, () => this.nowMs());
     this.lostConnections = new LostConnections(
@@ -130,6 +131,11 @@ export class LeaderTerm {
   /** Cluster time in whole ms, as rows store it. */
   nowMs(): number {
     return Math.floor(this.#options.node.clusterTimeMs());
+  }
+
+  /** The lease that a heartbeat gets now, and when the next one is due. */
+  lease(): Lease {
+    return leaseAt(this.nowMs(), this.#options.timings, this.#options.node.state);
   }
 
   start(): void {
@@ -273,7 +279,7 @@ export class LeaderTerm {
   #reportsAt(nowMs: number): Reports {
     const { node, timings } = this.#options;
     const { state } = node;
-    const leasedUntilMs = leasedUntil(state.brokers.values(), nowMs, timings);
+    const leasedUntilMs = leasedUntil(state, nowMs, timings);
     const nonExclusive = new Set(
       [...leasedUntilMs.keys()].filter((id) => this.liveness.understandsNonExclusive(id)),
     );

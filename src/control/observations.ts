@@ -1,7 +1,6 @@
 import { isServing, type Observations } from '../../placement/model/index.ts';
 import type { ParamsOf } from '../node/index.ts';
 import { assignmentWithId, type BrokerRow, type StateView } from '../state/index.ts';
-import type { BrokerTimings } from './brokers/timings.ts';
 import type { Unserved } from './brokers/unserved-shards.ts';
 import type { LeaderTerm } from './leader-term.ts';
 
@@ -18,7 +17,6 @@ type Report = Observations['reports'][number];
 export function observe(
   leaderTerm: LeaderTerm,
   state: StateView,
-  timings: BrokerTimings,
   { shard }: ParamsOf<'shard.observations'>,
 ): Observations {
   const nowMs = leaderTerm.nowMs();
@@ -34,7 +32,7 @@ export function observe(
   }
   const { unserved } = leaderTerm;
   const waits = waitsOf(shard === undefined ? unserved.list() : [unserved.get(shard) ?? []].flat(), nowMs);
-  return { nowMs, absent: owners.flatMap((owner) => absenceOf(leaderTerm, owner, timings)), reports, waits };
+  return { nowMs, absent: owners.flatMap((owner) => absenceOf(leaderTerm, owner)), reports, waits };
 }
 
 /** Shards that are opening come first, because their time decides their condition. */
@@ -50,11 +48,13 @@ function waitsOf(unserved: Iterable<Unserved>, nowMs: number): [string, number][
   return [...opening, ...others].slice(0, MAX_WAITS);
 }
 
-function absenceOf({ liveness }: LeaderTerm, row: BrokerRow, timings: BrokerTimings): Observations['absent'] {
+function absenceOf(leaderTerm: LeaderTerm, row: BrokerRow): Observations['absent'] {
+  const { liveness } = leaderTerm;
   if (row.imported || liveness.sessionLives(row)) return [];
   const forMs = Math.round(liveness.silentForMs(row.id, row.incarnation));
-  if (forMs < MISSED_BEAT * timings.heartbeatMs) return [];
-  return [{ broker: row.id, presence: forMs > timings.leaseMs ? 'silent' : 'disconnected', forMs }];
+  const { heartbeatMs, leaseMs } = leaderTerm.lease();
+  if (forMs < MISSED_BEAT * heartbeatMs) return [];
+  return [{ broker: row.id, presence: forMs > leaseMs ? 'silent' : 'disconnected', forMs }];
 }
 
 function reportOf(

@@ -52,7 +52,7 @@ export function serveOperators(
   node.serve('move.cancel', async (params) => cancelMove(leaderTerm(), state, params));
   node.serve('move.cancelAll', async (params) => cancelAll(leaderTerm(), state, params));
   node.serve('shard.explain', async ({ shard }) => explain(leaderTerm(), state, shard));
-  node.serve('shard.observations', async (params) => observe(leaderTerm(), state, timings, params));
+  node.serve('shard.observations', async (params) => observe(leaderTerm(), state, params));
   node.serve('broker.contacts', async () => brokerContacts(leaderTerm(), state));
   node.serve('broker.evict', async ({ broker, force, request, by }) => {
     const { revision, value } = await leaderTerm().evict(
@@ -71,10 +71,11 @@ export function serveOperators(
 }
 
 function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimings): Concerns {
+  const { leaseMs } = leaderTerm.lease();
   const unheard = [...state.brokers.values()].flatMap(({ id, incarnation, lifecycle, imported }) => {
     const serves = (lifecycle === 'live' || lifecycle === 'draining') && !imported;
     const forMs = serves ? leaderTerm.liveness.silentForMs(id, incarnation) : 0;
-    return forMs > timings.leaseMs ? [{ broker: id, forMs }] : [];
+    return forMs > leaseMs ? [{ broker: id, forMs }] : [];
   });
   const { spared } = leaderTerm.unresponsive;
   const { plan, layout } = leaderTerm.passes.last ?? {};
@@ -89,7 +90,7 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     blocked: blocked(leaderTerm),
     stuck: stuck(leaderTerm, state),
     unheard,
-    downAfterMs: silenceUntilFreeMs(timings),
+    downAfterMs: leaderTerm.liveness.patience * silenceUntilFreeMs(timings),
   };
 }
 

@@ -95,6 +95,7 @@ export interface HeartbeatParams extends SessionParams {
 export interface HeartbeatAnswer {
   readonly lifecycle: Lifecycle;
   readonly leaseMs: number;
+  readonly heartbeatMs?: number;
   readonly term: number;
   readonly loadReportMs?: number;
   readonly leaseFromRevision?: number;

@@ -55,7 +55,10 @@ export class CpuWatch {
     const isShort = latePart >= (wasShort ? LATE_PART.ends : LATE_PART.begins);
     this.#status = { latePart, isShort };
     if (isShort && !wasShort)
-      this.#logger.warn({}, 'this node lacks CPU: while it leads, placement slows down so that leases hold');
+      this.#logger.warn(
+        {},
+        'this node lacks CPU: while it leads, leases are longer, and placement and failovers are slower',
+      );
     if (wasShort && !isShort) this.#logger.info({}, 'this node has enough CPU again');
   }
 }

@@ -230,6 +230,8 @@ export interface BrokerAnswers {
   readonly heartbeat: {
     readonly lifecycle: Lifecycle;
     readonly leaseMs: number;
+    /** While leases are longer than usual: how seldom heartbeats may come, ms. Absent: as `register` said. */
+    readonly heartbeatMs?: number;
     readonly term: number;
     /** How often to report loads and sizes, ms. Absent: this cluster takes none. */
     readonly loadReportMs?: number;

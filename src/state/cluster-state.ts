@@ -144,6 +144,9 @@ export class ClusterState implements StateView {
   get clusterVersion(): number {
     return this.#header.clusterVersion;
   }
+  get longLeasesUntilMs(): number {
+    return this.#header.longLeasesUntilMs;
+  }
   get hashAt(): { readonly index: number; readonly hash: string } {
     return this.#header.hashAt;
   }
@@ -338,6 +341,10 @@ export class ClusterState implements StateView {
   setClusterVersion(version: number): void {
     this.#header.clusterVersion = version;
     this.#slots = null;
+  }
+
+  allowLongLeases(untilMs: number): void {
+    this.#header.longLeasesUntilMs = Math.max(this.longLeasesUntilMs, untilMs);
   }
 
   noteOrigin(known: Origin): void {

@@ -31,6 +31,7 @@ export interface Header {
   readonly incarnationFloor: number;
   readonly origin: Origin;
   readonly clusterVersion: number;
+  readonly longLeasesUntilMs: number;
   readonly hashAt: { readonly index: number; readonly hash: string };
 }
 
@@ -48,6 +49,7 @@ export const EMPTY_HEADER: Header = {
   incarnationFloor: 0,
   origin: {},
   clusterVersion: FIRST_CLUSTER_VERSION,
+  longLeasesUntilMs: 0,
   hashAt: { index: 0, hash: '0000000000000000' },
 };
 

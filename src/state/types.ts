@@ -312,6 +312,8 @@ export interface StateView {
   readonly origin: Origin;
   /** Every member speaks this version, and the log has nothing of a higher one. It never falls. */
   readonly clusterVersion: number;
+  /** Until this cluster time, a broker may serve on a lease that is longer than usual. 0 if none was ever allowed. */
+  readonly longLeasesUntilMs: number;
   /** The size of all rows in MessagePack. A snapshot has at most this size. Equal on all members at equal `appliedIndex`. */
   readonly bytes: number;
   /** Imports that are not committed yet, the oldest first. */

@@ -56,6 +56,7 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   discardLayout: ({ state }) => [{ event: 'layout_discarded', detail: ['layout', state.layout?.id ?? 0] }],
   rebalance: () => [{ event: 'rebalance' }],
   noteGroup: ({ command: { event, member, term } }) => [{ event, detail: ['member', member, term] }],
+  allowLongLeases: null,
   raiseVersion: ({ command }) => [
     { event: 'version_raised', detail: ['fields', 'version', '', String(command.to)] },
   ],

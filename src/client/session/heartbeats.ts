@@ -3,7 +3,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { BrokerAnswers } from '../../protocol/index.ts';
-import type { BrokerConnection } from './broker-connection.ts';
+import { REQUEST_TIMEOUT_MS, type BrokerConnection } from './broker-connection.ts';
 import type { Lease } from './lease.ts';
 
 /** With this many heartbeats unanswered on a connection, the client sends no more on it. */
@@ -37,6 +37,8 @@ export class Heartbeats {
   readonly #options: HeartbeatOptions;
   #unanswered = 0;
   #renewedAtMs: number;
+  /** Of the latest answer. Nodes that lack CPU grant longer leases, and ask for fewer heartbeats. */
+  #pace: { readonly leaseMs: number; readonly heartbeatMs: number };
   /** `null` until the first answer. Until then the time of `register` counts, which an election can also make long. */
   #slowestMs: number | null = null;
   /** Set while answers renew no lease, because the view may have shards that the broker has lost. */
@@ -48,6 +50,7 @@ export class Heartbeats {
     this.#options = options;
     this.#timer = new ResettableTimer(options.clock);
     this.#renewedAtMs = options.clock.now();
+    this.#pace = options.registered;
   }
 
   start(): void {
@@ -67,7 +70,8 @@ export class Heartbeats {
 
   #beat(): void {
     const { clock, connection, lease, registered, lags, onAnswer, onUseless } = this.#options;
-    const { incarnation, heartbeatMs, leaseMs, marginMs } = registered;
+    const { incarnation, marginMs } = registered;
+    const { heartbeatMs, leaseMs } = this.#pace;
     this.#timer.set(() => this.#beat(), heartbeatMs);
     // Change to another node if this one is silent, or has brought no renewal for a whole lease.
     const nowMs = clock.now();
@@ -84,6 +88,9 @@ export class Heartbeats {
       if (!this.#timer.isSet) return;
       this.#unanswered--;
       this.#slowestMs = Math.max(clock.now() - nowMs, DECAY * (this.#slowestMs ?? 0));
+      this.#pace = { leaseMs: answer.leaseMs, heartbeatMs: answer.heartbeatMs ?? registered.heartbeatMs };
+      if (this.#pace.heartbeatMs < heartbeatMs)
+        this.#timer.set(() => this.#beat(), Math.max(0, nowMs + this.#pace.heartbeatMs - clock.now()));
       // Nobody is declared down while its lease runs.
       const from = lease.isValid() ? 0 : (answer.leaseFromRevision ?? 0);
       this.#awaitedRevision = lags(from) ? from : null;
@@ -103,7 +110,11 @@ export class Heartbeats {
     // The two callbacks are separate, so that an error thrown by a handler does not count as a refusal.
     unawaited(
       connection
-        .request('heartbeat', { incarnation, ...this.#options.fields() }, leaseMs)
+        .request(
+          'heartbeat',
+          { incarnation, ...this.#options.fields() },
+          Math.max(leaseMs, REQUEST_TIMEOUT_MS),
+        )
         .then(answered, refused),
     );
   }

@@ -2,7 +2,8 @@ import type { Broker } from '../../../placement/model/index.ts';
 import { keepsRecords } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { SessionParams, SessionRef } from '../../node/index.ts';
-import type { BrokerRow } from '../../state/index.ts';
+import type { BrokerRow, StateView } from '../../state/index.ts';
+import { freeAtMs, LONG_LEASE_FACTOR, longestSilenceUntilFreeMs } from './long-leases.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 
 export function isOlderSession(a: SessionRef, b: SessionRef): boolean {
@@ -30,8 +31,6 @@ const IMPORTED_START_MS = 60_000;
 
 /** A tick that is later than this many intervals means that our own event loop stalled. */
 const STALL_TICKS = 2;
-/** While the leader lacks CPU, it waits this many times as long for a broker, whose messages may be in the nodes' own queues. */
-const PATIENCE_WITHOUT_CPU = 4;
 
 /**
  * Tracks when the leader last heard each broker. It lives in the leader's memory, so a new leader counts every
@@ -61,10 +60,10 @@ export class Liveness {
     return this.#patience;
   }
 
-  /** Call this every `tickMs`. */
-  tick({ lacksCpu = false } = {}): void {
+  /** Call this every `tickMs`. While the nodes are slow, a broker's messages may be in their own queues. */
+  tick({ areNodesSlow = false } = {}): void {
     this.#awakeMs = this.#awakeNowMs();
-    this.#patience = lacksCpu ? PATIENCE_WITHOUT_CPU : 1;
+    this.#patience = areNodesSlow ? LONG_LEASE_FACTOR : 1;
     this.#tickedAtMs = this.#clock.now();
   }
 
@@ -129,11 +128,12 @@ export class Liveness {
   isSilent(row: Pick<BrokerRow, 'id' | 'incarnation' | 'imported'> & Pick<Broker, 'labels'>): boolean {
     const contact = this.#contact(row.id, row.incarnation);
     const enoughMs = silenceUntilFreeMs(this.#timings);
+    const returnMs = longestSilenceUntilFreeMs(this.#timings) + enoughMs;
     const limitMs = !row.imported
       ? enoughMs
       : keepsRecords(row)
-        ? Math.max(IMPORTED_START_MS, enoughMs)
-        : 2 * enoughMs;
+        ? Math.max(IMPORTED_START_MS, returnMs)
+        : returnMs;
     return this.#awakeNowMs() - contact.heardAwakeMs >= limitMs;
   }
 
@@ -188,7 +188,7 @@ export class Liveness {
   #reliedOnUntilMs({ session, earlierLeaseEndsMs }: Contact): number {
     return session?.nonExclusive === true
       ? earlierLeaseEndsMs
-      : this.#clock.now() + silenceUntilFreeMs(this.#timings);
+      : this.#clock.now() + longestSilenceUntilFreeMs(this.#timings);
   }
 
   #awakeNowMs(): number {
@@ -223,24 +223,28 @@ export class Liveness {
  * @returns cluster time in ms by broker id, without brokers whose time has passed
  */
 export function leasedUntil(
-  brokers: Iterable<BrokerRow>,
+  state: Pick<StateView, 'brokers' | 'longLeasesUntilMs'>,
   nowMs: number,
   timings: BrokerTimings,
 ): Map<string, number> {
   const until = new Map<string, number>();
-  for (const row of brokers) {
-    const untilMs = leaseEndMs(row, timings);
+  for (const row of state.brokers.values()) {
+    const untilMs = leaseEndMs(row, timings, state);
     if (!row.imported && untilMs > nowMs) until.set(row.id, untilMs);
   }
   return until;
 }
 
 /** The time of `leasedUntil` for one broker, even if it has passed. */
-export function leaseEndMs(row: BrokerRow, timings: BrokerTimings): number {
+export function leaseEndMs(
+  row: BrokerRow,
+  timings: BrokerTimings,
+  state: Pick<StateView, 'longLeasesUntilMs'>,
+): number {
   const gone = row.lifecycle === 'down' || row.lifecycle === 'left';
   // A process ends only its own lease: the one that it replaced may still have one.
   if (gone && row.shutdown !== 'stopped')
-    return (row.downSinceMs ?? row.registeredAtMs) + silenceUntilFreeMs(timings);
+    return freeAtMs(row.downSinceMs ?? row.registeredAtMs, timings, state);
   const { earlierHeardAtMs = row.registeredAtMs } = row;
-  return earlierHeardAtMs === 0 ? 0 : earlierHeardAtMs + silenceUntilFreeMs(timings);
+  return earlierHeardAtMs === 0 ? 0 : freeAtMs(earlierHeardAtMs, timings, state);
 }

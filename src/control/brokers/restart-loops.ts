@@ -15,12 +15,14 @@ interface Unserved {
  * But only the lease of the last process that could serve a shard need end before another copy leads it.
  */
 export class RestartLoops {
+  readonly #state: Pick<StateView, 'longLeasesUntilMs'>;
   readonly #timings: BrokerTimings;
   readonly #shards = new Map<string, Unserved>();
   /** The broker row that the entry under way has replaced by a new incarnation. */
   #replaced: { readonly row: BrokerRow; readonly revision: number } | null = null;
 
-  constructor(timings: BrokerTimings) {
+  constructor(state: Pick<StateView, 'longLeasesUntilMs'>, timings: BrokerTimings) {
+    this.#state = state;
     this.#timings = timings;
   }
 
@@ -56,7 +58,7 @@ export class RestartLoops {
   /** Whether a new process came before the shards of the last one were free to go, however that one ended. */
   #isRestart(previous: BrokerRow, broker: BrokerRow): boolean {
     if (previous.imported || previous.incarnation >= broker.incarnation) return false;
-    return isServing(previous) || leaseEndMs(previous, this.#timings) > broker.registeredAtMs;
+    return isServing(previous) || leaseEndMs(previous, this.#timings, this.#state) > broker.registeredAtMs;
   }
 
   #noteRow(row: AssignmentRow, previous: AssignmentRow | null): void {
@@ -71,7 +73,7 @@ export class RestartLoops {
   #leaseBefore({ leader, revision }: AssignmentRow): number | null {
     const replaced = this.#replaced;
     if (replaced?.row.id !== leader || replaced.revision !== revision) return null;
-    return leaseEndMs(replaced.row, this.#timings);
+    return leaseEndMs(replaced.row, this.#timings, this.#state);
   }
 }
 

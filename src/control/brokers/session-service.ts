@@ -13,7 +13,8 @@ import type {
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
 import { takeCrashedPredecessor } from './crashes.ts';
-import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
+import { longestSilenceUntilFreeMs } from './long-leases.ts';
+import type { BrokerTimings } from './timings.ts';
 import { awaitedBrokers, evictionProblem, keepsRecords, knowsDisks } from '../../command/index.ts';
 
 /** `error.data` for a connection that a newer one of the same registration has replaced. */
@@ -40,7 +41,7 @@ export async function register(
   const { broker } = params;
   const { restore } = state.origin;
   // Nobody is registered, so nobody gets a lease or a shard while a lease of the replaced cluster can run.
-  if (restore !== undefined && leaderTerm.nowMs() < restore.atMs + silenceUntilFreeMs(timings))
+  if (restore !== undefined && leaderTerm.nowMs() < restore.atMs + longestSilenceUntilFreeMs(timings))
     throw new EvenkeelError(
       'unavailable',
       'the cluster was just restored, and waits until old leases have ended; retry',
@@ -49,7 +50,7 @@ export async function register(
     throw new EvenkeelError('must_register', 'the cluster was restored; register without an incarnation');
   if (breakOf(state, params) !== null) await refuseUnknown(leaderTerm, state, params);
   if (params.incarnation !== null) {
-    if (isRevival(state, params)) await revive(leaderTerm, state, timings, params);
+    if (isRevival(state, params)) await revive(leaderTerm, state, params);
     const row = currentRow(state, broker.id, params.incarnation);
     return openSession(leaderTerm, { row, params }, timings, state);
   }
@@ -110,16 +111,11 @@ function isRevival(state: StateView, { broker, incarnation, revivable }: Registe
   );
 }
 
-async function revive(
-  leaderTerm: LeaderTerm,
-  state: StateView,
-  timings: BrokerTimings,
-  params: RegisterParams,
-): Promise<void> {
+async function revive(leaderTerm: LeaderTerm, state: StateView, params: RegisterParams): Promise<void> {
   const row = state.brokers.get(params.broker.id)!;
   const { id: broker, incarnation } = row;
   const nowMs = leaderTerm.nowMs();
-  leaderTerm.returns.note(state, row, timings, nowMs);
+  leaderTerm.returns.note(state, row, leaderTerm.lease(), nowMs);
   // Else the next tick would find it silent.
   leaderTerm.liveness.heard(broker, incarnation, leaderTerm.nextSession());
   await leaderTerm.proposeShared({
@@ -292,9 +288,11 @@ function grantLease(
     throw new EvenkeelError('unavailable', `broker ${broker} is being registered or declared gone; retry`);
   }
   const { reportMs } = leaderTerm.loads;
+  const { leaseMs, heartbeatMs } = leaderTerm.lease();
   return {
     lifecycle: row.lifecycle,
-    leaseMs: timings.leaseMs,
+    leaseMs,
+    ...(heartbeatMs > timings.heartbeatMs && { heartbeatMs }),
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
     // It may have been revived, and the shards that it lost before that are older than its row.

@@ -1,6 +1,7 @@
 import { isAbsent, keepsRecords, MAX_BROKERS } from '../../command/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
-import { silenceUntilFreeMs, type BrokerTimings } from '../brokers/timings.ts';
+import { longestSilenceUntilFreeMs } from '../brokers/long-leases.ts';
+import type { BrokerTimings } from '../brokers/timings.ts';
 
 /** How long a broker that is down or has left stays listed once no assignment names it, ms of cluster time. */
 export const FORGET_BROKER_AFTER_MS = 3_600_000;
@@ -23,7 +24,7 @@ export function brokersToForget(
   timings: BrokerTimings,
 ): readonly BrokerRow[] {
   const isCrowded = state.brokers.size > CROWDED_BROKERS;
-  const afterMs = isCrowded ? silenceUntilFreeMs(timings) : FORGET_BROKER_AFTER_MS;
+  const afterMs = isCrowded ? longestSilenceUntilFreeMs(timings) : FORGET_BROKER_AFTER_MS;
   const found: BrokerRow[] = [];
   for (const row of state.brokers.values()) {
     if (found.length === MAX_FORGOTTEN_AT_ONCE) break;

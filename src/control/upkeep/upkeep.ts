@@ -6,6 +6,7 @@ import {
 } from '../../../placement/model/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { longLeasesEntry } from '../brokers/long-leases.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
 import { brokersToForget } from './forget.ts';
@@ -34,6 +35,7 @@ export class BrokerUpkeep {
   readonly #resuming: UpkeepProposals;
   readonly #storingDefault: UpkeepProposals;
   readonly #storingRefusal: UpkeepProposals;
+  readonly #lengthening: UpkeepProposals;
   /** By `broker#incarnation`: since when it has been stopping, cluster time in ms. */
   #stoppingSinceMs = new Map<string, number>();
   readonly #ticker: ResettableTimer;
@@ -49,6 +51,7 @@ export class BrokerUpkeep {
       new UpkeepProposals(leaderTerm, options.log, failure);
     this.#storingDefault = pending('could not store the default of dampAfterDowns');
     this.#storingRefusal = pending('could not store the refusal of a broker');
+    this.#lengthening = pending('could not allow longer leases');
     this.#endingModes = pending('could not end the modes of brokers');
     this.#resuming = pending('could not resume shards after the restore');
     this.#forgetting = pending('could not forget the broker');
@@ -66,8 +69,11 @@ export class BrokerUpkeep {
 
   #tick(): void {
     const { liveness, leaving } = this.#leaderTerm;
-    liveness.tick({ lacksCpu: this.#options.lacksCpu?.() });
-    for (const row of this.#options.node.state.brokers.values()) {
+    const { state } = this.#options.node;
+    const lacksCpu = this.#options.lacksCpu?.() === true;
+    if (lacksCpu) this.#allowLongLeases();
+    liveness.tick({ areNodesSlow: lacksCpu || this.#leaderTerm.nowMs() < state.longLeasesUntilMs });
+    for (const row of state.brokers.values()) {
       const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';
       const isSilent = serves && liveness.isSilent(row);
       if (isSilent || row.downsAtMs !== undefined) this.#storeDampingDefault();
@@ -106,6 +112,12 @@ export class BrokerUpkeep {
         if (error instanceof EvenkeelError && !error.retriable) leaving.delete(broker);
       })
       .finally(() => this.#declaring.delete(broker));
+  }
+
+  #allowLongLeases(): void {
+    const { node, timings } = this.#options;
+    const entry = longLeasesEntry(this.#leaderTerm.nowMs(), timings, node.state);
+    if (entry !== null && !this.#lengthening.isBusy) this.#lengthening.propose(entry);
   }
 
   /** See `policyOfLog`. */

@@ -45,7 +45,7 @@ function remembered<T extends object>(toCanonical: (value: T) => Plain): (value:
 }
 
 type Nested = 'policy' | 'layout' | 'events';
-type Optional = 'stops' | 'origin' | 'clusterVersion';
+type Optional = 'stops' | 'origin' | 'clusterVersion' | 'longLeasesUntilMs';
 
 /** Returns the state's header with its nested values in canonical form. */
 export function canonicalHeader<Header extends Pick<StateView, Nested | Optional>>({
@@ -55,6 +55,7 @@ export function canonicalHeader<Header extends Pick<StateView, Nested | Optional
   stops,
   origin,
   clusterVersion,
+  longLeasesUntilMs,
   ...rest
 }: Header): Omit<Header, Nested | Optional> & Record<Nested, Plain> {
   return {
@@ -65,6 +66,7 @@ export function canonicalHeader<Header extends Pick<StateView, Nested | Optional
     ...(stops.length > 0 && { stops: stops.map(stopRow) }),
     ...(Object.keys(origin).length > 0 && { origin: canonicalValue(origin) }),
     ...(hasFeature({ clusterVersion }, 'storedVersion') && { clusterVersion }),
+    ...(longLeasesUntilMs > 0 && { longLeasesUntilMs }),
   };
 }
 

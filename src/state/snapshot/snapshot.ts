@@ -149,6 +149,7 @@ function readHeader(f: Fields): Header {
     incarnationFloor: f.integer('incarnationFloor'),
     origin: f.has('origin') ? f.read('origin', readOrigin) : {},
     clusterVersion: f.has('clusterVersion') ? f.integer('clusterVersion') : FIRST_CLUSTER_VERSION,
+    longLeasesUntilMs: f.has('longLeasesUntilMs') ? f.integer('longLeasesUntilMs') : 0,
     hashAt: { index: hashAt.integer('index'), hash: hashAt.string('hash') },
   };
   hashAt.end();

@@ -16,6 +16,7 @@ const FIELDS = [
   'layout',
   'origin',
   'clusterVersion',
+  'longLeasesUntilMs',
   'stops',
   'events',
   'firstRegisteredAtMs',

@@ -69,6 +69,7 @@ describe('after random commands the state', () => {
           { type: 'noteRefusal', broker: 'late3', storeId: 's3', refusal },
           { type: 'noteRefusal', broker: 'late4', storeId: null, refusal },
           { type: 'dismissRecords', broker: 'late3' },
+          { type: 'allowLongLeases', untilMs: 90_000 },
         ] as const)
           if (h.do(command).ok) accepted.add(command.type);
         expectReadable(h);

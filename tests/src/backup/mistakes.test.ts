@@ -137,7 +137,7 @@ describe('records that a decision displaces', () => {
   it('are deleted by --delete-kept if a restored cluster has gone on without their broker', async () => {
     const { w, full, behind, backup } = await withLostLeader();
     await w.restore(backup);
-    await w.advance(15_000);
+    await w.advance(27_000);
     await adopt(w, behind);
     await w.calm();
     expect(await asideAfterReturn(w, full)).toMatchObject([{ ...kept[0], unclaimed: true }]);
@@ -163,7 +163,7 @@ it('an adoption is refused while a connected broker has more', async () => {
   await w.stopBrokers('b3');
   await w.restore(backup);
   w.startBroker(full);
-  await w.advance(15_000);
+  await w.advance(27_000);
   await expect(adopt(w, behind)).rejects.toThrow(
     `${full} is connected and has a newer copy of ${ORDERS}, with 3 records`,
   );
@@ -351,7 +351,7 @@ describe('workers of a restored cluster', () => {
     await w.create('events', 4);
     late.kill();
     await w.restore(backup);
-    await w.advance(15_000);
+    await w.advance(27_000);
     expect(w.brokers.get('b1')!.serving).toHaveLength(5);
     expect(after.shards()).toHaveLength(1);
   });
@@ -363,7 +363,7 @@ describe('workers of a restored cluster', () => {
     const lostAtMs = w.world.nowMs;
     await w.restore(backup);
     await w.until('a worker', () => w.state.brokers.size > 0);
-    expect(w.world.nowMs - lostAtMs).toBeGreaterThan(6_500);
+    expect(w.world.nowMs - lostAtMs).toBeGreaterThan(18_620);
   });
 });
 

@@ -151,7 +151,7 @@ describe('a restored cluster', () => {
     await w.restore(backup);
     await w.recover();
     w.startBroker('b1');
-    await w.advance(10_000);
+    await w.advance(22_000);
     expect([...w.state.resources.keys()]).toEqual(['stream:new']);
     await w.calm();
     expect(await w.read()).toEqual(w.acknowledged);
@@ -198,7 +198,7 @@ describe('a restored cluster', () => {
     await w.advance(2_000);
     // Nobody can register while an old lease may run.
     await expect(adopt(w, OLD, stale)).rejects.toThrow('is not running');
-    await w.advance(15_000);
+    await w.advance(27_000);
     await adopt(w, OLD, stale);
     w.startBroker(newer, { keepDroppedMs: 1_000 });
     await w.advance(30_000);

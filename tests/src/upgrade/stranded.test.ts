@@ -16,6 +16,7 @@ test('cluster version 5 opens from logs and snapshots, with its epochs and the d
   const state = await agreed(world, lives);
   expectRows(state, fixture);
   expect(state.origin).toEqual(fixture.origin);
+  expect(state.longLeasesUntilMs).toBe(1);
   expect([state.assignments.get('stream:jobs/0')?.parked, state.brokers.get('w2')]).toMatchObject([
     { reason: 'a bad record' },
     { untried: true },

@@ -20,6 +20,6 @@ export async function cpuChecks(node: ControlNode, timeoutMs: number): Promise<F
   const short = (await Promise.all(asked)).flat();
   if (short.length === 0) return [];
   const who = short.map(({ member, latePercent }) => `${member} runs late ${latePercent} % of the time`);
-  const detail = `the nodes lack CPU: ${who.join(', ')}; leases are at risk, and placement is slow if one of these leads; give the nodes more CPU`;
+  const detail = `the nodes lack CPU: ${who.join(', ')}; placement and failovers are slow if one of these leads, and leases are at risk if it gets worse; give the nodes more CPU`;
   return [{ name: 'cpu', ok: false, detail, facts: short.map((each) => fact('cpu_short', each)) }];
 }

@@ -7,13 +7,14 @@ import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 function beating(registerMs = 0, firstAnswerMs = 0) {
   const clock = new VirtualClock();
   const lease = new Lease(clock);
-  const scene = { seen: 0, leaseFromRevision: 7, answerMs: firstAnswerMs, dropped: 0 };
+  const scene = { seen: 0, leaseFromRevision: 7, answerMs: firstAnswerMs, dropped: 0, sent: 0, long: {} };
   const connection = {
     heardAtMs: clock.now(),
     async request() {
+      scene.sent++;
       if (scene.answerMs > 0) await new Promise<void>((resolve) => clock.setTimeout(resolve, scene.answerMs));
       connection.heardAtMs = clock.now();
-      return { leaseMs: 4_000, leaseFromRevision: scene.leaseFromRevision };
+      return { leaseMs: 4_000, leaseFromRevision: scene.leaseFromRevision, ...scene.long };
     },
   };
   const heartbeats = new Heartbeats({
@@ -78,4 +79,21 @@ it.each([
   { node: 'is quick again', answersMs: [900, 1_500, 600, 10, 10, 10], registerMs: 10, seconds: 2 },
 ])('a worker waits $seconds s for a node that $node', async ({ answersMs, registerMs, seconds }) => {
   expect(await givesUpAfter(answersMs, registerMs)).toBe(seconds);
+});
+
+it('sends fewer heartbeats while leases are long, and stays with its node', async () => {
+  const { clock, lease, scene } = beating();
+  scene.seen = 7;
+  const sentIn = async (ms: number) => {
+    scene.sent = 0;
+    await clock.advance(ms);
+    return scene.sent;
+  };
+  scene.long = { leaseMs: 16_000, heartbeatMs: 4_000 };
+  await clock.advance(2_000);
+  expect(await sentIn(40_000)).toBe(10);
+  scene.long = {};
+  await clock.advance(8_000);
+  expect(await sentIn(10_000)).toBe(10);
+  expect([lease.isValid(), scene.dropped]).toEqual([true, 0]);
 });

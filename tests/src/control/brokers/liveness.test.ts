@@ -6,6 +6,11 @@ import { checkTimings, DEFAULT_BROKER_TIMINGS } from '../../../../src/control/in
 import { importedBroker } from '../../../support/rows.ts';
 import { brokerRow } from '../../../support/fakes/hand-state.ts';
 
+const stateOf = (rows: BrokerRow[], longLeasesUntilMs = 0) => ({
+  brokers: new Map(rows.map((row) => [row.id, row])),
+  longLeasesUntilMs,
+});
+
 describe('checkTimings', () => {
   it('accepts the defaults', () => expect(() => checkTimings(DEFAULT_BROKER_TIMINGS)).not.toThrow());
 
@@ -102,7 +107,7 @@ it('an old lease can last until expiry and margin after the last sign of life or
     { ...registered(), id: 'long-live', registeredAtMs: 1_000 },
     { ...registered(), id: 'imported', registeredAtMs: 9_000, imported: true },
   ];
-  expect(leasedUntil(rows, 10_000, DEFAULT_BROKER_TIMINGS)).toEqual(
+  expect(leasedUntil(stateOf(rows), 10_000, DEFAULT_BROKER_TIMINGS)).toEqual(
     new Map([
       ['live', 15_500],
       ['down', 14_500],
@@ -213,10 +218,19 @@ it.each<[string, Partial<BrokerRow>, number | undefined]>([
   ['registered exactly expiry and margin ago', { registeredAtMs: 3_500 }, undefined],
 ])('an old lease of a broker that %s ends in time', (_, fields, untilMs) => {
   const row = brokerRow('b1', { registeredAtMs: 5_000, ...fields });
-  expect(leasedUntil([row], 10_000, DEFAULT_BROKER_TIMINGS).get('b1')).toBe(untilMs);
+  expect(leasedUntil(stateOf([row]), 10_000, DEFAULT_BROKER_TIMINGS).get('b1')).toBe(untilMs);
 });
 
-it('an imported broker has no less time than another if the expiry is above a minute', () => {
+it.each([
+  [12_000, 14_500],
+  [20_000, 20_000],
+  [90_000, 26_620],
+])('with long leases until %i ms, that of a broker last heard at 8 s ends at %i', (longUntilMs, untilMs) => {
+  const state = stateOf([brokerRow('b1', { lifecycle: 'down', downSinceMs: 8_000 })], longUntilMs);
+  expect(leasedUntil(state, 10_000, DEFAULT_BROKER_TIMINGS).get('b1')).toBe(untilMs);
+});
+
+it('an imported broker has as much time as another after the longest lease, if that is above a minute', () => {
   const clock = new VirtualClock();
   const liveness = new Liveness(clock, {
     heartbeatMs: 40_000,
@@ -230,5 +244,5 @@ it('an imported broker has no less time than another if the expiry is above a mi
     clock.jump(liveness.tickMs);
     liveness.tick();
   }
-  expect(ticks).toBe(9);
+  expect(ticks).toBe(Math.ceil((332_400 + 90_000) / liveness.tickMs));
 });

@@ -45,7 +45,7 @@ describe('a leader that restarts every 3 s and never opens its shard', () => {
 
 /** The shard that b1 leads and serves, and what happens to both. */
 function led() {
-  const loops = new RestartLoops(DEFAULT_BROKER_TIMINGS);
+  const loops = new RestartLoops({ longLeasesUntilMs: 0 }, DEFAULT_BROKER_TIMINGS);
   let broker = brokerRow('b1', { incarnation: 1, registeredAtMs: 0 });
   let row = {
     shard: SHARD,

@@ -6,7 +6,7 @@ import {
   MAX_FORGOTTEN_AT_ONCE,
 } from '../../../../src/control/upkeep/forget.ts';
 import { DEFAULT_BROKER_TIMINGS as timings } from '../../../../src/control/index.ts';
-import { silenceUntilFreeMs } from '../../../../src/control/brokers/timings.ts';
+import { longestSilenceUntilFreeMs } from '../../../../src/control/brokers/long-leases.ts';
 import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
 import { RawBroker } from '../../../support/clients/raw-broker.ts';
 import { Harness } from '../../apply/harness.ts';
@@ -53,7 +53,7 @@ describe('a broker that is gone', () => {
       );
     const found = (count: number, nowMs: number): number =>
       brokersToForget({ brokers: rows(count), copies: new Map() }, nowMs, timings).length;
-    const freeMs = SINCE_MS + silenceUntilFreeMs(timings);
+    const freeMs = SINCE_MS + longestSilenceUntilFreeMs(timings);
     expect(found(MAX_BROKERS, freeMs - 1)).toBe(0);
     expect(found(MAX_BROKERS, freeMs)).toBe(MAX_FORGOTTEN_AT_ONCE);
     expect(found(MAX_BROKERS / 2, freeMs)).toBe(0);

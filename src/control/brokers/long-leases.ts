@@ -1,0 +1,49 @@
+// A Raft leader that lacks CPU answers heartbeats late, so it grants longer leases and asks for fewer heartbeats. The log says
+// first until when such leases may run. So every later leader waits them out, and they end without another entry.
+import { hasFeature } from '../../../placement/model/index.ts';
+import type { CommandOf } from '../../command/index.ts';
+import type { StateView } from '../../state/index.ts';
+import { MAX_CLOCK_DRIFT, silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
+
+/** How many times as long as usual a lease can be. The leader waits as many times as long for a word from a broker. */
+export const LONG_LEASE_FACTOR = 4;
+/** An entry lets the leader grant the longest leases for this many usual leases. */
+const RENEW_AFTER_LEASES = 2;
+
+export type Lease = Pick<BrokerTimings, 'leaseMs' | 'heartbeatMs'>;
+type LongLeases = Pick<StateView, 'longLeasesUntilMs'>;
+
+/** Like `silenceUntilFreeMs`, after the longest lease. */
+export function longestSilenceUntilFreeMs(timings: BrokerTimings): number {
+  return silenceUntilFreeMs(timings) + Math.ceil(longestExtraMs(timings) * (1 + MAX_CLOCK_DRIFT));
+}
+
+/** Returns until when a broker that was last heard at `heardAtMs` may serve shards. Both are cluster time, ms. */
+export function freeAtMs(heardAtMs: number, timings: BrokerTimings, state: LongLeases): number {
+  const longMs = Math.min(heardAtMs + longestSilenceUntilFreeMs(timings), state.longLeasesUntilMs);
+  return Math.max(heardAtMs + silenceUntilFreeMs(timings), longMs);
+}
+
+/** Returns the lease that a heartbeat gets at this cluster time, and when the next one is due. It ends before `freeAtMs`. */
+export function leaseAt(nowMs: number, timings: BrokerTimings, state: LongLeases): Lease {
+  const spareMs = state.longLeasesUntilMs - nowMs - silenceUntilFreeMs(timings);
+  const extraMs = Math.min(Math.floor(spareMs / (1 + MAX_CLOCK_DRIFT)), longestExtraMs(timings));
+  if (extraMs <= 0) return timings;
+  const leaseMs = timings.leaseMs + extraMs;
+  return { leaseMs, heartbeatMs: Math.floor((timings.heartbeatMs * leaseMs) / timings.leaseMs) };
+}
+
+/** Returns the entry that a leader without CPU needs to go on granting the longest leases, or `null` if it needs none yet. */
+export function longLeasesEntry(
+  nowMs: number,
+  timings: BrokerTimings,
+  state: LongLeases & Pick<StateView, 'clusterVersion'>,
+): CommandOf<'allowLongLeases'> | null {
+  const neededMs = nowMs + longestSilenceUntilFreeMs(timings);
+  if (!hasFeature(state, 'longLeases') || state.longLeasesUntilMs >= neededMs) return null;
+  return { type: 'allowLongLeases', untilMs: Math.ceil(neededMs + RENEW_AFTER_LEASES * timings.leaseMs) };
+}
+
+function longestExtraMs({ leaseMs }: BrokerTimings): number {
+  return (LONG_LEASE_FACTOR - 1) * leaseMs;
+}

@@ -1,0 +1,128 @@
+import { describe, expect, it } from 'vitest';
+import { SimRandom } from '../../../../sim/world/random.ts';
+import { freeAtMs, leaseAt, longLeasesEntry } from '../../../../src/control/brokers/long-leases.ts';
+import { checkTimings, MAX_CLOCK_DRIFT } from '../../../../src/control/brokers/timings.ts';
+import { DEFAULT_BROKER_TIMINGS as timings } from '../../../../src/control/index.ts';
+import { ServiceWorld } from '../../../support/worlds/service-world.ts';
+
+it.each([
+  [0, { leaseMs: 4_000, heartbeatMs: 1_000 }],
+  [106_500, { leaseMs: 4_000, heartbeatMs: 1_000 }],
+  [110_540, { leaseMs: 8_000, heartbeatMs: 2_000 }],
+  [118_620, { leaseMs: 16_000, heartbeatMs: 4_000 }],
+  [900_000, { leaseMs: 16_000, heartbeatMs: 4_000 }],
+])('at 100 s, with long leases until %i ms, a heartbeat gets %j', (longLeasesUntilMs, lease) => {
+  expect(leaseAt(100_000, timings, { longLeasesUntilMs })).toMatchObject(lease);
+});
+
+it('under any valid timings, a lease ends on the slowest clock before its shards are free', () => {
+  const random = new SimRandom(1, 'long leases');
+  const whole = (least: number, most: number) => Math.round(random.between(least, most));
+  for (let run = 0; run < 2_000; run++) {
+    const [leaseMs, marginMs] = [whole(100, 60_000), whole(1, 5_000)];
+    const expiryMs = Math.floor((leaseMs + marginMs) * (1 + MAX_CLOCK_DRIFT)) - marginMs + whole(1, 50);
+    const drawn = { heartbeatMs: whole(1, leaseMs / 2 - 1), leaseMs, expiryMs, marginMs };
+    checkTimings(drawn);
+    const heardAtMs = 1_000_000;
+    const state = { longLeasesUntilMs: heardAtMs + whole(0, 6 * leaseMs + marginMs) };
+    const lease = leaseAt(heardAtMs + whole(0, 10), drawn, state);
+    const endMs = heardAtMs + (lease.leaseMs + marginMs) * (1 + MAX_CLOCK_DRIFT);
+    expect(endMs).toBeLessThan(freeAtMs(heardAtMs, drawn, state));
+    expect(2 * lease.heartbeatMs).toBeLessThanOrEqual(lease.leaseMs);
+  }
+});
+
+it('needs an entry every two leases, and none that a member of release 0.3.0 could not read', () => {
+  const entryAt = (nowMs: number, longLeasesUntilMs: number, clusterVersion = 5) =>
+    longLeasesEntry(nowMs, timings, { longLeasesUntilMs, clusterVersion });
+  expect(entryAt(0, 0)).toEqual({ type: 'allowLongLeases', untilMs: 26_620 });
+  expect(entryAt(8_000, 26_620)).toBeNull();
+  expect(entryAt(8_001, 26_620)).toEqual({ type: 'allowLongLeases', untilMs: 34_621 });
+  expect(entryAt(0, 0, 4)).toBeNull();
+});
+
+describe('nodes that lack CPU', () => {
+  /** Lets the nodes run for a moment in every 200 ms. */
+  async function starve(world: ServiceWorld, ms: number): Promise<void> {
+    for (let left = ms; left > 0; left -= 200) {
+      for (const { process } of world.nodes) process.stall();
+      await world.advance(180);
+      for (const { process } of world.nodes) process.resume(true);
+      await world.advance(20);
+    }
+  }
+
+  async function starved() {
+    const world = await ServiceWorld.start();
+    const workers = await world.workers(['w1', 'w2']);
+    const broker = await world.broker('b1');
+    await starve(world, 15_000);
+    return { world, workers, broker };
+  }
+
+  function cutOff(world: ServiceWorld, host: string): void {
+    for (const { process } of world.nodes) {
+      world.network.setCut(host, process.host, true);
+      world.network.setCut(process.host, host, true);
+    }
+  }
+
+  /** Returns how long it takes until `next` has all shards. Fails if it has one of `last` before that has stopped. */
+  async function failOver(world: ServiceWorld, [last, next]: { shards(): unknown[] }[]): Promise<number> {
+    const beganAtMs = world.world.nowMs;
+    await world.until('a failover', () => next!.shards().length > 4);
+    expect(last!.shards()).toEqual([]);
+    await world.until('all shards', () => next!.shards().length === 8);
+    return world.world.nowMs - beganAtMs;
+  }
+
+  it('cost no lease when they stall for two usual leases', async () => {
+    const { world, workers } = await starved();
+    for (const { process } of world.nodes) process.stall();
+    await world.advance(8_000);
+    await starve(world, 20_000);
+    expect(workers.map((worker) => [worker.shards().length, worker.errors])).toEqual([
+      [4, []],
+      [4, []],
+    ]);
+  });
+
+  it('do not call a worker silent between its rarer heartbeats', async () => {
+    const { world } = await starved();
+    const { node } = world.leader(world.nodes)!.running;
+    for (let n = 0; n < 40; n++) {
+      await world.advance(1_000);
+      const { unheard } = await world.outcome(node.askLeader('cluster.concerns', {}));
+      expect(unheard).toEqual([]);
+    }
+    expect([...node.state.brokers.values()].map(({ lifecycle }) => lifecycle)).toEqual(Array(3).fill('live'));
+  });
+
+  it('leave a new Raft leader with enough CPU to wait for the long lease of a worker that is cut off', async () => {
+    const { world, workers } = await starved();
+    cutOff(world, 'w1');
+    world.kill(world.leader(world.nodes)!);
+    await failOver(world, workers);
+  });
+
+  it('wait for the long lease of a process whose id another has taken', async () => {
+    const { world, workers } = await starved();
+    const [old] = workers;
+    cutOff(world, 'w1');
+    // The nodes see its connection close, so they let another process take its id.
+    for (const { process } of world.nodes) world.network.breakConnections('w1', process.host);
+    const next = await world.worker('w1', world.connection(world.process('elsewhere')));
+    await world.until('a shard', () => next.shards().length + workers[1].shards().length > 4);
+    expect(old.shards()).toEqual([]);
+  });
+
+  it('grant usual leases again after the shortage, and fail over as fast as before', async () => {
+    const { world, workers, broker } = await starved();
+    expect(broker.leaseLeftMs).toBeGreaterThan(10_000);
+    await world.advance(40_000);
+    expect(broker.leaseLeftMs).toBeLessThanOrEqual(4_000);
+    expect(workers.flatMap(({ errors }) => errors)).toEqual([]);
+    cutOff(world, 'w1');
+    expect(await failOver(world, workers)).toBeLessThan(8_000);
+  });
+});
