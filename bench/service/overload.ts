@@ -1,7 +1,7 @@
 /**
  * What a large service costs a small one beside it, while each node has only a part of a core.
- *   npm run bench -- overload [--cores 0.1] [--workers 200] [--shards 20000] [--routers 50] [--release DIR]
- *     [--scenes reconnect,routers,deploy,delete]
+ *   npm run bench -- overload [--cores 0.1] [--limit turns|quota] [--workers 200] [--shards 20000] [--routers 50]
+ *     [--release DIR] [--scenes reconnect,routers,deploy,delete]
  * The large service always starts first. In `reconnect` all its connections are cut at once. In `delete` it stops, and its
  * resource is deleted.
  */
@@ -25,6 +25,7 @@ const DEPLOY_BATCH = 50;
 const { values } = parseArgs({
   options: {
     cores: { type: 'string', default: '0.1' },
+    limit: { type: 'string', default: 'turns' },
     workers: { type: 'string', default: '200' },
     shards: { type: 'string', default: '20000' },
     routers: { type: 'string', default: '50' },
@@ -49,6 +50,7 @@ const options: NeighbourOptions = {
   endpoints,
   pids: cluster.nodes.flatMap((node) => node?.child.pid ?? []),
   cores: Number(values.cores),
+  limit: values.limit === 'quota' ? 'quota' : 'turns',
 };
 const neighbour = fork(join(import.meta.dirname, '..', 'support', 'neighbour.ts'), [JSON.stringify(options)]);
 const fleet = new Fleet(client, endpoints, Number(values.shards));

@@ -1,13 +1,12 @@
 /**
- * A small service in a process of its own, so that a large one cannot delay its heartbeats. It also limits the nodes' CPU
- * as a container does: they run for their share of every 100 ms.
+ * A small service in a process of its own, so that a large one cannot delay its heartbeats. It also limits the nodes' CPU.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import type * as Client from '../../src/client/index.ts';
 import { until } from '../../tests/support/processes/cluster.ts';
+import { CPU_LIMITS, type CpuLimit } from './cpu-limit.ts';
 
-const PERIOD_MS = 100;
 const WORKERS = 20;
 const SHARDS = 100;
 
@@ -17,6 +16,7 @@ export interface NeighbourOptions {
   readonly endpoints: string;
   readonly pids: readonly number[];
   readonly cores: number;
+  readonly limit: CpuLimit;
 }
 
 /** What has happened since the last report. */
@@ -25,7 +25,7 @@ export interface NeighbourReport {
   slowestHeartbeatMs: number;
 }
 
-const { client, endpoints, pids, cores } = JSON.parse(process.argv[2] ?? '') as NeighbourOptions;
+const { client, endpoints, pids, cores, limit } = JSON.parse(process.argv[2] ?? '') as NeighbourOptions;
 const { joinCluster, BrokerClient } = (await import(pathToFileURL(client).href)) as typeof Client;
 let owned = 0;
 const NOTHING: NeighbourReport = { lostShards: 0, slowestHeartbeatMs: 0 };
@@ -37,10 +37,6 @@ function onShard({ signal }: { signal: AbortSignal }): void {
     owned--;
     report.lostShards++;
   });
-}
-
-function signalNodes(signal: NodeJS.Signals): void {
-  for (const pid of pids) process.kill(pid, signal);
 }
 
 /** Starts a broker without shards, whose heartbeats go through one node. */
@@ -68,12 +64,8 @@ process.on('message', () => {
   report = { ...NOTHING };
 });
 process.on('disconnect', () => {
-  signalNodes('SIGCONT');
+  for (const pid of pids) process.kill(pid, 'SIGCONT');
   process.exit();
 });
-if (cores < 1)
-  setInterval(() => {
-    signalNodes('SIGCONT');
-    setTimeout(signalNodes, cores * PERIOD_MS, 'SIGSTOP');
-  }, PERIOD_MS);
+if (cores < 1) CPU_LIMITS[limit](pids, cores);
 process.send?.('ready');
