@@ -9,6 +9,8 @@ export const SAMPLE_EVERY_MS = 430;
 export const SAMPLES = 24;
 /** A shortage begins when this part of the samples is late, and ends below the second. */
 const LATE_PART = { begins: 0.5, ends: 0.25 };
+/** Two samples in a row that are this late are a shortage too, ms. It would cost leases before half of the samples showed it. */
+const VERY_LATE_MS = 200;
 
 /** Whether a member's main thread gets the CPU that its work needs. */
 export interface CpuStatus {
@@ -22,8 +24,8 @@ export class CpuWatch {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #timer: ResettableTimer;
-  /** Whether each of the latest samples was late, the oldest first. */
-  readonly #late: boolean[] = [];
+  /** How late each of the latest samples was, the oldest first. */
+  readonly #lateMs: number[] = [];
   #status: CpuStatus = { latePart: 0, isShort: false };
 
   constructor(clock: Clock, logger: Logger) {
@@ -39,7 +41,7 @@ export class CpuWatch {
   start(): void {
     const dueAtMs = this.#clock.now() + SAMPLE_EVERY_MS;
     this.#timer.set(() => {
-      this.#note(this.#clock.now() - dueAtMs >= LATE_TURN_MS);
+      this.#note(this.#clock.now() - dueAtMs);
       this.start();
     }, SAMPLE_EVERY_MS);
   }
@@ -48,11 +50,13 @@ export class CpuWatch {
     this.#timer.clear();
   }
 
-  #note(isLate: boolean): void {
-    if (this.#late.push(isLate) > SAMPLES) this.#late.shift();
-    const latePart = this.#late.filter(Boolean).length / SAMPLES;
+  #note(lateMs: number): void {
+    const samples = this.#lateMs;
+    if (samples.push(lateMs) > SAMPLES) samples.shift();
+    const latePart = samples.filter((ms) => ms >= LATE_TURN_MS).length / SAMPLES;
+    const isSevere = samples.some((ms, i) => Math.min(ms, samples[i - 1] ?? 0) >= VERY_LATE_MS);
     const wasShort = this.#status.isShort;
-    const isShort = latePart >= (wasShort ? LATE_PART.ends : LATE_PART.begins);
+    const isShort = isSevere || latePart >= (wasShort ? LATE_PART.ends : LATE_PART.begins);
     this.#status = { latePart, isShort };
     if (isShort && !wasShort)
       this.#logger.warn(

@@ -38,6 +38,18 @@ it('logs a shortage once, and its end when three quarters of the timers are on t
   expect(logged).toEqual([expect.stringContaining('lacks CPU'), expect.stringContaining('enough CPU')]);
 });
 
+it('finds a severe shortage by two timers in a row, and names it for ten seconds', async () => {
+  for (const lateMs of [5_000, 0, 5_000, 199]) await samples(1, lateMs);
+  expect(watch.status.isShort).toBe(false);
+  await samples(SAMPLES, 0);
+  await samples(2, 200);
+  expect(watch.status.isShort).toBe(true);
+  await samples(SAMPLES - 2, 0);
+  expect(watch.status.isShort).toBe(true);
+  await samples(1, 0);
+  expect(watch.status.isShort).toBe(false);
+});
+
 it('leaves no timer when it stops', () => {
   watch.stop();
   expect(clock.timers).toBe(0);
