@@ -69,6 +69,11 @@ export class Control {
     return this.#leaderTerm?.passes.timeLeftMs ?? null;
   }
 
+  /** Whether this node leads, and takes long to answer heartbeats. */
+  get areHeartbeatsSlow(): boolean {
+    return this.#leaderTerm?.pace.areHeartbeatsSlow === true;
+  }
+
   /**
    * Returns the state of the current leader term.
    *

@@ -50,6 +50,7 @@ export class LeaderTerm {
   readonly reports: ReportBook;
   readonly loads: LoadRecorder;
   readonly rounds: QuorumRounds;
+  readonly pace: Pace;
   readonly passes: Passes;
   readonly failover: Failover;
   /** `null` in a dry run, which takes no step of a move. */
@@ -94,13 +95,14 @@ export class LeaderTerm {
     this.reports = new ReportBook(this.nowMs());
     this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
     this.rounds = new QuorumRounds(clock, () => node.confirmLeadership(timings.leaseMs));
+    this.pace = new Pace(options, this.rounds);
     const writing: PassesOptions = {
       clock,
       state: node.state,
       host: options.planner,
       log: options.log,
       stats,
-      pace: new Pace(options, this.rounds),
+      pace: this.pace,
       nowMs: () => this.nowMs(),
       reports: (nowMs) => this.#reportsAt(nowMs),
       propose: async (command) => (await this.propose(command)).value,

@@ -9,8 +9,11 @@ export const SAMPLE_EVERY_MS = 430;
 export const SAMPLES = 24;
 /** A shortage begins when this part of the samples is late, and ends below the second. */
 const LATE_PART = { begins: 0.5, ends: 0.25 };
-/** Two samples in a row that are this late are a shortage too, ms. It would cost leases before half of the samples showed it. */
-const VERY_LATE_MS = 200;
+/** So few late samples are a shortage too if heartbeats were slow with them. Leases would end before half were late. */
+const HARMFUL_SAMPLES = 2;
+
+/** `harmful`: late while heartbeats were slow. */
+type Sample = 'onTime' | 'late' | 'harmful';
 
 /** Whether a member's main thread gets the CPU that its work needs. */
 export interface CpuStatus {
@@ -24,11 +27,13 @@ export class CpuWatch {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #timer: ResettableTimer;
-  /** How late each of the latest samples was, the oldest first. */
-  readonly #lateMs: number[] = [];
+  readonly #areHeartbeatsSlow: () => boolean;
+  /** The latest, the oldest first. */
+  readonly #samples: Sample[] = [];
   #status: CpuStatus = { latePart: 0, isShort: false };
 
-  constructor(clock: Clock, logger: Logger) {
+  constructor(clock: Clock, logger: Logger, areHeartbeatsSlow: () => boolean) {
+    this.#areHeartbeatsSlow = areHeartbeatsSlow;
     this.#clock = clock;
     this.#logger = logger;
     this.#timer = new ResettableTimer(clock);
@@ -41,7 +46,8 @@ export class CpuWatch {
   start(): void {
     const dueAtMs = this.#clock.now() + SAMPLE_EVERY_MS;
     this.#timer.set(() => {
-      this.#note(this.#clock.now() - dueAtMs);
+      if (this.#clock.now() - dueAtMs < LATE_TURN_MS) this.#note('onTime');
+      else this.#note(this.#areHeartbeatsSlow() ? 'harmful' : 'late');
       this.start();
     }, SAMPLE_EVERY_MS);
   }
@@ -50,13 +56,13 @@ export class CpuWatch {
     this.#timer.clear();
   }
 
-  #note(lateMs: number): void {
-    const samples = this.#lateMs;
-    if (samples.push(lateMs) > SAMPLES) samples.shift();
-    const latePart = samples.filter((ms) => ms >= LATE_TURN_MS).length / SAMPLES;
-    const isSevere = samples.some((ms, i) => Math.min(ms, samples[i - 1] ?? 0) >= VERY_LATE_MS);
+  #note(sample: Sample): void {
+    const samples = this.#samples;
+    if (samples.push(sample) > SAMPLES) samples.shift();
+    const latePart = samples.filter((each) => each !== 'onTime').length / SAMPLES;
+    const isHarmful = samples.filter((each) => each === 'harmful').length >= HARMFUL_SAMPLES;
     const wasShort = this.#status.isShort;
-    const isShort = isSevere || latePart >= (wasShort ? LATE_PART.ends : LATE_PART.begins);
+    const isShort = isHarmful || latePart >= (wasShort ? LATE_PART.ends : LATE_PART.begins);
     this.#status = { latePart, isShort };
     if (isShort && !wasShort)
       this.#logger.warn(

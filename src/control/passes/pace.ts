@@ -26,14 +26,17 @@ export class Pace {
     return this.#lacksCpu ? 1 : ENTRIES_IN_FLIGHT;
   }
 
+  get areHeartbeatsSlow(): boolean {
+    return this.#rounds.latestMs > SLOW_ROUND * this.#options.timings.leaseMs;
+  }
+
   /** Call this between two entries. While heartbeats are slow it waits, for a lease at most. */
   async giveWay(): Promise<void> {
     const { clock, timings } = this.#options;
     const slowMs = SLOW_ROUND * timings.leaseMs;
     const endMs = clock.now() + timings.leaseMs;
     await nextTurn(clock);
-    while (this.#lacksCpu && this.#rounds.latestMs > slowMs && clock.now() < endMs)
-      await sleep(clock, slowMs);
+    while (this.#lacksCpu && this.areHeartbeatsSlow && clock.now() < endMs) await sleep(clock, slowMs);
   }
 
   get #lacksCpu(): boolean {

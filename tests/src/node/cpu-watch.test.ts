@@ -6,12 +6,14 @@ import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
 let clock: VirtualClock;
 let watch: CpuWatch;
 let logged: string[];
+let areHeartbeatsSlow: boolean;
 
 beforeEach(() => {
   clock = new VirtualClock();
   logged = [];
+  areHeartbeatsSlow = false;
   const log = (_: object, message: string) => void logged.push(message);
-  watch = new CpuWatch(clock, { ...SILENT_LOGGER, info: log, warn: log });
+  watch = new CpuWatch(clock, { ...SILENT_LOGGER, info: log, warn: log }, () => areHeartbeatsSlow);
   watch.start();
 });
 
@@ -38,11 +40,12 @@ it('logs a shortage once, and its end when three quarters of the timers are on t
   expect(logged).toEqual([expect.stringContaining('lacks CPU'), expect.stringContaining('enough CPU')]);
 });
 
-it('finds a severe shortage by two timers in a row, and names it for ten seconds', async () => {
-  for (const lateMs of [5_000, 0, 5_000, 199]) await samples(1, lateMs);
-  expect(watch.status.isShort).toBe(false);
+it('needs only two late timers while heartbeats are slow, and then names the shortage for ten seconds', async () => {
+  areHeartbeatsSlow = true;
+  await samples(1, 60_000);
   await samples(SAMPLES, 0);
-  await samples(2, 200);
+  expect(logged).toEqual([]);
+  await samples(2, 50);
   expect(watch.status.isShort).toBe(true);
   await samples(SAMPLES - 2, 0);
   expect(watch.status.isShort).toBe(true);
