@@ -69,9 +69,9 @@ export class Control {
     return this.#leaderTerm?.passes.timeLeftMs ?? null;
   }
 
-  /** Whether this node leads, and takes long to answer heartbeats. */
-  get areHeartbeatsSlow(): boolean {
-    return this.#leaderTerm?.pace.areHeartbeatsSlow === true;
+  /** Whether this node leads, and takes long to answer heartbeats. Its thread has just been held up for `heldMs`. */
+  areHeartbeatsSlow(heldMs: number): boolean {
+    return this.#leaderTerm?.pace.areHeartbeatsSlow(heldMs) === true;
   }
 
   /**

@@ -27,12 +27,12 @@ export class CpuWatch {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #timer: ResettableTimer;
-  readonly #areHeartbeatsSlow: () => boolean;
+  readonly #areHeartbeatsSlow: (lateMs: number) => boolean;
   /** The latest, the oldest first. */
   readonly #samples: Sample[] = [];
   #status: CpuStatus = { latePart: 0, isShort: false };
 
-  constructor(clock: Clock, logger: Logger, areHeartbeatsSlow: () => boolean) {
+  constructor(clock: Clock, logger: Logger, areHeartbeatsSlow: (lateMs: number) => boolean) {
     this.#areHeartbeatsSlow = areHeartbeatsSlow;
     this.#clock = clock;
     this.#logger = logger;
@@ -46,8 +46,9 @@ export class CpuWatch {
   start(): void {
     const dueAtMs = this.#clock.now() + SAMPLE_EVERY_MS;
     this.#timer.set(() => {
-      if (this.#clock.now() - dueAtMs < LATE_TURN_MS) this.#note('onTime');
-      else this.#note(this.#areHeartbeatsSlow() ? 'harmful' : 'late');
+      const lateMs = this.#clock.now() - dueAtMs;
+      if (lateMs < LATE_TURN_MS) this.#note('onTime');
+      else this.#note(this.#areHeartbeatsSlow(lateMs) ? 'harmful' : 'late');
       this.start();
     }, SAMPLE_EVERY_MS);
   }

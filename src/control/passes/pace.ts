@@ -26,8 +26,9 @@ export class Pace {
     return this.#lacksCpu ? 1 : ENTRIES_IN_FLIGHT;
   }
 
-  get areHeartbeatsSlow(): boolean {
-    return this.#rounds.latestMs > SLOW_ROUND * this.#options.timings.leaseMs;
+  /** Whether heartbeats take so long that leases are at risk: in quorum rounds, or in waiting `heldMs` for this thread. */
+  areHeartbeatsSlow(heldMs = 0): boolean {
+    return Math.max(heldMs, this.#rounds.latestMs) > SLOW_ROUND * this.#options.timings.leaseMs;
   }
 
   /** Call this between two entries. While heartbeats are slow it waits, for a lease at most. */
@@ -36,7 +37,7 @@ export class Pace {
     const slowMs = SLOW_ROUND * timings.leaseMs;
     const endMs = clock.now() + timings.leaseMs;
     await nextTurn(clock);
-    while (this.#lacksCpu && this.areHeartbeatsSlow && clock.now() < endMs) await sleep(clock, slowMs);
+    while (this.#lacksCpu && this.areHeartbeatsSlow() && clock.now() < endMs) await sleep(clock, slowMs);
   }
 
   get #lacksCpu(): boolean {
