@@ -52,6 +52,8 @@ export interface Reports {
   readonly unconfirmed: ReadonlyMap<string, 'never' | 'before' | 'leader'>;
   /** Brokers that have lately missed a deadline to confirm. They get nothing new that others can take. Default: none. */
   readonly late?: ReadonlySet<string>;
+  /** While the nodes are slow, `fenceTimeoutMs` counts this many times: the delay may be their own. Default: 1. */
+  readonly patience?: number;
   /** The failing shards that should go to another worker. Default: all that have not failed on three. */
   readonly mayLeave?: ReadonlySet<string>;
   /** By shard key: those that have been in several crashes of workers. Default: none. */

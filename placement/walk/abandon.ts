@@ -61,7 +61,8 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
 
 function fenceTimedOut(pass: Pass, row: Assignment, move: Move): Grounds | null {
   const timeoutMs = fenceTimeoutOf(pass.cluster.brokers.get(row.leader), pass.policy);
-  const until = move.progressAtMs + timeoutMs;
+  const { patience = 1 } = pass.reports;
+  const until = move.progressAtMs + timeoutMs + (patience - 1) * pass.policy.fenceTimeoutMs;
   if (canCutOver(pass, row)) return null;
   pass.wakeAt(until);
   if (until > pass.nowMs) return null;

@@ -296,6 +296,7 @@ export class LeaderTerm {
       nonExclusive,
       unheard: new Set(this.liveness.unheard(state.brokers.values())),
       unconfirmed,
+      patience: this.liveness.patience,
       late: this.unresponsive.late(unconfirmed.keys(), nowMs),
       ...this.containment.reports,
     });

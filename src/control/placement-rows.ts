@@ -34,12 +34,20 @@ export function rowOf(step: Step, state: StateView): PlacementRow | null {
     expect: step.expect,
     requires: step.requires,
     opensEpoch: step.opensEpoch,
-    next: step.next,
+    next: nextAt(step, state.timeMs),
     resourceRevision: resource.createdRevision,
     rule: step.why.rule,
     detail: step.why.detail,
   } satisfies Required<Omit<PlacementRow, 'aim'>>;
   return step.aim === undefined ? row : { ...row, aim: step.aim };
+}
+
+/** The last steps of a long pass are written long after they were decided. A move's deadlines must not run meanwhile. */
+function nextAt({ step, next }: Step, nowMs: number): Step['next'] {
+  const { move } = next;
+  const starts = step === 'stage' || step === 'join';
+  if (move === null || move.progressAtMs >= nowMs || !(starts || step === 'fence')) return next;
+  return { ...next, move: { ...move, progressAtMs: nowMs, ...(starts && { startedAtMs: nowMs }) } };
 }
 
 /**

@@ -28,6 +28,7 @@ function pass(options: {
   policy?: Partial<Policy>;
   leasedUntilMs?: [string, number][];
   unheard?: string[];
+  patience?: number;
 }): Plan {
   const row = assignment('stream:s/0', ['b1', 'b2', 'b3'], {
     inSync: options.inSync ?? ['b1', 'b2'],
@@ -56,6 +57,7 @@ function pass(options: {
       leasedUntilMs: new Map(options.leasedUntilMs ?? []),
       unheard: new Set(options.unheard ?? []),
       unconfirmed: new Map(),
+      patience: options.patience ?? 1,
     },
   );
 }
@@ -209,6 +211,12 @@ describe('a leader move', () => {
     const given = pass({ move, nowMs: 15_000, policy });
     expect(shown(given)).toEqual([['abandon', 'b3', 'b3', true, 'fence_timeout']]);
     expect(given.steps[0]?.next).toMatchObject({ leader: 'b1', state: 'assigning', failedMoves: 1 });
+  });
+
+  it('gets more time after the fence while the nodes are slow', () => {
+    const slow = { move: FENCED, policy: { fenceTimeoutMs: 10_000 }, patience: 4 };
+    expect(pass({ ...slow, nowMs: 39_999 })).toMatchObject({ steps: [], nextDeadlineMs: 40_000 });
+    expect(shown(pass({ ...slow, nowMs: 40_000 }))).toEqual([['abandon', 'b3', 'b3', true, 'fence_timeout']]);
   });
 
   it('is not abandoned while the fenced leader is silent: the destination leads once the lease is over', () => {

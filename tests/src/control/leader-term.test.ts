@@ -69,6 +69,7 @@ describe('a leader term', () => {
     expect(l.planned[0]?.reports).toEqual({
       leasedUntilMs: new Map([['b3', beganAtMs + 6_500]]),
       leaderLeasedUntilMs: new Map(),
+      patience: 1,
       nonExclusive: new Set(),
       unheard: new Set(['b2']),
       unconfirmed: new Map([[S0, 'before']]),
