@@ -75,6 +75,8 @@ export interface NodeOptions {
   readonly planner?: (state: StateView, feed: ChangeFeed, clock: Clock) => PlannerHost;
   /** Metrics of the process, shown with the node's own. Give them only if the node is alone in its process. */
   readonly processMetrics?: ProcessMetrics;
+  /** `false`: leases keep their length while the node lacks CPU. For tests that count on it. Default: `true`. */
+  readonly longLeases?: boolean;
   /** Handles the buttons that the console shows under `evenkeel dev`. */
   readonly demo?: Demo | undefined;
   /** Lets a test harness watch or replace the parts that consensus rests on. */
@@ -304,6 +306,7 @@ function startSurfaces(
     timings: config.broker,
     planner,
     log: logger,
+    longLeases: options.longLeases ?? true,
     lacksCpu: () => cpu.status.isShort,
     tryRaise: parts.tryRaise,
   });

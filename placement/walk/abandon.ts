@@ -61,13 +61,14 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
 
 function fenceTimedOut(pass: Pass, row: Assignment, move: Move): Grounds | null {
   const timeoutMs = fenceTimeoutOf(pass.cluster.brokers.get(row.leader), pass.policy);
-  const { patience = 1 } = pass.reports;
-  const until = move.progressAtMs + timeoutMs + (patience - 1) * pass.policy.fenceTimeoutMs;
+  const extraMs = ((pass.reports.patience ?? 1) - 1) * pass.policy.fenceTimeoutMs;
+  const until = move.progressAtMs + timeoutMs + extraMs;
   if (canCutOver(pass, row)) return null;
   pass.wakeAt(until);
   if (until > pass.nowMs) return null;
   const detail = `${row.leader} did not report drained within ${timeoutMs} ms (${timeoutMs === pass.policy.fenceTimeoutMs ? 'fenceTimeoutMs' : 'its handOverMs'}) of the fence`;
-  return { rule: 'fence_timeout', detail, failedAt: 'destination' };
+  const late = extraMs > 0 ? `, nor in ${extraMs} ms more while the nodes were slow` : '';
+  return { rule: 'fence_timeout', detail: detail + late, failedAt: 'destination' };
 }
 
 function timedOut(pass: Pass, row: Assignment, move: Move): Grounds | null {

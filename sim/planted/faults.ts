@@ -811,4 +811,18 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       { file: 'src/server.ts', find: 'lacksCpu: () => cpu.status.isShort,', replace: '' },
     ],
   },
+  {
+    name: 'long-lease-not-awaited',
+    fault: 'the shards of an evicted worker wait only for a lease of the usual length',
+    target: 'server',
+    seeds: 10,
+    only: 'nodesOverloaded',
+    edits: [
+      {
+        file: 'src/control/brokers/long-leases.ts',
+        find: 'silenceUntilFreeMs(timings), longMs);',
+        replace: 'silenceUntilFreeMs(timings), 0 * longMs);',
+      },
+    ],
+  },
 ];

@@ -69,9 +69,9 @@ export class Control {
     return this.#leaderTerm?.passes.timeLeftMs ?? null;
   }
 
-  /** Whether this node leads, and takes long to answer heartbeats. Its thread has just been held up for `heldMs`. */
-  areHeartbeatsSlow(heldMs: number): boolean {
-    return this.#leaderTerm?.pace.areHeartbeatsSlow(heldMs) === true;
+  /** Whether this node leads, and takes long to answer heartbeats. A timer has just run late by `lateMs`. */
+  areHeartbeatsSlow(lateMs: number): boolean {
+    return this.#leaderTerm?.pace.areHeartbeatsSlow(lateMs) === true;
   }
 
   /**

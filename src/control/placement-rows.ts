@@ -34,7 +34,7 @@ export function rowOf(step: Step, state: StateView): PlacementRow | null {
     expect: step.expect,
     requires: step.requires,
     opensEpoch: step.opensEpoch,
-    next: nextAt(step, state.timeMs),
+    next: step.next,
     resourceRevision: resource.createdRevision,
     rule: step.why.rule,
     detail: step.why.detail,
@@ -42,12 +42,20 @@ export function rowOf(step: Step, state: StateView): PlacementRow | null {
   return step.aim === undefined ? row : { ...row, aim: step.aim };
 }
 
-/** The last steps of a long pass are written long after they were decided. A move's deadlines must not run meanwhile. */
-function nextAt({ step, next }: Step, nowMs: number): Step['next'] {
-  const { move } = next;
-  const starts = step === 'stage' || step === 'join';
-  if (move === null || move.progressAtMs >= nowMs || !(starts || step === 'fence')) return next;
-  return { ...next, move: { ...move, progressAtMs: nowMs, ...(starts && { startedAtMs: nowMs }) } };
+/**
+ * Returns the entry with the deadlines of its new moves and fences counted from now. A step may be written long after its
+ * pass began.
+ */
+export function writtenAt(entry: PlanEntry, nowMs: number): PlanEntry {
+  if (entry.type !== 'placement') return entry;
+  const rows = entry.rows.map((row) => {
+    const { step, next } = row;
+    const starts = step === 'stage' || step === 'join';
+    if (next.move === null || !(starts || step === 'fence')) return row;
+    const move = { ...next.move, progressAtMs: nowMs, ...(starts && { startedAtMs: nowMs }) };
+    return { ...row, next: { ...next, move } };
+  });
+  return { ...entry, rows };
 }
 
 /**

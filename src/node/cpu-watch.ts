@@ -9,8 +9,8 @@ export const SAMPLE_EVERY_MS = 430;
 export const SAMPLES = 24;
 /** A shortage begins when this part of the samples is late, and ends below the second. */
 const LATE_PART = { begins: 0.5, ends: 0.25 };
-/** So few late samples are a shortage too if heartbeats were slow with them. Leases would end before half were late. */
-const HARMFUL_SAMPLES = 2;
+/** Two harmful samples at most this many apart are a shortage too: leases would end before half of the samples were late. */
+const HARMFUL_APART = 2;
 
 /** `harmful`: late while heartbeats were slow. */
 type Sample = 'onTime' | 'late' | 'harmful';
@@ -61,7 +61,9 @@ export class CpuWatch {
     const samples = this.#samples;
     if (samples.push(sample) > SAMPLES) samples.shift();
     const latePart = samples.filter((each) => each !== 'onTime').length / SAMPLES;
-    const isHarmful = samples.filter((each) => each === 'harmful').length >= HARMFUL_SAMPLES;
+    const isHarmful = samples.some(
+      (each, i) => each === 'harmful' && samples.slice(i + 1, i + 1 + HARMFUL_APART).includes('harmful'),
+    );
     const wasShort = this.#status.isShort;
     const isShort = isHarmful || latePart >= (wasShort ? LATE_PART.ends : LATE_PART.begins);
     this.#status = { latePart, isShort };

@@ -49,6 +49,7 @@ export async function startTestNode({ leaseMs, ...options }: TestNodeOptions): P
       disk: createLevelDisk(),
       random: createSystemRandom(),
       logger: SILENT_LOGGER,
+      longLeases: false,
     });
     const stop = async (): Promise<void> => {
       await node.stop();

@@ -89,7 +89,7 @@ async function delay(trial: Trial, { first }: Pair): Promise<void> {
   const { proxy } = first;
   const { clock } = trial.environment;
   const silent = new Violation('heartbeat', first.id, 'sent no more heartbeats');
-  proxy.heartbeatDelayMs = LEASE_MS + BEYOND_LEASE_MS;
+  proxy.heartbeatDelayMs = first.witness.leaseMs + BEYOND_LEASE_MS;
   await trial.until(() => (proxy.delayed.ended > 0 ? null : silent));
   const lateMs = clock.now() + BEYOND_LEASE_MS;
   await trial.until(() => notAnswered(first, lateMs));

@@ -28,6 +28,8 @@ export class Witness {
   hasWatch = false;
   /** The latest moment at which its lease can end. */
   leaseEndMs = -Infinity;
+  /** The length of its latest lease. A node that lacks CPU grants longer ones. */
+  leaseMs = 0;
   /** When it said that it had stopped serving for good. */
   stoppedAtMs = Infinity;
   hasSentStopping = false;
@@ -82,8 +84,10 @@ export class Witness {
    * @throws {Violation}
    */
   answered(request: Message, atMs: number, answer: Message): void {
-    if (answer['type'] === 'heartbeat.ok')
-      this.leaseEndMs = Math.max(this.leaseEndMs, atMs + Number(answer['leaseMs']));
+    if (answer['type'] === 'heartbeat.ok') {
+      this.leaseMs = Number(answer['leaseMs']);
+      this.leaseEndMs = Math.max(this.leaseEndMs, atMs + this.leaseMs);
+    }
     if (answer['type'] === 'watch.ok') this.hasWatch = true;
     if (answer['type'] === 'register.ok') this.#registered(request);
     const error = answer['error'] as { code: ErrorCode; message: string } | undefined;

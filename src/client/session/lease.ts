@@ -45,7 +45,7 @@ export class Lease {
   renew(sentAt: Moment, given: LeaseTerms | number): void {
     const terms = typeof given === 'number' ? { leaseMs: given, marginMs: this.#ownMarginMs ?? 0 } : given;
     const before = this.#since === null ? -Infinity : this.#since.monotonicMs + this.#terms.leaseMs;
-    if (sentAt.monotonicMs + terms.leaseMs < before) return;
+    if (this.isValid() && sentAt.monotonicMs + terms.leaseMs < before) return;
     this.#since = sentAt;
     this.#terms = terms;
   }

@@ -60,6 +60,16 @@ export class Liveness {
     return this.#patience;
   }
 
+  /** The longest time between two heartbeats of a sound broker. */
+  get heartbeatMs(): number {
+    return this.#patience * this.#timings.heartbeatMs;
+  }
+
+  /** How much later than usual the next heartbeat of a sound broker may come. */
+  get heartbeatDelayMs(): number {
+    return this.heartbeatMs - this.#timings.heartbeatMs;
+  }
+
   /** Call this every `tickMs`. While the nodes are slow, a broker's messages may be in their own queues. */
   tick({ areNodesSlow = false } = {}): void {
     this.#awakeMs = this.#awakeNowMs();
@@ -149,7 +159,7 @@ export class Liveness {
   wasJustHeard({ broker, incarnation, session }: SessionParams): boolean {
     const contact = this.#contact(broker, incarnation);
     const isSame = contact.session?.term === session.term && contact.session.n === session.n;
-    return isSame && this.#clock.now() - contact.heardAtMs <= 2 * this.#timings.heartbeatMs;
+    return isSame && this.#clock.now() - contact.heardAtMs <= 2 * this.heartbeatMs;
   }
 
   /** Whether every process of the broker that may still have a lease understands `exclusive: false`. */
@@ -216,8 +226,8 @@ export class Liveness {
 }
 
 /**
- * Returns until when each broker may still serve on an old lease. For a broker that is down or left, expiry and
- * margin count from its last sign of life; for one that registered again, from that of its earlier process. Replicated times
+ * Returns until when each broker may still serve on an old lease. For a broker that is down or left, `freeAtMs`
+ * counts from its last sign of life; for one that registered again, from that of its earlier process. Replicated times
  * are enough, because the leader grants no lease once it has proposed `down`, `left` or a registration.
  *
  * @returns cluster time in ms by broker id, without brokers whose time has passed

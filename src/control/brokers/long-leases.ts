@@ -3,19 +3,18 @@
 import { hasFeature } from '../../../placement/model/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { StateView } from '../../state/index.ts';
-import { MAX_CLOCK_DRIFT, silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
+import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 
 /** How many times as long as usual a lease can be. The leader waits as many times as long for a word from a broker. */
-export const LONG_LEASE_FACTOR = 4;
+export const LONG_LEASE_FACTOR = 3;
 /** An entry lets the leader grant the longest leases for this many usual leases. */
 const RENEW_AFTER_LEASES = 2;
 
-export type Lease = Pick<BrokerTimings, 'leaseMs' | 'heartbeatMs'>;
 type LongLeases = Pick<StateView, 'longLeasesUntilMs'>;
 
-/** Like `silenceUntilFreeMs`, after the longest lease. */
+/** Like `silenceUntilFreeMs`, after the longest lease. It must not depend on `leaseMs`, which differs while nodes change it. */
 export function longestSilenceUntilFreeMs(timings: BrokerTimings): number {
-  return silenceUntilFreeMs(timings) + Math.ceil(longestExtraMs(timings) * (1 + MAX_CLOCK_DRIFT));
+  return LONG_LEASE_FACTOR * silenceUntilFreeMs(timings);
 }
 
 /** Returns until when a broker that was last heard at `heardAtMs` may serve shards. Both are cluster time, ms. */
@@ -24,13 +23,17 @@ export function freeAtMs(heardAtMs: number, timings: BrokerTimings, state: LongL
   return Math.max(heardAtMs + silenceUntilFreeMs(timings), longMs);
 }
 
-/** Returns the lease that a heartbeat gets at this cluster time, and when the next one is due. It ends before `freeAtMs`. */
+/** How long a lease lasts, and when the next heartbeat is due. */
+export type Lease = Pick<BrokerTimings, 'leaseMs' | 'heartbeatMs'>;
+
+/** Returns the lease that a heartbeat gets at this cluster time. It ends before `freeAtMs`. */
 export function leaseAt(nowMs: number, timings: BrokerTimings, state: LongLeases): Lease {
-  const spareMs = state.longLeasesUntilMs - nowMs - silenceUntilFreeMs(timings);
-  const extraMs = Math.min(Math.floor(spareMs / (1 + MAX_CLOCK_DRIFT)), longestExtraMs(timings));
-  if (extraMs <= 0) return timings;
-  const leaseMs = timings.leaseMs + extraMs;
-  return { leaseMs, heartbeatMs: Math.floor((timings.heartbeatMs * leaseMs) / timings.leaseMs) };
+  const factor = Math.min((state.longLeasesUntilMs - nowMs) / silenceUntilFreeMs(timings), LONG_LEASE_FACTOR);
+  if (factor <= 1) return timings;
+  return {
+    leaseMs: Math.floor(factor * timings.leaseMs),
+    heartbeatMs: Math.floor(factor * timings.heartbeatMs),
+  };
 }
 
 /** Returns the entry that a leader without CPU needs to go on granting the longest leases, or `null` if it needs none yet. */
@@ -42,8 +45,4 @@ export function longLeasesEntry(
   const neededMs = nowMs + longestSilenceUntilFreeMs(timings);
   if (!hasFeature(state, 'longLeases') || state.longLeasesUntilMs >= neededMs) return null;
   return { type: 'allowLongLeases', untilMs: Math.ceil(neededMs + RENEW_AFTER_LEASES * timings.leaseMs) };
-}
-
-function longestExtraMs({ leaseMs }: BrokerTimings): number {
-  return (LONG_LEASE_FACTOR - 1) * leaseMs;
 }

@@ -1,6 +1,5 @@
 import { mayRevive } from '../../../placement/model/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
-import type { Lease } from './long-leases.ts';
 
 /** A worker's dial may hang for two seconds, and the next one comes within two more. */
 const RETURN_MS = 5_000;
@@ -14,7 +13,7 @@ export class Returns {
   readonly #awaited = new Map<string, { readonly downSinceMs: number; readonly untilMs: number }>();
 
   /** Call this before the entry that revives the worker is proposed. */
-  note(state: StateView, returned: BrokerRow, { heartbeatMs }: Lease, nowMs: number): void {
+  note(state: StateView, returned: BrokerRow, heartbeatMs: number, nowMs: number): void {
     for (const row of state.brokers.values()) {
       const { id, downSinceMs } = row;
       if (downSinceMs === null || !mayRevive(row) || !state.copies.has(id)) continue;

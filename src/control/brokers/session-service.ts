@@ -115,7 +115,7 @@ async function revive(leaderTerm: LeaderTerm, state: StateView, params: Register
   const row = state.brokers.get(params.broker.id)!;
   const { id: broker, incarnation } = row;
   const nowMs = leaderTerm.nowMs();
-  leaderTerm.returns.note(state, row, leaderTerm.lease(), nowMs);
+  leaderTerm.returns.note(state, row, leaderTerm.liveness.heartbeatMs, nowMs);
   // Else the next tick would find it silent.
   leaderTerm.liveness.heard(broker, incarnation, leaderTerm.nextSession());
   await leaderTerm.proposeShared({

@@ -70,10 +70,11 @@ export class HandlerFailures {
     const evidence = new Map<string, Evidence>();
     const verdicts = new Map<string, Verdict>();
     const mayLeave = new Set<string>();
+    const patienceMs = PATIENCE_MS + this.#heard.liveness.heartbeatDelayMs;
     for (const { shard, sinceMs } of failing) {
       const row = assignments.get(shard);
       const owner = row && brokers.get(row.leader);
-      if (row === undefined || owner === undefined || nowMs - sinceMs < PATIENCE_MS) continue;
+      if (row === undefined || owner === undefined || nowMs - sinceMs < patienceMs) continue;
       const { resource } = splitShard(shard);
       if (!evidence.has(resource)) evidence.set(resource, this.#evidenceOf(resource));
       const blame = blameOf(row, owner, evidence.get(resource)!, nowMs - sinceMs);

@@ -26,9 +26,9 @@ export class Pace {
     return this.#lacksCpu ? 1 : ENTRIES_IN_FLIGHT;
   }
 
-  /** Whether heartbeats take so long that leases are at risk: in quorum rounds, or in waiting `heldMs` for this thread. */
-  areHeartbeatsSlow(heldMs = 0): boolean {
-    return Math.max(heldMs, this.#rounds.latestMs) > SLOW_ROUND * this.#options.timings.leaseMs;
+  /** Whether heartbeats take so long that leases are at risk: in quorum rounds, or in waiting `lateMs` for this thread. */
+  areHeartbeatsSlow(lateMs = 0): boolean {
+    return Math.max(lateMs, this.#rounds.latestMs) > SLOW_ROUND * this.#options.timings.leaseMs;
   }
 
   /** Call this between two entries. While heartbeats are slow it waits, for a lease at most. */

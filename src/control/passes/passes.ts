@@ -23,8 +23,6 @@ const REPLAN_AFTER_MS = 3_000;
 
 export interface PassesOptions extends WriteOptions {
   readonly host: PlannerHost;
-  /** Cluster time, whole ms. */
-  readonly nowMs: () => number;
   readonly reports: (nowMs: number) => Reports;
 }
 

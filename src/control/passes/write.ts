@@ -2,7 +2,7 @@ import type { RowResult } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ControlLog } from '../options.ts';
-import { entriesOf, type PlanEntry } from '../placement-rows.ts';
+import { entriesOf, writtenAt, type PlanEntry } from '../placement-rows.ts';
 import type { OpenPlan } from '../planner/host.ts';
 import type { Pace } from './pace.ts';
 import { countRows, type PassStats, type Totals } from './stats.ts';
@@ -13,6 +13,8 @@ export interface WriteOptions {
   readonly log: ControlLog;
   /** Proposes in this leader's term only; resolves with the value of the applied entry. */
   readonly propose: (command: PlanEntry) => Promise<unknown>;
+  /** Cluster time, whole ms. */
+  readonly nowMs: () => number;
   readonly stats: PassStats;
   readonly pace: Pace;
 }
@@ -41,7 +43,7 @@ export async function writePlan(
   try {
     for await (const entry of entriesOf(open, options.state)) {
       if (endsBefore(entry) || failures.length > 0) break;
-      await send(entry);
+      await send(writtenAt(entry, options.nowMs()));
     }
   } catch (error) {
     // The planner has ended: the rest of its steps cannot be read.

@@ -71,7 +71,7 @@ export class BrokerUpkeep {
     const { liveness, leaving } = this.#leaderTerm;
     const { state } = this.#options.node;
     const lacksCpu = this.#options.lacksCpu?.() === true;
-    if (lacksCpu) this.#allowLongLeases();
+    if (lacksCpu && this.#options.longLeases !== false) this.#allowLongLeases();
     liveness.tick({ areNodesSlow: lacksCpu || this.#leaderTerm.nowMs() < state.longLeasesUntilMs });
     for (const row of state.brokers.values()) {
       const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';

@@ -363,7 +363,7 @@ describe('workers of a restored cluster', () => {
     const lostAtMs = w.world.nowMs;
     await w.restore(backup);
     await w.until('a worker', () => w.state.brokers.size > 0);
-    expect(w.world.nowMs - lostAtMs).toBeGreaterThan(18_620);
+    expect(w.world.nowMs - lostAtMs).toBeGreaterThan(19_500);
   });
 });
 

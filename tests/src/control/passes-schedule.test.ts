@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Passes } from '../../../src/control/passes/passes.ts';
 import { shardKeys } from '../../support/fakes/hand-state.ts';
-import { layoutHeader, staged } from '../../support/rows.ts';
+import { decided, layoutHeader, staged } from '../../support/rows.ts';
 import { outcomeOf } from '../../support/fakes/outcome.ts';
 import { HandLeader, NOTHING_LEFT, resultsOf, stepOf, throwing, type HandPlan } from './hand-leader.ts';
 
@@ -286,6 +286,25 @@ describe('a pass', () => {
     l.open[2]!.apply();
     await l.run();
     expect(l.proposed).toHaveLength(5);
+  });
+
+  it.each([
+    ['stage', true],
+    ['join', true],
+    ['fence', false],
+  ] as const)('lets the deadlines of a %s count from its write', async (step, starts) => {
+    const decidedAtMs = l.nowMs;
+    const move = staged({ startedAtMs: decidedAtMs, progressAtMs: decidedAtMs });
+    l.planningMs = 12_000;
+    await run(12_000, { writes: [stepOf('stream:s/0', { step, next: { ...decided(['b1', 'b2']), move } })] });
+    expect(l.commands('placement')[0]?.rows[0]?.next.move).toMatchObject({
+      startedAtMs: starts ? l.nowMs : decidedAtMs,
+      progressAtMs: l.nowMs,
+    });
+  });
+
+  it('takes heartbeats for slow if they have waited a twelfth of a lease for the thread', () => {
+    expect([333, 334].map((lateMs) => l.term.pace.areHeartbeatsSlow(lateMs))).toEqual([false, true]);
   });
 
   it('has one entry in flight while the node lacks CPU', async () => {

@@ -14,7 +14,7 @@ import {
   type PlacementCommand,
 } from '../../../src/control/placement-rows.ts';
 import { HandState, shardKeys } from '../../support/fakes/hand-state.ts';
-import { decided, layoutHeader, staged } from '../../support/rows.ts';
+import { layoutHeader } from '../../support/rows.ts';
 import { openPlan, stepOf, type HandPlan } from './hand-leader.ts';
 import { scaled } from '../../support/scale.ts';
 
@@ -126,24 +126,6 @@ describe('the entries of a pass', () => {
       { type: 'layout', part: 2, aims: aims.slice(200), last: layout() },
     ]);
   });
-
-  it.each([
-    ['stage', 50_000, 50_000],
-    ['join', 50_000, 50_000],
-    ['fence', 1_000, 50_000],
-  ] as const)(
-    'let the deadlines of a late %s count from its write',
-    async (step, startedAtMs, progressAtMs) => {
-      const next = { ...decided(['b2', 'b1']), move: staged({ startedAtMs: 1_000, progressAtMs: 1_000 }) };
-      const passTime = (state: HandState) => {
-        state.timeMs = 50_000;
-        state.write(() => {});
-      };
-      expect(await entries({ writes: [stepOf(S0, { step, next })] }, passTime)).toMatchObject([
-        { rows: [{ next: { move: { startedAtMs, progressAtMs } } }] },
-      ]);
-    },
-  );
 
   it('bind each row to the creation of its resource, and skip the steps of a deleted one', async () => {
     expect(await entries({ writes: [stepOf('stream:gone/0'), stepOf(S0)] })).toMatchObject([

@@ -40,9 +40,11 @@ it('logs a shortage once, and its end when three quarters of the timers are on t
   expect(logged).toEqual([expect.stringContaining('lacks CPU'), expect.stringContaining('enough CPU')]);
 });
 
-it('needs only two late timers while heartbeats are slow, and then names the shortage for ten seconds', async () => {
+it('needs only two late timers close together while heartbeats are slow, and then names the shortage for ten seconds', async () => {
   areHeartbeatsSlow = true;
   await samples(1, 60_000);
+  await samples(2, 0);
+  await samples(1, 800);
   await samples(SAMPLES, 0);
   expect(logged).toEqual([]);
   await samples(2, 50);

@@ -76,7 +76,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Node {{ $labels.node }} lacks CPU'
-          description: 'Leases are at risk if the shortage grows, and placement is slow while this node leads. Give the nodes more CPU.'
+          description: 'Leases are at risk if the shortage grows, and placement and failovers are slow while this node leads. Give the nodes more CPU.'
           runbook_url: docs/guides/deploy.md#the-nodes-lack-cpu
 
       - alert: EvenkeelMemberLost

@@ -79,6 +79,15 @@ describe('a lease', () => {
     expect(lease.isValid()).toBe(false);
   });
 
+  it('follows a long one that a sleep has ended, even if it is shorter', () => {
+    const machine = new Machine();
+    const lease = new Lease(machine.clock);
+    lease.renew(lease.moment(), { leaseMs: 12_000, marginMs: 200 });
+    machine.pass(60_000, { sleptMs: 60_000 });
+    lease.renew(lease.moment(), { leaseMs: 4_000, marginMs: 200 });
+    expect(lease.leftMs()).toBe(4_000);
+  });
+
   it('has ended before another broker may lead, for all accepted timings, clock drifts and sleeps', () => {
     const rate = fc.double({ min: 1 / (1 + MAX_CLOCK_DRIFT), max: 1 + MAX_CLOCK_DRIFT, noNaN: true });
     const given = fc.record({

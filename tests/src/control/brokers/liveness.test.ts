@@ -224,7 +224,7 @@ it.each<[string, Partial<BrokerRow>, number | undefined]>([
 it.each([
   [12_000, 14_500],
   [20_000, 20_000],
-  [90_000, 26_620],
+  [90_000, 27_500],
 ])('with long leases until %i ms, that of a broker last heard at 8 s ends at %i', (longUntilMs, untilMs) => {
   const state = stateOf([brokerRow('b1', { lifecycle: 'down', downSinceMs: 8_000 })], longUntilMs);
   expect(leasedUntil(state, 10_000, DEFAULT_BROKER_TIMINGS).get('b1')).toBe(untilMs);
@@ -244,5 +244,16 @@ it('an imported broker has as much time as another after the longest lease, if t
     clock.jump(liveness.tickMs);
     liveness.tick();
   }
-  expect(ticks).toBe(Math.ceil((332_400 + 90_000) / liveness.tickMs));
+  expect(ticks).toBe((3 + 1) * 9);
+});
+
+it('waits for the longest lease of an earlier process that knows only exclusive shards', () => {
+  const clock = new VirtualClock();
+  const liveness = new Liveness(clock, DEFAULT_BROKER_TIMINGS);
+  liveness.heard('b1', 1, { term: 1, n: 1 });
+  liveness.heard('b1', 2, { term: 1, n: 2, nonExclusive: true });
+  clock.jump(19_499);
+  expect(liveness.understandsNonExclusive('b1')).toBe(false);
+  clock.jump(1);
+  expect(liveness.understandsNonExclusive('b1')).toBe(true);
 });

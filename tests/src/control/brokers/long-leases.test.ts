@@ -1,21 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import { SimRandom } from '../../../../sim/world/random.ts';
+import type { WorkerOptions } from '../../../../src/client/index.ts';
 import { freeAtMs, leaseAt, longLeasesEntry } from '../../../../src/control/brokers/long-leases.ts';
 import { checkTimings, MAX_CLOCK_DRIFT } from '../../../../src/control/brokers/timings.ts';
 import { DEFAULT_BROKER_TIMINGS as timings } from '../../../../src/control/index.ts';
+import { sleep } from '../../../../src/platform/waits.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';
 
 it.each([
   [0, { leaseMs: 4_000, heartbeatMs: 1_000 }],
   [106_500, { leaseMs: 4_000, heartbeatMs: 1_000 }],
-  [110_540, { leaseMs: 8_000, heartbeatMs: 2_000 }],
-  [118_620, { leaseMs: 16_000, heartbeatMs: 4_000 }],
-  [900_000, { leaseMs: 16_000, heartbeatMs: 4_000 }],
+  [113_000, { leaseMs: 8_000, heartbeatMs: 2_000 }],
+  [119_500, { leaseMs: 12_000, heartbeatMs: 3_000 }],
+  [900_000, { leaseMs: 12_000, heartbeatMs: 3_000 }],
 ])('at 100 s, with long leases until %i ms, a heartbeat gets %j', (longLeasesUntilMs, lease) => {
   expect(leaseAt(100_000, timings, { longLeasesUntilMs })).toMatchObject(lease);
 });
 
-it('under any valid timings, a lease ends on the slowest clock before its shards are free', () => {
+it('a lease ends on the slowest clock before its shards are free, also for a leader with a shorter one', () => {
   const random = new SimRandom(1, 'long leases');
   const whole = (least: number, most: number) => Math.round(random.between(least, most));
   for (let run = 0; run < 2_000; run++) {
@@ -24,10 +26,10 @@ it('under any valid timings, a lease ends on the slowest clock before its shards
     const drawn = { heartbeatMs: whole(1, leaseMs / 2 - 1), leaseMs, expiryMs, marginMs };
     checkTimings(drawn);
     const heardAtMs = 1_000_000;
-    const state = { longLeasesUntilMs: heardAtMs + whole(0, 6 * leaseMs + marginMs) };
+    const state = { longLeasesUntilMs: heardAtMs + whole(0, 4 * (expiryMs + marginMs)) };
     const lease = leaseAt(heardAtMs + whole(0, 10), drawn, state);
     const endMs = heardAtMs + (lease.leaseMs + marginMs) * (1 + MAX_CLOCK_DRIFT);
-    expect(endMs).toBeLessThan(freeAtMs(heardAtMs, drawn, state));
+    expect(endMs).toBeLessThan(freeAtMs(heardAtMs, { ...drawn, leaseMs: whole(2, leaseMs) }, state));
     expect(2 * lease.heartbeatMs).toBeLessThanOrEqual(lease.leaseMs);
   }
 });
@@ -35,9 +37,9 @@ it('under any valid timings, a lease ends on the slowest clock before its shards
 it('needs an entry every two leases, and none that a member of release 0.3.0 could not read', () => {
   const entryAt = (nowMs: number, longLeasesUntilMs: number, clusterVersion = 5) =>
     longLeasesEntry(nowMs, timings, { longLeasesUntilMs, clusterVersion });
-  expect(entryAt(0, 0)).toEqual({ type: 'allowLongLeases', untilMs: 26_620 });
-  expect(entryAt(8_000, 26_620)).toBeNull();
-  expect(entryAt(8_001, 26_620)).toEqual({ type: 'allowLongLeases', untilMs: 34_621 });
+  expect(entryAt(0, 0)).toEqual({ type: 'allowLongLeases', untilMs: 27_500 });
+  expect(entryAt(8_000, 27_500)).toBeNull();
+  expect(entryAt(8_001, 27_500)).toEqual({ type: 'allowLongLeases', untilMs: 35_501 });
   expect(entryAt(0, 0, 4)).toBeNull();
 });
 
@@ -52,9 +54,9 @@ describe('nodes that lack CPU', () => {
     }
   }
 
-  async function starved() {
+  async function starved(options: Partial<WorkerOptions> = {}) {
     const world = await ServiceWorld.start();
-    const workers = await world.workers(['w1', 'w2']);
+    const workers = await world.workers(['w1', 'w2'], options);
     const broker = await world.broker('b1');
     await starve(world, 15_000);
     return { world, workers, broker };
@@ -76,10 +78,10 @@ describe('nodes that lack CPU', () => {
     return world.world.nowMs - beganAtMs;
   }
 
-  it('cost no lease when they stall for two usual leases', async () => {
+  it('cost no lease when they stall for longer than a usual one', async () => {
     const { world, workers } = await starved();
     for (const { process } of world.nodes) process.stall();
-    await world.advance(8_000);
+    await world.advance(5_000);
     await starve(world, 20_000);
     expect(workers.map((worker) => [worker.shards().length, worker.errors])).toEqual([
       [4, []],
@@ -116,9 +118,46 @@ describe('nodes that lack CPU', () => {
     expect(old.shards()).toEqual([]);
   });
 
+  it('wait for the long lease of a worker that is evicted', async () => {
+    const { world, workers } = await starved();
+    cutOff(world, 'w1');
+    await world.call('broker.evict', { id: 'w1', force: true });
+    await failOver(world, workers);
+  });
+
+  it.each([0, 1_000, 2_000])('fail a non-exclusive shard over at once, after %i ms', async (ms) => {
+    const { world, workers } = await starved({ resources: { jobs: { shards: 8, exclusive: false } } });
+    await world.advance(ms);
+    workers[0].process.kill();
+    await world.until('a failover', () => workers[1].shards().length === 8, 1_000);
+    expect(workers[1].errors).toEqual([]);
+  });
+
+  it.each([0, 1_000, 2_000])('damp nobody for an outage that all workers share, after %i ms', async (ms) => {
+    const world = await ServiceWorld.start();
+    const { clock } = world.process('handlers');
+    const failing = new Set<string>();
+    for (const id of ['a', 'b', 'c']) {
+      const onShard = async ({ signal }: { signal: AbortSignal }) => {
+        for (; !signal.aborted; await sleep(clock, 50)) if (failing.has(id)) throw new Error('no database');
+      };
+      await world.worker(id, { resources: { jobs: { shards: 6 } }, onShard });
+      await world.advance(330);
+    }
+    await world.advance(20_000);
+    await starve(world, 15_000);
+    await world.advance(ms);
+    failing.add('a');
+    await world.advance(1_000);
+    failing.add('b').add('c');
+    await world.advance(7_000);
+    const { brokers } = world.leader(world.nodes)!.running.node.state;
+    expect([...brokers.values()].filter(({ damping }) => damping)).toEqual([]);
+  });
+
   it('grant usual leases again after the shortage, and fail over as fast as before', async () => {
     const { world, workers, broker } = await starved();
-    expect(broker.leaseLeftMs).toBeGreaterThan(10_000);
+    expect(broker.leaseLeftMs).toBeGreaterThan(8_000);
     await world.advance(40_000);
     expect(broker.leaseLeftMs).toBeLessThanOrEqual(4_000);
     expect(workers.flatMap(({ errors }) => errors)).toEqual([]);

@@ -44,8 +44,8 @@ describe('a leader that restarts every 3 s and never opens its shard', () => {
 });
 
 /** The shard that b1 leads and serves, and what happens to both. */
-function led() {
-  const loops = new RestartLoops({ longLeasesUntilMs: 0 }, DEFAULT_BROKER_TIMINGS);
+function led(longLeasesUntilMs = 0) {
+  const loops = new RestartLoops({ longLeasesUntilMs }, DEFAULT_BROKER_TIMINGS);
   let broker = brokerRow('b1', { incarnation: 1, registeredAtMs: 0 });
   let row = {
     shard: SHARD,
@@ -82,6 +82,12 @@ describe('the lease that a shard waits for', () => {
     for (const atMs of [2_000, 3_000]) restart(atMs);
     write({});
     expect(lease()).toBe(1_000 + FREE_MS);
+  });
+
+  it('is a long one if the log has allowed that', () => {
+    const { restart, lease } = led(60_000);
+    for (const atMs of [1_000, 2_000, 3_000]) restart(atMs);
+    expect(lease()).toBe(1_000 + 3 * FREE_MS);
   });
 
   it('is that of a later process once it has served the shard', () => {

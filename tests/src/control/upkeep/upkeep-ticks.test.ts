@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { MAX_STOPPING_MS } from '../../../../placement/index.ts';
+import { versionOf } from '../../../../placement/model/features.ts';
 import { FORGET_BROKER_AFTER_MS } from '../../../../src/control/upkeep/forget.ts';
 import { BrokerUpkeep } from '../../../../src/control/upkeep/upkeep.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
@@ -291,16 +292,34 @@ describe('a leader with a failed disk that misses a confirmation', () => {
 describe('a leader that lacks CPU', () => {
   beforeEach(() => void (l.lacksCpu = l.isSlow = true));
 
-  it('waits four times as long for a silent broker', async () => {
-    await run(4 * 6_500 - 1);
+  it('waits three times as long for a silent broker', async () => {
+    await run(3 * 6_500 - 1);
     expect(l.commands('setLifecycle')).toEqual([]);
-    await l.run(1);
+    await l.run(1 + TICK_MS);
     expect(l.commands('setLifecycle')).toMatchObject([{ broker: 'b1', lifecycle: 'down' }]);
   });
 
-  it('waits four times as long for a confirmation', async () => {
+  it('allows long leases, by one entry at a time, unless they are switched off', async () => {
+    const untilMs = l.nowMs + 27_500;
+    l.state.write((state) => state.setClusterVersion(versionOf('longLeases')));
+    await run(5_000);
+    expect(l.commands('allowLongLeases')).toEqual([{ type: 'allowLongLeases', untilMs }]);
+    new BrokerUpkeep(l.term, { ...l.options, longLeases: false }).start();
+    expect(l.commands('allowLongLeases')).toHaveLength(1);
+  });
+
+  it('leaves its patience to a leader with enough CPU, until the long leases are over', async () => {
+    l.lacksCpu = false;
+    l.state.write((state) => state.allowLongLeases(l.nowMs + 10_000));
+    await run(9_999);
+    expect(l.term.liveness.patience).toBe(3);
+    await l.run(1);
+    expect(l.term.liveness.patience).toBe(1);
+  });
+
+  it('waits three times as long for a confirmation', async () => {
     neverServed();
-    await run(4 * 500 - 1);
+    await run(3 * 500 - 1);
     expect(l.commands('abandonShard')).toEqual([]);
     await l.run(1);
     expect(l.commands('abandonShard')).toHaveLength(1);
