@@ -25,5 +25,21 @@ export function inWriteOrder(steps: readonly Step[]): readonly Step[] {
   const placed = [...byResource.values()]
     .flatMap((groups) => [...groups].sort(([a], [b]) => compareStrings(a, b)).flatMap(([, group]) => group))
     .values();
-  return steps.map((step) => (step.step === 'place' ? (placed.next().value ?? step) : step));
+  return promotionsFirst(steps.map((step) => (step.step === 'place' ? (placed.next().value ?? step) : step)));
+}
+
+/** Lets a failover pass the new shards right before it. Those free nothing that it could need. */
+function promotionsFirst(steps: readonly Step[]): Step[] {
+  const ordered: Step[] = [];
+  let passed: Step[] = [];
+  const catchUp = (): void => {
+    for (const step of passed) ordered.push(step);
+    passed = [];
+  };
+  for (const step of steps) {
+    if (step.step !== 'place' && step.step !== 'promote') catchUp();
+    (step.step === 'place' ? passed : ordered).push(step);
+  }
+  catchUp();
+  return ordered;
 }
