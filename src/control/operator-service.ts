@@ -25,6 +25,7 @@ import { observe } from './observations.ts';
 import { rowOf } from './placement-rows.ts';
 import { progressOf, statusOf } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
+import { restoreWaitMs } from './brokers/long-leases.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './brokers/timings.ts';
 
 /** Reasons to wait that do not pass without an operator. */
@@ -81,8 +82,10 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const { plan, layout } = leaderTerm.passes.last ?? {};
   const moves = plan?.hold === 'awaits_approval' ? plan.left.optional : 0;
   const { trouble } = leaderTerm.passes;
+  const admitsInMs = restoreWaitMs(leaderTerm.nowMs(), timings, state);
   return {
     ...(trouble && { planner: trouble }),
+    ...(admitsInMs > 0 && { admitsInMs }),
     ...(layout && moves > 0 && { unapproved: { layout: layout.id, moves } }),
     nowMs: leaderTerm.nowMs(),
     ...(spared.length > 0 && { spared }),

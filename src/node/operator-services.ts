@@ -156,6 +156,8 @@ export interface Concerns {
   readonly unheard: readonly { readonly broker: string; readonly forMs: number }[];
   /** A broker is declared down after this much silence, ms. */
   readonly downAfterMs: number;
+  /** Present while a restored cluster lets nobody register: for how much longer, ms. */
+  readonly admitsInMs?: number;
   /** Present if brokers are unresponsive and were not evicted, with the reason. */
   readonly spared?: readonly { readonly broker: string; readonly why: string }[];
   /** Present while an operator has paused or cancelled some moves. */

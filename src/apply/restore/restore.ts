@@ -1,4 +1,4 @@
-import { hasDeparted, splitShard, withMeasures, withoutCondition } from '../../../placement/model/index.ts';
+import { isServing, splitShard, withMeasures, withoutCondition } from '../../../placement/model/index.ts';
 import { keepsRecords, knowsDisks, MAX_KEPT_COUNTER } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import {
@@ -116,8 +116,8 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
  */
 function awaitingRegistration(row: BrokerRow, floor: number, hasCopyInSync: boolean): BrokerRow {
   const broker = { ...row, incarnation: floor, imported: true, revision: floor };
-  // A worker that has stopped has nothing to bring back, and must not count as crashed later.
-  if (!keepsRecords(row) && hasDeparted(row)) return broker;
+  // A worker that is gone has nothing to bring back. It must get no shards, and not count as crashed later.
+  if (!keepsRecords(row) && !isServing(row)) return broker;
   if (row.evicted !== undefined || (row.lifecycle === 'left' && !hasCopyInSync)) return broker;
   return { ...withoutCondition(broker), lifecycle: row.drain ? 'draining' : 'live', downSinceMs: null };
 }

@@ -23,6 +23,16 @@ export function freeAtMs(heardAtMs: number, timings: BrokerTimings, state: LongL
   return Math.max(heardAtMs + silenceUntilFreeMs(timings), longMs);
 }
 
+/** Returns how much longer a restored cluster lets nobody register, since a lease of the lost cluster can run, ms. */
+export function restoreWaitMs(
+  nowMs: number,
+  timings: BrokerTimings,
+  { origin }: Pick<StateView, 'origin'>,
+): number {
+  if (origin.restore === undefined) return 0;
+  return Math.max(0, origin.restore.atMs + longestSilenceUntilFreeMs(timings) - nowMs);
+}
+
 /** How long a lease lasts, and when the next heartbeat is due. */
 export type Lease = Pick<BrokerTimings, 'leaseMs' | 'heartbeatMs'>;
 

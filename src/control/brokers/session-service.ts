@@ -13,7 +13,7 @@ import type {
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
 import { takeCrashedPredecessor } from './crashes.ts';
-import { longestSilenceUntilFreeMs } from './long-leases.ts';
+import { restoreWaitMs } from './long-leases.ts';
 import type { BrokerTimings } from './timings.ts';
 import { awaitedBrokers, evictionProblem, keepsRecords, knowsDisks } from '../../command/index.ts';
 
@@ -41,7 +41,7 @@ export async function register(
   const { broker } = params;
   const { restore } = state.origin;
   // Nobody is registered, so nobody gets a lease or a shard while a lease of the replaced cluster can run.
-  if (restore !== undefined && leaderTerm.nowMs() < restore.atMs + longestSilenceUntilFreeMs(timings))
+  if (restoreWaitMs(leaderTerm.nowMs(), timings, state) > 0)
     throw new EvenkeelError(
       'unavailable',
       'the cluster was just restored, and waits until old leases have ended; retry',

@@ -120,7 +120,7 @@ export class DiskWatch {
     }
     if (before.nearlyFull && !nearlyFull) logger.info({ freeBytes }, 'the disk has enough free space again');
     if (slow && !before.slow) {
-      const text = `the disk is slow: a sync took longer than an election timeout of ${slowMs} ms`;
+      const text = `the disk is slow: a sync took longer than an election timeout of ${slowMs} ms (a lack of CPU can cause that too)`;
       logger.warn({ syncMs: Math.round(syncMs) }, text);
     }
     if (before.slow && !slow) logger.info({ syncMs: Math.round(syncMs) }, 'the disk syncs fast again');

@@ -4,6 +4,7 @@ import { decodeBackup, recoverDirectory, restoreDirectory } from '../../../src/b
 import { undropCopies, withRecords } from '../../../src/broker/index.ts';
 import { joinCluster } from '../../../src/client/index.ts';
 import { historyChecks } from '../../../src/wire/rpc/health/history.ts';
+import { withRestoreWait } from '../../../src/wire/rpc/health/restore.ts';
 import { twinChecks } from '../../../src/wire/rpc/health/twins.ts';
 import { resource } from '../../support/rows.ts';
 import { RestoredWorld } from './restored-world.ts';
@@ -26,10 +27,10 @@ function adopt(w: RestoredWorld, from: string) {
   return w.outcome(w.node.askLeader('shard.adopt', params, 10_000));
 }
 
-function startWorker(w: RestoredWorld, id: string) {
+function startWorker(w: RestoredWorld, id: string, shards = 1) {
   const process = w.process(id);
   const machine = { net: w.network.netOf(process), clock: process.clock, random: process.random };
-  const options = { id, endpoints: ['n1:7401'], resources: { jobs: { shards: 1 } }, onError() {} };
+  const options = { id, endpoints: ['n1:7401'], resources: { jobs: { shards } }, onError() {} };
   return w.outcome(joinCluster({ ...options, ...machine })).then((worker) => ({ worker, process }));
 }
 
@@ -354,6 +355,38 @@ describe('workers of a restored cluster', () => {
     await w.advance(27_000);
     expect(w.brokers.get('b1')!.serving).toHaveLength(5);
     expect(after.shards()).toHaveLength(1);
+  });
+
+  it('lose no shard to a worker that the backup knows as down', async () => {
+    const w = await RestoredWorld.start([]);
+    const { worker } = await startWorker(w, 'alive', 4);
+    const { process } = await startWorker(w, 'dead', 4);
+    await w.calm();
+    process.kill();
+    await w.advance(10_000);
+    await w.restore(await w.backup());
+    expect(w.state.brokers.get('dead')?.lifecycle).toBe('down');
+    await w.until('its return', () => worker.shards().length === 4 && worker.state === 'serving');
+    for (let second = 0; second < 40; second++) {
+      await w.advance(1_000);
+      expect(w.state.copies.has('dead')).toBe(false);
+    }
+  });
+
+  it('are not blamed by health while the cluster lets nobody in', async () => {
+    const w = await RestoredWorld.start([]);
+    await w.restore(await w.backup());
+    const findings = async () =>
+      withRestoreWait([], await w.outcome(w.node.askLeader('cluster.concerns', {})));
+    expect(await findings()).toMatchObject([
+      {
+        name: 'restore',
+        ok: false,
+        detail: expect.stringMatching(/lets brokers and workers in after \d+ s/),
+      },
+    ]);
+    await w.advance(20_000);
+    expect(await findings()).toEqual([]);
   });
 
   it('get no lease while one of the lost cluster can run', async () => {

@@ -1,6 +1,8 @@
 import { awaitedBrokers } from '../../../command/index.ts';
+import type { Concerns } from '../../../node/index.ts';
 import { waitsForDisks, type StateView } from '../../../state/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
+import { durationText } from '../../../views/index.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
@@ -32,6 +34,24 @@ export function restoreChecks(state: StateView, mute: readonly string[] = []): F
     ...[...mute, ...absent].map((broker) => fact('broker_awaited', { broker })),
   ];
   return [{ name: 'restore', ok: false, detail, facts }];
+}
+
+/** While a restored cluster lets nobody in, that replaces the advice about absent brokers: they may be running. */
+export function withRestoreWait(
+  findings: readonly Finding[],
+  concerns: Concerns | string,
+): readonly Finding[] {
+  if (typeof concerns === 'string' || concerns.admitsInMs === undefined) return findings;
+  const detail =
+    `the cluster was just restored, and lets brokers and workers in after ${durationText(concerns.admitsInMs)}, ` +
+    'when old leases have ended: wait for that before you act on other findings';
+  const facts = findings.find(({ name }) => name === 'restore')?.facts ?? [
+    fact('restore_unfinished', { shards: 0 }),
+  ];
+  return [
+    { name: 'restore', ok: false, detail, facts },
+    ...findings.filter(({ name }) => name !== 'restore'),
+  ];
 }
 
 function absentText(brokers: readonly string[]): string {

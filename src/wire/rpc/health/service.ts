@@ -23,7 +23,7 @@ const MAX_LINES = 5;
 const readTheLog = ({ broker }: CauseCount): string => `check the log of ${broker}`;
 const startOrWait = ({ broker }: CauseCount, { brokers }: StateView): string =>
   hasWorkerLabel(brokers.get(broker ?? '')?.labels)
-    ? 'another worker takes over within seconds'
+    ? 'another worker takes over, within seconds unless the nodes lack CPU'
     : `start ${broker}, or another broker with a copy in sync`;
 
 /** By cause: what to do. */

@@ -66,6 +66,7 @@ export const concernsSchema = z.object({
   unheard: z.array(z.object({ broker: z.string(), forMs: z.number() })),
   spared: z.array(z.object({ broker: z.string(), why: z.string() })).exactOptional(),
   downAfterMs: z.number(),
+  admitsInMs: z.number().exactOptional(),
   stops: z.array(stoppedMovesSchema).exactOptional(),
   planner: z.object({ forMs: z.number(), error: z.string().nullable() }).exactOptional(),
   unapproved: z.object({ layout: counterSchema, moves: counterSchema }).exactOptional(),

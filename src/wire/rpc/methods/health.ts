@@ -9,6 +9,7 @@ import { concernsSchema, shardChecks } from '../health/shards.ts';
 import { certificateChecks } from '../health/certificates.ts';
 import { cpuChecks } from '../health/cpu.ts';
 import { historyChecks } from '../health/history.ts';
+import { withRestoreWait } from '../health/restore.ts';
 import { loadChecks } from '../health/load.ts';
 import { askDisks, memberChecks } from '../health/members.ts';
 import { rulesChecks, zoneChecks } from '../health/rules.ts';
@@ -60,7 +61,7 @@ async function clusterChecks(context: RpcContext): Promise<Finding[]> {
     ...cpu,
     ...twins,
     ...certificates,
-    ...history,
+    ...withRestoreWait(history, concerns),
     ...versions,
     ...tokenChecks(node.state, context.clock.wallNow()),
     ...(unknownChecks(node, hasQuorum) ?? (await stateChecks(context, concerns, conditions))),
