@@ -91,6 +91,8 @@ export class Fleet {
     };
     const worker = await joinCluster({
       ...{ id: pod.id, release: name, endpoints: this.#endpoints, clock, random, net },
+      // It may be cut off while it joins.
+      timeoutMs: 30_000,
       resources: { [RESOURCE]: { shards: SHARDS } },
       onError: () => {},
       onActivate: async ({ shard, epoch }): Promise<undefined> => {

@@ -79,7 +79,11 @@ export class Conditions {
     const { exclusive, minInSync } = this.state.resources.get(resource) ?? {};
     const leader = row?.leader ?? '';
     const owner = this.#ownerOf(leader);
-    const ofRow = row && waitsForDisks(row) ? 'awaits_disks' : rowCause(row, minInSync);
+    // A restored cluster has not heard the owner yet, which may serve on without a lease.
+    const isCutOff =
+      exclusive === false && owner?.presence === 'up' && this.state.brokers.get(leader)!.imported;
+    const afterRestore = isCutOff ? 'owner_cut_off' : 'awaits_disks';
+    const ofRow = row && waitsForDisks(row) ? afterRestore : rowCause(row, minInSync);
     const reported = this.#reported.get(shard);
     const waitedMs = ofRow === null ? reported?.forMs : this.#waits.get(shard);
     const isRun = owner?.presence === 'up' && owner.resources?.has(resource) !== false;
