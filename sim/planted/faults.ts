@@ -684,7 +684,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/views/conditions.ts',
-        find: "row && waitsForDisks(row) ? afterRestore",
+        find: 'row && waitsForDisks(row) ? afterRestore',
         replace: "row && row.inSync.length < row.replicas.length ? 'awaits_disks'",
       },
     ],
