@@ -10,7 +10,7 @@ const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.
 /** The few of them that `npm test` runs. */
 const QUICK_CLUSTER = ['tests/cluster/{level,transfer}.test.ts'];
 /** These build a release before the last one. */
-const OLDER_RELEASES = ['tests/cluster/rolling/from-0.{1,2}.0.test.ts'];
+const OLDER_RELEASES = ['tests/cluster/rolling/from-0.{1,2,3}.0.test.ts'];
 const SIM = ['tests/sim/seeds.test.ts'];
 /** These check the deployment files with programs that npm does not install. */
 const DEPLOY = ['tests/deploy/**/*.test.ts'];

@@ -122,11 +122,17 @@ async function saveRelease(cluster, tree) {
     await save('mid-deploy', cluster);
     write('kafka-run', await kafkaRun(tree));
   }
+  if (cluster.canPark) {
+    rmSync(data, { recursive: true });
+    const fresh = await ReleaseCluster.load(tree, data);
+    await save('stranded', fresh, await stranded(fresh, data));
+  }
   write('random-logs', await randomLogs(tree));
 }
 
 try {
   const tree = given === undefined ? buildRelease(release) : resolve(given);
+  rmSync(target, { recursive: true, force: true });
   mkdirSync(target, { recursive: true });
   const cluster = await ReleaseCluster.load(tree, data);
   if (release === 'unreleased') {

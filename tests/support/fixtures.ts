@@ -18,13 +18,14 @@ export const COMMITS = {
   '0.1.0': '5ce08ca',
   '0.2.0': '143a11c6',
   '0.3.0': 'b35f6dd7',
+  '0.4.0': '9737ed5c',
 } as const;
 export type Release = keyof typeof COMMITS;
 /** `unreleased` has a scene of the formats that no release has yet. */
 export type FixtureSet = Release | 'unreleased';
 export const RELEASES = Object.keys(COMMITS) as readonly Release[];
 export const releasesFrom = (first: Release) => RELEASES.slice(RELEASES.indexOf(first));
-/** The scenes that every release has. 0.2.0 adds `restored`, and 0.3.0 `mid-deploy` and `kafka-run`. */
+/** The scenes that every release has. 0.2.0 adds `restored`, 0.3.0 `mid-deploy` and `kafka-run`, and 0.4.0 `stranded`. */
 export const SCENES = ['log-only', 'snapshot', 'mid-move'] as const;
 export const NODES = ['n1', 'n2', 'n3'] as const;
 export const BROKERS = ['b1', 'b2', 'b3', 'b4'] as const;

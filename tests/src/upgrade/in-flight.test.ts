@@ -21,7 +21,9 @@ describe.each(releasesFrom('0.3.0'))('what %s left in flight', (release) => {
     const state = await agreed(world, lives);
     expectRows(state, fixture);
     expect(fixture.assignments.map(({ shard }) => state.assignments.get(shard))).toEqual(fixture.assignments);
-    expect(fixture.assignments.filter(({ move }) => move?.to === 'w3')).toHaveLength(3);
+    const isOnTrial = release !== '0.3.0';
+    expect(state.brokers.get('w3')?.untried === true).toBe(isOnTrial);
+    expect(fixture.assignments.filter(({ move }) => move?.to === 'w3')).toHaveLength(isOnTrial ? 2 : 3);
     expect(fixture.assignments.some(({ failed }) => failed !== undefined)).toBe(true);
     expect(fixture.brokers.some(({ kept }) => kept !== undefined)).toBe(true);
     expect(state.resources.get('stream:rooms')).toMatchObject({ exclusive: false, movesPerBroker: 4 });
