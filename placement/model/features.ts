@@ -5,7 +5,14 @@
 export const FIRST_CLUSTER_VERSION = 1;
 
 /** By cluster version: the first release that speaks it. */
-export const FIRST_RELEASES = { 1: '0.1.0', 2: '0.2.0', 3: '0.2.0', 4: '0.3.0', 5: '0.4.0' } as const;
+export const FIRST_RELEASES = {
+  1: '0.1.0',
+  2: '0.2.0',
+  3: '0.2.0',
+  4: '0.3.0',
+  5: '0.4.0',
+  6: '0.5.0',
+} as const;
 
 export const NEWEST_CLUSTER_VERSION = Math.max(...Object.keys(FIRST_RELEASES).map(Number));
 
@@ -127,6 +134,11 @@ export const FEATURES = {
     enables: 'parked shards, trials of releases, and failures that count against nobody',
     changes:
       '`parked` of an assignment, and `untried` and `redeployed` of a worker, with their entries and events. The Raft leader, and not the report of a failing shard, decides which worker is damped',
+  },
+  numberedSnapshots: {
+    since: 6,
+    enables: 'snapshots that an earlier release recognises as newer',
+    changes: "a snapshot's format is the cluster version",
   },
 } as const satisfies Record<string, FeatureRow>;
 

@@ -45,3 +45,4 @@ export * from './shard/write.ts';
 export * from './snapshot.ts';
 export * from './deprecated.ts';
 export { hasWorkerLabel } from './broker/workers.ts';
+export { asOf } from './fields/as-of.ts';

@@ -12,11 +12,13 @@ import {
 import {
   atOnce,
   canonicalValue,
+  captureRows,
   ClusterState,
   decodeInSteps,
+  encodeRows,
   encodeSnapshot,
   liveView,
-  snapshotParts,
+  type Captured,
   type ChangeSet,
   type ChangeSink,
   type CommandResult,
@@ -114,8 +116,13 @@ export class Machine implements StateMachine {
   }
 
   snapshotParts(): Iterator<Uint8Array> {
+    return encodeRows(this.capture());
+  }
+
+  /** Returns the rows as they are now. Later entries do not change them. */
+  capture(): Captured {
     this.#mustBeBetweenEntries();
-    return snapshotParts(this.#state);
+    return captureRows(this.#state);
   }
 
   restore(data: Uint8Array, index: number): void {

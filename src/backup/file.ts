@@ -1,10 +1,24 @@
+// A backup file has a first line, a line of JSON, a snapshot, and the SHA-256 of all that (docs/reference/formats.md).
+//
+// The CLIs of 0.3.0 and 0.4.0 decode that snapshot before they store the file, and refuse any field that they do not know.
+// They do ignore unknown keys of the JSON. So the snapshot stays in the form of 0.3.0, and the whole state goes into the JSON.
 import { createHash } from 'node:crypto';
+import { constants, deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as z from 'zod';
 import { EvenkeelError, newerFormat } from '../errors.ts';
-import { decodeSnapshot, type ClusterState } from '../state/index.ts';
+import {
+  atBaseline,
+  decodeSnapshot,
+  encodeRows,
+  isAboveBaseline,
+  type Captured,
+  type ClusterState,
+} from '../state/index.ts';
 
-/** Increases when the file changes its form (docs/reference/formats.md). The snapshot in it has a number of its own. */
-const FORMAT = 1;
+/** The number in the first line. Every client that stores a backup must know it, so a higher one ends old backup jobs. */
+const FRAME = 1;
+/** `format` of the JSON. Only a reader that needs the whole state must know it. */
+const FORMAT = 2;
 const MAGIC = 'evenkeel-backup';
 const DIGEST_BYTES = 32;
 const NEWLINE = 0x0a;
@@ -22,6 +36,10 @@ const headerSchema = z.object({
   members: z.record(z.string(), z.string()),
 });
 
+const formatSchema = z.object({ format: z.int().default(1) });
+/** The parts of the whole state's snapshot, each deflated and in base64. */
+const wholeSchema = z.object({ snapshot: z.array(z.string()) });
+
 export type BackupHeader = Readonly<z.infer<typeof headerSchema>>;
 
 /** A backup whose digest is right. */
@@ -30,23 +48,32 @@ export interface Backup {
   readonly state: ClusterState;
 }
 
-/**
- * Returns a backup file in parts: a line with the format, a line of JSON, a snapshot of the state, and the SHA-256 of all
- * that. A part may be empty.
- */
-export function* backupParts(
-  header: BackupHeader,
-  snapshot: Iterator<Uint8Array>,
-): Generator<Uint8Array, void> {
+/** Returns a backup file in parts, each of a few milliseconds of work. A part may be empty. */
+export function* backupParts(header: BackupHeader, rows: Captured): Generator<Uint8Array, void> {
   const hash = createHash('sha256');
-  const head = Buffer.from(`${MAGIC} ${FORMAT}\n${JSON.stringify(header)}\n`);
-  hash.update(head);
-  yield head;
-  for (let part = snapshot.next(); part.done !== true; part = snapshot.next()) {
-    hash.update(part.value);
-    yield part.value;
+  for (const part of contentParts(header, rows)) {
+    hash.update(part);
+    yield part;
   }
   yield hash.digest();
+}
+
+function* contentParts(header: BackupHeader, rows: Captured): Generator<Uint8Array, void> {
+  yield Buffer.from(`${MAGIC} ${FRAME}\n`);
+  if (!isAboveBaseline(rows)) {
+    yield Buffer.from(`${JSON.stringify(header)}\n`);
+    return yield* encodeRows(rows);
+  }
+  const closing = ']}';
+  yield Buffer.from(JSON.stringify({ ...header, format: FORMAT, snapshot: [] }).slice(0, -closing.length));
+  let comma = '';
+  for (const part of encodeRows(rows)) {
+    const deflated = deflateRawSync(part, { level: constants.Z_BEST_SPEED });
+    yield Buffer.from(`${comma}"${deflated.toString('base64')}"`);
+    comma = ',';
+  }
+  yield Buffer.from(`${closing}\n`);
+  yield* encodeRows(atBaseline(rows));
 }
 
 /** Passes the parts of a backup on, and throws `corrupt` at their end unless they match their digest. */
@@ -69,21 +96,43 @@ export async function* checkedParts(parts: AsyncIterable<Uint8Array>): AsyncGene
  * @throws EvenkeelError `invalid_argument` if it is not a backup, `newer_format`, or `corrupt` if it was cut or changed
  */
 export function decodeBackup(file: Buffer, source: string): Backup {
+  const { header, json, snapshot } = openFrame(file, source);
+  const { format } = unlessDamaged(source, () => formatSchema.parse(json));
+  if (format > FORMAT) throw newerFormat(source, format, FORMAT);
+  if (format < FORMAT) return { header, state: decodeSnapshot(snapshot) };
+  const parts = unlessDamaged(source, () =>
+    wholeSchema.parse(json).snapshot.map((part) => inflateRawSync(Buffer.from(part, 'base64'))),
+  );
+  return { header, state: decodeSnapshot(Buffer.concat(parts)) };
+}
+
+/** Like `decodeBackup`, but of a newer release's backup it returns the part that all releases know. Never restore that. */
+export function decodeKnownPart(file: Buffer, source: string): Backup {
+  try {
+    return decodeBackup(file, source);
+  } catch (error) {
+    if (!(error instanceof EvenkeelError) || error.code !== 'newer_format') throw error;
+    const { header, snapshot } = openFrame(file, source);
+    return { header, state: decodeSnapshot(snapshot) };
+  }
+}
+
+function openFrame(file: Buffer, source: string): { header: BackupHeader; json: unknown; snapshot: Buffer } {
   const first = new RegExp(`^${MAGIC} (\\d{1,9})\n`).exec(file.toString('latin1', 0, 64));
   if (first === null) throw notABackup(file, source);
-  if (Number(first[1]) > FORMAT) throw newerFormat(source, Number(first[1]), FORMAT);
+  if (Number(first[1]) > FRAME) throw newerFormat(source, Number(first[1]), FRAME);
   const body = file.subarray(0, -DIGEST_BYTES);
   if (!createHash('sha256').update(body).digest().equals(file.subarray(-DIGEST_BYTES))) throw damaged(source);
   const snapshotAt = body.indexOf(NEWLINE, first[0].length) + 1;
-  return {
-    header: parseHeader(body.toString('utf8', first[0].length, snapshotAt), source),
-    state: decodeSnapshot(body.subarray(snapshotAt)),
-  };
+  return unlessDamaged(source, () => {
+    const json: unknown = JSON.parse(body.toString('utf8', first[0].length, snapshotAt));
+    return { header: headerSchema.parse(json), json, snapshot: body.subarray(snapshotAt) };
+  });
 }
 
-function parseHeader(line: string, source: string): BackupHeader {
+function unlessDamaged<T>(source: string, read: () => T): T {
   try {
-    return headerSchema.parse(JSON.parse(line));
+    return read();
   } catch {
     throw damaged(source);
   }

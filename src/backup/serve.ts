@@ -68,7 +68,7 @@ export function serveBackups(node: ControlNode, machine: Machine, clock: Clock):
       members: Object.fromEntries(members.map(({ id, address }) => [id, address])),
     };
     keep(++lastId, {
-      parts: backupParts(header, machine.snapshotParts()),
+      parts: backupParts(header, machine.capture()),
       last: null,
       isDone: false,
       willConfirm,

@@ -73,7 +73,7 @@ export async function backupOf({ storage, identity }: DataDirectory, place: Plac
     term: hardState.term,
     members: Object.fromEntries(members.map(({ id, address }) => [id, address])),
   };
-  return Buffer.concat([...backupParts(header, machine.snapshotParts())]);
+  return Buffer.concat([...backupParts(header, machine.capture())]);
 }
 
 async function dataOf(storage: RaftStorage, snapshot: Snapshot): Promise<Uint8Array> {

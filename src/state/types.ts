@@ -6,6 +6,7 @@ import {
   registrationFields,
   resourceFields,
   STEPS,
+  versionOf,
   type FieldTable,
   type Cause,
   type LayoutHeader,
@@ -168,6 +169,7 @@ export const originFields = {
     type: 'list',
     of: { type: 'record', of: strandedFields },
     optional: true,
+    since: versionOf('strandedStores'),
     meaning: 'the oldest first',
   },
 } as const satisfies FieldTable;

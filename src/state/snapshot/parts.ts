@@ -1,8 +1,9 @@
-import { hasFeature } from '../../../placement/model/features.ts';
+import { hasFeature, NEWEST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import { compareStrings, resourceKey } from '../../../placement/model/index.ts';
 import { encodeStored } from '../../platform/encoding/msgpack.ts';
 import type { ClusterState } from '../cluster-state.ts';
 import { columnWriterOf } from './columns.ts';
+import type { Header } from '../header.ts';
 import type { Plain } from '../hash/hash.ts';
 import { canonicalHistory } from '../tables/history.ts';
 import type { HistoryRow } from '../tables/history-row.ts';
@@ -16,8 +17,10 @@ import {
 import { inShardOrder } from '../tables/shard-order.ts';
 import { assignmentRowFields, type AssignmentRow, type LayoutPart } from '../types.ts';
 
-/** Raise this with every change of the format. A member refuses a snapshot of a later version. */
-export const SNAPSHOT_VERSION = 4;
+/** The newest format. A member refuses a snapshot of a later one. */
+export const SNAPSHOT_VERSION = NEWEST_CLUSTER_VERSION;
+/** The format at cluster versions 2 to 5. Later versions each have the format of their own number. */
+const SHARED_FORMAT = 4;
 /** The format at the first cluster version, whose members read no later one. Its header lacks `clusterVersion`. */
 const FIRST_CLUSTER_FORMAT = 3;
 /** The keys of every snapshot. `tokens` and `history` follow them, up to the last that has rows. */
@@ -34,9 +37,12 @@ const assignmentColumns = columnWriterOf(assignmentRowFields);
  * bytes. The state may change between two parts: the rows are immutable and listed at the start.
  */
 export function snapshotParts(state: ClusterState): Iterator<Uint8Array> {
-  return encode({
-    format: hasFeature(state, 'storedVersion') ? SNAPSHOT_VERSION : FIRST_CLUSTER_FORMAT,
-    header: canonicalHeader(state.header),
+  return encodeRows(captureRows(state));
+}
+
+export function captureRows(state: ClusterState): Captured {
+  return {
+    header: state.header,
     history: state.history.list(),
     tokens: [...state.tokens.values()],
     brokers: [...state.brokers.values()],
@@ -46,12 +52,12 @@ export function snapshotParts(state: ClusterState): Iterator<Uint8Array> {
     sessions: [...state.sessions.rows.values()],
     answers: [...state.sessions.answers.values()],
     imports: [...state.imports.parts.values()],
-  });
+  };
 }
 
-interface Captured {
-  readonly format: number;
-  readonly header: Plain;
+/** The rows of a state at one moment. */
+export interface Captured {
+  readonly header: Header;
   readonly history: HistoryRow[];
   readonly tokens: Row<ClusterState['tokens']>[];
   readonly brokers: Row<ClusterState['brokers']>[];
@@ -65,10 +71,18 @@ interface Captured {
 
 type Row<Table> = Table extends ReadonlyMap<unknown, infer R> ? R : never;
 
-function* encode(rows: Captured): Generator<Uint8Array, void> {
+function formatOf(cluster: Header): number {
+  if (hasFeature(cluster, 'numberedSnapshots')) return cluster.clusterVersion;
+  return hasFeature(cluster, 'storedVersion') ? SHARED_FORMAT : FIRST_CLUSTER_FORMAT;
+}
+
+export function* encodeRows(rows: Captured): Generator<Uint8Array, void> {
   const { brokers, resources, sessions, answers, imports, tokens, history } = rows;
   const keys = SNAPSHOT_KEYS + 1 + [tokens, history].findLastIndex(({ length }) => length > 0);
-  yield joined([mapHeader(keys), ...['version', rows.format, 'header', rows.header].map(packed)]);
+  yield joined([
+    mapHeader(keys),
+    ...['version', formatOf(rows.header), 'header', canonicalHeader(rows.header)].map(packed),
+  ]);
   brokers.sort((x, y) => compareStrings(x.id, y.id));
   yield* list('brokers', brokers, canonicalBroker);
   const keyed = resources.map((row) => ({ key: resourceKey(row), row }));

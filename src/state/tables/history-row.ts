@@ -1,4 +1,4 @@
-import type { FieldTable, RowOf } from '../../../placement/model/index.ts';
+import { versionOf, type FieldTable, type RowOf } from '../../../placement/model/index.ts';
 
 /** What happens to the Raft group. */
 export const GROUP_EVENTS = [
@@ -71,6 +71,14 @@ export const HISTORY_EVENTS = [
   'omitted',
 ] as const;
 
+/** The events that release 0.3.0 does not know, with the cluster version that brought each. */
+export const ADDED_EVENTS = {
+  broker_refused: versionOf('strandedStores'),
+  records_dismissed: versionOf('strandedStores'),
+  shard_parked: versionOf('containment'),
+  shard_resumed: versionOf('containment'),
+} as const;
+
 /**
  * What the state stores in place of a sentence: a stable code and its values. Members must agree on these, but not on
  * the words, which `src/views/history-text.ts` adds for a reader. An absent broker or value is `''`.
@@ -100,7 +108,7 @@ export const historyEventFields = {
   revision: { type: 'counter', meaning: 'the revision at which it took effect' },
   timeMs: { type: 'counter', meaning: 'cluster time' },
   wallMs: { type: 'counter', meaning: "ms since 1970 by the Raft leader's clock, which may step back" },
-  event: { type: 'oneOf', of: HISTORY_EVENTS, meaning: 'what happened' },
+  event: { type: 'oneOf', of: HISTORY_EVENTS, added: ADDED_EVENTS, meaning: 'what happened' },
   by: { ...text, meaning: 'the principal that asked for it; `null`: the cluster acted by itself' },
   brokers: { type: 'list', of: { type: 'id' }, meaning: 'the brokers that it concerns' },
   resource: { ...text, meaning: 'the resource that it concerns, such as `stream:orders`' },

@@ -97,7 +97,8 @@ async function writeBackup(session: Session, path: string, options: BackupOption
     const { storeInRotation } = await import('./rotation.ts');
     const onSpared = (old: string): void =>
       environment.note(`${old} stays: no later backup continues it. Delete it once you no longer need it\n`);
-    file = await storeInRotation(await buffer(counted()), { folder: path, keep, mode: FILE_MODE, onSpared });
+    const rotation = { folder: path, keep, mode: FILE_MODE, nowMs: environment.clock.wallNow(), onSpared };
+    file = await storeInRotation(await buffer(counted()), rotation);
   } else if (path === '-') await writeToOutput(counted(), environment);
   else {
     const { replacing } = await import('./rotation.ts');

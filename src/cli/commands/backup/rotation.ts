@@ -1,12 +1,18 @@
 // When a new backup may take the place of older ones: in a folder that names them after their times, or in one file.
 import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { continues, decodeBackup, descentOf, isRestoredFrom, type Descent } from '../../../backup/index.ts';
+import {
+  continues,
+  decodeKnownPart,
+  descentOf,
+  isRestoredFrom,
+  type Descent,
+} from '../../../backup/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { codeOf } from '../../../platform/disk/errors.ts';
 import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
 
-const BACKUP = /^\d{8}T\d{6}Z\.backup$/;
+const BACKUP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.backup$/;
 /** What a killed run leaves behind. The chart of 0.2.0 wrote to `.new`. */
 const LEFTOVER = /^\d{8}T\d{6}Z\.backup(?:\.new|(?:\.new)?\.[\da-f]{8}\.tmp)$/;
 
@@ -14,6 +20,8 @@ interface Rotation {
   readonly folder: string;
   readonly keep: number;
   readonly mode: number;
+  /** The time of this machine, ms since 1970. */
+  readonly nowMs?: number;
   /** Gets the path of each old file that stays, because no later backup continues it. */
   readonly onSpared?: (path: string) => void;
 }
@@ -27,13 +35,13 @@ interface Rotation {
  */
 export async function storeInRotation(
   file: Buffer,
-  { folder, keep, mode, onSpared }: Rotation,
+  { folder, keep, mode, nowMs, onSpared }: Rotation,
 ): Promise<string> {
-  const { header, state } = decodeBackup(file, 'the new backup');
+  const { header, state } = decodeKnownPart(file, 'the new backup');
   const descent = descentOf(state);
   const names = await namesIn(folder);
-  const name = `${new Date(header.createdAtMs).toISOString().replaceAll(/[:-]|\.\d+/g, '')}.backup`;
   const backups = names.filter((each) => BACKUP.test(each));
+  const name = nameAfter(backups, [header.createdAtMs, nowMs ?? header.createdAtMs]);
   const newest = await firstWhole(folder, backups);
   if (newest !== null && !continues(descent, newest.descent) && !isRestoredFrom(descent, newest.descent))
     throw ofAnotherHistory(newest.path, descent, newest.descent);
@@ -53,6 +61,21 @@ export async function storeInRotation(
   return join(folder, name);
 }
 
+/**
+ * Returns the name of a new backup. People and scripts restore the file that sorts last, so the new one must do that whatever
+ * the clocks say. It gets the earliest of the times with which it does, or else the second after the newest file.
+ */
+function nameAfter(newestFirst: readonly string[], timesMs: readonly number[]): string {
+  const newestMs = newestFirst.map(timeOf).find((ms) => !Number.isNaN(ms)) ?? -Infinity;
+  const fitting = timesMs.filter((ms) => ms >= newestMs);
+  const atMs = fitting.length > 0 ? Math.min(...fitting) : newestMs + 1_000;
+  return `${new Date(atMs).toISOString().replaceAll(/[:-]|\.\d+/g, '')}.backup`;
+}
+
+function timeOf(name: string): number {
+  return Date.parse(name.replace(BACKUP, '$1-$2-$3T$4:$5:$6Z'));
+}
+
 /** Passes the parts of a backup on. After the last it throws `refused` unless they continue the backup that they are to replace. */
 export async function* replacing(
   path: string,
@@ -65,7 +88,7 @@ export async function* replacing(
     seen.push(part);
     yield part;
   }
-  const descent = descentOf(decodeBackup(Buffer.concat(seen), 'the new backup').state);
+  const descent = descentOf(decodeKnownPart(Buffer.concat(seen), 'the new backup').state);
   if (!continues(descent, before)) throw ofAnotherHistory(path, descent, before);
 }
 
@@ -117,7 +140,7 @@ async function descentIn(path: string): Promise<Descent | null> {
     );
   });
   try {
-    return descentOf(decodeBackup(file, path).state);
+    return descentOf(decodeKnownPart(file, path).state);
   } catch (error) {
     if (error instanceof EvenkeelError && error.code === 'newer_format') throw error;
     return null;

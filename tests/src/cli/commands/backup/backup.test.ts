@@ -7,7 +7,7 @@ import { storeInRotation } from '../../../../../src/cli/commands/backup/rotation
 import { fromCluster } from '../../../../../src/cli/commands/backup/sources.ts';
 import type { AdminClient } from '../../../../../src/client/index.ts';
 import { EvenkeelError } from '../../../../../src/errors.ts';
-import { encodeSnapshot } from '../../../../../src/state/index.ts';
+import { captureRows } from '../../../../../src/state/index.ts';
 import { temporaryDirectory } from '../../../../support/data-directories.ts';
 import { SecuredNodes } from '../../../../support/worlds/secured-nodes.ts';
 import { runCli, type CliOptions } from '../../../../support/worlds/cli.ts';
@@ -100,16 +100,13 @@ it('an empty cluster cannot push out the backups of the lost one, but its restor
   const { header, state } = decodeBackup(good, 'the file');
   const stranger = decodeBackup(good, 'the file').state;
   stranger.noteOrigin({ lineage: 7 });
-  const restoredStranger = encodeSnapshot(restoredState(stranger, header.createdAtMs + 9_000, 'a backup'));
+  const restoredStranger = captureRows(restoredState(stranger, header.createdAtMs + 9_000, 'a backup'));
   await expect(
-    storeInRotation(Buffer.concat([...backupParts(header, [restoredStranger].values())]), rotation),
+    storeInRotation(Buffer.concat([...backupParts(header, restoredStranger)]), rotation),
   ).rejects.toMatchObject({ code: 'refused' });
 
-  const snapshot = encodeSnapshot(restoredState(state, header.createdAtMs, 'a backup'));
-  const stored = await storeInRotation(
-    Buffer.concat([...backupParts(header, [snapshot].values())]),
-    rotation,
-  );
+  const snapshot = captureRows(restoredState(state, header.createdAtMs, 'a backup'));
+  const stored = await storeInRotation(Buffer.concat([...backupParts(header, snapshot)]), rotation);
   expect(inFolder().map((name) => join(folder, name))).toEqual([stored]);
 });
 
@@ -142,4 +139,36 @@ it('no backup replaces a file of a newer release, which it cannot compare', asyn
   writeFileSync(file, newer);
   expect((await backup([file])).note).toContain('which a newer release wrote');
   expect(readFileSync(file).equals(newer)).toBe(true);
+});
+
+it("a newer release's backup is stored and rotated, and only its readers say newer_format", async () => {
+  const { header, state } = decodeBackup(await (await RestoredWorld.start(['b1'])).backup(), 'the file');
+  state.setClusterVersion(state.clusterVersion + 1);
+  const fileAt = (createdAtMs: number) =>
+    Buffer.concat([...backupParts({ ...header, createdAtMs }, captureRows(state))]);
+  const rotation = { folder, keep: 1, mode: 0o600 };
+  await storeInRotation(fileAt(1_000), rotation);
+  const stored = await storeInRotation(fileAt(2_000), rotation);
+  expect([inFolder().length, readFileSync(stored).equals(fileAt(2_000))]).toEqual([1, true]);
+  for (const args of [
+    ['backup', 'verify', stored],
+    ['restore', stored, '--data-dir', join(folder, 'node')],
+  ])
+    expect(await runCli(args)).toMatchObject({ code: 4, note: expect.stringContaining('(newer_format)') });
+});
+
+it('the last backup sorts last, whatever the clocks of the node and of the client say', async () => {
+  const { header, state } = decodeBackup(await (await RestoredWorld.start(['b1'])).backup(), 'the file');
+  const store = async (ofNode: string, ofClient: string) => {
+    const parts = backupParts({ ...header, createdAtMs: Date.parse(ofNode) }, captureRows(state));
+    const rotation = { folder, keep: 2, mode: 0o600, nowMs: Date.parse(ofClient) };
+    const stored = await storeInRotation(Buffer.concat([...parts]), rotation);
+    expect(stored).toBe(join(folder, inFolder().at(-1)!));
+    return inFolder().at(-1);
+  };
+  expect(await store('2031-01-01', '2030-01-01')).toBe('20300101T000000Z.backup');
+  expect(await store('1970-01-01', '2030-01-02')).toBe('20300102T000000Z.backup');
+  expect(await store('2030-01-03', '2031-01-03')).toBe('20300103T000000Z.backup');
+  expect(await store('2031-01-04', '2031-01-04')).toBe('20310104T000000Z.backup');
+  expect(await store('2030-01-05', '2030-01-05')).toBe('20310104T000001Z.backup');
 });
