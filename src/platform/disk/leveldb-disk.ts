@@ -45,6 +45,7 @@ export function createLevelDisk(): Disk {
 async function openStore(directory: string, options: { createIfMissing: boolean }): Promise<KeyValueStore> {
   const path = await claim(directory);
   try {
+    if (options.createIfMissing) await undoCutCreation(path);
     await checkStore(path);
     await readLogs(path);
     return new LevelStore(await openLevel(path, options.createIfMissing), path);
@@ -52,6 +53,19 @@ async function openStore(directory: string, options: { createIfMissing: boolean 
     openHere.delete(path);
     throw storeError(error, directory);
   }
+}
+
+/**
+ * LevelDB does not sync its first manifest, so a power cut can leave `CURRENT` naming an empty file. It replaces that manifest
+ * before it takes a write. So a store that still names it, and has no record anywhere, can be created again.
+ */
+async function undoCutCreation(directory: string): Promise<void> {
+  const path = join(directory, 'CURRENT');
+  const current = await readWhole(path);
+  if (current === null || !'MANIFEST-000001\n'.startsWith(Buffer.from(current).toString())) return;
+  for (const name of await list(directory))
+    if (/^\d+\.(log|ldb|sst)$/.test(name) && (await stat(join(directory, name))).size > 0) return;
+  await rm(path);
 }
 
 async function checkStore(directory: string): Promise<void> {

@@ -231,3 +231,22 @@ test('a damaged lock store is recreated', async () => {
     await disk.lock(at('lock'))
   )();
 });
+
+test.each(['MANIFEST-000001\n', ''])(
+  'a store whose creation was cut with CURRENT at %j is created again',
+  async (current) => {
+    await disk.makeDirectory(at('store'));
+    await writeFile(at('store', 'MANIFEST-000001'), '');
+    await writeFile(at('store', 'CURRENT'), current);
+    const store = await disk.openStore(at('store'), { createIfMissing: true });
+    await store.write([{ type: 'put', key: bytes(1), value: bytes(2) }]);
+    await store.close();
+
+    // With a record in it, the same picture is damage.
+    await writeFile(at('store', 'MANIFEST-000001'), '');
+    await writeFile(at('store', 'CURRENT'), current);
+    await expect(disk.openStore(at('store'), { createIfMissing: true })).rejects.toMatchObject({
+      code: 'corrupt',
+    });
+  },
+);
