@@ -1,8 +1,10 @@
 // Calls the data port of the reference broker that leads a shard.
+import { parseResource } from '../../../command/names.ts';
 import { ERRORS, EvenkeelError, type ErrorCode } from '../../../errors.ts';
 import { CLOSE } from '../../../platform/net/close-codes.ts';
 import type { Session } from '../../framework/cluster-command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
+import { readOwner } from '../../framework/without-quorum.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -31,8 +33,16 @@ type Answer = Readonly<Record<string, unknown>>;
 export async function askLeader(session: Session, shard: string, request: object): Promise<Answer> {
   const { client } = session;
   const { DATA_ADDRESS } = await import('../../../broker/index.ts');
-  const { assignment, revision, term, leaderId } = await client.call('shard.show', { shard });
-  const { broker } = await client.call('broker.show', { id: assignment.leader });
+  const resource = parseResource(shard.replace(/\/\d+$/, '')) ?? { name: shard };
+  const { assignment, broker, revision, term, leaderId } = await readOwner(
+    client,
+    resource,
+    async (consistency) => {
+      const shown = await client.call('shard.show', { shard, ...consistency });
+      const { broker } = await client.call('broker.show', { id: shown.assignment.leader, ...consistency });
+      return { ...shown, broker };
+    },
+  );
   const address = broker.addresses[DATA_ADDRESS];
   if (address === undefined) {
     const message = `broker ${broker.id} has no address "${DATA_ADDRESS}": only reference brokers take this command`;

@@ -5,6 +5,7 @@ import { table, type Column } from '../../framework/output/output.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { askLeader, readPage, type TextRecord } from './data-client.ts';
+import { resolve } from '../shard/resolve.ts';
 
 export const RECORD_COLUMNS: readonly Column<TextRecord>[] = [
   { name: 'OFFSET', cell: ({ offset }) => offset },
@@ -27,7 +28,7 @@ export function addBrokerData(noun: CliCommand, environment: CliEnvironment): vo
       const resolved =
         key === undefined
           ? null
-          : await session.client.call('resolve', { ...resourceArgument(where, undefined), key });
+          : await resolve(session.client, { ...resourceArgument(where, undefined), key });
       const shard = resolved?.shard ?? where;
       const answer = await askLeader(session, shard, { type: 'append', records });
       const text = `offset ${String(answer['offset'])}${resolved === null ? '' : ` of ${shard}`}`;

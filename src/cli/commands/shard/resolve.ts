@@ -6,7 +6,7 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { pairsText, table, type Column } from '../../framework/output/output.ts';
 import type { AdminClient, AdminParams, AdminResult } from '../../../client/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { lacksQuorum } from '../../framework/without-quorum.ts';
+import { readOwner } from '../../framework/without-quorum.ts';
 
 const COLUMNS: readonly Column<AdminResult<'resolve'>>[] = [
   { name: 'SHARD', cell: ({ shard }) => shard },
@@ -35,15 +35,9 @@ export function defineResolve(noun: CliCommand, environment: CliEnvironment): vo
   );
 }
 
-/** An owner that needs no lease serves on without a quorum, so what one node last knew of it is worth having. */
-async function resolve(client: AdminClient, params: AdminParams<'resolve'>): Promise<AdminResult<'resolve'>> {
-  try {
-    return await client.call('resolve', params);
-  } catch (error) {
-    if (!lacksQuorum(error)) throw error;
-    const { kind, name } = params;
-    const { resource } = await client.call('resource.show', { kind, name, consistency: 'local' });
-    if (resource.exclusive !== false) throw error;
-    return client.call('resolve', { ...params, consistency: 'local' });
-  }
+export function resolve(
+  client: AdminClient,
+  params: AdminParams<'resolve'>,
+): Promise<AdminResult<'resolve'>> {
+  return readOwner(client, params, (consistency) => client.call('resolve', { ...params, ...consistency }));
 }
