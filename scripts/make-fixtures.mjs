@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { buildRelease } from './build-release.mjs';
 import { afterRestore } from './fixtures/after-restore.mjs';
+import { everyField } from './fixtures/every-field.mjs';
 import { kafkaRun } from './fixtures/kafka-run.mjs';
 import { midDeploy } from './fixtures/mid-deploy.mjs';
 import { randomLogs } from './fixtures/random-logs.mjs';
@@ -136,8 +137,9 @@ try {
   mkdirSync(target, { recursive: true });
   const cluster = await ReleaseCluster.load(tree, data);
   if (release === 'unreleased') {
-    await stranded(cluster, data);
-    await save('stranded', cluster);
+    const more = await everyField(cluster, data);
+    await cluster.cli('backup', join(target, 'cluster.backup'));
+    await save('every-field', cluster, more);
   } else await saveRelease(cluster, tree);
 } finally {
   rmSync(scratch, { recursive: true, force: true });

@@ -9,7 +9,14 @@ import { VirtualCluster } from './cluster.ts';
 import { scheduleFaults } from './faults/families.ts';
 import { Injector } from './faults/injector.ts';
 import { revertsOf } from './faults/operator.ts';
-import { NODES_OVERLOADED, OPERATOR_MISTAKES, QUORUM_RESTORED, SERVICE_TROUBLES } from './faults/restore.ts';
+import {
+  NODES_OVERLOADED,
+  OPERATOR_MISTAKES,
+  QUORUM_RESTORED,
+  SERVICE_TROUBLES,
+  WRONG_CLOCKS,
+} from './faults/restore.ts';
+import { playWrongClocks } from './mistakes/clocks.ts';
 import { playMistakes } from './mistakes/run.ts';
 import type { SimPlan } from './plan.ts';
 import { KEYS } from './scenario.ts';
@@ -110,6 +117,7 @@ class Run {
     }
     if (this.#plan.faults.includes(SERVICE_TROUBLES)) return playService(world, this.#plan.seed);
     if (this.#plan.faults.includes(NODES_OVERLOADED)) return playOverload(world, this.#plan.seed);
+    if (this.#plan.faults.includes(WRONG_CLOCKS)) return playWrongClocks(world, this.#plan.seed);
     const witness = new Witness(this.#cluster, this.#history);
     const faults = new Injector(this.#cluster, {
       onStranded: (leader) => this.#askStranded(leader),

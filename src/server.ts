@@ -12,6 +12,7 @@ import { Machine } from './apply/index.ts';
 import {
   askPeer,
   ClientListener,
+  compareClocks,
   CpuWatch,
   findGroup,
   handOver,
@@ -29,6 +30,7 @@ import {
   serveVersion,
   successors,
   timeApply,
+  WallClocks,
   watchDisk,
   deprecatedNames,
   type DeprecatedNames,
@@ -133,15 +135,16 @@ class Stoppers {
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const stoppers = new Stoppers();
+  const clocks = new WallClocks(options.config.nodeId, options.clock);
   try {
-    return await build(options, stoppers);
+    return await build({ ...options, clock: clocks.agreed }, clocks, stoppers);
   } catch (error) {
     await stoppers.run();
     throw error;
   }
 }
 
-async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningNode> {
+async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stoppers): Promise<RunningNode> {
   const { config, clock, disk, random, logger } = options;
   const { nodeId: memberId, clusterId } = config;
   const listeners = await prepareListeners(options);
@@ -189,6 +192,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
     nodeId: memberId,
     clusterId,
     clock,
+    clocks,
     raft,
     state: machine.view,
     feed,
@@ -211,6 +215,7 @@ async function build(options: NodeOptions, stoppers: Stoppers): Promise<RunningN
   };
   serveMembership(membership);
   stoppers.add(rejoinLostMembers(membership, logger));
+  stoppers.add(compareClocks(node, clocks, logger));
   stoppers.add(recordElections(node));
   stoppers.add(followLeaderTime(node));
   serveVersion(node, holds);

@@ -78,6 +78,15 @@ groups:
           description: 'Leases are at risk if the shortage grows, and placement and failovers are slow while this node leads. Give the nodes more CPU.'
           runbook_url: docs/guides/deploy.md#the-nodes-lack-cpu
 
+      - alert: EvenkeelClockDiffers
+        expr: evenkeel_clock_differs == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The clock of node {{ $labels.node }} differs from the others'
+          description: 'Epochs, tokens and backups get a wrong time unless most clocks agree. Synchronise the clocks.'
+          runbook_url: docs/guides/deploy.md#the-clocks-differ
+
       - alert: EvenkeelMemberLost
         expr: max by (job) (evenkeel_raft_lost_members) > 0
         for: 1m

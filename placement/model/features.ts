@@ -140,6 +140,22 @@ export const FEATURES = {
     enables: 'snapshots that an earlier release recognises as newer',
     changes: "a snapshot's format is the cluster version",
   },
+  epochControl: {
+    since: 6,
+    enables: '`cluster epochs widen` and `raise`, and epochs that rise above those of returning workers',
+    changes:
+      "`countsEpochs` of a snapshot's `origin`, which a rise from versions 2 to 4 sets; the entries that widen and raise epochs, and the event `epochs_raised`",
+  },
+  confirmedTime: {
+    since: 6,
+    enables: 'tokens that outlive a wrong clock',
+    changes: '`keepsExpired` of the entry that creates a token',
+  },
+  replacedStores: {
+    since: 6,
+    enables: 'findings about the records of a replaced process',
+    changes: 'the entry that adds the kept copies of a replaced process to `stranded`',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -105,6 +105,12 @@ export const FINAL_ACTS = {
     commands: '`cluster version raise` and `release`',
     cost: 'no node can go back to an older release',
   },
+  raiseEpochs: {
+    act: 'raise epochs',
+    commands: '`cluster epochs widen` and `raise`',
+    cost: 'epochs never fall again',
+    needsYes: true,
+  },
 } as const satisfies Record<string, FinalActRow>;
 
 export type FinalAct = keyof typeof FINAL_ACTS;

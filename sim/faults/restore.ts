@@ -11,6 +11,9 @@ export const OPERATOR_MISTAKES = 'operatorMistakes';
 export const SERVICE_TROUBLES = 'serviceTroubles';
 /** And a third (`sim/services/overload.ts`). */
 export const NODES_OVERLOADED = 'nodesOverloaded';
+/** Restores after wrong wall clocks (`sim/mistakes/clocks.ts`). */
+export const WRONG_CLOCKS = 'wrongClocks';
+const OWN_RUNS = [OPERATOR_MISTAKES, SERVICE_TROUBLES, NODES_OVERLOADED, WRONG_CLOCKS];
 /** By then the founder's directory is written. */
 const DOWN_MS = 1_000;
 const ASK_EVERY_MS = 300;
@@ -29,7 +32,7 @@ export function drawRestore(
   { members }: DrawBasis,
   only: readonly string[],
 ): DrawnFaults<RestoreAction> {
-  const ownRun = [OPERATOR_MISTAKES, SERVICE_TROUBLES, NODES_OVERLOADED].find((kind) => only.includes(kind));
+  const ownRun = OWN_RUNS.find((kind) => only.includes(kind));
   if (ownRun !== undefined) return { faults: [ownRun], actions: [] };
   if (!only.includes(QUORUM_RESTORED)) return { faults: [], actions: [] };
   const random = new SimRandom(seed, 'restore');
@@ -42,7 +45,7 @@ export function drawRestore(
 }
 
 export const RESTORE: Family<RestoreAction> = {
-  ownKinds: [QUORUM_RESTORED, OPERATOR_MISTAKES, SERVICE_TROUBLES, NODES_OVERLOADED],
+  ownKinds: [QUORUM_RESTORED, ...OWN_RUNS],
   inject: {
     restoreQuorum({ afterMs, founder }, injector) {
       injector.operate(async (placement) => {

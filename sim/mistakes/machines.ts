@@ -12,6 +12,7 @@ export class Machines {
   readonly network: SimNetwork;
   readonly #disks = new Map<string, SimDisk>();
   readonly #processes = new Map<string, SimProcess>();
+  readonly #wallOffsetsMs = new Map<string, number>();
   #lives = 0;
 
   constructor(world: SimWorld) {
@@ -27,7 +28,8 @@ export class Machines {
   /** Begins a process in place of the host's last one. */
   begin(host: string): Platform {
     const disk = this.kill(host);
-    const process = new SimProcess(this.world, host, { life: ++this.#lives, driftPart: 0, wallOffsetMs: 0 });
+    const wallOffsetMs = this.#wallOffsetsMs.get(host) ?? 0;
+    const process = new SimProcess(this.world, host, { life: ++this.#lives, driftPart: 0, wallOffsetMs });
     this.#processes.set(host, process);
     const { clock, random } = process;
     return { clock, random, net: this.network.netOf(process), disk: disk.diskOf(process) };
@@ -38,6 +40,12 @@ export class Machines {
     const disk = this.#disk(host);
     disk.settle(false);
     return disk;
+  }
+
+  /** Sets the host's wall clock this far ahead of the true time, for its present process and later ones. */
+  setClock(host: string, aheadMs: number): void {
+    this.#processes.get(host)?.clock.jumpWall(aheadMs - (this.#wallOffsetsMs.get(host) ?? 0));
+    this.#wallOffsetsMs.set(host, aheadMs);
   }
 
   /** Makes each message take time in the host's present process. */

@@ -62,6 +62,11 @@ export class Nodes {
     await this.#growFrom(nodeId);
   }
 
+  async restart(ids: readonly string[]): Promise<void> {
+    for (const id of ids) this.#kill(id);
+    await this.#startAll();
+  }
+
   async recover(): Promise<void> {
     const { nodeId } = this.leader ?? this.#serving()[0] ?? this.node;
     this.#beginGroup(nodeId);

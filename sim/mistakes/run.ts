@@ -1,4 +1,5 @@
 import { splitShard } from '../../placement/model/index.ts';
+import { playOut } from '../world/play.ts';
 import { SimRandom } from '../world/random.ts';
 import type { SimWorld } from '../world/world.ts';
 import { BackupFile, checkCopies, Epochs, Reader } from './checks.ts';
@@ -26,11 +27,8 @@ export async function playMistakes(world: SimWorld, seed: number): Promise<numbe
   const site = new Site(world, random.chance(0.4) ? ['n1', 'n2', 'n3'] : ['n1']);
   const desk: Desk = { site, ledger: new Ledger(site), random, backups: [], exports: [], snapshots: [] };
   const taken: string[] = [];
-  let isDone = false;
-  world.guard(play(desk, taken).then(() => void (isDone = true)));
   try {
-    await world.run({ untilMs: LONGEST_MS, until: () => isDone });
-    if (!isDone) throw new Error('no progress: the operator is not done after an hour');
+    await playOut(world, play(desk, taken), LONGEST_MS);
   } catch (error) {
     if (error instanceof Error)
       error.message += `\n  steps on ${site.nodes.ids.join(' ')}: ${taken.join(' ')}`;

@@ -705,6 +705,28 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
   },
   // Containment
   {
+    name: 'own-clock-decides',
+    fault: 'a leader takes epochs from its own wall clock, although the other clocks outvote it',
+    target: 'server',
+    seeds: 40,
+    only: 'wrongClocks',
+    edits: [{ file: 'src/server.ts', find: '{ ...options, clock: clocks.agreed }', replace: 'options' }],
+  },
+  {
+    name: 'known-epochs-ignored',
+    fault: 'a restored cluster stays below the epochs that a returning worker knows',
+    target: 'server',
+    seeds: 40,
+    only: 'wrongClocks',
+    edits: [
+      {
+        file: 'src/control/brokers/session-service.ts',
+        find: 'if (rise !== null) await leaderTerm.propose(rise);',
+        replace: '',
+      },
+    ],
+  },
+  {
     name: 'outage-blames-workers',
     fault: 'a failure that all workers share counts against each',
     target: 'server',

@@ -1,6 +1,7 @@
 import { AdminClient, joinCluster, type OwnedShard, type Worker } from '../../src/client/index.ts';
 import { Machines } from '../mistakes/machines.ts';
 import { Nodes } from '../mistakes/nodes.ts';
+import { playOut } from '../world/play.ts';
 import { SimRandom } from '../world/random.ts';
 import type { SimWorld } from '../world/world.ts';
 
@@ -98,10 +99,7 @@ class Service {
  * end of the shortage, one worker is cut off.
  */
 export async function playOverload(world: SimWorld, seed: number): Promise<void> {
-  let isDone = false;
-  world.guard(play(world, new SimRandom(seed, 'overload')).then(() => void (isDone = true)));
-  await world.run({ untilMs: LONGEST_MS, until: () => isDone });
-  if (!isDone) throw new Error('no progress: the overload has not ended after ten minutes');
+  await playOut(world, play(world, new SimRandom(seed, 'overload')), LONGEST_MS);
 }
 
 async function play(world: SimWorld, random: SimRandom): Promise<void> {

@@ -1,6 +1,7 @@
 import { AdminClient } from '../../src/client/index.ts';
 import { Machines } from '../mistakes/machines.ts';
 import { Nodes } from '../mistakes/nodes.ts';
+import { playOut } from '../world/play.ts';
 import { SimRandom } from '../world/random.ts';
 import { guarded, type SimWorld } from '../world/world.ts';
 import { FleetChecks } from './checks.ts';
@@ -20,11 +21,8 @@ const LONGEST_MS = 7_200_000;
 /** Plays the life of a service: rounds in which deploys, poison shards, outages, crashes and autoscaling come together. */
 export async function playService(world: SimWorld, seed: number): Promise<void> {
   const taken: string[] = [];
-  let isDone = false;
-  world.guard(play(world, new SimRandom(seed, 'service'), taken).then(() => void (isDone = true)));
   try {
-    await world.run({ untilMs: LONGEST_MS, until: () => isDone });
-    if (!isDone) throw new Error('no progress: the rounds are not done after two hours');
+    await playOut(world, play(world, new SimRandom(seed, 'service'), taken), LONGEST_MS);
   } catch (error) {
     if (error instanceof Error) error.message += `\n  rounds: ${taken.join('; ')}`;
     throw error;

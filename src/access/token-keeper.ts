@@ -5,6 +5,7 @@ import type { ControlNode } from '../node/index.ts';
 import { parseRights } from './limited-role.ts';
 import { unauthenticated, type Principal } from './principal.ts';
 import { idOfToken, idOfVerifier, verifies } from './token.ts';
+import { tokenCreation } from './token-creation.ts';
 
 /** The state has the last use of a token to about this precision, so that few uses cost an entry. */
 export const LAST_USE_STEP_MS = 60_000;
@@ -94,6 +95,6 @@ export class TokenKeeper {
       createdAtMs: Math.floor(this.#clock.wallNow()),
       expiresAtMs: null,
     };
-    await this.#node.propose({ type: 'createToken', token }, { deadlineMs: DEADLINE_MS });
+    await this.#node.propose(tokenCreation(this.#node, token), { deadlineMs: DEADLINE_MS });
   }
 }

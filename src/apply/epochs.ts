@@ -1,8 +1,9 @@
 // Epochs come from the time of their entry, because a counter goes back with the state (docs/concepts/histories.md).
-import { MAX_KEPT_COUNTER } from '../command/index.ts';
-
-/** No cluster counts this fast. It is twice the rate of release 0.2.0, whose restores could begin ahead of their clock. */
-export const COUNTS_PER_MS = 200;
+import { reopened, splitShard } from '../../placement/model/index.ts';
+import { COUNTS_PER_MS, MAX_KEPT_COUNTER, MAX_RAISED_EPOCH, type CommandOf } from '../command/index.ts';
+import { inShardOrder, type ClusterState } from '../state/index.ts';
+import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
+import { FINDS_PER_WRITE, rewrite } from './row.ts';
 
 /**
  * Returns the least epoch that an entry may open. A clock that is centuries ahead counts for nothing, or it would use the
@@ -13,4 +14,36 @@ export const COUNTS_PER_MS = 200;
 export function epochFloorAt(wallMs: number): number {
   const floor = wallMs * COUNTS_PER_MS;
   return floor < MAX_KEPT_COUNTER ? floor : 0;
+}
+
+export function widenEpochs(state: ClusterState): Outcome {
+  if (state.origin.countsEpochs === true) {
+    state.noteOrigin({ countsEpochs: false });
+    state.markRevision();
+  }
+  return done({});
+}
+
+/** Each leader opens its shard again, as after a registration. A shard without a leader gets the epoch with its next one. */
+export function* raiseEpochs(
+  state: ClusterState,
+  { above, resources }: CommandOf<'raiseEpochs'>,
+): Sliced<Outcome> {
+  if (above > MAX_RAISED_EPOCH)
+    return refuse('limit_exceeded', `epochs can be raised up to ${MAX_RAISED_EPOCH}`);
+  const scope = resources && new Set(resources);
+  let shards = 0;
+  for (const row of yield* inShardOrder(state.assignments.list(), FINDS_PER_WRITE)) {
+    const opensEpoch = row.inSync.includes(row.leader);
+    const isLow = (opensEpoch ? row.epoch : row.generation) <= above;
+    if (isLow && (scope?.has(splitShard(row.shard).resource) ?? true)) {
+      const raised = { ...row, generation: Math.max(row.generation, above) };
+      rewrite(state, raised, opensEpoch ? reopened(row) : {}, { opensEpoch });
+      shards++;
+    }
+    yield;
+  }
+  if (above > state.maxGeneration) state.markRevision();
+  state.raiseMaxGeneration(above);
+  return done({ shards });
 }

@@ -1,4 +1,4 @@
-import { hasFeature, MAX_COUNTER, resourceKey } from '../../placement/model/index.ts';
+import { MAX_COUNTER, resourceKey } from '../../placement/model/index.ts';
 import type { Entry, RestoreSteps, StateMachine } from '../../raft/index.ts';
 import {
   commandProblem,
@@ -17,6 +17,7 @@ import {
   decodeInSteps,
   encodeRows,
   encodeSnapshot,
+  hasClockEpochs,
   liveView,
   type Captured,
   type ChangeSet,
@@ -29,9 +30,9 @@ import { applyCarriedEntry, isCarriedEntry } from '../upgrade/3a7cf9e/entry.ts';
 import { adoptShard } from './adopt.ts';
 import { registerBroker, removeBroker, setDrain, setLifecycle } from './brokers/lifecycle.ts';
 import { endModes, overrideBroker, setMode } from './brokers/modes.ts';
-import { dismissRecords, noteRefusal } from './brokers/stranded.ts';
+import { dismissRecords, noteRefusal, noteReplaced } from './brokers/stranded.ts';
 import { judgeWorker } from './brokers/verdicts.ts';
-import { epochFloorAt } from './epochs.ts';
+import { epochFloorAt, raiseEpochs, widenEpochs } from './epochs.ts';
 import { noteGroup, record } from './history/record.ts';
 import { abortImport, importCommit, importPart } from './import.ts';
 import { parkShard, unparkShard } from './park.ts';
@@ -162,7 +163,7 @@ export class Machine implements StateMachine {
     if (rowsOf(state, command) > ROWS_PER_SLICE) state.freeze();
     state.begin(entry.index, timeMs);
     state.maxBytes = maxStateBytes;
-    state.epochFloor = hasFeature(state, 'clockEpochs') ? epochFloorAt(wallMs) : 0;
+    state.epochFloor = hasClockEpochs(state) ? epochFloorAt(wallMs) : 0;
     // Check the term before the session: a refused command has not run, so its retry must not get a stored answer.
     const result =
       inTerm === null || inTerm === entry.term
@@ -214,6 +215,7 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'applyResources':
     case 'takeInventory':
     case 'resumeShards':
+    case 'raiseEpochs':
     case 'importCommit':
       return Infinity;
     case 'setPause':
@@ -222,6 +224,8 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'rebalance':
     case 'noteGroup':
     case 'raiseVersion':
+    case 'widenEpochs':
+    case 'noteReplaced':
     case 'allowLongLeases':
     case 'setDrain':
     case 'setMode':
@@ -281,6 +285,7 @@ const WRITES_ASSIGNMENTS: ReadonlySet<Command['type']> = new Set([
   'takeInventory',
   'resumeShards',
   'renameResource',
+  'raiseEpochs',
   'importCommit',
 ]);
 
@@ -316,6 +321,8 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return readmitBroker(state, command);
     case 'noteRefusal':
       return noteRefusal(state, command);
+    case 'noteReplaced':
+      return noteReplaced(state, command);
     case 'dismissRecords':
       return dismissRecords(state, command);
     case 'judgeWorker':
@@ -357,6 +364,10 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
       return noteGroup(state);
     case 'raiseVersion':
       return raiseVersion(state, command);
+    case 'widenEpochs':
+      return widenEpochs(state);
+    case 'raiseEpochs':
+      return yield* raiseEpochs(state, command);
     case 'allowLongLeases':
       return allowLongLeases(state, command);
     case 'setPause':

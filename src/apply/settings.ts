@@ -1,6 +1,6 @@
-import { hasReached } from '../../placement/model/features.ts';
+import { hasFeature, hasReached } from '../../placement/model/features.ts';
 import { changedPolicy, type CommandOf } from '../command/index.ts';
-import type { ClusterState } from '../state/index.ts';
+import { hasNarrowEpochs, type ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome } from './outcome.ts';
 import {
   tooManyStops,
@@ -21,6 +21,8 @@ export function setPolicy(state: ClusterState, command: CommandOf<'setPolicy'>):
 /** Raises the cluster's version. It never falls. */
 export function raiseVersion(state: ClusterState, { to }: CommandOf<'raiseVersion'>): Outcome {
   if (!hasReached(state, to)) {
+    if (hasNarrowEpochs(state) && hasFeature({ clusterVersion: to }, 'epochControl'))
+      state.noteOrigin({ countsEpochs: true });
     state.setClusterVersion(to);
     // The history of a new cluster does not begin with this.
     if (state.history.size > 0) state.markRevision();

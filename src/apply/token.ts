@@ -4,15 +4,17 @@ import { done, refuse, type Outcome } from './outcome.ts';
 import { noneNamed } from '../errors.ts';
 
 /** Adds a token, and deletes those that expired long ago. It also works while the state is full. */
-export function createToken(state: ClusterState, { token }: CommandOf<'createToken'>): Outcome {
+export function createToken(state: ClusterState, { token, keepsExpired }: CommandOf<'createToken'>): Outcome {
   const { id, name, bootstrap, createdAtMs } = token;
   // Every node proposes the bootstrap token.
   if (bootstrap && state.tokens.has(id)) return done({ id });
   if (state.tokens.has(id) || named(state, name) !== undefined) {
     return refuse('already_exists', `the token ${name} exists: choose another name, or revoke it first`);
   }
+  const mayDelete = keepsExpired !== true || state.tokens.size >= MAX_TOKENS;
   const old = [...state.tokens.values()].filter(
-    ({ expiresAtMs }) => expiresAtMs !== null && expiresAtMs + EXPIRED_TOKEN_KEPT_MS < createdAtMs,
+    ({ expiresAtMs }) =>
+      mayDelete && expiresAtMs !== null && expiresAtMs + EXPIRED_TOKEN_KEPT_MS < createdAtMs,
   );
   // A bootstrap token is the way back in, so it always fits.
   if (!bootstrap && state.tokens.size - old.length >= MAX_TOKENS) {

@@ -44,7 +44,9 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
   const isDeploying = deployAmong(rows.brokers, nowMs) !== null;
   const timed =
     isDeploying || rows.brokers.some(hasTimes) || rows.stops.length > 0 || (yield* some(taken, isTimed));
-  const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows });
+  // The mark matters only during a deploy, and release 0.3.0 reads no file that has it.
+  const brokers = isDeploying ? rows.brokers : rows.brokers.map(({ redeployed: _over, ...row }) => row);
+  const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows, brokers });
   const assignments: Assignment[] = [];
   for (const row of yield* inShardOrder(taken)) {
     assignments.push(assignmentRow(withAim(row, layout && row.aim)));

@@ -35,6 +35,10 @@ export const MAX_DETAIL_CHARS = 1_024;
 
 /** An unused cluster keeps imported generations and incarnations up to here. That leaves as much again to count. */
 export const MAX_KEPT_COUNTER = 2 ** 51;
+/** No cluster counts this fast. It is twice the rate of release 0.2.0, whose restores could begin ahead of their clock. */
+export const COUNTS_PER_MS = 200;
+/** Epochs can be raised this far, which is the year 2286 by the clock. Later restores need the rest. */
+export const MAX_RAISED_EPOCH = 2e15;
 
 export const MAX_IMPORT_PARTS = 10_000;
 

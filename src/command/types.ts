@@ -184,6 +184,12 @@ const SINGLE_COMMANDS = {
     storeId: { type: 'text', nullable: true },
     refusal: { type: 'record', of: refusalFields },
   }),
+  /** A process has found another in its place, and sets these copies aside before it exits. */
+  noteReplaced: since(versionOf('replacedStores'), {
+    broker,
+    storeId: text,
+    kept: { type: 'record', of: keptFields },
+  }),
   /** An operator gives up the records of a broker that health names. */
   dismissRecords: since(versionOf('strandedStores'), { broker }),
   /** `fails` damps a worker for its failing shards. `works` ends the trial of its release. */
@@ -243,6 +249,13 @@ const SINGLE_COMMANDS = {
   noteGroup: { event: { type: 'oneOf', of: GROUP_EVENTS }, member: { type: 'id' }, term: counter },
   /** Every member has stated that it speaks this cluster version. */
   raiseVersion: { to: counter },
+  /** An operator agrees to epochs from the clock. */
+  widenEpochs: since(versionOf('epochControl'), {}),
+  /** Gives shards an epoch above this one: those of the `resources` (`null`: all), and every new shard. */
+  raiseEpochs: since(versionOf('epochControl'), {
+    above: counter,
+    resources: { type: 'list', of: text, nullable: true },
+  }),
   /** Lets the Raft leader grant leases that are longer than usual, and end before this cluster time. It never falls. */
   allowLongLeases: since(versionOf('longLeases'), { untilMs: counter }),
   setPause: pauseFields,
@@ -325,7 +338,11 @@ const SINGLE_COMMANDS = {
   abortImport: { importId: text },
   /** `owner` is the principal. Absent without access control. */
   openSession: { owner: { ...text, optional: true } },
-  createToken: { token: { type: 'record', of: tokenFields } },
+  createToken: {
+    token: { type: 'record', of: tokenFields },
+    /** No second clock confirms its time, so that time does not show which tokens have expired. */
+    keepsExpired: { ...flag, optional: true, since: versionOf('confirmedTime') },
+  },
   revokeToken: { name: text },
   /** `atMs` is ms since 1970. */
   useTokens: { ids: { type: 'list', of: text }, atMs: counter },

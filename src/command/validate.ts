@@ -121,6 +121,11 @@ export function commandProblem(command: Command): Problem | null {
         tooMany('bytes of a store id', utf8Bytes(command.storeId ?? ''), limits.MAX_STORE_ID_BYTES) ??
         tooMany('characters of a reason', command.refusal.why.length, limits.MAX_DETAIL_CHARS)
       );
+    case 'noteReplaced':
+      return (
+        wrap(idProblem('broker id', command.broker)) ??
+        tooMany('bytes of a store id', utf8Bytes(command.storeId), limits.MAX_STORE_ID_BYTES)
+      );
     case 'createToken':
       return wrap(idProblem('token name', command.token.name));
     case 'useTokens':
@@ -132,6 +137,8 @@ export function commandProblem(command: Command): Problem | null {
     case 'rebalance':
     case 'noteGroup':
     case 'raiseVersion':
+    case 'widenEpochs':
+    case 'raiseEpochs':
     case 'allowLongLeases':
     case 'setDrain':
     case 'endModes':

@@ -9,6 +9,7 @@ import {
   register,
   shutdown,
 } from './brokers/session-service.ts';
+import { noteReplaced } from './brokers/displaced.ts';
 import { leave } from './brokers/leave.ts';
 import type { LastPlan } from './passes/passes.ts';
 import { newPassStats, type PassStats } from './passes/stats.ts';
@@ -118,6 +119,7 @@ export class Control {
     const { state } = node;
     node.serve('broker.register', (params) => register(this.leaderTerm(), state, timings, params));
     node.serve('broker.inventory', (params) => inventory(this.leaderTerm(), state, params));
+    node.serve('broker.replaced', (params) => noteReplaced(this.leaderTerm(), state, params));
     node.serve('broker.heartbeat', (params) => heartbeat(this.leaderTerm(), state, timings, params));
     node.serve('broker.heartbeats', ({ sessions }) =>
       heartbeats(this.leaderTerm(), state, timings, sessions),

@@ -39,6 +39,8 @@ export interface RegisterParams {
   readonly hasRecords?: boolean;
   /** The lineage of the restored cluster to which it has just sent its whole inventory. */
   readonly inventoryFor?: number;
+  /** The highest epoch that this process has seen. */
+  readonly highestEpoch?: number;
   /** The broker understands `exclusive: false`. */
   readonly nonExclusive?: true;
   /** The worker understands `leaseFromRevision`, so it may resume a registration that was declared down. */
@@ -47,6 +49,13 @@ export interface RegisterParams {
   readonly trials?: true;
   /** Its credentials are limited to resources, so its refusal says nothing about the whole cluster. */
   readonly isLimited?: true;
+}
+
+/** The copies of a process that has found another in its place. */
+export interface ReplacedParams {
+  readonly broker: string;
+  readonly storeId: string;
+  readonly copies: readonly DiscardMessage[];
 }
 
 /** One part of an inventory, and the store that it is of. */
@@ -144,6 +153,7 @@ export interface LeaveAnswer {
 export interface BrokerServices {
   'broker.register': (params: RegisterParams) => Promise<RegisterAnswer>;
   'broker.inventory': (params: InventoryParams) => Promise<{ readonly keep: readonly string[] }>;
+  'broker.replaced': (params: ReplacedParams) => Promise<{ readonly keep: readonly string[] }>;
   'broker.heartbeat': (params: HeartbeatParams) => Promise<HeartbeatAnswer>;
   /** An answer for each session, in order; `null` if `broker.heartbeat` would refuse it. */
   'broker.heartbeats': (params: {

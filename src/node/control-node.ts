@@ -3,6 +3,7 @@ import type { StateView } from '../state/index.ts';
 import type { ChangeFeed } from '../watch/index.ts';
 import type { Activity } from './activity.ts';
 import type { AnswerOf, LeaderServices, MemberServices, ParamsOf, Services } from './services.ts';
+import type { ClockStatus } from './clocks/wall-clocks.ts';
 
 /** The view of a node that broker sessions, admin RPC, HTTP and `control` work with. `server.ts` builds it. */
 export interface ControlNode {
@@ -52,6 +53,8 @@ export interface ControlNode {
   serve<K extends keyof Services>(service: K, run: Services[K]): void;
   /** Cluster time, ms. Only the leader's clock runs: elsewhere it is the last applied time. */
   clusterTimeMs(): number;
+  /** How the wall clocks of the members compare. */
+  wallClocks(): ClockStatus;
   raftStatus(): RaftStatusView;
 }
 

@@ -15,6 +15,7 @@ import type { AnswerOf, LeaderServices, MemberServices, ParamsOf, Services } fro
 import { Proposer, PROPOSE_METHOD } from './proposer.ts';
 import { unlessSilent } from './silent-leader.ts';
 import { fromRaft, NO_LEADER } from './errors.ts';
+import { NO_CLOCKS, type ClockStatus, type WallClocks } from './clocks/wall-clocks.ts';
 
 export interface LocalNodeOptions {
   readonly nodeId: string;
@@ -24,6 +25,7 @@ export interface LocalNodeOptions {
   readonly state: StateView;
   readonly feed: ChangeFeed;
   readonly maxStateBytes: number | undefined;
+  readonly clocks?: WallClocks;
   readonly peers: PeerCaller;
   readonly logger: Logger;
 }
@@ -38,6 +40,7 @@ export class LocalNode implements ControlNode {
   readonly time: ClusterTime;
   readonly activity = new Activity();
   readonly maxStateBytes: number;
+  readonly wallClocks: () => ClockStatus;
   readonly #options: LocalNodeOptions;
   readonly #proposer: Proposer;
   readonly #services: Partial<Services> = {};
@@ -50,6 +53,7 @@ export class LocalNode implements ControlNode {
     this.clusterId = options.clusterId;
     this.state = options.state;
     this.feed = options.feed;
+    this.wallClocks = () => options.clocks?.status ?? NO_CLOCKS;
     this.maxStateBytes = options.maxStateBytes ?? MAX_STATE_BYTES;
     this.clock = options.clock;
     const { clock, raft, peers, state, logger } = options;

@@ -347,6 +347,11 @@ export class ClusterState implements StateView {
     this.#header.longLeasesUntilMs = Math.max(this.longLeasesUntilMs, untilMs);
   }
 
+  /** New shards begin above this generation. */
+  raiseMaxGeneration(generation: number): void {
+    this.#header.maxGeneration = Math.max(this.maxGeneration, generation);
+  }
+
   noteOrigin(known: Origin): void {
     this.#header.origin = { ...this.origin, ...known };
   }

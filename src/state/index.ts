@@ -31,3 +31,4 @@ export { liveView } from './view/live-view.ts';
 export { discontinuity, positionAt, STAMP_PATTERN } from './stamp.ts';
 export { rowsWithCopyOn } from './view/broker-rows.ts';
 export { FOUND, RESTORED, UNPLACED, waitsForDisks } from './waiting.ts';
+export { hasClockEpochs, hasNarrowEpochs } from './epochs.ts';

@@ -172,6 +172,12 @@ export const originFields = {
     since: versionOf('strandedStores'),
     meaning: 'the oldest first',
   },
+  countsEpochs: {
+    type: 'boolean',
+    optional: true,
+    since: versionOf('epochControl'),
+    meaning: 'it began with small epochs, and keeps them until an operator agrees to epochs from the clock',
+  },
 } as const satisfies FieldTable;
 
 export interface Origin extends RowOf<typeof originFields> {}

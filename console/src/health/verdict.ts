@@ -46,6 +46,8 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   directories: ["A node's data directory needs attention", NODES],
   disks: ["A node's disk needs attention", NODES],
   cpu: ['The nodes lack CPU', NODES],
+  clocks: ["The nodes' clocks differ", NODES],
+  epochs: ['Epochs stay small until you agree', NODES],
   hashes: ['The nodes disagree about the state', NODES],
   stateSize: ['The state is near its limit'],
   certificates: ['A certificate needs attention', NODES],

@@ -54,7 +54,10 @@ export function changeStore(
 }
 
 /** Goes on naming the copies that a broker keeps aside, when its row is replaced. */
-export function leaveStore(state: ClusterState, { id, storeId, starts, kept }: BrokerRow): void {
+export function leaveStore(
+  state: ClusterState,
+  { id, storeId, starts, kept }: Pick<BrokerRow, 'id' | 'storeId' | 'starts' | 'kept'>,
+): void {
   if (kept === undefined) return;
   const store = {
     broker: id,
@@ -68,6 +71,15 @@ export function leaveStore(state: ClusterState, { id, storeId, starts, kept }: B
   const refused = strandedOf(state).find((each) => each.kept === undefined);
   remove(state, (each) => each === refused);
   add(state, store);
+}
+
+export function noteReplaced(
+  state: ClusterState,
+  { broker, storeId, kept }: CommandOf<'noteReplaced'>,
+): Outcome {
+  leaveStore(state, { id: broker, storeId, starts: null, kept });
+  state.markRevision();
+  return done({});
 }
 
 /** An operator gives up the stranded stores of a broker, and the copies that it keeps aside if it is gone. */

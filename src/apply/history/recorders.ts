@@ -60,6 +60,13 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   raiseVersion: ({ command }) => [
     { event: 'version_raised', detail: ['fields', 'version', '', String(command.to)] },
   ],
+  widenEpochs: () => [{ event: 'epochs_raised', detail: ['fields', 'source', 'counter', 'clock'] }],
+  raiseEpochs: ({ command }) => [
+    { event: 'epochs_raised', detail: ['fields', 'above', '', String(command.above)] },
+  ],
+  noteReplaced: ({ command: { broker, kept } }) => [
+    { event: 'copy_kept', brokers: [broker], detail: ['given', ...kept.shards] },
+  ],
   abandonShard: ({ command: { shard } }) => [{ event: 'shard_abandoned', shard, detail: ['emptied'] }],
   adoptShard: ({ command: { shard, broker, loss } }) => [
     { event: 'shard_adopted', shard, brokers: [broker], detail: ['given', loss] },

@@ -1,5 +1,5 @@
 import { isServing, splitShard, withMeasures, withoutCondition } from '../../../placement/model/index.ts';
-import { keepsRecords, knowsDisks, MAX_KEPT_COUNTER } from '../../command/index.ts';
+import { COUNTS_PER_MS, keepsRecords, knowsDisks, MAX_KEPT_COUNTER } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import {
   ClusterState,
@@ -10,7 +10,6 @@ import {
   type BrokerRow,
 } from '../../state/index.ts';
 import { CLUSTER_VERSIONS } from '../../version.ts';
-import { COUNTS_PER_MS } from '../epochs.ts';
 import { holdUnplaced, waitingRow } from './waiting.ts';
 
 /** The least jump. It covers what a cluster counts while two clocks that agree differ. */

@@ -39,6 +39,8 @@ const WRITES: Readonly<Record<WriteMethod, true>> = {
   'broker.uncordon': true,
   'broker.undamp': true,
   'broker.undrain': true,
+  'cluster.epochs.raise': true,
+  'cluster.epochs.widen': true,
   'cluster.version.hold': true,
   'cluster.version.raise': true,
   'cluster.version.release': true,

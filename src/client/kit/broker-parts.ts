@@ -125,6 +125,10 @@ export class BrokerParts {
           return store.catalog.inventory(this.client.view, store.records);
         },
         keep: (shards) => this.#discards.keepUnclaimed(shards),
+        replaced: (ask) => {
+          this.keeper.startOver();
+          return this.#discards.keepDisplaced(ask);
+        },
       }),
       handlers: this.#handlers(),
     });

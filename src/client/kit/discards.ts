@@ -1,6 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import { MAX_KEPT_SHARDS, type DiscardMessage, type KeptMessage } from '../../protocol/index.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
+import { SHARDS_PER_REQUEST } from '../session/broker-connection.ts';
 import { SendQueue } from '../session/send-queue.ts';
 import type { BrokerLog } from './broker-options.ts';
 import type { ShardLog } from './storage/shard-log.ts';
@@ -43,16 +44,9 @@ export class Discards {
   /** Resolves with whether the log must be kept aside. It keeps asking until the cluster has answered. */
   async mustKeep(log: ShardLog, why: Pick<DiscardMessage, 'cut'> = {}): Promise<boolean> {
     await log.idle();
-    const { shard, resourceRevision, end } = log;
+    const { shard, end } = log;
     if (end === 0 || log.wasKept) return end > 0;
-    const copy = {
-      shard,
-      resourceRevision,
-      lastEpoch: log.epochBefore(end),
-      end,
-      ...why,
-      ...(this.#catalog.isUnleased(log) && { unleased: true as const }),
-    };
+    const copy = { ...this.#describe(log), ...why };
     return new Promise((answer) => {
       this.#open.set(shard, [...(this.#open.get(shard) ?? []), { copy, answer }]);
       this.#queue.add(shard);
@@ -84,10 +78,24 @@ export class Discards {
     await Promise.all(shards.map((shard) => this.drop(shard, true, true)));
   }
 
+  /** Asks about every log of a process that is no longer registered, and keeps those whose shards went on without them. */
+  async keepDisplaced(ask: (copies: readonly DiscardMessage[]) => Promise<readonly string[]>): Promise<void> {
+    const logs = this.#records.shards.flatMap((shard) => this.#records.get(shard) ?? []);
+    const copies = logs.filter(({ end }) => end > 0).map((log) => this.#describe(log));
+    for (let at = 0; at < copies.length; at += SHARDS_PER_REQUEST)
+      for (const shard of await ask(copies.slice(at, at + SHARDS_PER_REQUEST))) await this.drop(shard, true);
+  }
+
   /** Called with every heartbeat that got a response. */
   beat(): void {
     this.#queue.flushSoon();
     this.#report();
+  }
+
+  #describe(log: ShardLog): DiscardMessage {
+    const { shard, resourceRevision, end } = log;
+    const unleased = this.#catalog.isUnleased(log);
+    return { shard, resourceRevision, lastEpoch: log.epochBefore(end), end, ...(unleased && { unleased }) };
   }
 
   #send(shards: readonly string[]): Promise<void> | null {

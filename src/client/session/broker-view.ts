@@ -15,6 +15,7 @@ export class BrokerView {
   /** The view includes every change up to this revision. 0 before the first snapshot. */
   revision = 0;
   readonly #broker: string;
+  #highestEpoch = 0;
   #gathering: { assignments: Map<string, WatchedAssignment>; brokers: Map<string, WatchedBroker> } | null =
     null;
   #shards = new Map<string, WatchedAssignment>();
@@ -26,6 +27,11 @@ export class BrokerView {
 
   constructor(broker: string) {
     this.#broker = broker;
+  }
+
+  /** The highest epoch of any row so far, in any lineage. */
+  get highestEpoch(): number {
+    return this.#highestEpoch;
   }
 
   /** Adds a push to the view. Returns what changed; `null` until the last part of a snapshot has arrived. */
@@ -82,6 +88,7 @@ export class BrokerView {
     for (const row of push.brokers) this.#gathering.brokers.set(row.id, row);
     if (!push.done) return null;
     this.#shards = this.#gathering.assignments;
+    for (const { epoch } of this.#shards.values()) this.#highestEpoch = Math.max(this.#highestEpoch, epoch);
     this.#byId = this.#gathering.brokers;
     this.#ids = null;
     this.#successors.clear();
@@ -97,6 +104,7 @@ export class BrokerView {
       switch (change.kind) {
         case 'assignment': {
           const row = change.assignment;
+          this.#highestEpoch = Math.max(this.#highestEpoch, row.epoch);
           const isMine = namesBroker(row, this.#broker);
           this.#put(row.shard, isMine ? row : undefined);
           if (!isMine) this.#successors.set(row.shard, { leader: row.leader, epoch: row.epoch });

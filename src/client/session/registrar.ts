@@ -100,7 +100,7 @@ export class Registrar {
     connection: BrokerConnection,
     inventoryFor?: number,
   ): Promise<BrokerAnswers['register'] | null> {
-    const { clusterId, registration, store, lease, isCurrent } = this.#options;
+    const { clusterId, registration, store, lease, view, isCurrent } = this.#options;
     const resumes = this.incarnation;
     if (resumes === null && lease.isGivenUp) throw new Error('a closing broker does not register');
     const counted = resumes === null ? await this.#countStart(connection) : {};
@@ -113,6 +113,7 @@ export class Registrar {
       broker,
       ...(resumes !== null && { incarnation: resumes }),
       ...(this.#seen !== null && { seen: this.#seen }),
+      ...(resumes === null && view.highestEpoch > 0 && { highestEpoch: view.highestEpoch }),
       ...(inventoryFor !== undefined && { inventoryFor }),
       ...(this.#options.nonExclusive === true && { nonExclusive: true }),
       ...(this.#options.trials === true && { trials: true }),
@@ -171,6 +172,7 @@ export class Registrar {
       case 'retry':
         throw error;
       case 'exit':
+        await this.#reportReplaced(connection);
         onReplaced();
         return null;
       case 'registerAfterOwn':
@@ -201,6 +203,18 @@ export class Registrar {
       const { keep } = await connection.request('inventory', { ...whose, ...part }, REQUEST_TIMEOUT_MS);
       if (keep.length > 0) await store?.keep?.(keep);
     }
+  }
+
+  /** The registration stays, although it is refused: if the connection ends meanwhile, the next attempt must not make a new one. */
+  async #reportReplaced(connection: BrokerConnection): Promise<void> {
+    const { registration, store, lease } = this.#options;
+    lease.end();
+    await store?.replaced?.(async (copies) => {
+      const fields = { broker: registration.id, storeId: store.storeId, copies };
+      // If the node is older or does not answer, the copies stay in the store as they are.
+      const answer = await connection.request('replaced', fields, REQUEST_TIMEOUT_MS).catch(() => null);
+      return answer?.keep ?? [];
+    });
   }
 
   /** A cluster of another lineage has taken the store over, and its revisions have nothing to do with those seen before. */

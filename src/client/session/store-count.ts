@@ -1,4 +1,4 @@
-import type { HistoryPosition, Inventory } from '../../protocol/index.ts';
+import type { DiscardMessage, HistoryPosition, Inventory } from '../../protocol/index.ts';
 
 /**
  * Proves that a broker that registers again still has its records: the store's id, and a count of its registrations. The broker
@@ -33,4 +33,10 @@ export interface StoreCount {
   inventory?(): Promise<Inventory>;
   /** Sets these copies aside for good, and resolves once that is synced. They may have records that their shards lack. */
   keep?(shards: readonly string[]): Promise<void>;
+  /**
+   * Called before the broker stops because another process has its id. It may have acknowledged records while it was cut off.
+   *
+   * @param ask - takes at most 1,000 copies, and returns the shards of those to set aside for good. Health names them.
+   */
+  replaced?(ask: (copies: readonly DiscardMessage[]) => Promise<readonly string[]>): Promise<void>;
 }

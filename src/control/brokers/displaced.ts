@@ -1,8 +1,14 @@
 import { hasFeature, splitShard } from '../../../placement/model/index.ts';
 import { ADOPTED } from '../../command/index.ts';
-import type { SessionParams } from '../../node/index.ts';
-import type { DiscardMessage, KeptMessage } from '../../protocol/index.ts';
-import { assignmentWithId, canonicalValue, resourceWithId, type StateView } from '../../state/index.ts';
+import type { ParamsOf, SessionParams } from '../../node/index.ts';
+import { MAX_KEPT_SHARDS, type DiscardMessage, type KeptMessage } from '../../protocol/index.ts';
+import {
+  assignmentWithId,
+  canonicalValue,
+  resourceWithId,
+  strandedOf,
+  type StateView,
+} from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 
 const RESUMING_RULES: readonly string[] = [ADOPTED, 'newest_copy'];
@@ -15,6 +21,28 @@ export async function displacedAmong(
 ): Promise<string[]> {
   await leaderTerm.readBarrier();
   return discards.filter((copy) => isDisplaced(state, copy)).map(({ shard }) => shard);
+}
+
+/** Returns the copies that a replaced process must keep aside, and writes them down for health: the process is about to exit. */
+export async function noteReplaced(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  { broker, storeId, copies }: ParamsOf<'broker.replaced'>,
+): Promise<{ readonly keep: readonly string[] }> {
+  if (!hasFeature(state, 'replacedStores')) return { keep: [] };
+  const keep = await displacedAmong(leaderTerm, state, copies);
+  if (keep.length === 0) return { keep };
+  const before = strandedOf(state).find((each) => each.broker === broker && each.storeId === storeId)?.kept;
+  const kept = {
+    copies: (before?.copies ?? 0) + keep.length,
+    records: copies.reduce(
+      (sum, { shard, end }) => sum + (keep.includes(shard) ? end : 0),
+      before?.records ?? 0,
+    ),
+    shards: [...(before?.shards ?? []), ...keep].slice(0, MAX_KEPT_SHARDS),
+  };
+  await leaderTerm.propose({ type: 'noteReplaced', broker, storeId, kept });
+  return { keep };
 }
 
 /** Writes which copies a broker keeps aside, so that health names them even while the broker is down. */

@@ -13,6 +13,7 @@ import type {
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
 import { takeCrashedPredecessor } from './crashes.ts';
+import { riseAboveKnown } from './known-epochs.ts';
 import { restoreWaitMs } from './long-leases.ts';
 import type { BrokerTimings } from './timings.ts';
 import { awaitedBrokers, evictionProblem, keepsRecords, knowsDisks } from '../../command/index.ts';
@@ -54,6 +55,8 @@ export async function register(
     const row = currentRow(state, broker.id, params.incarnation);
     return openSession(leaderTerm, { row, params }, timings, state);
   }
+  const rise = riseAboveKnown(state, params);
+  if (rise !== null) await leaderTerm.propose(rise);
   const pending = await adoptPending(leaderTerm, state, broker);
   if (pending !== null) return openSession(leaderTerm, { row: pending, params }, timings, state);
   const known = state.brokers.get(broker.id);

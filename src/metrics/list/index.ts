@@ -3,6 +3,7 @@ import type { Metric } from '../metric.ts';
 import { ACCESS_METRICS } from './access.ts';
 import { BROKER_METRICS } from './brokers.ts';
 import { CLIENT_METRICS, LISTENER_METRICS } from './clients.ts';
+import { CLOCK_METRICS } from './clock.ts';
 import { CPU_METRICS } from './cpu.ts';
 import { HISTORY_METRICS } from './history.ts';
 import { LOAD_METRICS } from './load.ts';
@@ -17,6 +18,7 @@ export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
   Raft: RAFT_METRICS,
   'Disk and state': STORAGE_METRICS,
   CPU: CPU_METRICS,
+  Clocks: CLOCK_METRICS,
   Clients: CLIENT_METRICS,
   Access: ACCESS_METRICS,
   'Ports and TLS': LISTENER_METRICS,

@@ -1,9 +1,10 @@
-import { hasReached } from '../../../placement/model/features.ts';
+import { hasFeature, hasReached } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logging/logger.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { hasNarrowEpochs, type StateView } from '../../state/index.ts';
 import { CLUSTER_VERSIONS } from '../../version.ts';
 import type { ControlNode } from '../control-node.ts';
 import { holdsAt, type HoldFile } from './hold.ts';
@@ -82,8 +83,15 @@ async function surveyAndRaise({ node, holds, logger }: Parts): Promise<void> {
   const from = node.state.clusterVersion;
   const to = commonVersion(survey);
   if (!established || to === null || to <= from || holdsAt(hold, from)) return;
+  if (wouldWidenEpochs(node.state, to)) return;
   const asked = new Set(survey.members.map(({ id }) => id));
   if (node.raftStatus().members.some(({ id }) => !asked.has(id))) return;
   await node.propose({ type: 'raiseVersion', to }, { deadlineMs: WRITE_DEADLINE_MS, inTerm: term });
   logger.info({ from, to }, 'raised the cluster version');
+}
+
+/** Whether a rise to this version would give users' stores larger epochs than an operator has agreed to. */
+function wouldWidenEpochs(state: StateView, clusterVersion: number): boolean {
+  const risen = { clusterVersion };
+  return hasNarrowEpochs(state) && hasFeature(risen, 'clockEpochs') && !hasFeature(risen, 'epochControl');
 }

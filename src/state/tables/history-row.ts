@@ -45,6 +45,7 @@ export const MAJOR_EVENTS = [
   'shard_parked',
   'shard_resumed',
   'version_raised',
+  'epochs_raised',
   'layout_approved',
   'layout_discarded',
   'rebalance',
@@ -77,6 +78,7 @@ export const ADDED_EVENTS = {
   records_dismissed: versionOf('strandedStores'),
   shard_parked: versionOf('containment'),
   shard_resumed: versionOf('containment'),
+  epochs_raised: versionOf('epochControl'),
 } as const;
 
 /**

@@ -78,6 +78,7 @@ export const BROKER_REQUEST_ROLES = {
   register: 'broker',
   lastStart: 'broker',
   inventory: 'broker',
+  replaced: 'broker',
   heartbeat: 'broker',
   report: 'broker',
   confirm: 'broker',
@@ -96,7 +97,8 @@ export const BROKER_REQUEST_ROLES = {
  */
 export function needOf(request: BrokerRequest, sender: Principal | null, state: StateView): Need {
   if (request.type === 'register') return brokerRole(request.broker.id);
-  if (request.type === 'lastStart' || request.type === 'inventory') return brokerRole(request.broker);
+  if (request.type === 'lastStart' || request.type === 'inventory' || request.type === 'replaced')
+    return brokerRole(request.broker);
   if (request.type !== 'watch') return BROKER_REQUEST_ROLES[request.type];
   if (request.broker !== null && hasRole(sender, brokerRole(request.broker)))
     return BROKER_REQUEST_ROLES['watch (own shards)'];

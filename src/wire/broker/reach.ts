@@ -35,6 +35,7 @@ export function reachOfRequest(request: BrokerRequest, state: StateView): Reach 
     case 'resolve':
       return [keyOfResource(request.resource)];
     case 'inventory':
+    case 'replaced':
       return null;
     case 'lastStart':
     case 'leave':

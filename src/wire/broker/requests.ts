@@ -8,7 +8,7 @@ import {
   type DiskHealth,
 } from '../../../placement/model/index.ts';
 import { parseShard, quote } from '../../command/index.ts';
-import type { HeartbeatParams, InventoryParams, ShardReportParams } from '../../node/index.ts';
+import type { HeartbeatParams, InventoryParams, ParamsOf, ShardReportParams } from '../../node/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { checkLengths } from '../../platform/encoding/lengths.ts';
 import { printable } from '../../platform/text/printable.ts';
@@ -40,6 +40,7 @@ export type BrokerRequest =
       readonly seen?: HistoryPosition;
       readonly hasRecords?: boolean;
       readonly inventoryFor?: number;
+      readonly highestEpoch?: number;
       readonly nonExclusive?: true;
       readonly revivable?: true;
       readonly trials?: true;
@@ -47,6 +48,7 @@ export type BrokerRequest =
     }
   | { readonly type: 'lastStart'; readonly broker: string; readonly storeId: string }
   | ({ readonly type: 'inventory' } & InventoryParams)
+  | ({ readonly type: 'replaced' } & ParamsOf<'broker.replaced'>)
   | ({ readonly type: 'heartbeat' } & Omit<HeartbeatParams, 'broker' | 'session'>)
   | {
       readonly type: 'watch';
@@ -118,6 +120,8 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
       return { type, broker: string(f, 'broker'), storeId: string(f, 'storeId') };
     case 'inventory':
       return readInventory(f);
+    case 'replaced':
+      return readReplaced(f);
     case 'heartbeat':
       return { type, incarnation: integer(f, 'incarnation'), ...readUnserved(f) };
     case 'watch': {
@@ -179,6 +183,7 @@ function readRegister(f: Fields): BrokerRequest {
   const seen = optional(f, 'seen', map);
   const hasRecords = optional(f, 'hasRecords', boolean);
   const inventoryFor = optional(f, 'inventoryFor', integer);
+  const highestEpoch = optional(f, 'highestEpoch', integer);
   return {
     type: 'register',
     clusterId: optional(f, 'clusterId', string),
@@ -187,11 +192,18 @@ function readRegister(f: Fields): BrokerRequest {
     ...(seen !== null && { seen: { revision: integer(seen, 'revision'), ...readStamp(seen) } }),
     ...(hasRecords !== null && { hasRecords }),
     ...(inventoryFor !== null && { inventoryFor }),
+    ...(highestEpoch !== null && { highestEpoch }),
     ...(optional(f, 'nonExclusive', boolean) === true && { nonExclusive: true }),
     ...(optional(f, 'revivable', boolean) === true && { revivable: true }),
     ...(optional(f, 'trials', boolean) === true && { trials: true }),
     broker: readBroker(map(f, 'broker')),
   };
+}
+
+function readReplaced(f: Fields): BrokerRequest {
+  const copies = shards(f, 'copies').map(readDiscard);
+  if (!copies.every(({ shard }) => isShardId(shard))) throw invalid('copies', 'a list with ids of shards');
+  return { type: 'replaced', broker: string(f, 'broker'), storeId: string(f, 'storeId'), copies };
 }
 
 function readInventory(f: Fields): BrokerRequest {

@@ -189,6 +189,10 @@ export class BrokerSession {
         const { type: _type, ...params } = request;
         return this.#ask('broker.inventory', { ...params, ...(this.#seen && { seen: this.#seen }) });
       }
+      case 'replaced': {
+        const { type: _type, ...params } = request;
+        return this.#ask('broker.replaced', params);
+      }
       case 'resolve':
         return resolve(node, request);
       case 'watch':

@@ -4,6 +4,7 @@ import { BROKER_METHODS } from './methods/broker.ts';
 import { BROKER_MODE_METHODS } from './methods/broker-modes.ts';
 import { CLUSTER_METHODS } from './methods/cluster.ts';
 import { describing } from './methods/describe.ts';
+import { EPOCH_METHODS } from './methods/epochs.ts';
 import { HEALTH_METHODS } from './methods/health.ts';
 import { HISTORY_METHODS } from './methods/history.ts';
 import { IMPORT_METHODS } from './methods/import.ts';
@@ -26,6 +27,7 @@ const ADMIN_METHODS = [
   ...CLUSTER_METHODS,
   ...HEALTH_METHODS,
   ...VERSION_METHODS,
+  ...EPOCH_METHODS,
   ...RAFT_METHODS,
   ...MEMBER_METHODS,
   ...BROKER_METHODS,

@@ -107,6 +107,8 @@ export function testUpgradeFrom(name: Release, version: number): void {
       await service.startWorker(oldSdk, 'w3');
       await service.startWorker(client, 'w1');
       await service.balanced();
+      // Stores of the earlier releases may have 32 bits for an epoch.
+      expect((await admin.call('cluster.epochs')).highest < 2 ** 31).toBe(version < 5);
       await annotate(await upgrade.verify());
       if (version < NEWEST) await expectShutOut(upgrade, old);
     },

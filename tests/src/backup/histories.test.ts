@@ -266,3 +266,27 @@ it('a stream that a restore takes from its brokers stays non-exclusive', async (
   await w.until('the stream', () => w.state.resources.has('stream:later'), 60_000);
   expect(w.state.resources.get('stream:later')?.exclusive).toBe(false);
 });
+
+it('a replaced leader that returns keeps the records that its stream lacks, and health names them', async () => {
+  const w = await RestoredWorld.start([]);
+  const exits: string[] = [];
+  w.startBroker('b1', { onStopped: ({ message }) => exits.push(message) });
+  await w.write({ type: 'createResource', resource: resource('orders', 1, { exclusive: false }) });
+  await w.calm();
+  await w.append();
+  const cut = (isCut: boolean) => [w.network.setCut('b1', 'n1', isCut), w.network.setCut('n1', 'b1', isCut)];
+  cut(true);
+  w.startBroker('spare', { id: 'b1' });
+  await w.until('the new disk', () => w.state.assignments.get(SHARD)?.inSync.length === 0);
+  await w.write({ type: 'abandonShard', shard: SHARD, expectedGeneration: null });
+  await w.calm();
+  await w.append();
+
+  cut(false);
+  await w.until('the end of the old process', () => exits.length > 0);
+  await w.stopBrokers('b1');
+  expect(await w.outcome(historyChecks(w.node, 1_000))).toMatchObject([
+    { name: 'kept', detail: expect.stringContaining('b1 kept 1 copy with 2 records (stream:orders/0)') },
+  ]);
+  expect((await w.contentOf('b1')).dropped).toMatchObject([{ shard: SHARD, end: 2, kept: true }]);
+});

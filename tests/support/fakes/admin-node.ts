@@ -22,6 +22,7 @@ import type { Listener } from '../../../src/platform/net/net.ts';
 import { createAdminSurface, prepareListeners, type AdminSurface } from '../../../src/wire/index.ts';
 import { Harness } from '../../src/apply/harness.ts';
 import { openGuard } from './open-guard.ts';
+import { NO_CLOCKS } from '../../../src/node/clocks/wall-clocks.ts';
 
 const PROCESS = createProcessMetrics('n1');
 
@@ -107,6 +108,10 @@ export class HarnessNode implements ControlNode {
 
   serve(method: string, service: Service): void {
     this.services.set(method, service);
+  }
+
+  wallClocks() {
+    return NO_CLOCKS;
   }
 
   clusterTimeMs(): number {

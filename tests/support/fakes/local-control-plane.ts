@@ -19,6 +19,7 @@ import {
 import { EvenkeelError } from '../../../src/errors.ts';
 import { errorOf } from '../../../src/state/index.ts';
 import { ChangeRing, type RingLimits } from '../../../src/watch/index.ts';
+import { NO_CLOCKS } from '../../../src/node/clocks/wall-clocks.ts';
 
 /** The duration of a write, a quorum round or a request to another node, ms. */
 const HOP_MS = 1;
@@ -239,6 +240,10 @@ export class LocalMember implements ControlNode {
 
   serve(method: string, service: (params: never) => Promise<unknown>): void {
     this.#services.set(method, service);
+  }
+
+  wallClocks() {
+    return NO_CLOCKS;
   }
 
   clusterTimeMs(): number {

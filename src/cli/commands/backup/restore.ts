@@ -3,6 +3,7 @@ import type { Backup } from '../../../backup/index.ts';
 import { idProblem, quote } from '../../../command/names.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { parseAddress } from '../../../platform/net/address.ts';
+import { hasNarrowEpochs } from '../../../state/epochs.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption } from '../../framework/output/output.ts';
@@ -98,6 +99,10 @@ function warnOfBackup({ state }: Backup, environment: CliEnvironment): void {
   environment.note(
     'warning: revoked tokens work again if this state is older than their revocation, and newer tokens are lost: check `evenkeel security token list`\n',
   );
+  if (hasNarrowEpochs(state))
+    environment.note(
+      'warning: a restored cluster has epochs of 15 digits: give them 64 bits in your own stores before you start it\n',
+    );
   if (state.brokers.size === 0)
     environment.note(
       'warning: this state has no brokers, so it may be of a cluster that formed empty. Brokers bring their streams back, but ' +

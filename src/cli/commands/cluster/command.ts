@@ -48,6 +48,7 @@ export function defineCluster(noun: CliCommand, environment: CliEnvironment): vo
   noun.lazily(async () => {
     (await import('./health.ts')).addHealth(noun, environment);
     (await import('./version.ts')).addVersion(noun, environment);
+    (await import('./epochs.ts')).addEpochs(noun, environment);
   });
 }
 

@@ -1,6 +1,7 @@
 import { Argument } from 'commander';
 import type { AdminResult } from '../../../client/index.ts';
 import { rangeText } from '../../../version.ts';
+import { NARROW_EPOCHS } from '../../../views/epochs-text.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { finalAct } from '../../framework/confirm.ts';
@@ -49,7 +50,13 @@ export function addVersion(cluster: CliCommand, environment: CliEnvironment): vo
       const answer = await client.call('cluster.version', { consistency: 'local' });
       show({
         data: answer,
-        text: (wide) => [headline(answer), '', table(COLUMNS, answer.members, wide)].join('\n'),
+        text: (wide) =>
+          [
+            headline(answer),
+            ...(answer.narrowEpochs ? [NARROW_EPOCHS] : []),
+            '',
+            table(COLUMNS, answer.members, wide),
+          ].join('\n'),
       });
     },
   );

@@ -2,6 +2,8 @@ import { MAX_STATE_BYTES } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import {
   Activity,
+  NO_CLOCKS,
+  type ClockStatus,
   type AnswerOf,
   type ControlNode,
   type LeaderServices,
@@ -60,6 +62,10 @@ export class FileNode implements ControlNode {
 
   serve<K extends keyof Services>(service: K, run: Services[K]): void {
     this.#services[service] = run;
+  }
+
+  wallClocks(): ClockStatus {
+    return NO_CLOCKS;
   }
 
   clusterTimeMs(): number {

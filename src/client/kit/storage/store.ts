@@ -44,7 +44,7 @@ export async function openStore(
 /** Returns what the cluster needs to know about a store. */
 export function storeCountOf(
   { identity, seen, records }: Store,
-  restoring: Pick<StoreCount, 'inventory' | 'keep'>,
+  restoring: Pick<StoreCount, 'inventory' | 'keep' | 'replaced'>,
 ): StoreCount {
   return {
     ...restoring,

@@ -21,6 +21,8 @@ export const FACTS = {
   token_ending: ['token'],
   twin_cluster: ['member', 'address'],
   upgrade_unfinished: ['version'],
+  epochs_narrow: ['highest'],
+  clock_differs: ['member', 'offsetMs'],
   broker_refused: ['broker'],
   broker_awaited: ['broker'],
   restore_unfinished: ['shards'],

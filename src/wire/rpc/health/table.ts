@@ -36,11 +36,13 @@ export const CHECKS = {
   directories: { severity: 'risk', guide: 'backup', command: STATUS },
   disks: { severity: 'risk', guide: 'deploy', command: STATUS },
   cpu: { severity: 'risk', guide: 'deploy', command: STATUS },
+  clocks: { severity: 'risk', guide: 'deploy', command: STATUS },
   hashes: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
   stateSize: { severity: 'risk', guide: 'troubleshooting', command: STATUS },
   certificates: { severity: 'risk', guide: 'secure', command: STATUS },
   tokens: { severity: 'risk', guide: 'secure', command: 'evenkeel security token list' },
   versions: { severity: 'planned', guide: 'upgrade', command: 'evenkeel cluster version' },
+  epochs: { severity: 'planned', guide: 'upgrade', command: 'evenkeel cluster epochs' },
   // The records
   history: { severity: 'outage', guide: 'recovery', command: BROKERS },
   restore: { severity: 'outage', guide: 'backup', command: SHARDS },

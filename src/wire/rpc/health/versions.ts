@@ -1,4 +1,6 @@
 import { holdsAt, obstacles, surveyVersions, type ControlNode } from '../../../node/index.ts';
+import { hasNarrowEpochs, type StateView } from '../../../state/index.ts';
+import { NARROW_EPOCHS } from '../../../views/epochs-text.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
@@ -28,4 +30,11 @@ export async function versionChecks(node: ControlNode, timeoutMs: number): Promi
       facts: [fact('upgrade_unfinished', { version })],
     },
   ];
+}
+
+/** Returns a line while the cluster waits for an operator's word on large epochs. It passes: nothing is worse than before the upgrade. */
+export function epochChecks(state: StateView): Finding[] {
+  if (!hasNarrowEpochs(state)) return [];
+  const facts = [fact('epochs_narrow', { highest: state.maxGeneration })];
+  return [{ name: 'epochs', ok: true, detail: `${NARROW_EPOCHS} (docs/guides/upgrade.md)`, facts }];
 }

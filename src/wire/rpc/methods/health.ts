@@ -7,6 +7,7 @@ import { conditionsNow } from '../leader-hint.ts';
 import { askMembers, MEMBER_TIMEOUT_MS } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health/shards.ts';
 import { certificateChecks } from '../health/certificates.ts';
+import { clockChecks } from '../health/clocks.ts';
 import { cpuChecks } from '../health/cpu.ts';
 import { historyChecks } from '../health/history.ts';
 import { withRestoreWait } from '../health/restore.ts';
@@ -16,7 +17,7 @@ import { rulesChecks, zoneChecks } from '../health/rules.ts';
 import { asCheck, checkSchema, STATE_CHECKS, type Finding } from '../health/table.ts';
 import { tokenChecks } from '../health/tokens.ts';
 import { twinChecks } from '../health/twins.ts';
-import { versionChecks } from '../health/versions.ts';
+import { epochChecks, versionChecks } from '../health/versions.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 
 const health = defineRead({
@@ -59,10 +60,12 @@ async function clusterChecks(context: RpcContext): Promise<Finding[]> {
   return [
     ...ofMembers,
     ...cpu,
+    ...clockChecks(node.wallClocks(), node.nodeId),
     ...twins,
     ...certificates,
     ...withRestoreWait(history, concerns),
     ...versions,
+    ...epochChecks(node.state),
     ...tokenChecks(node.state, context.clock.wallNow()),
     ...(unknownChecks(node, hasQuorum) ?? (await stateChecks(context, concerns, conditions))),
   ];

@@ -1,6 +1,13 @@
 import * as z from 'zod';
 import { compareStrings } from '../../../../placement/model/index.ts';
-import { ANONYMOUS, AUTH_MODES, hasRole, LIMIT_SYNTAX, parseRights } from '../../../access/index.ts';
+import {
+  ANONYMOUS,
+  AUTH_MODES,
+  hasRole,
+  LIMIT_SYNTAX,
+  parseRights,
+  tokenCreation,
+} from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { OPERATOR_ROLES } from '../../../protocol/index.ts';
 import { counterSchema, idSchema } from '../schemas/common.ts';
@@ -68,7 +75,7 @@ const create = defineWrite({
     const shown = { id: minted, name: params.name, role: params.role, expiresAtMs: endMs };
     const createdBy = context.principal ?? ANONYMOUS.name;
     const row = { ...shown, verifier, bootstrap: false, createdBy, createdAtMs };
-    const { revision, value } = await context.propose({ type: 'createToken', token: row });
+    const { revision, value } = await context.propose(tokenCreation(context.node, row));
     // A retry gets the stored result of the first try, and the secret of that one is stored nowhere.
     if (!z.object({ id: z.literal(minted) }).safeParse(value).success) {
       const message = `an earlier try made the token ${params.name}, but its secret was lost with the answer: revoke it and create it again`;

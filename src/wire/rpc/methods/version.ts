@@ -9,6 +9,7 @@ import {
   surveyVersions,
   type Survey,
 } from '../../../node/index.ts';
+import { hasNarrowEpochs } from '../../../state/index.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { counterSchema } from '../schemas/common.ts';
 import { MEMBER_TIMEOUT_MS } from './cluster.ts';
@@ -25,6 +26,10 @@ const memberRow = z.object({
 const answer = {
   version: counterSchema.describe('the version of the cluster'),
   held: z.boolean().describe('whether an operator keeps it from rising by itself'),
+  narrowEpochs: z
+    .literal(true)
+    .optional()
+    .describe('present while epochs stay small, until an operator calls `cluster.epochs.widen`'),
   possible: counterSchema
     .nullable()
     .describe('the highest version that every member speaks; `null` if one did not answer'),
@@ -40,6 +45,7 @@ function answerOf({ node }: RpcContext, found: Survey): z.output<z.ZodObject<typ
   return {
     version,
     held: holdsAt(found.hold, version),
+    ...(hasNarrowEpochs(node.state) && { narrowEpochs: true }),
     possible: commonVersion(found),
     members: [...found.members],
   };

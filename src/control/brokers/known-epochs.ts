@@ -1,0 +1,36 @@
+import { namedResources } from '../../../placement/model/broker/workers.ts';
+import { hasFeature, shardKey } from '../../../placement/model/index.ts';
+import { COUNTS_PER_MS, MAX_RAISED_EPOCH, type CommandOf } from '../../command/index.ts';
+import type { RegisterParams } from '../../node/index.ts';
+import type { StateView } from '../../state/index.ts';
+
+/** A day by the clock. Other workers got their epochs a little earlier or later, and one rise should cover them all. */
+const STEP = 86_400_000 * COUNTS_PER_MS;
+
+/**
+ * Returns the entry that lifts a worker's resources above the epochs that it had before a restore, if they are not above them.
+ * That happens if a clock was wrong, and a store that fences would then refuse every new owner.
+ */
+export function riseAboveKnown(
+  state: StateView,
+  { broker, lineage, highestEpoch = 0 }: RegisterParams,
+): CommandOf<'raiseEpochs'> | null {
+  const { origin } = state;
+  const isAhead = lineage !== origin.lineage && highestEpoch >= (origin.restore?.floor ?? Infinity);
+  if (!isAhead || highestEpoch > MAX_RAISED_EPOCH || !hasFeature(state, 'epochControl')) return null;
+  const resources = namedResources(broker.labels)
+    .map(({ resource }) => resource)
+    .filter((key) => lowestGeneration(state, key) <= highestEpoch);
+  // Rounded, so that workers that return at the same moment ask for the same rise.
+  const above = Math.min((Math.ceil(highestEpoch / STEP) + 1) * STEP, MAX_RAISED_EPOCH);
+  return resources.length === 0 ? null : { type: 'raiseEpochs', above, resources };
+}
+
+/** A shard that is not placed yet begins above the highest generation. */
+function lowestGeneration({ resources, assignments, maxGeneration }: StateView, key: string): number {
+  const resource = resources.get(key);
+  let lowest = maxGeneration;
+  for (let n = 0; resource !== undefined && n < resource.shards; n++)
+    lowest = Math.min(lowest, assignments.get(shardKey(resource, n))?.generation ?? lowest);
+  return lowest;
+}

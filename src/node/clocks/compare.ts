@@ -1,0 +1,57 @@
+import { EvenkeelError } from '../../errors.ts';
+import { Backoff } from '../../platform/backoff.ts';
+import type { Logger } from '../../platform/logging/logger.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import type { ControlNode } from '../control-node.ts';
+import type { WallClocks } from './wall-clocks.ts';
+
+/** The first rounds come before a node that has just started can be elected. */
+const BACKOFF = { firstMs: 50, maxMs: 5_000 };
+/** A reading is wrong by at most half of this, ms. */
+const MAX_ROUND_TRIP_MS = 2_000;
+
+/**
+ * Keeps reading the wall clocks of the other members, and logs when they begin or cease to differ.
+ *
+ * @returns a function that ends this
+ */
+export function compareClocks(node: ControlNode, clocks: WallClocks, logger: Logger): () => void {
+  const { own } = clocks;
+  const backoff = new Backoff(BACKOFF);
+  const timer = new ResettableTimer(own);
+  let logged = '';
+
+  const read = async (member: string): Promise<void> => {
+    const askedAtMs = own.now();
+    try {
+      const { wallMs } = await node.askMember(member, 'node.clock', {}, MAX_ROUND_TRIP_MS);
+      const tookMs = own.now() - askedAtMs;
+      if (tookMs <= MAX_ROUND_TRIP_MS) clocks.note(member, { wallMs, atMs: askedAtMs + tookMs / 2 });
+    } catch (error) {
+      // The member is unreachable, or runs a release before 0.5.0.
+      if (!(error instanceof EvenkeelError)) throw error;
+    }
+  };
+  const round = async (): Promise<void> => {
+    timer.set(() => unawaited(round()), backoff.next());
+    const others = node.raftStatus().members.flatMap(({ id }) => (id === node.nodeId ? [] : id));
+    clocks.keep(others);
+    await Promise.all(others.map(read));
+    const { wrong, offsetsMs } = clocks.status;
+    if (wrong.join() === logged) return;
+    logged = wrong.join();
+    if (wrong.length === 0) logger.info({}, 'the wall clocks of the nodes agree again');
+    else
+      logger.warn({ wrong, offsetsMs: Object.fromEntries(offsetsMs) }, 'the wall clocks of the nodes differ');
+  };
+
+  node.serve('node.clock', async () => ({ wallMs: own.wallNow() }));
+  // A candidate has just reached the others, perhaps for the first time, and is about to write entries.
+  const unsubscribe = node.onLeadership(() => unawaited(round()));
+  unawaited(round());
+  return () => {
+    unsubscribe();
+    timer.clear();
+  };
+}

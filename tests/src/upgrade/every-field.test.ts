@@ -1,0 +1,40 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { policyFields, type FieldTable } from '../../../placement/model/index.ts';
+import { decodeBackup } from '../../../src/backup/index.ts';
+import { ADDED_EVENTS } from '../../../src/state/tables/history-row.ts';
+import * as tables from '../../../src/state/types.ts';
+import { fixturePath, NODES, readFixture, type RestoredFixture } from '../../support/fixtures.ts';
+import { agreed, expectRecords, expectRows, startBrokers, worldOf } from './fixture-world.ts';
+
+const fixture = readFixture<RestoredFixture>('unreleased', 'every-field');
+
+test('the scene uses every field and event that release 0.3.0 lacks', () => {
+  const unused = (table: FieldTable, rows: readonly object[]) =>
+    Object.keys(table).filter((key) => (table[key]!.since ?? 0) > 4 && !rows.some((row) => key in row));
+  expect([
+    ...unused(policyFields, [fixture.policy]),
+    ...unused(tables.originFields, [fixture.origin]),
+    ...unused(tables.brokerRowFields, fixture.brokers),
+    ...unused(tables.resourceRowFields, fixture.resources),
+    ...unused(tables.assignmentRowFields, fixture.assignments),
+    ...Object.keys(ADDED_EVENTS).filter((name) => !fixture.history.some(({ event }) => event === name)),
+  ]).toEqual([]);
+});
+
+test('the newest cluster version opens from logs and snapshots', async () => {
+  const world = await worldOf('unreleased', 'every-field');
+  const lives = NODES.map((id) => world.begin(id));
+  const state = await agreed(world, lives);
+  expectRows(state, fixture);
+  expect(state.origin).toEqual(fixture.origin);
+  await startBrokers(world);
+  await world.advance(30_000);
+  await expectRecords(world, state, fixture);
+});
+
+test('its backup is read whole', () => {
+  const { state } = decodeBackup(readFileSync(fixturePath('unreleased', 'cluster.backup')), 'the backup');
+  expect([state.origin, state.clusterVersion]).toEqual([fixture.origin, fixture.clusterVersion]);
+  expect(state.assignments.get('stream:jobs/0')?.parked?.reason).toBe('a bad record');
+});
