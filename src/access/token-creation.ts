@@ -1,5 +1,6 @@
 import { hasFeature } from '../../placement/model/features.ts';
-import type { CommandOf } from '../command/index.ts';
+import { MAX_TOKENS, type CommandOf } from '../command/index.ts';
+import { EvenkeelError } from '../errors.ts';
 import type { ControlNode } from '../node/index.ts';
 
 type Creation = CommandOf<'createToken'>;
@@ -9,6 +10,14 @@ export function tokenCreation(
   node: Pick<ControlNode, 'state' | 'wallClocks'>,
   token: Creation['token'],
 ): Creation {
-  const keepsExpired = hasFeature(node.state, 'confirmedTime') && !node.wallClocks().isConfirmed;
+  const { state } = node;
+  const { isConfirmed, wrong } = node.wallClocks();
+  const keepsExpired = hasFeature(state, 'confirmedTime') && !isConfirmed;
+  const wouldDelete = !keepsExpired || state.tokens.size >= MAX_TOKENS;
+  if (wouldDelete && !isConfirmed && wrong.length > 0 && !token.bootstrap)
+    throw new EvenkeelError(
+      'refused',
+      `the clocks of ${wrong.join(', ')} differ, so valid tokens could be deleted as expired: synchronise them first`,
+    );
   return { type: 'createToken', token, ...(keepsExpired && { keepsExpired }) };
 }

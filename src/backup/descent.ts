@@ -49,11 +49,17 @@ export function continues(later: Descent, earlier: Descent): boolean {
   return same?.revision === last.revision && same.wallMs === last.wallMs;
 }
 
-/** Whether an operator has restored or rebuilt `later` from some state of the cluster of `earlier`, perhaps an older one. */
-export function isRestoredFrom(later: Descent, earlier: Descent): boolean {
+/**
+ * Whether an operator has restored or rebuilt `later` from some state of the cluster of `earlier`, perhaps an older one.
+ *
+ * @param nowMs when `later` was backed up. A lineage is the time of its restore, so one after that comes from a wrong clock
+ */
+export function isRestoredFrom(later: Descent, earlier: Descent, nowMs = Infinity): boolean {
   const { lineage } = earlier.origin;
   if (lineage !== undefined && later.origin.recovers === lineage) return true;
-  return (later.origin.lineage ?? 0) > (earlier.origin.lineage ?? 0) && areRelated(later, earlier);
+  const { lineage: own = 0, restore } = later.origin;
+  const wasAhead = restore !== undefined && own !== lineage && (lineage ?? 0) > nowMs;
+  return (own > (lineage ?? 0) || wasAhead) && areRelated(later, earlier);
 }
 
 function areRelated(a: Descent, b: Descent): boolean {

@@ -24,7 +24,7 @@ export { handOver, serveTransfer, successors } from './members/transfer.ts';
 export { Activity, reported, timeApply, type OpenWatch } from './activity.ts';
 export { logLeadership, recordElections } from './members/group-history.ts';
 export { HoldFile, holdsAt, nextHold } from './version/hold.ts';
-export { raiseWhenPossible } from './version/rise.ts';
+export { raiseWhenPossible, wouldWidenEpochs } from './version/rise.ts';
 export { commonVersion, obstacles, serveVersion, surveyVersions, type Survey } from './version/survey.ts';
 export { deprecatedNames, type DeprecatedNames } from './deprecated.ts';
 export { compareClocks } from './clocks/compare.ts';

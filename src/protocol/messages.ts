@@ -228,7 +228,7 @@ export interface BrokerAnswers {
   /** `keep`: the copies that come too late to be compared. The broker sets them aside, and never deletes them. */
   readonly inventory: { readonly keep: readonly string[] };
   /** `keep`: the copies that have records which their shards lack. The process sets them aside before it exits. */
-  readonly replaced: { readonly keep: readonly string[] };
+  readonly replaced?: { readonly keep: readonly string[] };
   readonly heartbeat: {
     readonly lifecycle: Lifecycle;
     readonly leaseMs: number;

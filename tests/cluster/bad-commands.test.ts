@@ -148,6 +148,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['broker kept missing', 3, /missing is not the data directory of a broker/],
   ['broker delete-kept missing --yes', 3, /missing is not the data directory of a broker/],
   ['broker append-kept missing s/0', 3, /missing is not the data directory of a broker/],
+  ['cluster epochs raise --above 9000000000000000 --yes', 3, /above/],
   ['broker dismiss nobody --yes', 3, /nobody.*\(not_found\)/],
   ['broker undrop missing', 3, /missing is not the data directory of a broker/],
   ['broker undrop good.json', 3, /good\.json is not the data directory of a broker/],

@@ -9,6 +9,9 @@ import type { Lease } from './lease.ts';
 import { isStartUncounted, stepAfter, type RegisterAttempt } from './refusals.ts';
 import { UnansweredRegistrations } from './unanswered-registrations.ts';
 
+/** How often a replaced process tries to report its copies before it stops. */
+const REPORT_ATTEMPTS = 5;
+
 interface RegistrarOptions extends Pick<
   BrokerClientOptions,
   'clusterId' | 'registration' | 'store' | 'nonExclusive' | 'revivable' | 'trials'
@@ -45,6 +48,7 @@ export class Registrar {
   #lineage: number | null = null;
   /** The cluster has refused the last `register` for a reason that waiting does not change. */
   #isRefused = false;
+  #failedReports = 0;
   /** The newest position that a row came from, in this process or an earlier one with this store. */
   #seen: HistoryPosition | null;
 
@@ -81,7 +85,12 @@ export class Registrar {
   /** A node has closed the connection because a newer incarnation exists. */
   superseded(): void {
     if (this.#unanswered.explainOne()) this.#end();
-    else this.#options.onReplaced();
+    else if (this.#options.store?.replaced === undefined) this.#options.onReplaced();
+    else {
+      // The broker serves no more. It reports its copies when the next connection refuses its resumption.
+      this.#isRefused = true;
+      this.#options.lease.end();
+    }
   }
 
   /** Call this before the broker acts on the rows of a position. */
@@ -211,9 +220,14 @@ export class Registrar {
     lease.end();
     await store?.replaced?.(async (copies) => {
       const fields = { broker: registration.id, storeId: store.storeId, copies };
-      // If the node is older or does not answer, the copies stay in the store as they are.
-      const answer = await connection.request('replaced', fields, REQUEST_TIMEOUT_MS).catch(() => null);
-      return answer?.keep ?? [];
+      try {
+        return (await connection.request('replaced', fields, REQUEST_TIMEOUT_MS))?.keep ?? [];
+      } catch (error) {
+        const mayRetry = error instanceof EvenkeelError && error.retriable && this.incarnation !== null;
+        if (mayRetry && ++this.#failedReports < REPORT_ATTEMPTS) throw error;
+        // The node is older, or the cluster does not answer. The copies stay in the store as they are.
+        return [];
+      }
     });
   }
 

@@ -1,11 +1,13 @@
 import { namedResources } from '../../../placement/model/broker/workers.ts';
 import { hasFeature, shardKey } from '../../../placement/model/index.ts';
-import { COUNTS_PER_MS, MAX_RAISED_EPOCH, type CommandOf } from '../../command/index.ts';
+import { COUNTS_PER_MS, evictionProblem, MAX_RAISED_EPOCH, type CommandOf } from '../../command/index.ts';
 import type { RegisterParams } from '../../node/index.ts';
 import type { StateView } from '../../state/index.ts';
 
 /** A day by the clock. Other workers got their epochs a little earlier or later, and one rise should cover them all. */
 const STEP = 86_400_000 * COUNTS_PER_MS;
+/** Ten years. Every new shard begins above a rise, so one team must not use up the epochs of all. */
+const MOST_FOR_LIMITED = 3_650 * STEP;
 
 /**
  * Returns the entry that lifts a worker's resources above the epochs that it had before a restore, if they are not above them.
@@ -13,11 +15,16 @@ const STEP = 86_400_000 * COUNTS_PER_MS;
  */
 export function riseAboveKnown(
   state: StateView,
-  { broker, lineage, highestEpoch = 0 }: RegisterParams,
+  { broker, lineage, highestEpoch = 0, isLimited }: RegisterParams,
+  nowMs: number,
 ): CommandOf<'raiseEpochs'> | null {
   const { origin } = state;
-  const isAhead = lineage !== origin.lineage && highestEpoch >= (origin.restore?.floor ?? Infinity);
-  if (!isAhead || highestEpoch > MAX_RAISED_EPOCH || !hasFeature(state, 'epochControl')) return null;
+  if (origin.restore === undefined || lineage === origin.lineage || !hasFeature(state, 'epochControl'))
+    return null;
+  const { floor } = origin.restore;
+  const most = isLimited ? floor + MOST_FOR_LIMITED : MAX_RAISED_EPOCH;
+  const isBarred = evictionProblem(state.brokers.get(broker.id), nowMs) !== null;
+  if (highestEpoch < floor || highestEpoch > most || isBarred) return null;
   const resources = namedResources(broker.labels)
     .map(({ resource }) => resource)
     .filter((key) => lowestGeneration(state, key) <= highestEpoch);

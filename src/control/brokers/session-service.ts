@@ -55,7 +55,7 @@ export async function register(
     const row = currentRow(state, broker.id, params.incarnation);
     return openSession(leaderTerm, { row, params }, timings, state);
   }
-  const rise = riseAboveKnown(state, params);
+  const rise = riseAboveKnown(state, params, leaderTerm.nowMs());
   if (rise !== null) await leaderTerm.propose(rise);
   const pending = await adoptPending(leaderTerm, state, broker);
   if (pending !== null) return openSession(leaderTerm, { row: pending, params }, timings, state);

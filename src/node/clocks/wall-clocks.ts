@@ -2,8 +2,6 @@ import type { Clock } from '../../platform/clock.ts';
 
 /** Two wall clocks agree if they differ by no more than this, ms. */
 export const CLOCK_TOLERANCE_MS = 5_000;
-/** A reading counts for this long, so that it outlasts the restart of its member, ms. */
-const READING_KEPT_MS = 300_000;
 
 /** How the wall clocks of the members compare. */
 export interface ClockStatus {
@@ -46,10 +44,9 @@ export class WallClocks {
     this.#readings.set(member, reading);
   }
 
-  /** Forgets old readings, and those of nodes that are no longer members. */
+  /** Forgets nodes that are no longer members. The last reading of an unreachable member goes on breaking ties. */
   keep(members: readonly string[]): void {
-    for (const [id, { atMs }] of this.#readings)
-      if (!members.includes(id) || this.own.now() - atMs > READING_KEPT_MS) this.#readings.delete(id);
+    for (const id of this.#readings.keys()) if (!members.includes(id)) this.#readings.delete(id);
   }
 
   get status(): ClockStatus {

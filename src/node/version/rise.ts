@@ -91,7 +91,7 @@ async function surveyAndRaise({ node, holds, logger }: Parts): Promise<void> {
 }
 
 /** Whether a rise to this version would give users' stores larger epochs than an operator has agreed to. */
-function wouldWidenEpochs(state: StateView, clusterVersion: number): boolean {
+export function wouldWidenEpochs(state: StateView, clusterVersion: number): boolean {
   const risen = { clusterVersion };
   return hasNarrowEpochs(state) && hasFeature(risen, 'clockEpochs') && !hasFeature(risen, 'epochControl');
 }

@@ -1,6 +1,6 @@
 // The form of a state that every release from 0.3.0 on can read. Backups carry it for their clients (src/backup/file.ts).
 import { hasReached } from '../../../placement/model/features.ts';
-import { asOf, policyFields, stopFields } from '../../../placement/model/index.ts';
+import { asOf, MAX_COUNTER, policyFields, stopFields } from '../../../placement/model/index.ts';
 import { ADDED_EVENTS, historyFields, type HistoryRow } from '../tables/history-row.ts';
 import { tokenRowFields } from '../tables/tokens.ts';
 import { assignmentRowFields, brokerRowFields, originFields, resourceRowFields } from '../types.ts';
@@ -13,8 +13,24 @@ export function isAboveBaseline({ header }: Captured): boolean {
   return hasReached(header, BASELINE + 1);
 }
 
-/** Leaves out the fields of later cluster versions, and the rows that a restore drops anyway. */
-export function atBaseline({ header, ...rows }: Captured): Captured {
+/**
+ * Returns the rows in the form of 0.3.0. The CLIs of 0.3.0 and 0.4.0 take that form for the whole state. If it lacks something that
+ * a restore keeps, it gets a counter at its limit: that is the one thing for which they refuse to restore a file that they store.
+ */
+export function atBaseline(rows: Captured): Captured {
+  const known = withoutLaterFields(rows);
+  const { policy, origin, longLeasesUntilMs, timeMs } = rows.header;
+  const isEnough =
+    known.header.policy === policy &&
+    origin.stranded === undefined &&
+    longLeasesUntilMs <= timeMs &&
+    known.resources.every((row, i) => row === rows.resources[i]) &&
+    known.assignments.every((row, i) => row === rows.assignments[i]);
+  return isEnough ? known : { ...known, header: { ...known.header, incarnationFloor: MAX_COUNTER } };
+}
+
+/** It also leaves out the rows that a restore drops. */
+function withoutLaterFields({ header, ...rows }: Captured): Captured {
   return {
     header: {
       ...header,

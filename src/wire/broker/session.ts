@@ -168,7 +168,7 @@ export class BrokerSession {
   async #run(
     request: BrokerRequest,
     authorization: Authorization,
-  ): Promise<BrokerAnswers[keyof BrokerAnswers]> {
+  ): Promise<NonNullable<BrokerAnswers[keyof BrokerAnswers]>> {
     const { node } = this.#host;
     switch (request.type) {
       case 'register':

@@ -5,6 +5,7 @@ import { everyField } from '../../../scripts/fixtures/every-field.mjs';
 import { ReleaseCluster, shiftPorts } from '../../../scripts/fixtures/release-cluster.mjs';
 import { decodeBackup } from '../../../src/backup/index.ts';
 import type * as client from '../../../src/client/index.ts';
+import { ERRORS } from '../../../src/errors.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';
 import { RELEASES, type Release } from '../../support/fixtures.ts';
 import { Process, until } from '../../support/processes/cluster.ts';
@@ -67,6 +68,9 @@ export function testClientsOf(name: Release): void {
         await run('backup ~/one.backup');
       }
       await run('backup verify ~/one.backup');
+      // It would lose the parked shard.
+      await run('restore ~/one.backup --data-dir ~/restored --force', ERRORS.limit_exceeded.exit);
+      expect(readdirSync(path)).not.toContain('restored');
       const stored = readdirSync(join(path, 'backups'));
       expect(stored).toHaveLength(1);
       const { state } = decodeBackup(readFileSync(join(path, 'backups', stored[0]!)), 'the backup');

@@ -35,8 +35,12 @@ describe.each(RELEASES)('what %s stored', (release) => {
       expectRows(state, fixture);
 
       await startBrokers(world);
-      for (const { shard, inSync } of fixture.assignments)
-        expect(state.assignments.get(shard)?.inSync).toEqual(expect.arrayContaining([...inSync]));
+      for (const { shard, inSync, move } of fixture.assignments) {
+        const row = state.assignments.get(shard)!;
+        // A move that has ended meanwhile has put its destination in the place of a copy.
+        const expected = inSync.map((id) => (move === null || row.replicas.includes(id) ? id : move.to));
+        expect(row.inSync).toEqual(expect.arrayContaining(expected));
+      }
       await world.advance(30_000);
       expect(state.layout).not.toBeNull();
       expect(state.moving.size).toBe(0);

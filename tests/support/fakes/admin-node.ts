@@ -111,7 +111,7 @@ export class HarnessNode implements ControlNode {
   }
 
   wallClocks() {
-    return NO_CLOCKS;
+    return { ...NO_CLOCKS, offsetsMs: new Map([[this.nodeId, 0]]) };
   }
 
   clusterTimeMs(): number {

@@ -43,7 +43,11 @@ export async function storeInRotation(
   const backups = names.filter((each) => BACKUP.test(each));
   const name = nameAfter(backups, [header.createdAtMs, nowMs ?? header.createdAtMs]);
   const newest = await firstWhole(folder, backups);
-  if (newest !== null && !continues(descent, newest.descent) && !isRestoredFrom(descent, newest.descent))
+  if (
+    newest !== null &&
+    !continues(descent, newest.descent) &&
+    !isRestoredFrom(descent, newest.descent, header.createdAtMs)
+  )
     throw ofAnotherHistory(newest.path, descent, newest.descent);
   const earlier = backups.filter((each) => each !== name);
   const obsolete: string[] = [];

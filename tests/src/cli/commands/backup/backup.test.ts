@@ -172,3 +172,16 @@ it('the last backup sorts last, whatever the clocks of the node and of the clien
   expect(await store('2031-01-04', '2031-01-04')).toBe('20310104T000000Z.backup');
   expect(await store('2030-01-05', '2030-01-05')).toBe('20310104T000001Z.backup');
 });
+
+it('--keep goes on after a restore is repeated because the clock of the first was ahead', async () => {
+  const { header, state } = decodeBackup(await (await RestoredWorld.start(['b1'])).backup(), 'the file');
+  for (const aheadMs of [1e10, 9_000]) {
+    const createdAtMs = header.createdAtMs + aheadMs;
+    const parts = backupParts(
+      { ...header, createdAtMs },
+      captureRows(restoredState(state, createdAtMs, 'a backup')),
+    );
+    const stored = await storeInRotation(Buffer.concat([...parts]), { folder, keep: 2, mode: 0o600 });
+    expect(stored).toBe(join(folder, inFolder().at(-1)!));
+  }
+});
