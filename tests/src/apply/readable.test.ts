@@ -1,9 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, MAX_COUNTER, type ClusterFile } from '../../../placement/index.ts';
+import { workerLabel } from '../../../placement/model/broker/workers.ts';
 import { versionOf } from '../../../placement/model/features.ts';
 import { exportCluster, parseClusterFile } from '../../../src/cluster-file/index.ts';
-import type { CommandResult } from '../../../src/command/index.ts';
+import type { Command, CommandResult } from '../../../src/command/index.ts';
 import { COMMANDS } from '../../../src/command/types.ts';
 import { decodeSnapshot } from '../../../src/state/index.ts';
 import { aimAt } from '../../placement/support/scene.ts';
@@ -11,7 +12,14 @@ import { drained } from '../../support/drained.ts';
 import { Harness, importOf } from './harness.ts';
 import { otherCommands } from './other-commands.ts';
 import { prepare, runScript, scriptArbitrary } from './script.ts';
-import { assignment, importedBroker, layoutHeader, registration, replicated } from '../../support/rows.ts';
+import {
+  assignment,
+  decided,
+  importedBroker,
+  layoutHeader,
+  registration,
+  replicated,
+} from '../../support/rows.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 
 function exported(h: Harness): ClusterFile {
@@ -40,6 +48,22 @@ const fileOf = (counter: number) => ({
     assignment('stream:s/1', ['b2', 'b1'], { generation: 1, epoch: 1 }),
   ],
 });
+
+/** Adds a service, which no script has. Returns commands that judge its worker, park both its shards, and unpark one. */
+function containment(h: Harness, n: number): Command[] {
+  h.ok({ type: 'raiseVersion', to: versionOf('containment') });
+  const labels = workerLabel('stream:jobs', 2);
+  const { incarnation } = h.register('w1', { labels });
+  h.create('jobs', { shards: 2, replicationFactor: 1, durable: false, constraints: { brokers: labels } });
+  const shards = ['stream:jobs/0', 'stream:jobs/1'];
+  for (const shard of shards) h.place({ shard, next: decided(['w1']) });
+  const parking = { reason: 'a "test"', crashes: n % 9, on: ['w1'], forMs: n % 3 === 0 ? null : 60_000 };
+  return [
+    { type: 'judgeWorker', broker: 'w1', incarnation, verdict: n % 2 === 0 ? 'fails' : 'works' },
+    ...shards.map((shard) => ({ type: 'parkShard', shard, ...parking }) as const),
+    { type: 'unparkShard', shard: 'stream:jobs/1', expectedGeneration: null },
+  ];
+}
 
 /** Only a restored cluster takes these. tests/src/backup reads its snapshots. */
 const AFTER_A_RESTORE = ['takeInventory', 'resumeShards'];
@@ -72,6 +96,10 @@ describe('after random commands the state', () => {
           { type: 'allowLongLeases', untilMs: 90_000 },
         ] as const)
           if (h.do(command).ok) accepted.add(command.type);
+        for (const command of containment(h, draw())) {
+          h.ok(command);
+          accepted.add(command.type);
+        }
         expectReadable(h);
         const file = exported(h);
         for (const target of [new Harness(), h]) {
