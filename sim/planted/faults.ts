@@ -730,7 +730,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: 'outage-blames-workers',
     fault: 'a failure that all workers share counts against each',
     target: 'server',
-    seeds: 60,
+    seeds: 10,
     only: 'serviceTroubles',
     edits: [
       {

@@ -1,3 +1,4 @@
+import { hasFailingHandlers } from '../../placement/model/index.ts';
 import { AdminClient } from '../../src/client/index.ts';
 import { Machines } from '../mistakes/machines.ts';
 import { Nodes } from '../mistakes/nodes.ts';
@@ -8,7 +9,9 @@ import { FleetChecks } from './checks.ts';
 import { DEPLOYS, TROUBLES, type Stage } from './events.ts';
 import { Fleet, RESOURCE, SHARDS } from './fleet.ts';
 
-const ROUNDS = 3;
+const DRAWN_ROUNDS = 3;
+/** Only an outage without other events shows whom it counts against, and few seeds draw one. */
+const LAST_ROUND = Object.entries(TROUBLES).filter(([name]) => name === 'outage');
 const LOOK_EVERY_MS = 250;
 /** After the last event of a round, every sound shard is served within this time, ms. A poison shard must be parked first. */
 const SERVED_MS = { usual: 20_000, withPoison: 90_000 };
@@ -45,8 +48,8 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
   };
   look();
   await world.pause(10_000);
-  for (let round = 0; round < ROUNDS; round++) {
-    const events = drawEvents(random);
+  for (let round = 0; round <= DRAWN_ROUNDS; round++) {
+    const events = round < DRAWN_ROUNDS ? drawEvents(random) : LAST_ROUND;
     const names = events.map(([name]) => name).join(' ');
     taken.push(names);
     const epochs = (): string =>
@@ -54,7 +57,9 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
         .list()
         .map(({ epoch }) => epoch)
         .join();
-    const before = epochs();
+    const blamed = (): string[] =>
+      [...nodes.node.state.brokers.values()].filter(hasFailingHandlers).map(({ id }) => id);
+    const before = { epochs: epochs(), blamed: blamed() };
     await Promise.all(
       events.map(([, event]) => world.pause(random.between(0, 8_000)).then(() => event(stage))),
     );
@@ -67,8 +72,11 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
     while (fleet.poison.size > 0 && !isContained() && world.nowMs < endMs) await world.pause(LOOK_EVERY_MS);
     const unserved = checks.unserved(nodes.node.state);
     if (unserved.length > 0) throw new Error(`unserved: the sound shards ${unserved.join(', ')}`);
-    if (names === 'outage' && epochs() !== before)
+    if (names === 'outage' && epochs() !== before.epochs)
       throw new Error('bound: an outage of the database has moved shards');
+    const damped = blamed().filter((id) => !before.blamed.includes(id));
+    if (names === 'outage' && damped.length > 0)
+      throw new Error(`bound: an outage of the database has damped ${damped.join(', ')}`);
     if (names === 'poison' && fleet.poisonCrashes > MOST_CRASHES)
       throw new Error(`bound: one shard of ${SHARDS} has caused ${fleet.poisonCrashes} crashes`);
     for (const shard of fleet.poison) {
@@ -77,7 +85,7 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
     }
     fleet.poison.clear();
     fleet.poisonCrashes = 0;
-    await world.pause(REST_MS);
+    if (round < DRAWN_ROUNDS) await world.pause(REST_MS);
   }
 }
 
