@@ -313,7 +313,9 @@ type StepOrRefusal = Step | { readonly refused: string };
 
 /** @deprecated */
 export interface Operator {
+  /** Returns the first step of a move that an operator asks for, or why it is refused. */
   startMove(snapshot: OlderSnapshot, reports: OlderReports, request: walk.MoveRequest): StepOrRefusal;
+  /** Returns the step that cancels a shard's move, or why it is refused. */
   cancelMove(snapshot: OlderSnapshot, reports: OlderReports, shard: string): StepOrRefusal;
 }
 
@@ -329,7 +331,9 @@ function stepOf(answer: walk.OperatorAnswer): StepOrRefusal {
 
 /** @deprecated A `Planner` follows a `Cluster` row by row. */
 export interface QuietCluster {
+  /** Takes a row that has changed. */
   write(row: Assignment): void;
+  /** Whether a new plan would still be empty. */
   wantsNothing(): boolean;
 }
 
@@ -350,6 +354,7 @@ export class PhaseMark {
     this.add(policy);
   }
 
+  /** Mixes a row into the mark. */
   add(row: Broker | Resource | OlderPolicy): void {
     const text = JSON.stringify(row);
     this.#high = hashText(`${this.#high}${text}`);

@@ -298,7 +298,7 @@ function startSurfaces(
 ): Surfaces & { readonly metrics: Metrics } {
   const { config, clock, random, logger, processMetrics = null } = options;
   const { node, health, storage } = parts;
-  const cpu = new CpuWatch(clock, logger, (lateMs) => control.areHeartbeatsSlow(lateMs));
+  const cpu: CpuWatch = new CpuWatch(clock, logger, (lateMs) => control.areHeartbeatsSlow(lateMs));
   cpu.start();
   stoppers.add(() => cpu.stop());
   node.serve('node.cpu', async () => cpu.status);

@@ -60,6 +60,7 @@ export interface WatchedAssignment extends Omit<Assignment, 'load' | 'sizeBytes'
   readonly adopted?: true;
 }
 
+/** A new, changed or removed assignment, broker or resource, as a watch reports it. */
 export type WatchedChange =
   | { readonly kind: 'assignment'; readonly assignment: WatchedAssignment }
   | { readonly kind: 'removed'; readonly shard: string }
@@ -87,6 +88,7 @@ export interface WatchedRun {
   readonly exclusive?: false;
 }
 
+/** A message from a node to a broker that is not the reply to a request. */
 export type BrokerPush =
   | {
       readonly type: 'watch.snapshot';

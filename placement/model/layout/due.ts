@@ -65,6 +65,7 @@ export class DueLater {
     return this.#awaited.size > 0;
   }
 
+  /** Counts the copies of one assignment. Call it once for each. */
   add({ shard, replicas, inSync }: Assignment): void {
     for (const id of replicas) {
       const free = this.#free.get(id);

@@ -57,6 +57,8 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
 
 /** Where a broker logs. A logger of pino fits. */
 export interface BrokerLog {
+  /** Logs an ordinary event. */
   info(fields: Readonly<Record<string, unknown>>, message: string): void;
+  /** Logs a problem that an operator may need to look at. */
   warn(fields: Readonly<Record<string, unknown>>, message: string): void;
 }

@@ -11,9 +11,11 @@ export interface Net {
    *   `refused` (by the server), `untrusted` (its certificate) or `plain` (it does not use TLS).
    */
   connect(address: string, options: ConnectOptions): Promise<Connection>;
+  /** Binds `host:port`, and accepts connections on the given routes. */
   listen(address: string, options: ListenOptions): Promise<Listener>;
 }
 
+/** What `Net.connect` takes. */
 export interface ConnectOptions {
   /** `/peer`, `/broker` or `/rpc`. */
   readonly path: string;
@@ -31,6 +33,7 @@ export interface ConnectOptions {
   readonly tls?: DialTls;
 }
 
+/** How a listener treats the connections to one path. */
 export interface Route {
   /**
    * The subprotocols this route accepts. If there are any, an upgrade that offers none of them gets status
@@ -45,9 +48,11 @@ export interface Route {
    * dropped as soon as it misses one ping.
    */
   readonly maxSilenceMs?: number;
+  /** Called for each accepted connection. */
   onConnection(connection: Connection): void;
 }
 
+/** What `Net.listen` takes. */
 export interface ListenOptions {
   /** By path. An upgrade to any other path gets status 404. */
   readonly routes: Readonly<Record<string, Route>>;
@@ -66,8 +71,10 @@ export interface ListenOptions {
 
 /** What a listener turns clients away for. */
 export const REFUSAL_KINDS = ['certificate', 'handshake', 'host', 'limit', 'origin', 'plain'] as const;
+/** Why a listener has turned a client away. */
 export type RefusalKind = (typeof REFUSAL_KINDS)[number];
 
+/** A client that a listener has turned away. */
 export interface Refused {
   readonly kind: RefusalKind;
   /** The client's IP address; empty if it has left already. */
@@ -96,6 +103,7 @@ export interface RotatingKeys {
 /** Judges a verified certificate. Returns what is wrong, in words that follow "the certificate", or null. */
 type CertificateCheck = (certificate: Certificate) => string | null;
 
+/** The TLS settings of the end that connects. */
 export interface DialTls {
   readonly keys: TlsKeys;
   /** Replaces the check of the host name. */
@@ -104,6 +112,7 @@ export interface DialTls {
   readonly serverName?: string;
 }
 
+/** The TLS settings of a listener. */
 export interface ListenTls {
   /** When a CA is no longer trusted, the listener drops the clients that have shown a certificate of it. */
   readonly keys: RotatingKeys;
@@ -113,9 +122,11 @@ export interface ListenTls {
   readonly check?: CertificateCheck;
 }
 
+/** A bound port that accepts connections. */
 export interface Listener {
   /** The bound address, for example `127.0.0.1:7401`, with the actual port if 0 was requested. */
   readonly address: string;
+  /** Stops listening, and frees the port. */
   close(): Promise<void>;
 }
 
@@ -141,6 +152,7 @@ export interface Connection {
    * of a turn leaves alone. Simulated connections do not have it.
    */
   gather?(): void;
+  /** Ends the connection, and tells the other end the WebSocket close code and the reason. */
   close(code: number, reason: string): void;
   /** Drops the connection at once, without a close message. */
   terminate(): void;
@@ -152,6 +164,7 @@ export interface Connection {
   limitInput?(maxBytes: number): () => void;
   /** Stops reading from the socket until `resume`. Messages that were read already still arrive. */
   pause?(): void;
+  /** Reads from the socket again after `pause`. */
   resume?(): void;
   /** The receiver owns the bytes: they never alias a shared buffer. */
   onMessage: (data: string | Uint8Array) => void;

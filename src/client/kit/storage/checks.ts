@@ -10,9 +10,10 @@ import type {
   StoredRecord,
 } from './storage.ts';
 
-/** One check of a storage. `run` rejects if the storage fails it. */
+/** One check of a storage. */
 export interface StorageCheck {
   readonly name: string;
+  /** Rejects if the storage fails the check. */
   readonly run: () => Promise<void>;
 }
 

@@ -81,6 +81,7 @@ export interface BrokerStorage {
   load(name: NoteName): Awaitable<string | null | undefined>;
   /** Replaces a text, atomically and durably. */
   save(name: NoteName, text: string): Awaitable<unknown>;
+  /** Frees what the storage holds open, such as files and connections. */
   close?(): Awaitable<unknown>;
 
   /** Makes `seen` part of the next change of any log. Without this, the kit saves it before that change. */
