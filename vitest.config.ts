@@ -7,13 +7,27 @@ import { SlowestFiles } from './scripts/slowest-files.ts';
 const ISOLATED = ['tests/src/platform/disk/{errors,leveldb-disk}.test.ts', 'tests/sim/memory.test.ts'];
 /** These start real processes of the built binary. */
 const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.test.ts'];
-/** The few of them that `npm test` runs. */
-const QUICK_CLUSTER = ['tests/cluster/{level,transfer}.test.ts'];
+/** The one of them that `npm test` runs. */
+const QUICK_CLUSTER = ['tests/cluster/level.test.ts'];
 /** These build a release before the last one. */
 const OLDER_RELEASES = ['tests/cluster/rolling/from-0.{1,2,3}.0.test.ts'];
 const SIM = ['tests/sim/seeds.test.ts'];
 /** These check the deployment files with programs that npm does not install. */
 const DEPLOY = ['tests/deploy/**/*.test.ts'];
+
+/** Unit tests that take a few seconds each. `npm test` leaves them to `test:commit`, and coverage counts them. */
+const MEDIUM = [
+  'tests/placement/{layout/disks,layout/layout,layout/load/search,layout/pairs,pools,properties}.test.ts',
+  'tests/src/apply/{machine,size,users-text}.test.ts',
+  'tests/src/backup/mistakes.test.ts',
+  'tests/src/cli/{commands,pinned}.test.ts',
+  'tests/src/client/worker/worker.test.ts',
+  'tests/src/control/{brokers/long-leases,passes}.test.ts',
+  'tests/src/platform/encoding/document.test.ts',
+  'tests/src/state/tables/session-shares.test.ts',
+  'tests/src/upgrade/{releases,restored}.test.ts',
+  'tests/src/views/{conditions,per-revision}.test.ts',
+];
 
 /** These play whole scenarios, search exhaustively or start other programs, and take many seconds each. */
 const SLOW = [
@@ -34,6 +48,9 @@ const SLOW = [
   'tests/src/upgrade/migration.test.ts',
   'tests/src/wire/{broker/watch,peer/backlog,peer/tls,rpc/registry}.test.ts',
 ];
+
+/** Those of them that `test:commit` runs. */
+const SLOW_IN_COMMIT = [...SLOW.filter((files) => /^tests\/src\/(?!kafka)/.test(files))];
 
 /** The files that make more random runs in the long suite. */
 const RANDOM = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true, encoding: 'utf8' })
@@ -60,18 +77,21 @@ const LONG = {
   env: { TEST_RUNS: process.env['TEST_RUNS'] ?? '1' },
 };
 
-/** These share the cores, and begin in the order of their names. */
-const QUICK_PROJECTS = [
-  { name: 'cluster', ...QUICK, include: QUICK_CLUSTER },
+const unitProjectsWithout = (files: readonly string[]): object[] => [
   { name: 'isolated', ...QUICK, include: ISOLATED },
-  { name: 'sim', ...QUICK, include: SIM },
   {
     name: 'unit',
     ...QUICK,
     ...IN_PROCESS,
     include: ['tests/**/*.test.ts'],
-    exclude: [...IN_PROCESS.exclude, ...SLOW],
+    exclude: [...IN_PROCESS.exclude, ...files],
   },
+];
+
+/** These share the cores, and begin in the order of their names. */
+const QUICK_PROJECTS = [
+  { name: 'cluster', ...QUICK, include: QUICK_CLUSTER },
+  ...unitProjectsWithout([...MEDIUM, ...SLOW]),
 ];
 
 /** Three files at a time, since they mostly wait. More would starve each other's elections. */
@@ -80,21 +100,23 @@ const PROCESSES = { ...LONG, testTimeout: 180_000, include: CLUSTER, maxWorkers:
 const inTurn = (projects: readonly object[]): object[] =>
   projects.map((project, groupOrder) => ({ ...project, sequence: { groupOrder } }));
 
-/** What `.ci/run` adds to the quick suite: the scenarios of nodes, brokers and commands, and the real processes. */
+/** What `.ci/run` adds to the quick suite: the slower unit tests, the scenarios, the simulator, and the real processes. */
 const COMMIT_PROJECTS = inTurn([
   {
     name: 'scenarios',
     ...QUICK,
     ...IN_PROCESS,
     testTimeout: LONG.testTimeout,
-    include: SLOW.filter((files) => /^tests\/src\/(?!kafka)/.test(files)),
+    include: [...SIM, ...MEDIUM, ...SLOW_IN_COMMIT],
+    // With few seeds the simulator needs only one core, so it runs beside the others.
+    exclude: [],
   },
   { name: 'processes', ...PROCESSES, exclude: [...QUICK_CLUSTER, ...OLDER_RELEASES] },
 ]);
 
 /** All that the quick suite leaves out. */
 const LONG_PROJECTS = inTurn([
-  { name: 'long-unit', ...LONG, ...IN_PROCESS, include: [...RANDOM, ...SLOW], maxWorkers: '100%' },
+  { name: 'long-unit', ...LONG, ...IN_PROCESS, include: [...RANDOM, ...MEDIUM, ...SLOW], maxWorkers: '100%' },
   { name: 'long-cluster', ...PROCESSES, exclude: QUICK_CLUSTER },
   // This file uses all cores itself.
   { name: 'long-sim', ...LONG, include: SIM },
@@ -107,6 +129,7 @@ const DEPLOY_PROJECTS = [
 /** By `--mode`. Any other mode runs the quick suite. */
 const SUITES: Record<string, readonly object[]> = {
   commit: COMMIT_PROJECTS,
+  coverage: unitProjectsWithout(SLOW),
   long: LONG_PROJECTS,
   deploy: DEPLOY_PROJECTS,
 };

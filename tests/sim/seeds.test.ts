@@ -25,7 +25,7 @@ describe('the simulated world', () => {
     const failures: string[] = [];
     let played = 0;
     await playInWorkers(TASKS, {
-      // Each process compiles the hot functions again, which costs more than the few seeds of the quick suite.
+      // Each process compiles the hot functions again, which costs more than the few seeds of `test:commit`.
       jobs: SCALE < 1 ? 1 : availableParallelism(),
       worker: join(ROOT, 'dist-sim/worker.js'),
       onPlayed: ({ task, result }) => {
