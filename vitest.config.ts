@@ -50,7 +50,11 @@ const SLOW = [
 ];
 
 /** Those of them that `test:commit` runs. */
-const SLOW_IN_COMMIT = [...SLOW.filter((files) => /^tests\/src\/(?!kafka)/.test(files))];
+const SLOW_IN_COMMIT = [
+  'tests/placement/{balance,cases}.test.ts',
+  'tests/sim/faults/services.test.ts',
+  ...SLOW.filter((files) => /^tests\/src\/(?!kafka)/.test(files)),
+];
 
 /** The files that make more random runs in the long suite. */
 const RANDOM = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true, encoding: 'utf8' })

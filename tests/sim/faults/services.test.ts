@@ -1,13 +1,16 @@
 import { expect, it } from 'vitest';
 import { drawPlan, runPlan, SERVER_TARGET } from '../../../sim/index.ts';
+import { scaled } from '../../support/scale.ts';
 
-it.each([1, 2, 3])('no bad shard, release or outage takes a service down, in seed %i', async (seed) => {
+const seeds = (count: number): number[] => Array.from({ length: scaled(count) }, (_, i) => i + 1);
+
+it.each(seeds(3))('no bad shard, release or outage takes a service down, in seed %i', async (seed) => {
   const result = await runPlan(drawPlan(seed, { brokers: true, only: ['serviceTroubles'] }), SERVER_TARGET);
   expect(result.failure).toBeNull();
   expect(result.virtualMs).toBeGreaterThan(400_000);
 });
 
-it.each([1, 2])(
+it.each(seeds(2))(
   'nodes that lack CPU cost no lease, and the services become level, in seed %i',
   async (seed) => {
     const result = await runPlan(drawPlan(seed, { brokers: true, only: ['nodesOverloaded'] }), SERVER_TARGET);
