@@ -117,13 +117,21 @@ export class Levelling {
     return this.#result(fixed);
   }
 
-  /** Rates by how far the brokers are above the aim, the busiest first and in steps of `MIN_GAIN`, and then by the moves. */
+  /**
+   * Rates by how far the brokers are above the aim, the busiest first and in steps of `MIN_GAIN`, then by the moves, and
+   * then by the load that moves: a hand-over interrupts the requests of its shard.
+   */
   #result(fixed: Fixed): Result {
     const state = this.#state;
     const above = this.#members.map((b) => state.carried[b]! / this.#whole.share(b) - this.#aim);
     const steps = above.map((excess) => (excess > 0 ? Math.ceil(excess / MIN_GAIN) : 0));
     const moves = state.leader.reduce((sum, b, s) => sum + state.movesTo(s, b), 0);
-    return { fixed, leader: state.leader.slice(), rating: [...steps.sort((a, b) => b - a), moves] };
+    const movedLoad = state.leader.reduce((sum, b, s) => sum + state.movesTo(s, b) * state.load[s]!, 0);
+    return {
+      fixed,
+      leader: state.leader.slice(),
+      rating: [...steps.sort((a, b) => b - a), moves, movedLoad],
+    };
   }
 
   /** The hottest shards, each with the least busy brokers that may lead it. */
