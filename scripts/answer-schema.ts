@@ -64,6 +64,7 @@ const FRAME = { id: count.describe('deprecated'), type: z.string().describe('dep
 
 /** The commands whose fields are not those of the method with their name. Some have several forms. */
 const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
+  'cluster epochs': ['cluster.epochs', 'cluster.epochs.raise', 'cluster.epochs.widen'].map(answerOf),
   'backup create': [z.object({ member: z.string(), revision: count, bytes: count })],
   'backup verify': [
     z.object({

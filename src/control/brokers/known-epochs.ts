@@ -36,8 +36,9 @@ export function riseAboveKnown(
 /** A shard that is not placed yet begins above the highest generation. */
 function lowestGeneration({ resources, assignments, maxGeneration }: StateView, key: string): number {
   const resource = resources.get(key);
+  if (resource === undefined) return maxGeneration;
   let lowest = maxGeneration;
-  for (let n = 0; resource !== undefined && n < resource.shards; n++)
+  for (let n = 0; n < resource.shards; n++)
     lowest = Math.min(lowest, assignments.get(shardKey(resource, n))?.generation ?? lowest);
   return lowest;
 }

@@ -96,7 +96,14 @@ describe('after random commands the state', () => {
           { type: 'allowLongLeases', untilMs: 90_000 },
         ] as const)
           if (h.do(command).ok) accepted.add(command.type);
-        for (const command of containment(h, draw())) {
+        const kept = { copies: 1, records: 2, shards: ['stream:s/0'] };
+        for (const command of [
+          ...containment(h, draw()),
+          { type: 'raiseVersion', to: versionOf('epochControl') },
+          { type: 'noteReplaced', broker: 'late5', storeId: 's5', kept },
+          { type: 'raiseEpochs', above: draw(), resources: null },
+          { type: 'widenEpochs' },
+        ] as const) {
           h.ok(command);
           accepted.add(command.type);
         }
