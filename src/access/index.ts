@@ -10,4 +10,3 @@ export { BYTES_PER_REQUEST } from './throttle.ts';
 export { mintToken } from './token.ts';
 export { prepareAccess, type PreparedAccess } from './prepare.ts';
 export { ACCESS_FLAGS, accessConfigOf, accessFlags } from './flags.ts';
-export { tokenCreation } from './token-creation.ts';

@@ -1,11 +1,10 @@
 import type { Clock } from '../platform/clock.ts';
 import { MAX_TOKENS_PER_ENTRY } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import type { ControlNode } from '../node/index.ts';
+import { tokenCreation, type ControlNode } from '../node/index.ts';
 import { parseRights } from './limited-role.ts';
 import { unauthenticated, type Principal } from './principal.ts';
 import { idOfToken, idOfVerifier, verifies } from './token.ts';
-import { tokenCreation } from './token-creation.ts';
 
 /** The state has the last use of a token to about this precision, so that few uses cost an entry. */
 export const LAST_USE_STEP_MS = 60_000;

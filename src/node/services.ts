@@ -132,8 +132,8 @@ export interface MemberServices {
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
   /** Not served by 0.3.0. */
   'node.cpu': (params: NoParams) => Promise<CpuStatus>;
-  /** What the member's own wall clock shows, ms since 1970. */
-  'node.clock': (params: NoParams) => Promise<{ readonly wallMs: number }>;
+  /** What the wall clocks show that the member knows, its own too, ms since 1970. */
+  'node.clock': (params: NoParams) => Promise<readonly (readonly [member: string, wallMs: number])[]>;
   /** Resolves once a snapshot of the member's applied state is on its disk. */
   'raft.snapshot': (params: NoParams) => Promise<{ readonly id: string; readonly index: number }>;
 }

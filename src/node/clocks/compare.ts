@@ -25,9 +25,9 @@ export function compareClocks(node: ControlNode, clocks: WallClocks, logger: Log
   const read = async (member: string): Promise<void> => {
     const askedAtMs = own.now();
     try {
-      const { wallMs } = await node.askMember(member, 'node.clock', {}, MAX_ROUND_TRIP_MS);
+      const times = await node.askMember(member, 'node.clock', {}, MAX_ROUND_TRIP_MS);
       const tookMs = own.now() - askedAtMs;
-      if (tookMs <= MAX_ROUND_TRIP_MS) clocks.note(member, { wallMs, atMs: askedAtMs + tookMs / 2 });
+      if (tookMs <= MAX_ROUND_TRIP_MS) clocks.note(member, times, askedAtMs + tookMs / 2);
     } catch (error) {
       // The member is unreachable, or runs a release before 0.5.0.
       if (!(error instanceof EvenkeelError)) throw error;
@@ -36,8 +36,8 @@ export function compareClocks(node: ControlNode, clocks: WallClocks, logger: Log
   const round = async (): Promise<void> => {
     timer.set(() => unawaited(round()), backoff.next());
     const others = node.raftStatus().members.flatMap(({ id }) => (id === node.nodeId ? [] : id));
-    clocks.keep(others);
     await Promise.all(others.map(read));
+    clocks.keep(others);
     const { wrong, offsetsMs } = clocks.status;
     if (wrong.join() === logged) return;
     logged = wrong.join();
@@ -46,7 +46,7 @@ export function compareClocks(node: ControlNode, clocks: WallClocks, logger: Log
       logger.warn({ wrong, offsetsMs: Object.fromEntries(offsetsMs) }, 'the wall clocks of the nodes differ');
   };
 
-  node.serve('node.clock', async () => ({ wallMs: own.wallNow() }));
+  node.serve('node.clock', async () => [...clocks.times()]);
   // A candidate has just reached the others, perhaps for the first time, and is about to write entries.
   const unsubscribe = node.onLeadership(() => unawaited(round()));
   unawaited(round());

@@ -33,15 +33,18 @@ export class WallClocks {
     this.own = own;
     this.agreed = {
       now: () => own.now(),
-      wallNow: () => this.#agreedMs([...this.#times().values()]),
+      wallNow: () => this.#agreedMs([...this.times().values()]),
       setTimeout: (callback, delayMs) => own.setTimeout(callback, delayMs),
       clearTimeout: (timer) => own.clearTimeout(timer),
       defer: (callback) => own.defer(callback),
     };
   }
 
-  note(member: string, reading: { readonly wallMs: number; readonly atMs: number }): void {
-    this.#readings.set(member, reading);
+  /** Takes what a member's `times` were. Its word on a third clock counts only until that clock is read itself. */
+  note(member: string, times: Iterable<readonly [string, number]>, atMs: number): void {
+    for (const [id, wallMs] of times)
+      if (id === member || (id !== this.#self && !this.#readings.has(id)))
+        this.#readings.set(id, { wallMs, atMs });
   }
 
   /** Forgets nodes that are no longer members. The last reading of an unreachable member goes on breaking ties. */
@@ -50,7 +53,7 @@ export class WallClocks {
   }
 
   get status(): ClockStatus {
-    const times = [...this.#times()];
+    const times = [...this.times()];
     const all = times.map(([, ms]) => ms);
     const agreedMs = this.#agreedMs(all);
     return {
@@ -61,7 +64,7 @@ export class WallClocks {
   }
 
   /** What each clock shows now, this node's own first. */
-  #times(): Map<string, number> {
+  times(): Map<string, number> {
     const nowMs = this.own.now();
     const times = new Map([[this.#self, this.own.wallNow()]]);
     for (const [id, { wallMs, atMs }] of this.#readings) times.set(id, Math.round(wallMs + nowMs - atMs));

@@ -52,6 +52,14 @@ describe('a node whose clock is wrong', () => {
     expect(await check('clocks')).toBeUndefined();
   });
 
+  it('is outvoted after its restart, also by a member that it cannot reach', async () => {
+    const { w, lives, check } = await cluster([0, 0, 0]);
+    for (const n of [0, 2]) w.kill(lives[n]!);
+    w.begin('n1').process.clock.jumpWall(400 * DAY_MS);
+    await w.advance(8_000);
+    expect((await check('clocks'))?.detail).toMatch(/^the clock of n1 is .* ahead of the others/);
+  });
+
   it('is named with all others if no majority agrees', async () => {
     const { check } = await cluster([0, 1_000, -20_000]);
     expect((await check('clocks'))?.detail).toMatch(

@@ -3,7 +3,6 @@ import type { Backup } from '../../../backup/index.ts';
 import { idProblem, quote } from '../../../command/names.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { parseAddress } from '../../../platform/net/address.ts';
-import { hasNarrowEpochs } from '../../../state/epochs.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption } from '../../framework/output/output.ts';
@@ -39,7 +38,7 @@ export function defineRestore(command: CliCommand, environment: CliEnvironment):
       const advice = await usedDirectoryAdvice(options.dataDir, backup, environment);
       throw new EvenkeelError(error.code, `${error.message}. ${advice}`);
     });
-    warnOfBackup(backup, environment);
+    await warnOfBackup(backup, environment);
     report(command, environment, backup, { ...founder, revision });
   });
 }
@@ -62,7 +61,7 @@ export function defineRecover(command: CliCommand, environment: CliEnvironment):
       await placeOf(dataDir, 'write', environment),
     );
     environment.note(`saved the state from before in ${saved}\n`);
-    warnOfBackup(backup, environment);
+    await warnOfBackup(backup, environment);
     report(command, environment, backup, { ...founder, revision });
   });
 }
@@ -95,7 +94,8 @@ async function usedDirectoryAdvice(
 }
 
 /** Warns of what the new cluster gets wrong although nothing fails. */
-function warnOfBackup({ state }: Backup, environment: CliEnvironment): void {
+async function warnOfBackup({ state }: Backup, environment: CliEnvironment): Promise<void> {
+  const { hasNarrowEpochs } = await import('../../../state/index.ts');
   environment.note(
     'warning: revoked tokens work again if this state is older than their revocation, and newer tokens are lost: check `evenkeel security token list`\n',
   );

@@ -46,7 +46,7 @@ async function widen({ client, confirm, done }: Session): Promise<void> {
 async function raise({ client, confirm, done }: Session, above: number): Promise<void> {
   const { highest } = await client.call('cluster.epochs');
   const cautions = [
-    'Each shard below that pauses while its owner opens it again',
+    'Each shard with a lower epoch pauses while its owner opens it again',
     ...(highest <= MAX_INT32 && above >= MAX_INT32 ? [NEEDS_64_BITS] : []),
   ];
   await confirm(finalAct('raiseEpochs', `raise all epochs above ${above} for good`, cautions));

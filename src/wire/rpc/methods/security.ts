@@ -1,16 +1,10 @@
 import * as z from 'zod';
 import { compareStrings } from '../../../../placement/model/index.ts';
-import {
-  ANONYMOUS,
-  AUTH_MODES,
-  hasRole,
-  LIMIT_SYNTAX,
-  parseRights,
-  tokenCreation,
-} from '../../../access/index.ts';
+import { ANONYMOUS, AUTH_MODES, hasRole, LIMIT_SYNTAX, parseRights } from '../../../access/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { OPERATOR_ROLES } from '../../../protocol/index.ts';
 import { counterSchema, idSchema } from '../schemas/common.ts';
+import { tokenCreation } from '../../../node/index.ts';
 import { defineRead, defineWrite } from '../method.ts';
 
 const DAY_MS = 24 * 3_600_000;

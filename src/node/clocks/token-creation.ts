@@ -1,7 +1,7 @@
-import { hasFeature } from '../../placement/model/features.ts';
-import { MAX_TOKENS, type CommandOf } from '../command/index.ts';
-import { EvenkeelError } from '../errors.ts';
-import type { ControlNode } from '../node/index.ts';
+import { hasFeature } from '../../../placement/model/features.ts';
+import { MAX_TOKENS, type CommandOf } from '../../command/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { ControlNode } from '../control-node.ts';
 
 type Creation = CommandOf<'createToken'>;
 
