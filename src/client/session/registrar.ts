@@ -84,8 +84,9 @@ export class Registrar {
 
   /** A node has closed the connection because a newer incarnation exists. */
   superseded(): void {
+    const { store } = this.#options;
     if (this.#unanswered.explainOne()) this.#end();
-    else if (this.#options.store?.replaced === undefined) this.#options.onReplaced();
+    else if (store?.replaced === undefined || store.hasRecords === false) this.#options.onReplaced();
     else {
       // The broker serves no more. It reports its copies when the next connection refuses its resumption.
       this.#isRefused = true;
