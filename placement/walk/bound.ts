@@ -41,8 +41,13 @@ function relieve(pass: Pass, service: Service, isSettling: (to: Broker) => boole
   const isUnder = (worker: Broker): boolean =>
     service.shardsOf(worker.id) < service.shareOf(worker) && pass.hasCapacity(worker.id);
   if (!workers.some(isOver)) return;
+  // They are under their share because shards fail on them. Their damping may not be applied yet.
+  const failing = new Set(
+    Array.from(pass.reports.mayLeave ?? [], (shard) => pass.cluster.failing.get(shard)?.leader),
+  );
   const takers = workers.filter((worker) => {
-    if (!isSound(worker) || !isUnder(worker) || pass.isLate(worker.id)) return false;
+    if (!isSound(worker) || failing.has(worker.id) || !isUnder(worker) || pass.isLate(worker.id))
+      return false;
     // Without this, no row might change until the worker can take part.
     pass.wakeAt(Math.max(worker.registeredAtMs + GRACE_MS, pass.nowMs + pass.policy.passIntervalMs));
     return pass.isHeard(worker.id) && pass.nowMs >= worker.registeredAtMs + GRACE_MS;
