@@ -129,7 +129,8 @@ export class LoadedGroup {
     expect(verdict.ok ? '' : verdict.report).toBe('');
     await this.cluster.sameHash();
     const nodes = [...this.cluster.nodes.keys()];
-    await Promise.all(nodes.map((node) => this.cluster.killNode(node)));
+    // A member may apply what a quorum has synced before its own write has ended. A clean stop waits for that write.
+    await Promise.all(nodes.map((node) => this.cluster.killNode(node, 'SIGTERM')));
     for (const node of nodes) {
       const log = await memberLog(this.cluster, `n${node + 1}`);
       const values = new Map(log.map((entry) => [entry.index, valueOf(entry)]));

@@ -48,6 +48,7 @@ function rowsOf(head: string): string[][] {
 const BROKER_FIELDS: Readonly<Record<string, object>> = {
   register: { ...registration('b1'), incarnation: 9 },
   lastStart: { broker: 'b1', storeId: 's' },
+  replaced: { broker: 'b1', storeId: 's', copies: [] },
   inventory: { broker: 'b1', storeId: 's', brokers: [], resources: [], copies: [] },
   'watch (own shards)': { filter: { broker: 'b1' } },
   'watch (routes of services)': { filter: { resources: ['stream:jobs'] } },
