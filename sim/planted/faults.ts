@@ -473,7 +473,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/client/kit/shard-keeper.ts',
-        find: 'if (!keep) return log.truncate(end);',
+        find: 'if (!keep && beginAt === undefined) return log.truncate(end);',
         replace: 'if (!keep || end >= 0) return log.truncate(end);',
       },
     ],
@@ -528,7 +528,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
       {
         file: 'src/client/kit/copy/comparisons.ts',
-        find: "own === digest ? 'continues' : 'differs'",
+        find: "differ(own, request) ? 'differs' : 'continues'",
         replace: "'continues'",
       },
     ],

@@ -85,3 +85,5 @@ export type {
   StoredRecord,
 } from './kit/storage/storage.ts';
 export { storageChecks, type StorageCheck, type StorageCheckOptions } from './kit/storage/checks.ts';
+export type { LocalCopy } from './kit/broker-options.ts';
+export type { TrimmableBroker } from './kit/start-broker.ts';

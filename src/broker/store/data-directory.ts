@@ -70,6 +70,7 @@ async function openRecords(
     throw error;
   }
   const { mark, value } = await StoreMark.open(disk, `${path}/mark`, (error) => records.fail(error));
+  records.allowTrims = () => identity.allowTrims();
   records.onWritten = (writes) => mark.raise(writes);
   if (value !== null && records.writes >= value) return { records, mark };
   await mark.close();

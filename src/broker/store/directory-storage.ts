@@ -61,6 +61,11 @@ export class DirectoryStorage implements BrokerStorage {
     return this.#directory.records.create(id);
   }
 
+  /** Returns the offset from which the shard's log has this many bytes of payloads. */
+  offsetOfLast(shard: string, bytes: number): number {
+    return this.#directory.records.logs.get(shard)?.offsetOfLast(bytes) ?? 0;
+  }
+
   async load(name: NoteName): Promise<string | null> {
     const { identity, records } = this.#directory;
     if (name === 'identity') return JSON.stringify(identity.current);

@@ -1,10 +1,18 @@
-import { checkOwner, newIdentity, type Identity, type StoreOwner } from '../../client/kit/index.ts';
+import {
+  checkOwner,
+  newIdentity,
+  SerialQueue,
+  type Identity,
+  type StoreOwner,
+} from '../../client/kit/index.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
 import { EvenkeelError, newerFormat } from '../../errors.ts';
 import { isOldBrokerIdentity } from '../../upgrade/3a7cf9e/broker-directory.ts';
 
 /** Increases when anything in the directory changes its form (docs/reference/formats.md). */
-const FORMAT_VERSION = 2;
+const FORMAT_VERSION = 3;
+/** A directory has this format until a log in it is trimmed, so that its broker can go back to an earlier release. */
+const UNTRIMMED_FORMAT = 2;
 
 export interface IdentityRecord extends Identity {
   readonly formatVersion: number;
@@ -18,7 +26,8 @@ export class IdentityFile {
   readonly isOld: boolean;
   readonly #disk: Disk;
   readonly #file: string;
-  readonly #formatVersion: number;
+  readonly #writes = new SerialQueue();
+  #formatVersion: number;
   #current: Identity;
 
   private constructor(disk: Disk, file: string, { formatVersion, isOld, ...identity }: IdentityRecord) {
@@ -26,7 +35,7 @@ export class IdentityFile {
     this.#file = file;
     this.#current = identity;
     this.isOld = isOld === true;
-    this.#formatVersion = this.isOld ? FORMAT_VERSION : formatVersion;
+    this.#formatVersion = this.isOld ? UNTRIMMED_FORMAT : formatVersion;
   }
 
   /**
@@ -37,7 +46,7 @@ export class IdentityFile {
   static async open(disk: Disk, file: string, owner: StoreOwner): Promise<IdentityFile> {
     const found = await disk.readFile(file);
     if (found === null) {
-      const made = new IdentityFile(disk, file, { formatVersion: FORMAT_VERSION, ...newIdentity(owner) });
+      const made = new IdentityFile(disk, file, { formatVersion: UNTRIMMED_FORMAT, ...newIdentity(owner) });
       await made.save(made.current);
       return made;
     }
@@ -50,10 +59,20 @@ export class IdentityFile {
     return this.#current;
   }
 
-  /** A directory of 0.0.0 gets today's number. One of 0.1.0 keeps its own, so that the broker can go back. */
-  async save(identity: Identity): Promise<void> {
-    const text = JSON.stringify({ formatVersion: this.#formatVersion, ...identity });
-    await this.#disk.replaceFile(this.#file, Buffer.from(text));
+  /** A directory of 0.0.0 gets format 2. One of 0.1.0 keeps its own, so that the broker can go back. */
+  save(identity: Identity): Promise<void> {
+    return this.#writes.run(() => this.#write(this.#formatVersion, identity));
+  }
+
+  allowTrims(): Promise<void> {
+    return this.#writes.run(async () => {
+      if (this.#formatVersion < FORMAT_VERSION) await this.#write(FORMAT_VERSION, this.#current);
+    });
+  }
+
+  async #write(formatVersion: number, identity: Identity): Promise<void> {
+    await this.#disk.replaceFile(this.#file, Buffer.from(JSON.stringify({ formatVersion, ...identity })));
+    this.#formatVersion = formatVersion;
     this.#current = identity;
   }
 }

@@ -52,14 +52,15 @@ export async function inspectBrokerDirectory(
       try {
         const { found, dropped } = directory.records;
         const logs = found
-          .filter(({ end }) => end > 0)
-          .map(({ shard, resourceRevision, epochs, end }) => ({
+          .filter(({ start, end }) => end > start)
+          .map(({ shard, resourceRevision, epochs, start, end }) => ({
             shard,
             resourceRevision,
             lastEpoch: epochBefore(epochs, end),
+            ...(start > 0 && { start }),
             end,
           }));
-        const records = logs.reduce((sum, { end }) => sum + end, 0);
+        const records = logs.reduce((sum, { start = 0, end }) => sum + end - start, 0);
         return {
           shards: found.length,
           records,

@@ -9,7 +9,9 @@ export interface ShardMeta {
   readonly shard: string;
   /** The revision at which the shard's resource was created: a resource created again starts with empty logs. */
   readonly resourceRevision: number;
-  /** Offset after the last record; records start at offset 0. */
+  /** Offset of the first record. Absent: 0. Only a directory of format 3 has it. */
+  readonly start?: number;
+  /** Offset after the last record. */
   readonly end: number;
   readonly epochs: EpochStarts;
   /**
@@ -33,14 +35,14 @@ export const METAS = { gte: Uint8Array.of(META), lt: Uint8Array.of(META + 1) };
 export const POSITION_KEY = Uint8Array.of('p'.charCodeAt(0));
 
 export function metaKey(id: number): Uint8Array {
-  const key = Buffer.alloc(5);
+  const key = Buffer.allocUnsafe(5);
   key[0] = META;
   key.writeUInt32BE(id, 1);
   return key;
 }
 
 export function recordKey(id: number, offset: number): Uint8Array {
-  const key = Buffer.alloc(RECORD_KEY_BYTES);
+  const key = Buffer.allocUnsafe(RECORD_KEY_BYTES);
   key[0] = RECORD;
   key.writeUInt32BE(id, 1);
   writeUint64(key, offset, 5);
@@ -67,7 +69,7 @@ export function decodePosition(value: Uint8Array): StoredPosition {
 
 /** The checksum covers the offset, so that a record under another record's key is found. */
 export function encodeRecord(offset: number, record: StoredRecord): Uint8Array {
-  const value = Buffer.alloc(CRC_BYTES + 2 * EPOCH_BYTES + record.payload.length);
+  const value = Buffer.allocUnsafe(CRC_BYTES + 2 * EPOCH_BYTES + record.payload.length);
   writeUint64(value, offset, CRC_BYTES);
   writeUint64(value, record.epoch, CRC_BYTES + EPOCH_BYTES);
   value.set(record.payload, CRC_BYTES + 2 * EPOCH_BYTES);
@@ -84,7 +86,7 @@ export function decodeRecord(offset: number, value: Uint8Array): StoredRecord {
       `another record is stored at offset ${offset}: the broker's store is damaged`,
     );
   }
-  return { epoch: readUint64(view, EPOCH_BYTES), payload: body.slice(2 * EPOCH_BYTES) };
+  return { epoch: readUint64(view, EPOCH_BYTES), payload: body.subarray(2 * EPOCH_BYTES) };
 }
 
 function encodeJson(value: object): Uint8Array {

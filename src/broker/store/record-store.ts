@@ -28,6 +28,8 @@ export interface DroppedLog extends LogPosition {
   readonly id: number;
   readonly shard: string;
   readonly resourceRevision: number;
+  /** The offset of its first record. Absent: 0. */
+  readonly start?: number;
   /** Ms since 1970. */
   readonly droppedAtMs: number;
   /** Only an operator deletes it. */
@@ -59,6 +61,10 @@ export class RecordStore {
   onWritten: (writes: number) => void = () => {};
   /** Returns the time at which a log is set aside, ms since 1970. */
   wallNow: () => number = () => 0;
+  /** Called before each trim. It raises the format of the directory. */
+  allowTrims: () => Promise<void> = async () => {};
+  /** By shard: the log that is in use, or was last. */
+  readonly logs = new Map<string, StoredLog>();
   readonly #seal = new StoreSeal();
   readonly #store: KeyValueStore;
   readonly #found: Required<FoundLog>[] = [];
@@ -116,11 +122,12 @@ export class RecordStore {
 
   /** The logs that are set aside, the oldest first. */
   get dropped(): DroppedLog[] {
-    return Array.from(this.#dropped.values(), ({ id, dropped, resourceRevision, epochs, end }) => ({
+    return Array.from(this.#dropped.values(), ({ id, dropped, resourceRevision, epochs, start, end }) => ({
       id,
       shard: dropped.shard,
       resourceRevision,
       lastEpoch: epochs.at(-1)?.[0] ?? 0,
+      ...(start !== undefined && { start }),
       end,
       droppedAtMs: dropped.atMs,
       kept: dropped.atMs === KEPT_FOR_GOOD,
@@ -158,7 +165,9 @@ export class RecordStore {
     const { dropped, ...rest } = found;
     const meta: ShardMeta = { ...rest, shard, ...(dropped.atMs === KEPT_FOR_GOOD && { wasKept: true }) };
     await this.#write([{ type: 'put', key: metaKey(meta.id), value: encodeMeta(meta) }]);
-    return this.#adopt(meta);
+    const restored = this.#adopt(meta);
+    await restored.log.sample();
+    return restored;
   }
 
   /** Returns up to `limit` records of a log that is set aside, from an offset on. */
@@ -166,7 +175,7 @@ export class RecordStore {
     const meta = this.#dropped.get(id);
     const count = Math.min(limit, (meta?.end ?? 0) - from);
     if (meta === undefined || count <= 0) return [];
-    return this.#adopt({ ...meta, shard: meta.dropped.shard }).log.read(from, count);
+    return this.#logOf({ ...meta, shard: meta.dropped.shard }).read(from, count);
   }
 
   /** Deletes the logs that were set aside at or before that time, ms since 1970, except those kept for good. */
@@ -178,11 +187,11 @@ export class RecordStore {
 
   /** Deletes these logs, if they are still set aside. */
   async deleteDropped(logs: readonly DroppedLog[]): Promise<void> {
-    for (const { id, end } of logs) {
+    for (const { id, start = 0, end } of logs) {
       if (!this.#dropped.delete(id)) continue;
       // The description goes first: after a crash, a log that has lost some records must not come back into use.
       await this.#write([{ type: 'delete', key: metaKey(id) }]);
-      await deleteRecords((operations) => this.#write(operations), id, 0, end);
+      await deleteRecords((operations) => this.#write(operations), id, start, end);
     }
   }
 
@@ -193,25 +202,31 @@ export class RecordStore {
 
   #adopt(meta: ShardMeta): Required<FoundLog> & { readonly log: StoredLog } {
     this.#lastId = Math.max(this.#lastId, meta.id);
-    const log = new StoredLog(
+    const { shard, resourceRevision, start = 0, end, epochs } = meta;
+    const log = this.#logOf(meta);
+    this.logs.set(shard, log);
+    return { shard, resourceRevision, log, start, end, epochs };
+  }
+
+  #logOf(meta: ShardMeta): StoredLog {
+    return new StoredLog(
       {
         range: (options) => this.#range(options),
         write: (operations) => this.#write(operations),
         fail: (error) => this.#fail(error),
+        allowTrims: () => this.allowTrims(),
         setAside: (old, keep, isUnclaimed) => this.#setAside(old, keep, isUnclaimed),
       },
       meta,
     );
-    const { shard, resourceRevision, end, epochs } = meta;
-    return { shard, resourceRevision, log, end, epochs };
   }
 
   /** Returns the description of an empty log that can take the place of this one. */
   async #setAside(meta: ShardMeta, keep: boolean, isUnclaimed: boolean): Promise<ShardMeta> {
-    const { id, shard, resourceRevision, end } = meta;
-    if (end === 0) {
+    const { id, shard, resourceRevision, start = 0, end } = meta;
+    if (end === start) {
       await this.#write([{ type: 'delete', key: metaKey(id) }]);
-      return meta;
+      return { id, shard, resourceRevision, end: 0, epochs: [] };
     }
     const atMs = keep || meta.wasKept ? KEPT_FOR_GOOD : Math.floor(this.wallNow());
     const dropped = { shard, atMs, ...(isUnclaimed && !meta.wasKept && { unclaimed: true as const }) };

@@ -1,6 +1,7 @@
 import {
   epochBefore,
   epochsBelow,
+  epochsFrom,
   epochsWith,
   type LogStorage,
   type StoredRecord,
@@ -15,10 +16,11 @@ import {
   recordKey,
   type ShardMeta,
 } from './record-codec.ts';
+import { SizeIndex } from './size-index.ts';
 
-const DELETES_PER_WRITE = 1_000;
-/** How many records the check at start reads at a time: one record has up to 8 MiB, but most are far smaller. */
-const CHECKED_PER_READ = 64;
+export const DELETES_PER_WRITE = 4_000;
+/** How many records the check at start reads at a time. Most records are small, but one may have a mebibyte. */
+const CHECKED_PER_READ = 256;
 
 /** What a shard's log uses of the store. */
 interface Access {
@@ -26,6 +28,8 @@ interface Access {
   readonly write: KeyValueStore['write'];
   /** Ends the store because the log is damaged, as after a failed write. Returns the error to throw. */
   readonly fail: (error: unknown) => Error;
+  /** Resolves once the directory's format allows a log that begins after offset 0. */
+  readonly allowTrims: () => Promise<void>;
   readonly setAside: (meta: ShardMeta, keep: boolean, isUnclaimed: boolean) => Promise<ShardMeta>;
 }
 
@@ -34,19 +38,24 @@ export class StoredLog implements LogStorage {
   readonly #store: Access;
   #meta: ShardMeta;
   #truncations = 0;
-  /** The records that this process has checked or appended. */
-  readonly #seen = { records: 0, bytes: 0 };
+  /** Rises before the records below it are deleted. */
+  #start: number;
+  #sizes = new SizeIndex();
 
   constructor(store: Access, meta: ShardMeta) {
     this.#store = store;
+    this.#start = meta.start ?? 0;
     this.#meta = meta;
   }
 
-  /** The bytes of the payloads. After a truncation or a restore it is an estimate, from the mean of the records seen. */
-  get sizeBytes(): number | undefined {
-    const { records, bytes } = this.#seen;
-    if (this.#meta.end === 0) return 0;
-    return records === 0 ? undefined : (bytes / records) * this.#meta.end;
+  /** The bytes of the payloads. After a truncation, a trim or a restore it is an estimate. */
+  get sizeBytes(): number {
+    return this.#sizes.bytes;
+  }
+
+  /** Returns the offset from which the log has this many bytes; its start if it has fewer. */
+  offsetOfLast(bytes: number): number {
+    return this.#start + this.#sizes.recordsBeyond(bytes);
   }
 
   get wasKept(): boolean {
@@ -56,8 +65,16 @@ export class StoredLog implements LogStorage {
   /** Reads every record once. Throws as `read` does. */
   async check(): Promise<void> {
     const { end } = this.#meta;
-    for (let at = 0; at < end; at += CHECKED_PER_READ)
+    for (let at = this.#start; at < end; at += CHECKED_PER_READ)
       this.#count(await this.read(at, Math.min(CHECKED_PER_READ, end - at)));
+  }
+
+  /** Estimates its size from its last records, where a check would take too long. */
+  async sample(): Promise<void> {
+    const records = this.#meta.end - this.#start;
+    const count = Math.min(CHECKED_PER_READ, records);
+    const last = await this.read(this.#meta.end - count, count);
+    this.#sizes.add(records, (last.reduce((sum, { payload }) => sum + payload.length, 0) * records) / count);
   }
 
   async append(records: readonly StoredRecord[]): Promise<void> {
@@ -85,8 +102,8 @@ export class StoredLog implements LogStorage {
       lt: recordKey(id, until),
       limit: count,
     });
-    // A truncation during the read may have removed some of these records.
-    if (this.#truncations !== truncations) return [];
+    // A truncation or a trim during the read may have removed some of these records.
+    if (this.#truncations !== truncations || from < this.#start) return [];
     try {
       return this.#checked(from, until, rows);
     } catch (error) {
@@ -103,17 +120,42 @@ export class StoredLog implements LogStorage {
     // The description changes first: after a crash no reader reaches the remaining records, and appends overwrite them.
     await this.#store.write([{ type: 'put', key: metaKey(id), value: encodeMeta(meta) }]);
     this.#meta = meta;
+    this.#sizes.remove(before - end, 'last');
     await deleteRecords(this.#store.write, id, end, before);
+  }
+
+  /** Each write deletes some records together with their description, so a crash leaves none behind. */
+  async trim(start: number): Promise<void> {
+    await this.#store.allowTrims();
+    while (this.#start < start) {
+      const { id, end, epochs } = this.#meta;
+      const from = this.#start;
+      const until = Math.min(start, end, from + DELETES_PER_WRITE);
+      this.#start = until === end ? start : until;
+      const meta = {
+        ...this.#meta,
+        start: this.#start,
+        end: Math.max(end, this.#start),
+        epochs: epochsFrom(epochs, until, end),
+      };
+      this.#sizes.remove(until - from, 'first');
+      await this.#store.write([
+        ...deletions(id, from, until),
+        { type: 'put', key: metaKey(id), value: encodeMeta(meta) },
+      ]);
+      this.#meta = meta;
+    }
   }
 
   async drop(keep: boolean, isUnclaimed = false): Promise<void> {
     this.#truncations++;
     this.#meta = await this.#store.setAside(this.#meta, keep, isUnclaimed);
+    this.#start = 0;
+    this.#sizes = new SizeIndex();
   }
 
   #count(records: readonly StoredRecord[]): void {
-    this.#seen.records += records.length;
-    for (const { payload } of records) this.#seen.bytes += payload.length;
+    for (const { payload } of records) this.#sizes.add(1, payload.length);
   }
 
   /**
@@ -141,9 +183,10 @@ export async function deleteRecords(
   from: number,
   until: number,
 ): Promise<void> {
-  for (let at = from; at < until; at += DELETES_PER_WRITE) {
-    const count = Math.min(DELETES_PER_WRITE, until - at);
-    const keys = Array.from({ length: count }, (_, i) => recordKey(id, at + i));
-    await write(keys.map((key) => ({ type: 'delete', key }) as const));
-  }
+  for (let at = from; at < until; at += DELETES_PER_WRITE)
+    await write(deletions(id, at, Math.min(until, at + DELETES_PER_WRITE)));
+}
+
+function deletions(id: number, from: number, until: number): StoreOperation[] {
+  return Array.from({ length: until - from }, (_, i) => ({ type: 'delete', key: recordKey(id, from + i) }));
 }

@@ -24,7 +24,11 @@ export function defineDev(command: CliCommand, environment: CliEnvironment): voi
     .option('--data-dir <dir>', 'keep data in this directory (a new one, deleted at the end)')
     .option('--secure', 'with TLS, a certificate for each node and broker, and an admin token')
     .option('--port <n>', 'first client port; 0 takes free ones (7401)', parseCount)
-    .option('--copy-rate <n>', 'records a second to each copy that is not in sync (10000)', parsePositive)
+    .option(
+      '--copy-rate <n>',
+      'records of backlog a second to each copy that is not in sync (no limit)',
+      parsePositive,
+    )
     .option(
       '--until-level',
       'end once every resource and the totals are level; exit 1 if that takes too long',

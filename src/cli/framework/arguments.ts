@@ -3,6 +3,7 @@ import { parseResource, quote } from '../../command/names.ts';
 import type { ResourceKind } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { parseDurationMs } from '../../platform/text/durations.ts';
+import { parseBytes } from '../../platform/text/byte-sizes.ts';
 
 /** Reads a duration such as `500ms`, `10s`, `5m`, `1h` or `7d`. @returns ms. */
 export function parseDuration(text: string): number {
@@ -33,6 +34,15 @@ export function parseCount(text: string): number {
     throw new InvalidArgumentError('It must be a whole number.');
   }
   return value;
+}
+
+/** Parses a size, or a size a second. A small plain number is more likely a forgotten unit than bytes. */
+export function parseSize(text: string): number {
+  const bytes = parseBytes(text.replace(/\/s$/i, ''));
+  if (bytes !== null && bytes >= 1_024) return bytes;
+  throw new InvalidArgumentError(
+    'It must be a size like 50MB, and at least 1KiB. A plain number means bytes.',
+  );
 }
 
 export function parsePositive(text: string): number {

@@ -6,14 +6,23 @@ import type { Random } from '../../platform/random.ts';
 import type { TokenSource } from '../connecting/token-source.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 
-/** Records a second. */
-export const DEFAULT_COPY_RATE = 10_000;
-
 /** A shard that a broker has begun to lead. */
 export interface OpenedShard {
   readonly shard: string;
   /** Appends at this epoch, also before the cluster has the broker's confirmation. */
   readonly append: (payloads: readonly Uint8Array[]) => Promise<unknown>;
+}
+
+/** A broker's copy of a shard, as leader or follower. */
+export interface LocalCopy {
+  /** The present name of the shard. */
+  readonly shard: string;
+  /** The id under which the storage has it. */
+  readonly shardId: string;
+  /** The offset of its first record. */
+  readonly start: number;
+  /** The offset after its last record. */
+  readonly end: number;
 }
 
 /** How one replicated broker runs, with every default filled in. */
@@ -34,8 +43,10 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
   /** Whether it serves `/data`. */
   readonly dataApi: boolean;
   readonly storage: BrokerStorage;
-  /** Limit for each copy that is not in sync yet, in records a second. */
+  /** Limit on the backlog of each copy that is not in sync yet, in records a second. */
   readonly copyRate: number;
+  /** Limit on all backlogs that this broker sends. */
+  readonly copyBytesPerSecond?: number | undefined;
   readonly net: Net;
   /** Reaches the control plane instead of `net`, for example with TLS. Records always travel over `net`. */
   readonly controlNet?: Net;

@@ -55,6 +55,7 @@ export class BrokerParts {
   readonly #upkeep: StoreUpkeep;
   /** Runs while the broker has no lease. */
   readonly #withoutLease: ResettableTimer;
+  readonly #unfit = new Set<string>();
   /** The Raft term of the last heartbeat. A new Raft leader must be told everything again. */
   #term = 0;
 
@@ -106,6 +107,15 @@ export class BrokerParts {
     this.#withoutLease.set(this.#endBlockedAppends, BLOCKED_CHECK_MS);
   };
 
+  #warnOfUnfit(broker: string): void {
+    if (this.#unfit.has(broker)) return;
+    this.#unfit.add(broker);
+    this.#options.log.warn(
+      { broker },
+      'a broker cannot copy trimmed logs: it needs release 0.5.0, and a storage with trim',
+    );
+  }
+
   #newClient(): BrokerClient {
     const { clusterId, net, controlNet = net, clock, random, endpoints, token } = this.#options;
     const { store, address } = this.#owner;
@@ -147,6 +157,8 @@ export class BrokerParts {
       discards: this.#discards,
       view: client.view,
       copyRate,
+      copyBytesPerSecond: this.#options.copyBytesPerSecond,
+      onUnfit: (broker) => this.#warnOfUnfit(broker),
       incarnation: () => (client.isViewCurrent ? client.incarnation : null),
       onChange: (shard) => this.#reporter.changed(shard),
       onOpened: (shard) => this.#confirmer.opened(shard),

@@ -35,7 +35,7 @@ export class CopyReporter {
     for (const { shard, generation, inSync, resourceRevision } of assignments.values()) {
       if (inSync.some(serves)) continue;
       const log = this.#records.get(shard);
-      const end = log?.resourceRevision === resourceRevision ? log.end : 0;
+      const end = log?.resourceRevision === resourceRevision && !log.isEmpty ? log.end : 0;
       aside ??= new Set(this.#records.dropped.map((each) => `${each.shard} ${each.resourceRevision}`));
       const setAside = end === 0 && aside.has(`${shard} ${resourceRevision}`);
       copies.push({

@@ -2,7 +2,8 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Connection } from '../../platform/net/net.ts';
 import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
-import { MAX_RECORDS_PER_APPEND, type LedShard } from './led-shard.ts';
+import type { LedShard } from './led-shard.ts';
+import { MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
 import type { StoredRecord } from './storage/storage.ts';
 
 /** How clients append and read, at `/data` of the address named `data`: JSON in text frames, shaped as at `/broker`. */
@@ -24,6 +25,8 @@ export interface Appended {
 /** A part of a shard's records. */
 export interface ReadResult {
   readonly records: readonly (StoredRecord & { readonly offset: number })[];
+  /** The offset of the oldest record that the leader has, if it has trimmed some. */
+  readonly start?: number;
   /** The offset after the shard's last acknowledged record. */
   readonly end: number;
 }
@@ -103,14 +106,14 @@ function payloadsIn({ records }: Fields): Uint8Array[] {
   return records.map((text: string) => Buffer.from(text, 'utf8'));
 }
 
-function asText({ records, end }: ReadResult): object {
+function asText({ records, ...ends }: ReadResult): object {
   return {
     records: records.map(({ offset, epoch, payload }) => ({
       offset,
       epoch,
       value: Buffer.from(payload).toString('utf8'),
     })),
-    end,
+    ...ends,
   };
 }
 
@@ -168,24 +171,35 @@ export async function append(
 
 /** Reads acknowledged records of the shard with this id. */
 export async function read(host: DataHost, shard: string, { from, limit }: Fields): Promise<ReadResult> {
-  const start = from ?? 0;
+  const asked = from ?? null;
   const most = limit ?? MAX_RECORDS_PER_READ;
-  if (!isCount(start) || !isCount(most)) {
+  if ((asked !== null && !isCount(asked)) || !isCount(most)) {
     throw new EvenkeelError('invalid_argument', 'from and limit must be integers, 0 or more');
   }
   const led = host.serve(shard);
   const end = led.readableEnd;
+  const start = asked ?? led.log.start;
   const count = Math.min(most, MAX_RECORDS_PER_READ, Math.max(0, end - start));
-  const records = await led.log.read(start, count);
+  const records = await led.read(start, count);
   // During the read the lease may have ended, or another leader's records replaced these.
   if (host.serve(shard) !== led) {
     throw new EvenkeelError('unavailable', `the leader of ${shard} changed during the read; retry`);
+  }
+  const oldest = led.log.start;
+  if (start < oldest) {
+    if (asked === null) return read(host, shard, { limit });
+    const message = `${led.row.name ?? shard} begins at offset ${oldest}, because earlier records are trimmed: read from there`;
+    throw new EvenkeelError('not_found', message, { reason: 'trimmed', start: oldest });
   }
   host.addLoad(
     led,
     records.reduce((sum, { payload }) => sum + payload.length, 0),
   );
-  return { records: records.map(({ epoch, payload }, i) => ({ offset: start + i, epoch, payload })), end };
+  return {
+    records: records.map(({ epoch, payload }, i) => ({ offset: start + i, epoch, payload })),
+    ...(oldest > 0 && { start: oldest }),
+    end,
+  };
 }
 
 function isCount(value: unknown): value is number {

@@ -44,8 +44,8 @@ export class Discards {
   /** Resolves with whether the log must be kept aside. It keeps asking until the cluster has answered. */
   async mustKeep(log: ShardLog, why: Pick<DiscardMessage, 'cut'> = {}): Promise<boolean> {
     await log.idle();
-    const { shard, end } = log;
-    if (end === 0 || log.wasKept) return end > 0;
+    const { shard, isEmpty } = log;
+    if (isEmpty || log.wasKept) return !isEmpty;
     const copy = { ...this.#describe(log), ...why };
     return new Promise((answer) => {
       this.#open.set(shard, [...(this.#open.get(shard) ?? []), { copy, answer }]);
@@ -55,16 +55,20 @@ export class Discards {
 
   /** Takes the shard's log out of use. Without `keep`, the storage deletes it in its own time. */
   async drop(shard: string, keep: boolean, isUnclaimed = false): Promise<void> {
-    const { resourceRevision = 0, end = 0 } = this.#records.get(shard) ?? {};
+    const { resourceRevision = 0, start = 0, end = 0 } = this.#records.get(shard) ?? {};
     await this.#records.removeShard(shard, keep, isUnclaimed);
-    if (end === 0) return;
-    const fields = { shard, records: end };
-    if (!keep) return this.#log.info(fields, 'dropped a copy that the cluster has taken away');
+    if (end === start) return;
+    const fields = { shard, records: end - start };
+    if (!keep)
+      return this.#log.info(
+        fields,
+        'dropped a copy that the cluster has taken away, or that is too old to go on',
+      );
     const why = 'the shard went on without records of this copy';
     if (this.#records.dropped.some((each) => each.kept === true && each.shard === shard))
       this.#log.warn(fields, `${why}: the copy is set aside until an operator deletes it`);
     else {
-      this.#unlisted.push({ shard, resourceRevision, end });
+      this.#unlisted.push({ shard, resourceRevision, start, end });
       this.#log.warn(
         fields,
         `${why}, and the storage does not list the copy as kept: the records may be gone`,
@@ -80,8 +84,7 @@ export class Discards {
 
   /** Asks about every log of a process that is no longer registered, and keeps those whose shards went on without them. */
   async keepDisplaced(ask: (copies: readonly DiscardMessage[]) => Promise<readonly string[]>): Promise<void> {
-    const logs = this.#records.shards.flatMap((shard) => this.#records.get(shard) ?? []);
-    const copies = logs.filter(({ end }) => end > 0).map((log) => this.#describe(log));
+    const copies = this.#records.all.filter(({ isEmpty }) => !isEmpty).map((log) => this.#describe(log));
     for (let at = 0; at < copies.length; at += SHARDS_PER_REQUEST)
       for (const shard of await ask(copies.slice(at, at + SHARDS_PER_REQUEST))) await this.drop(shard, true);
   }
@@ -121,7 +124,7 @@ export class Discards {
     const logs = [...this.#records.dropped.filter(({ kept }) => kept === true), ...this.#unlisted];
     const kept: KeptMessage = {
       copies: logs.length,
-      records: logs.reduce((sum, { end = 0 }) => sum + end, 0),
+      records: logs.reduce((sum, { start = 0, end = 0 }) => sum + end - start, 0),
       shards: logs.slice(0, MAX_KEPT_SHARDS).map(({ shard }) => shard),
       ...(this.#unlisted.length > 0 && { unlisted: true }),
     };

@@ -3,7 +3,7 @@ export { COPY_PATH } from './copy/protocol.ts';
 export { DATA_ADDRESS, DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES } from './data-api.ts';
 export type { BrokerLog, OpenedShard, ReplicatedBrokerOptions } from './broker-options.ts';
 export { ReplicatedBroker } from './replicated-broker.ts';
-export { epochBefore, epochsBelow, epochsWith } from './storage/epochs.ts';
+export { epochBefore, epochsBelow, epochsFrom, epochsWith } from './storage/epochs.ts';
 export { checkOwner, newIdentity, type Identity, type StoreOwner } from './storage/identity.ts';
 export type { StoredPosition } from './storage/seen.ts';
 export { ShardLogs } from './storage/shard-logs.ts';
@@ -16,3 +16,4 @@ export type {
   NoteName,
   StoredRecord,
 } from './storage/storage.ts';
+export { SerialQueue } from './storage/serial-queue.ts';

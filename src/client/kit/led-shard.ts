@@ -2,8 +2,13 @@ import { isAhead, type LogPosition } from '../../../placement/model/shard/newest
 import type { Clock } from '../../platform/clock.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { AppendQueue } from './append-queue.ts';
+import { CopyBudget } from './copy/budget.ts';
 import { Comparisons, type FollowRequest, type Verdict } from './copy/comparisons.ts';
-import { Followers, type FollowersOptions, type SendToCopy } from './copy/followers.ts';
+import type { Leader } from './copy/follower.ts';
+import { Followers } from './copy/followers.ts';
+import { Pacer } from './copy/pacer.ts';
+import type { SendToCopy } from './copy/protocol.ts';
 import {
   afterEvent,
   isWhole,
@@ -15,12 +20,15 @@ import {
   type InSyncState,
 } from './in-sync.ts';
 import type { ShardLog } from './storage/shard-log.ts';
+import { MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
+import type { StoredRecord } from './storage/storage.ts';
 import { appendRefusal } from '../session/min-in-sync.ts';
 
-/** The most records in one append. */
-export const MAX_RECORDS_PER_APPEND = 1_000;
-
-interface LedShardOptions extends FollowersOptions {
+interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copyRate' | 'onFailure'> {
+  /** That of its broker. */
+  readonly budget?: CopyBudget;
+  /** Called when a copy cannot follow, because this log is trimmed and the copy's broker cannot trim. */
+  readonly onUnfit?: ((broker: string) => void) | undefined;
   readonly self: string;
   readonly row: WatchedAssignment;
   /** This broker's leadership of the epoch just before, if it had that. */
@@ -29,16 +37,10 @@ interface LedShardOptions extends FollowersOptions {
   readonly onChange: () => void;
 }
 
-interface Waiter {
-  readonly end: number;
-  readonly resolve: () => void;
-  readonly reject: (error: EvenkeelError) => void;
-}
-
 /**
  * A shard that this broker leads at one epoch, and at the fence that ends it. It takes records, and acknowledges those
- * that every required copy has on disk. `Followers` sends them to the copies. `InSyncState` decides which copies are
- * required, and which set the broker reports.
+ * that every required copy has on disk. `AppendQueue` writes them, and `Followers` sends them to the copies. `InSyncState`
+ * decides which copies are required, and which set the broker reports.
  */
 export class LedShard {
   /** The epoch of the records that it takes. */
@@ -48,37 +50,54 @@ export class LedShard {
   readonly #onChange: () => void;
   readonly #followers: Followers;
   readonly #comparisons: Comparisons;
-  readonly #waiters: Waiter[] = [];
+  readonly #appends: AppendQueue;
+  readonly #pacer: Pacer;
+  readonly #reads: Leader['reads'];
+  readonly #onUnfit: LedShardOptions['onUnfit'];
   #row: WatchedAssignment;
   /** The end of the log when the epoch began. Earlier leaders acknowledged a part of it; how much is not known. */
   readonly #opened: LogPosition;
   #isBehind = false;
   #state: InSyncState;
   #acknowledged = 0;
-  #appending = 0;
   #closed = false;
   /** When an append last began on an idle shard, or was acknowledged, ms. */
   #progressAtMs = 0;
 
   constructor(options: LedShardOptions) {
-    const { self, row, log, clock, reads, copyRate, before } = options;
+    const { self, row, log, clock, reads, copyRate, before, budget = new CopyBudget(clock) } = options;
     this.#row = row;
     this.recordEpoch = row.epoch;
     this.log = log;
     this.#opened = { lastEpoch: log.epochBefore(log.end), end: log.end };
     this.#clock = clock;
+    this.#reads = reads;
     this.#onChange = options.onChange;
     const onFailure = (error: unknown): void => {
       if (!this.#closed) options.onFailure(error);
     };
-    this.#followers = new Followers(
-      { log, clock, reads, copyRate, onFailure },
+    this.#onUnfit = options.onUnfit;
+    this.#pacer = new Pacer(clock);
+    this.#appends = new AppendQueue(
+      row.name ?? row.shard,
       {
-        currentRow: () => this.#row,
-        acknowledged: () => this.#acknowledged,
-        take: (event) => this.#take(event),
+        turn: () => this.#turn(),
+        write: (records) => log.append(records, () => this.#assertOpen()),
+        onWritten: (records, end) => this.#written(records, end),
+        onEmpty: () => void (this.#row.state === 'draining' && this.#onChange()),
       },
+      budget.queued,
     );
+    this.#followers = new Followers({
+      ...{ log, clock, reads, copyRate, budget, onFailure },
+      currentRow: () => this.#row,
+      acknowledged: () => this.#acknowledged,
+      waitsFor: (copy) =>
+        requiredCopies(this.#state).includes(copy) ||
+        (this.#row.state === 'draining' && this.#row.move?.to === copy),
+      recent: (from, limit) => this.#appends.recent(from, limit),
+      take: (event) => this.#take(event),
+    });
     this.#comparisons = new Comparisons(log, reads, onFailure);
     this.#state = openInSync({
       self,
@@ -98,7 +117,7 @@ export class LedShard {
 
   /** Whether every append has its answer. */
   get isIdle(): boolean {
-    return this.#appending === 0 && this.#waiters.length === 0;
+    return this.#appends.isIdle;
   }
 
   /** For how long appends have been under way while none was acknowledged, ms. */
@@ -139,6 +158,11 @@ export class LedShard {
     return this.acknowledged;
   }
 
+  /** The offset from which producers or copies still need the records. */
+  get neededFrom(): number {
+    return Math.min(this.#acknowledged, this.#followers.needFrom);
+  }
+
   /** Whether `update` may take this row. A fence keeps the appends under way, so that they get their answers. */
   continuesWith({ epoch, state }: WatchedAssignment): boolean {
     return epoch === this.epoch || (state === 'draining' && this.#row.state === 'active' && !this.#closed);
@@ -148,17 +172,16 @@ export class LedShard {
   update(row: WatchedAssignment): void {
     if (row.epoch !== this.epoch) this.#beginFence();
     this.#row = row;
-    const { byBroker } = this.#followers;
-    for (const id of byBroker.keys()) if (!row.replicas.includes(id)) byBroker.delete(id);
+    this.#followers.remove((id) => !row.replicas.includes(id));
     this.#take({ type: 'row', row, nowMs: this.#clock.now() });
-    this.#followers.sendToAll(this.#state);
+    this.#followers.sendToAll();
   }
 
   /** Ends the epoch. The next leader may or may not have the records that still wait. */
   close(): void {
     this.#closed = true;
     this.#comparisons.cancel();
-    this.#followers.byBroker.clear();
+    this.#followers.remove();
     this.giveUp(
       `the leader of ${this.#row.shard} changed during the append; ask the new leader whether it has the records`,
     );
@@ -171,8 +194,8 @@ export class LedShard {
    * Appends records, at most `MAX_RECORDS_PER_APPEND`.
    *
    * @returns the first record's offset, once every in-sync copy has the records on disk.
-   * @throws `unavailable`, `too_few_in_sync`, `limit_exceeded`, or `outcome_unknown` if the epoch ends or too many copies
-   * fall out of sync first.
+   * @throws `unavailable`, `too_few_in_sync`, `limit_exceeded`, `overloaded`, or `outcome_unknown` if the epoch ends or too
+   * many copies fall out of sync first.
    */
   async append(payloads: readonly Uint8Array[]): Promise<number> {
     this.#assertOpen();
@@ -183,20 +206,12 @@ export class LedShard {
       );
     }
     if (this.isIdle) this.#progressAtMs = this.#clock.now();
-    this.#appending++;
-    let end: number;
-    try {
-      const records = payloads.map((payload) => ({ epoch: this.recordEpoch, payload }));
-      end = await this.log.append(records, () => this.#assertOpen());
-    } finally {
-      this.#appending--;
-    }
-    const done = new Promise<void>((resolve, reject) => this.#waiters.push({ end, resolve, reject }));
-    if (this.#closed) this.close();
-    this.#take({ type: 'appended', end, nowMs: this.#clock.now() });
-    this.#followers.sendToAll(this.#state);
-    await done;
-    return end - payloads.length;
+    return this.#appends.add(payloads.map((payload) => ({ epoch: this.recordEpoch, payload })));
+  }
+
+  /** Reads for a consumer. Copies in sync are served from memory, so this may be the only read that shows a hanging disk. */
+  read(from: number, limit: number): Promise<readonly StoredRecord[]> {
+    return this.#reads.measure(() => this.log.read(from, limit));
   }
 
   /** A copy asks for all records from its end on. */
@@ -204,36 +219,35 @@ export class LedShard {
     const { broker } = request;
     this.#giveWayIfBehind(broker, request);
     if (this.#refuses(request)) return;
-    const send = this.#followers.byBroker.get(broker)?.send ?? null;
+    const send = this.#followers.get(broker)?.send ?? null;
     if (send !== null) this.detach(broker, send);
     this.#take({ type: 'waits', copy: broker, nowMs: this.#clock.now() });
     this.#comparisons.compare(request, (verdict) => this.#act(request, verdict));
   }
 
   acknowledge(broker: string, incarnation: number, end: number): void {
-    const follower = this.#followers.byBroker.get(broker);
+    const follower = this.#followers.get(broker);
     if (follower === undefined || follower.incarnation !== incarnation || end > this.log.end) return;
-    follower.isSending = false;
     this.#take({ type: 'acked', copy: broker, end, nowMs: this.#clock.now() });
-    if (isWhole(this.#state, broker)) this.#onChange();
-    this.#followers.sendTo(broker, this.#state);
+    if (this.needsOffsetReports && isWhole(this.#state, broker)) this.#onChange();
+    follower.acknowledged(end);
   }
 
   /** The copy's connection is closed. Its records stay on its disk. */
   detach(broker: string, send: SendToCopy): void {
     this.#cancelComparisons((request) => request.send === send);
-    const follower = this.#followers.byBroker.get(broker);
+    const follower = this.#followers.get(broker);
     if (follower?.send !== send) return;
-    follower.send = null;
+    follower.close();
     this.#take({ type: 'detached', copy: broker, nowMs: this.#clock.now() });
   }
 
   /** A broker registered again: the offsets of its older incarnation no longer count. */
   forget(broker: string, olderThan: number): void {
     this.#cancelComparisons((request) => request.broker === broker && request.incarnation < olderThan);
-    const follower = this.#followers.byBroker.get(broker);
+    const follower = this.#followers.get(broker);
     if (follower === undefined || follower.incarnation >= olderThan) return;
-    this.#followers.byBroker.delete(broker);
+    this.#followers.remove((id) => id === broker);
     this.#take({ type: 'forgotten', copy: broker, nowMs: this.#clock.now() });
     this.#onChange();
   }
@@ -287,14 +301,14 @@ export class LedShard {
   /** Tells a copy that may not follow now to ask again. */
   #refuses({ broker, incarnation, send }: FollowRequest): boolean {
     const { shard, replicas } = this.#row;
-    const isOld = (this.#followers.byBroker.get(broker)?.incarnation ?? 0) > incarnation;
+    const isOld = (this.#followers.get(broker)?.incarnation ?? 0) > incarnation;
     if (!this.#closed && !this.#isBehind && !isOld && replicas.includes(broker)) return false;
     send({ type: 'refused', shard, epoch: this.epoch });
     return true;
   }
 
   #act(request: FollowRequest, verdict: Verdict): void {
-    const { broker: copy, incarnation, end, send } = request;
+    const { broker: copy, start, end, send } = request;
     const { shard, epoch } = this.#row;
     const nowMs = this.#clock.now();
     this.#take({ type: 'sent', copy, nowMs });
@@ -303,16 +317,34 @@ export class LedShard {
       const { kind: _kind, ...cut } = verdict;
       send({ type: 'truncate', shard, epoch, ...cut });
     } else if (verdict.kind === 'continues') {
-      this.#followers.byBroker.set(copy, { incarnation, send, isSending: false });
       this.#take({ type: 'attached', copy, end, nowMs });
       this.#onChange();
-      this.#followers.sendTo(copy, this.#state);
+      this.#followers.add(request);
     } else if (requiredCopies(this.#state).includes(copy)) {
       // The cluster could promote it, so it must not start again empty before it has left the set.
       this.#take({ type: 'differs', copy, nowMs });
       this.#onChange();
       send({ type: 'refused', shard, epoch });
-    } else send({ type: 'truncate', shard, epoch, to: 0, differs: true });
+    } else if (verdict.kind !== 'apart') send({ type: 'truncate', shard, epoch, to: 0, differs: true });
+    else if (start === undefined) {
+      this.#onUnfit?.(copy);
+      send({ type: 'refused', shard, epoch });
+    } else {
+      this.#followers.expectAtStart(copy);
+      send({ type: 'truncate', shard, epoch, to: verdict.to, beginAt: this.log.start });
+    }
+  }
+
+  #turn(): Promise<void> | null {
+    const pause = this.#pacer.pauseFor(this.#row.state === 'active' ? this.#followers.takeNeed() : null);
+    if (pause !== null) this.#answerWaiters();
+    return pause;
+  }
+
+  #written(records: readonly StoredRecord[], end: number): void {
+    if (this.#closed) this.close();
+    this.#take({ type: 'appended', end, nowMs: this.#clock.now() });
+    this.#followers.appended(records);
   }
 
   /** Those copies no longer wait for the leader. */
@@ -323,8 +355,9 @@ export class LedShard {
 
   #beginFence(): void {
     const nowMs = this.#clock.now();
+    this.#pacer.resume();
     this.#comparisons.cancel();
-    this.#followers.byBroker.clear();
+    this.#followers.remove();
     for (const copy of this.#state.copies.keys()) this.#take({ type: 'forgotten', copy, nowMs });
     this.#onChange();
   }
@@ -366,7 +399,7 @@ export class LedShard {
   #isDrained(copies: readonly string[]): boolean {
     const { state, move } = this.#row;
     if (state !== 'draining' || move === null || !copies.includes(move.to)) return false;
-    return this.#appending === 0 && copies.every((id) => isWhole(this.#state, id));
+    return !this.#appends.isWriting && copies.every((id) => isWhole(this.#state, id));
   }
 
   #take(event: InSyncEvent): void {
@@ -384,13 +417,13 @@ export class LedShard {
     const { acknowledged } = this.#state;
     if (acknowledged > this.#acknowledged) this.#progressAtMs = this.#clock.now();
     this.#acknowledged = acknowledged;
-    while (this.#waiters[0] !== undefined && this.#waiters[0].end <= acknowledged) {
-      this.#waiters.shift()?.resolve();
-    }
+    this.#appends.acknowledge(acknowledged);
+    this.#pacer.update(acknowledged === this.#state.end, requiredCopies(this.#state));
   }
 
   /** Rejects the appends that wait, with `outcome_unknown`. */
   giveUp(why: string): void {
-    for (const { reject } of this.#waiters.splice(0)) reject(new EvenkeelError('outcome_unknown', why));
+    this.#appends.giveUp(why);
+    this.#pacer.resume();
   }
 }

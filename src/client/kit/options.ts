@@ -38,7 +38,9 @@ export interface BrokerOptions extends ConnectionOptions {
   readonly maxShards?: number;
   /** What the constraints of resources select it by. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** Limit for each copy that is not in sync yet, in records a second; 10,000 by default. */
+  /** How fast it sends the backlogs of all copies that are not in sync; 64 MiB by default. New records do not count. */
+  readonly copyBytesPerSecond?: number | undefined;
+  /** A further limit on the backlog of each such copy, in records a second; none by default. */
   readonly copyRate?: number | undefined;
   /** How long joining may take, ms; 10,000 by default. */
   readonly timeoutMs?: number | undefined;
@@ -67,6 +69,7 @@ const RULES: Rules<BrokerOptions> = {
   maxShards: wholeNumber(0),
   labels: OBJECT,
   copyRate: wholeNumber(1),
+  copyBytesPerSecond: wholeNumber(1_024),
   timeoutMs: DURATION,
   log: withMethods('info', 'warn'),
   random: OBJECT,

@@ -1,11 +1,11 @@
-import type { EvenkeelError } from '../../errors.ts';
+import { EvenkeelError } from '../../errors.ts';
 import { logGiveUp } from '../../platform/give-up.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { Listener, Route } from '../../platform/net/net.ts';
 import { sleep } from '../../platform/waits.ts';
 import { asError } from '../../platform/thrown.ts';
 import type { CloseOptions } from '../session/shutdown.ts';
-import type { ReplicatedBrokerOptions } from './broker-options.ts';
+import type { LocalCopy, ReplicatedBrokerOptions } from './broker-options.ts';
 import { BrokerParts } from './broker-parts.ts';
 import { COPY_PATH, COPY_SUBPROTOCOL, MAX_COPY_FRAME_BYTES } from './copy/protocol.ts';
 import { CopySource } from './copy/source.ts';
@@ -179,6 +179,29 @@ export class ReplicatedBroker {
     return read(this.#served, this.#served.idOf(name), { from, limit });
   }
 
+  copies(): LocalCopy[] {
+    return (this.#running?.store.records.all ?? []).flatMap(({ shard: shardId, start, end }) => {
+      const row = this.#parts?.client.view.assignments.get(shardId);
+      return row === undefined ? [] : { shard: row.name ?? shardId, shardId, start, end };
+    });
+  }
+
+  /** Gives up old records of its copy of the shard with this name. Returns where the copy now begins; `null` if it has none. */
+  trim(name: string, before: number): Promise<number | null> {
+    return this.trimById(this.#parts?.client.view.named(name)?.shard ?? '', before);
+  }
+
+  async trimById(shard: string, before: number): Promise<number | null> {
+    if (!Number.isSafeInteger(before))
+      throw new EvenkeelError('invalid_argument', 'trim: the offset must be a whole number');
+    const log = this.#running?.store.records.get(shard);
+    if (log === undefined) return null;
+    if (!log.canTrim)
+      throw new EvenkeelError('invalid_argument', "trim: the storage's log has no method trim");
+    await this.#parts?.keeper.trim(log, before);
+    return log.start;
+  }
+
   /** Whether it may acknowledge records of the shard that it has taken: it serves the shard, or drains it. */
   mayAcknowledge(shard: string): boolean {
     const led = this.#parts?.keeper.led.get(shard);
@@ -204,6 +227,7 @@ export class ReplicatedBroker {
   #copies(): Route {
     const host = {
       clusterId: this.#options.clusterId,
+      clock: this.#options.clock,
       led: (shard: string) => this.#parts?.keeper.led.get(shard),
       incarnationOf: (id: string) => this.#parts?.client.view.countsFrom(id) ?? 0,
       ended: (source: CopySource) => this.#sources.delete(source),

@@ -5,11 +5,13 @@ import type { BrokerView, ViewUpdate } from '../session/broker-view.ts';
 import type { Net } from '../../platform/net/net.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { OpenedShard } from './broker-options.ts';
+import { CopyBudget } from './copy/budget.ts';
 import { COPY_ADDRESS } from './copy/protocol.ts';
 import { CopySink, type Cut } from './copy/sink.ts';
 import type { Discards } from './discards.ts';
 import { LedShard } from './led-shard.ts';
 import type { Catalog } from './storage/catalog.ts';
+import { LAST_RECORDS } from './storage/digest.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import type { ShardLogs } from './storage/shard-logs.ts';
 
@@ -23,6 +25,9 @@ export interface ShardKeeperOptions {
   readonly catalog: Pick<Catalog, 'noteAcknowledged' | 'acknowledgedEnd'>;
   readonly view: BrokerView;
   readonly copyRate: number;
+  readonly copyBytesPerSecond?: number | undefined;
+  /** Called when a broker cannot copy a trimmed log. */
+  readonly onUnfit?: (broker: string) => void;
   /** This broker's incarnation; `null` while the view is older than its registration and must not be acted on. */
   readonly incarnation: () => number | null;
   /** Called when a shard may have something to report. */
@@ -41,6 +46,7 @@ export class ShardKeeper {
   /** Times the reads that the followers of those shards wait for. */
   readonly reads: SyncTimes;
   readonly #options: ShardKeeperOptions;
+  readonly #budget: CopyBudget;
   /** By the id of the leading broker. */
   readonly #sinks = new Map<string, CopySink>();
   /** By shard: the sink that keeps this broker's copy. */
@@ -56,6 +62,7 @@ export class ShardKeeper {
   constructor(options: ShardKeeperOptions) {
     this.#options = options;
     this.reads = new SyncTimes(options.clock);
+    this.#budget = new CopyBudget(options.clock, options.copyBytesPerSecond);
   }
 
   update(update: ViewUpdate): void {
@@ -85,6 +92,16 @@ export class ShardKeeper {
     this.#followed.clear();
     this.#ledBefore.clear();
     this.#missed = true;
+  }
+
+  /** Gives up the records below an offset, as far as every copy in sync can still compare its log with this one. */
+  trim(log: ShardLog, before: number): Promise<void> {
+    return log.trim(() => {
+      const neededFrom = this.led.get(log.shard)?.neededFrom ?? this.#options.catalog.acknowledgedEnd(log);
+      // A copy that neither leads nor follows may be about to be kept aside, with records that its shard lacks.
+      const isInUse = this.led.has(log.shard) || this.#followed.has(log.shard);
+      return isInUse && !log.wasKept ? Math.min(before, neededFrom - LAST_RECORDS) : 0;
+    });
   }
 
   close(): void {
@@ -169,6 +186,8 @@ export class ShardKeeper {
         clock,
         reads: this.reads,
         copyRate,
+        budget: this.#budget,
+        onUnfit: this.#options.onUnfit,
         onChange: () => onChange(shard),
         onFailure,
       });
@@ -183,17 +202,23 @@ export class ShardKeeper {
 
   /**
    * The leader lacks the records of this copy from `to` on. As a rule nobody has acknowledged those. Otherwise, and if
-   * the logs are of two histories, the whole copy is kept aside, and this broker copies the shard again.
+   * the logs are of two histories, the whole copy is kept aside, and this broker copies the shard again. So it does if
+   * trims have left the logs nothing in common.
    */
-  async #cut(log: ShardLog, { to: end, differs }: Cut, isFollowed: () => boolean): Promise<void> {
+  async #cut(log: ShardLog, { to: end, differs, beginAt }: Cut, isFollowed: () => boolean): Promise<void> {
     const { discards, catalog } = this.#options;
+    if (log.isEmpty && beginAt !== undefined && beginAt > log.start)
+      return log.trim(() => (log.isEmpty && isFollowed() ? beginAt : 0));
     const endBefore = log.end;
     const keep =
-      differs === true || end < catalog.acknowledgedEnd(log) || (await discards.mustKeep(log, { cut: true }));
+      differs === true ||
+      end < log.start ||
+      end < catalog.acknowledgedEnd(log) ||
+      (await discards.mustKeep(log, { cut: true }));
     if (this.#closed || !isFollowed() || log.end !== endBefore) return;
-    if (!keep) return log.truncate(end);
+    if (!keep && beginAt === undefined) return log.truncate(end);
     this.#unfollow(log.shard);
-    await discards.drop(log.shard, true);
+    await discards.drop(log.shard, keep);
     this.#carryOut(log.shard);
   }
 

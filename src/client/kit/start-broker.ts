@@ -7,7 +7,7 @@ import { connectingOf } from '../connecting/connection-options.ts';
 import { checkOptions, FLAG, wholeNumber } from '../connecting/option-checks.ts';
 import type { Appended, ReadResult } from './data-api.ts';
 import { checkBrokerOptions, type BrokerOptions } from './options.ts';
-import { DEFAULT_COPY_RATE, type BrokerLog } from './broker-options.ts';
+import type { BrokerLog, LocalCopy } from './broker-options.ts';
 import { ReplicatedBroker } from './replicated-broker.ts';
 
 const DEFAULT_JOIN_MS = 10_000;
@@ -29,14 +29,15 @@ export interface Broker {
   /**
    * Appends 1 to 1,000 records of at most 1 MiB each. It resolves once every copy in sync has synced them.
    *
-   * @throws {EvenkeelError} `unavailable` (ask the leader) or `too_few_in_sync` if nothing was stored; `outcome_unknown` if
-   *   the records may or may not survive; `invalid_argument`; `limit_exceeded`.
+   * @throws {EvenkeelError} `unavailable` (ask the leader), `overloaded` or `too_few_in_sync` if nothing was stored;
+   *   `outcome_unknown` if the records may or may not survive; `invalid_argument`; `limit_exceeded`.
    */
   append(shard: string, payloads: readonly Uint8Array[]): Promise<Appended>;
   /**
-   * Returns acknowledged records from an offset on, at most 1,000.
+   * Returns acknowledged records from an offset on, at most 1,000. By default it begins with the oldest.
    *
-   * @throws {EvenkeelError} `unavailable` (ask the leader), `too_few_in_sync` or `invalid_argument`.
+   * @throws {EvenkeelError} `unavailable` (ask the leader), `too_few_in_sync` or `invalid_argument`; `not_found` with
+   *   `data.start` if the offset is trimmed.
    */
   read(shard: string, from?: number, limit?: number): Promise<ReadResult>;
   /**
@@ -53,6 +54,20 @@ export interface Broker {
   leave(options?: { readonly drain?: boolean | undefined }): Promise<void>;
 }
 
+/** A `Broker` whose old records you can give up. */
+export interface TrimmableBroker extends Broker {
+  /** Returns its copies, whether it leads or follows them. */
+  copies(): LocalCopy[];
+  /**
+   * Gives up the records of this broker's copy below an offset. Call it on every broker. The copy keeps the last 16 acknowledged
+   * records and all later ones, and those that a copy needs while it catches up.
+   *
+   * @returns the offset at which the copy now begins; `null` if the broker has none, as just after a move.
+   * @throws {EvenkeelError} `invalid_argument`, also if the storage's log has no `trim`.
+   */
+  trim(shard: string, before: number): Promise<number | null>;
+}
+
 /**
  * Runs a replicated broker on a storage of yours. The kit keeps the in-sync set, copies records, acknowledges them, and
  * follows fences and drains. It resolves once the broker has a lease; shards arrive afterwards.
@@ -63,7 +78,7 @@ export interface Broker {
  * const broker = await startBroker({ id: 'b1', clusterId: 'dev', storage });
  * const { offset } = await broker.append('stream:orders/0', [Buffer.from('hello')]);
  */
-export async function startBroker(options: BrokerOptions): Promise<Broker> {
+export async function startBroker(options: BrokerOptions): Promise<TrimmableBroker> {
   checkBrokerOptions(options);
   const { id, timeoutMs = DEFAULT_JOIN_MS, log = warningsOf(id) } = options;
   const { net: controlNet, ...connecting } = connectingOf(options);
@@ -77,7 +92,7 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
     net: options.net ?? lazyNet(),
     random: options.random ?? createSystemRandom(),
     listen: options.listen ?? '127.0.0.1:0',
-    copyRate: options.copyRate ?? DEFAULT_COPY_RATE,
+    copyRate: options.copyRate ?? Infinity,
     dataApi: options.dataApi ?? false,
     log,
     onLease: () => joined.set(null),
@@ -113,6 +128,8 @@ export async function startBroker(options: BrokerOptions): Promise<Broker> {
     whyNotReady: () => broker.whyNotReady(),
     append: (shard, payloads) => broker.append(shard, payloads),
     read: (shard, from, limit) => broker.read(shard, from, limit),
+    copies: () => broker.copies(),
+    trim: (shard, before) => broker.trim(shard, before),
     async close(how = {}) {
       checkOptions('close', how, { timeoutMs: wholeNumber(0, MAX_STOPPING_MS) });
       await (closing ??= broker.close(how));

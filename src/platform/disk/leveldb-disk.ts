@@ -15,6 +15,8 @@ type Store = Level<Uint8Array, Uint8Array>;
  * they are read.
  */
 const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
+/** What one trip to LevelDB's thread may bring. With the default of 16 KiB, a range takes many trips. */
+const READ_AHEAD_BYTES = 1024 * 1024;
 
 /**
  * The stores this process has open. LevelDB's own lock is a POSIX record lock: a second open in the same
@@ -103,7 +105,7 @@ class LevelStore implements KeyValueStore {
     limit: number;
   }): Promise<[Uint8Array, Uint8Array][]> {
     try {
-      const rows = await this.#db.iterator(options).all();
+      const rows = await this.#db.iterator({ ...options, highWaterMarkBytes: READ_AHEAD_BYTES }).all();
       return rows.map(([key, value]) => [plain(key), plain(value)]);
     } catch (error) {
       throw storeError(error, this.#path);

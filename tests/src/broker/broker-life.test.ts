@@ -110,7 +110,7 @@ describe('a broker that stops', () => {
     await start(WITH_COPY);
     await ask('append');
     disk.store.reading.failure = new Error('cannot read');
-    follow();
+    follow({ end: 1, lastEpoch: 5, digest: 'of that record' });
     await clock.settle();
     expect([stops, broker.hasLease]).toEqual([[disk.store.reading.failure], false]);
   });

@@ -24,7 +24,7 @@ async function oneShard(brokers = 3, policy = {}) {
 
 type Scene = Awaited<ReturnType<typeof oneShard>>;
 
-/** The leader has written a record, and its disk hangs before it has read the record for the followers. */
+/** The leader has written a record, and then its disk hangs. */
 async function hangAfterWrite({ w, leader, faults }: Scene): Promise<void> {
   const end = () => w.of(leader).broker.offsets(SHARD)!.end;
   const before = end();
@@ -50,6 +50,7 @@ describe('a leader whose disk hangs', () => {
     w.startLoad(500);
     await w.run(1_000);
     await hang(scene);
+    void w.request('read', SHARD, {});
     await w.until('it is evicted', () => w.row(leader).evicted === 'unresponsive' || blamed.size > 0);
     expect([...blamed]).toEqual([]);
     await w.verify();
@@ -83,8 +84,9 @@ describe('a leader whose disk hangs', () => {
 
   it('keeps its followers in sync through hand-overs that fail, if the policy evicts nobody', async () => {
     const { w, row, blamed, append, faults } = await oneShard(3, { evictUnresponsive: false });
+    await w.settled(append());
     faults.readMaxMs = FOR_GOOD_MS;
-    void append();
+    void w.request('read', SHARD, {});
     await w.until('three hand-overs have failed', () => row().failedMoves >= 3 || blamed.size > 0, 300_000);
     expect([...blamed]).toEqual([]);
   });

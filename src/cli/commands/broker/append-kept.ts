@@ -54,11 +54,21 @@ export function addAppendKept(noun: CliCommand, environment: CliEnvironment): vo
           'invalid_argument',
           `--from is ${from}, but the copy ends at offset ${copy.end}`,
         );
+      const { start = 0 } = copy;
+      if (from !== undefined && from < start)
+        throw new EvenkeelError(
+          'invalid_argument',
+          `--from is ${from}, but the copy begins at offset ${start}`,
+        );
       const shard = options.to ?? shardWithId(resources, copy.shard);
-      const log: KeptLog = { end: copy.end, read: (offset, limit) => store.readDropped(copy, offset, limit) };
+      const log: KeptLog = {
+        start,
+        end: copy.end,
+        read: (offset, limit) => store.readDropped(copy, offset, limit),
+      };
       const work = (await isServed(session, shard))
         ? await append(log, shard)
-        : await inMemory(store, copy, from ?? 0);
+        : await inMemory(store, copy, from ?? start);
       return { shard, work };
     });
     // The directory is free again, so its own broker can start and serve the shard.
@@ -83,7 +93,7 @@ function shardWithId(items: readonly Resource[], id: string): string {
 
 async function isServed(session: Session, shard: string): Promise<boolean> {
   try {
-    await readPage(session, shard, 0, 0);
+    await readPage(session, shard, undefined, 0);
     return true;
   } catch (error) {
     if (error instanceof EvenkeelError && error.retriable) return false;
@@ -112,6 +122,7 @@ async function inMemory(store: RecordStore, copy: DroppedLog, from: number): Pro
     );
   }
   return {
+    start: from,
     end: copy.end,
     read: async (offset, limit) => records.slice(offset - from, offset - from + limit),
   };

@@ -20,11 +20,18 @@ export interface TextRecord {
 /** Some records of a shard, and the offset after its last one. */
 export interface Page extends Answer {
   readonly records: readonly TextRecord[];
+  /** The offset of its oldest record, if earlier ones are trimmed. */
+  readonly start?: number;
   readonly end: number;
 }
 
 /** Reads as many records as one answer has. */
-export async function readPage(session: Session, shard: string, from: number, limit?: number): Promise<Page> {
+export async function readPage(
+  session: Session,
+  shard: string,
+  from?: number,
+  limit?: number,
+): Promise<Page> {
   return (await askLeader(session, shard, { type: 'read', from, limit })) as Page;
 }
 

@@ -40,11 +40,12 @@ export function addBrokerData(noun: CliCommand, environment: CliEnvironment): vo
       .command('read <shard>')
       .description('read acknowledged records from the broker that leads the shard')
       .example('broker read orders/3 --from 10 --limit 5')
-      .option('--from <offset>', 'offset of the first record (0)', parseCount)
+      .option('--from <offset>', 'offset of the first record (the oldest)', parseCount)
       .option('--limit <n>', 'the most records to read (1000)', parseCount),
     environment,
-    async (session, { from = 0, limit }: { from?: number; limit?: number }, [shard = '']) => {
-      const answer = await readPage(session, shard, from, limit);
+    async (session, { from: asked, limit }: { from?: number; limit?: number }, [shard = '']) => {
+      const answer = await readPage(session, shard, asked, limit);
+      const from = asked ?? answer.start ?? 0;
       const records = [...answer.records];
       for (const most = Math.min(limit ?? 0, answer.end - from); records.length < most;) {
         const more = (await readPage(session, shard, from + records.length, most - records.length)).records;

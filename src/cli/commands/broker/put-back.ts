@@ -8,6 +8,7 @@ const BATCH = { records: 1_000, bytes: 1024 * 1024 - 1024 };
 const PAGE_RECORDS = 100;
 
 export interface KeptLog {
+  readonly start?: number;
   readonly end: number;
   read(
     from: number,
@@ -16,8 +17,8 @@ export interface KeptLog {
 }
 
 export interface LiveShard {
-  /** Returns some records from an offset on, and none at the end. */
-  read(from: number): Promise<{ readonly records: readonly TextRecord[] }>;
+  /** Returns some records from an offset on, by default from its start, and none at the end. */
+  read(from?: number): Promise<{ readonly start?: number; readonly records: readonly TextRecord[] }>;
   append(records: readonly string[]): Promise<unknown>;
 }
 
@@ -38,7 +39,9 @@ export interface Outcome {
 export async function putBack(log: KeptLog, start: number | undefined, shard: LiveShard): Promise<Outcome> {
   const from = start ?? (await firstDifference(log, shard));
   for await (const record of keptRecords(log, from)) textOf(record);
-  const later = start === undefined ? liveRecords(shard, from) : null;
+  // A trimmed copy can begin beyond the end of the shard, so an earlier run may have put its records at lower offsets.
+  const later =
+    start === undefined ? liveRecords(shard, from > 0 && from === log.start ? undefined : from) : null;
   let found = 0;
   let appended = 0;
   for await (const batch of batchesOf(log, from)) {
@@ -71,18 +74,30 @@ async function* keptRecords(log: KeptLog, from: number): AsyncGenerator<KeptReco
       yield { offset: offset++, epoch, bytes: Buffer.from(payload) };
 }
 
-async function* liveRecords(shard: LiveShard, from: number): AsyncGenerator<TextRecord, void> {
+async function* liveRecords(shard: LiveShard, from?: number): AsyncGenerator<TextRecord, void> {
   for (let offset = from; ;) {
     const { records } = await shard.read(offset);
     if (records.length === 0) return;
-    offset += records.length;
+    offset = records.at(-1)!.offset + 1;
     yield* records;
   }
 }
 
 async function firstDifference(log: KeptLog, shard: LiveShard): Promise<number> {
-  const live = liveRecords(shard, 0);
-  for await (const { offset, epoch, bytes } of keptRecords(log, 0)) {
+  const first = log.start ?? 0;
+  const { start = 0 } = await shard.read();
+  const from = Math.max(first, start);
+  const found = await differenceFrom(log, shard, from);
+  if (from === first || found > from) return found;
+  throw new EvenkeelError(
+    'refused',
+    `the shard is trimmed below offset ${start}, so it does not show where the copy differs: read the copy with \`evenkeel broker kept\`, and give --from`,
+  );
+}
+
+async function differenceFrom(log: KeptLog, shard: LiveShard, from: number): Promise<number> {
+  const live = liveRecords(shard, from);
+  for await (const { offset, epoch, bytes } of keptRecords(log, from)) {
     const { value: other } = await live.next();
     if (other?.epoch !== epoch || other.value !== bytes.toString()) return offset;
   }

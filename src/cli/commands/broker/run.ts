@@ -3,7 +3,13 @@ import type { BrokerSettings } from '../../../../placement/model/index.ts';
 import { ERRORS, EvenkeelError } from '../../../errors.ts';
 import { LOG_LEVELS, type LogLevel } from '../../../platform/logging/levels.ts';
 import { isDialable, parseAddress } from '../../../platform/net/address.ts';
-import { collectLabels, parseCount, parseDuration, parsePositive } from '../../framework/arguments.ts';
+import {
+  collectLabels,
+  parseCount,
+  parseDuration,
+  parsePositive,
+  parseSize,
+} from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { CliExit } from '../../framework/run.ts';
 import { addConnectionOptions, connectionOf } from '../../framework/connection.ts';
@@ -11,7 +17,6 @@ import type { CliCommand } from '../../framework/command.ts';
 import { probesOf } from './probes.ts';
 import { MAX_STOPPING_MS } from '../../../../placement/model/broker/shutdown.ts';
 
-const DEFAULT_COPY_RATE = 10_000;
 /** The exit code after a failed disk, a damaged store or an internal error. */
 const EXIT_STOPPED_ITSELF = 70;
 
@@ -23,7 +28,9 @@ interface RunOptions extends Partial<BrokerSettings> {
   readonly advertise?: string;
   readonly probeListen?: string;
   readonly label?: Record<string, string>;
-  readonly copyRate: number;
+  readonly copyRate?: number;
+  readonly copyBandwidth?: number;
+  readonly maxShardSize?: number;
   readonly seedRecords: number;
   readonly keepDropped?: number;
   readonly deleteKept?: boolean;
@@ -56,10 +63,19 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
     .option('--weight <n>', 'its share of leaders and copies, relative to other brokers (1)', parseCount)
     .option('--label <key=value>', 'label of the broker; repeatable', collectLabels(false))
     .option(
+      '--copy-bandwidth <size>',
+      'bytes a second for the backlogs of all copies that are not in sync (64MiB)',
+      parseSize,
+    )
+    .option(
       '--copy-rate <n>',
-      'records a second to each copy that is not in sync',
+      'records of backlog a second to each copy that is not in sync (no limit)',
       parsePositive,
-      DEFAULT_COPY_RATE,
+    )
+    .option(
+      '--max-shard-size <size>',
+      "delete a shard's oldest records beyond this size (keep all)",
+      parseSize,
     )
     .option('--seed-records <n>', 'records to append to a shard that opens empty', parseCount, 0)
     .option(
@@ -99,7 +115,16 @@ function parseShutdownTimeout(text: string): number {
 async function runBroker(command: CliCommand, environment: CliEnvironment): Promise<void> {
   const options = command.opts<RunOptions>();
   const connection = await connectionOf(command, environment);
-  const { id, clusterId, dataDir, listen, advertise, probeListen, copyRate, seedRecords } = options;
+  const {
+    id,
+    clusterId,
+    dataDir,
+    listen,
+    advertise,
+    probeListen,
+    copyRate = Infinity,
+    seedRecords,
+  } = options;
   const { ReferenceBroker } = await import('../../../broker/index.ts');
   const { createLevelDisk } = await import('../../../platform/disk/leveldb-disk.ts');
   const { createLogger } = await import('../../../platform/logging/logger.ts');
@@ -130,6 +155,8 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     ...settingsOf({ ...options, zone: options.zone || null }),
     ...(options.label !== undefined && { labels: options.label }),
     copyRate,
+    copyBytesPerSecond: options.copyBandwidth,
+    maxShardBytes: options.maxShardSize,
     seedRecords,
     keepDroppedMs: options.keepDropped,
     deleteKept: options.deleteKept,

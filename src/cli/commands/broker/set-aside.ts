@@ -27,7 +27,7 @@ interface ReadOptions {
 const COLUMNS: readonly Column<DroppedLog>[] = [
   { name: 'COPY', cell: ({ id }) => id },
   { name: 'SHARD', cell: ({ shard }) => shard },
-  { name: 'RECORDS', cell: ({ end }) => end },
+  { name: 'RECORDS', cell: ({ start = 0, end }) => end - start },
   { name: 'LAST EPOCH', cell: ({ lastEpoch }) => lastEpoch },
   {
     name: 'STATE',
@@ -49,7 +49,7 @@ function addKept(noun: CliCommand, environment: CliEnvironment): void {
     .description("list the copies that a stopped reference broker has set aside, or read a shard's copy")
     .example('broker kept /var/lib/b1', 'broker kept /var/lib/b1 orders/3 --from 10')
     .option('--copy <n>', 'the number of the copy, if the shard has several', parseCount)
-    .option('--from <offset>', 'offset of the first record (0)', parseCount)
+    .option('--from <offset>', 'offset of the first record (the oldest)', parseCount)
     .option('--limit <n>', 'the most records to read (all, up to 64 MiB)', parseCount)
     .addOption(outputOption());
   command.action(async (path: string, shard: string | undefined, options: ReadOptions) => {
@@ -125,9 +125,10 @@ async function readView(
   environment: CliEnvironment,
   store: RecordStore,
   shard: string | undefined,
-  { from = 0, limit = Infinity, copy: id, output }: ReadOptions,
+  { from: asked = 0, limit = Infinity, copy: id, output }: ReadOptions,
 ): Promise<View> {
   const copy = chosenCopy(store, shard, id);
+  const from = Math.max(asked, copy.start ?? 0);
   const end = Math.min(copy.end, from + limit);
   const records: (TextRecord & { base64?: string })[] = [];
   for (let bytes = 0; from + records.length < end && bytes < MAX_READ_BYTES;) {
@@ -181,6 +182,6 @@ function copiesOf(
 }
 
 function sizeText(copies: readonly DroppedLog[]): string {
-  const records = copies.reduce((sum, { end }) => sum + end, 0);
+  const records = copies.reduce((sum, { start = 0, end }) => sum + end - start, 0);
   return `${counted(copies.length, 'copy', 'copies')} with ${counted(records, 'record')}`;
 }

@@ -1,15 +1,16 @@
 import type { SyncTimes } from '../../../platform/disk/sync-times.ts';
+import { differ, tailStart, type Digests } from '../storage/digest.ts';
 import type { ShardLog } from '../storage/shard-log.ts';
-import type { SendToCopy } from './followers.ts';
+import type { SendToCopy } from './protocol.ts';
 
 /** A copy's request for the records from its end on. */
-export interface FollowRequest {
+export interface FollowRequest extends Digests {
   readonly broker: string;
   readonly incarnation: number;
   readonly end: number;
   readonly lastEpoch: number;
-  /** Of its log below `end`. Absent if the log is empty, or its broker is older than release 0.4.0. */
-  readonly digest?: string | undefined;
+  /** Absent if its storage or its release cannot trim. */
+  readonly start?: number | undefined;
   readonly send: SendToCopy;
 }
 
@@ -17,10 +18,12 @@ export interface FollowRequest {
  * - `continues`: the leader's log begins with the copy's
  * - `parts`: by their epochs, the logs have at most the records below `to` in common. The copy can check that by the digest
  * - `differs`: the logs have other records at the same epoch and offset, so they are of two histories
+ * - `apart`: they have at most the records below `to` in common, and one of the logs has trimmed those
  */
 export type Verdict =
   | { readonly kind: 'continues' | 'differs' }
-  | { readonly kind: 'parts'; readonly to: number; readonly lastEpoch?: number; readonly digest?: string };
+  | { readonly kind: 'apart'; readonly to: number }
+  | ({ readonly kind: 'parts'; readonly to: number; readonly lastEpoch?: number } & Digests);
 
 /** Compares the logs of copies with their leader's. Only the last request of each broker gets a verdict. */
 export class Comparisons {
@@ -38,20 +41,21 @@ export class Comparisons {
 
   /** Calls back at once if nothing has to be read. */
   compare(request: FollowRequest, onVerdict: (verdict: Verdict) => void): void {
-    const { broker, end, digest } = request;
+    const { broker, start = 0, end, digest, tail } = request;
     const to = this.#commonEnd(request);
     this.#open.delete(broker);
-    if (digest === undefined || to === 0)
+    if (this.#isApart(start, to)) return onVerdict({ kind: 'apart', to });
+    if ((digest ?? tail) === undefined || to === start)
       return onVerdict(to === end ? { kind: 'continues' } : { kind: 'parts', to });
     this.#open.set(broker, request);
     this.#reads
-      .measure(() => this.#log.digestBefore(to))
+      .measure(() => this.#log.digestsBefore(to, start))
       .then((own) => {
         if (this.#open.get(broker) !== request) return;
         this.#open.delete(broker);
-        if (own === null) return;
-        if (to < end) onVerdict({ kind: 'parts', to, lastEpoch: this.#log.epochBefore(to), digest: own });
-        else onVerdict({ kind: own === digest ? 'continues' : 'differs' });
+        if (own === null) this.compare(request, onVerdict);
+        else if (to < end) onVerdict({ kind: 'parts', to, lastEpoch: this.#log.epochBefore(to), ...own });
+        else onVerdict({ kind: differ(own, request) ? 'differs' : 'continues' });
       })
       .catch(this.#onFailure);
   }
@@ -63,10 +67,16 @@ export class Comparisons {
     return brokers;
   }
 
+  /** Without a record in common, a copy can go on only if both logs begin at the same offset. */
+  #isApart(start: number, to: number): boolean {
+    const own = this.#log.start;
+    return to > start ? tailStart(start, to) < own : start !== own;
+  }
+
   /** Returns how far a copy's log matches the leader's, judged by the epoch of its last record; `end` if all of it does. */
-  #commonEnd({ end, lastEpoch }: FollowRequest): number {
+  #commonEnd({ start = 0, end, lastEpoch }: FollowRequest): number {
     const log = this.#log;
-    if (end === 0) return 0;
+    if (end <= Math.max(start, log.start)) return end;
     if (end <= log.end && log.epochBefore(end) === lastEpoch) return end;
     return Math.min(end - 1, log.endOfEpoch(lastEpoch));
   }

@@ -1,89 +1,72 @@
-import type { Clock } from '../../../platform/clock.ts';
-import type { SyncTimes } from '../../../platform/disk/sync-times.ts';
-import type { WatchedAssignment } from '../../../protocol/index.ts';
-import { requiredCopies, type InSyncEvent, type InSyncState } from '../in-sync.ts';
-import type { ShardLog } from '../storage/shard-log.ts';
+import { bytesOf } from '../storage/sizes.ts';
 import type { StoredRecord } from '../storage/storage.ts';
-import { RECORD_BYTES_PER_MESSAGE, RECORDS_PER_MESSAGE, type LeadMessage } from './protocol.ts';
+import type { FollowRequest } from './comparisons.ts';
+import { Follower, type Leader } from './follower.ts';
+import type { Need } from './pacer.ts';
 
-/** How many messages a second a copy with a rate limit is sent. */
-const PARTS_PER_SECOND = 10;
+/** A copy that was told to begin at the log's start finds that start unchanged for this long, ms. */
+const BEGINNING_MS = 5_000;
 
-export type SendToCopy = (message: LeadMessage) => void;
-
-interface Follower {
-  readonly incarnation: number;
-  send: SendToCopy | null;
-  /** A message has been sent and not acknowledged yet. */
-  isSending: boolean;
-}
-
-interface Leader {
-  currentRow(): WatchedAssignment;
-  acknowledged(): number;
-  take(event: InSyncEvent): void;
-}
-
-export interface FollowersOptions {
-  readonly log: ShardLog;
-  readonly clock: Clock;
-  /** Times the reads that followers wait for. */
-  readonly reads: SyncTimes;
-  /** Limit for each copy that is not in sync, in records a second. */
-  readonly copyRate: number;
-  /** Called if the log cannot be read: this broker must stop. */
-  readonly onFailure: (error: unknown) => void;
-}
-
-/** Sends a leader's records to the other copies, one message at a time. `InSyncState` knows which records each has. */
+/** The copies that follow one leadership, by broker. */
 export class Followers {
-  readonly byBroker = new Map<string, Follower>();
-  readonly #options: FollowersOptions;
+  readonly #byBroker = new Map<string, Follower>();
   readonly #leader: Leader;
+  /** By broker: until when its copy is expected at the log's start. */
+  readonly #beginning = new Map<string, number>();
 
-  constructor(options: FollowersOptions, leader: Leader) {
-    this.#options = options;
+  constructor(leader: Leader) {
     this.#leader = leader;
   }
 
-  sendToAll(state: InSyncState): void {
-    for (const broker of this.byBroker.keys()) this.sendTo(broker, state);
+  get(broker: string): Follower | undefined {
+    return this.#byBroker.get(broker);
   }
 
-  /** Sends the next message of records. A copy that is not required gets them at the set rate. */
-  sendTo(broker: string, state: InSyncState): void {
-    const { log, clock, reads, copyRate, onFailure } = this.#options;
-    const follower = this.byBroker.get(broker);
-    const from = state.copies.get(broker)?.end ?? null;
-    if (follower === undefined || from === null) return;
-    const { send } = follower;
-    if (follower.isSending || send === null || from >= log.end) return;
-    follower.isSending = true;
-    const isLimited = !requiredCopies(state).includes(broker);
-    const part = isLimited ? Math.ceil(copyRate / PARTS_PER_SECOND) : RECORDS_PER_MESSAGE;
-    const count = Math.min(RECORDS_PER_MESSAGE, part);
-    const delayMs = isLimited ? (Math.min(count, log.end - from) / copyRate) * 1_000 : 0;
-    const isGone = (): boolean => this.byBroker.get(broker) !== follower || follower.send === null;
-    const readAndSend = (): void => {
-      if (isGone()) return;
-      this.#leader.take({ type: 'waits', copy: broker, nowMs: clock.now() });
-      const reading = reads.measure(() => log.read(from, count));
-      reading.then((stored) => {
-        if (isGone()) return;
-        const { shard, epoch } = this.#leader.currentRow();
-        const records = fitting(stored).map((record) => [record.epoch, record.payload] as const);
-        this.#leader.take({ type: 'sent', copy: broker, nowMs: clock.now() });
-        send({ type: 'records', shard, epoch, from, records, acknowledged: this.#leader.acknowledged() });
-      }, onFailure);
-    };
-    if (delayMs > 0) clock.setTimeout(readAndSend, delayMs);
-    else readAndSend();
+  add(request: FollowRequest): void {
+    const follower = new Follower(request, this.#leader);
+    this.remove((broker) => broker === request.broker);
+    this.#beginning.delete(request.broker);
+    this.#byBroker.set(request.broker, follower);
+    follower.sendNext();
   }
-}
 
-/** Returns as many of the first records as fit into one message. */
-function fitting(records: readonly StoredRecord[]): readonly StoredRecord[] {
-  let bytes = 0;
-  const over = records.findIndex(({ payload }) => (bytes += payload.length) > RECORD_BYTES_PER_MESSAGE);
-  return over === -1 ? records : records.slice(0, Math.max(1, over));
+  remove(fits: (broker: string) => boolean = () => true): void {
+    for (const [broker, follower] of this.#byBroker) {
+      if (!fits(broker)) continue;
+      this.#byBroker.delete(broker);
+      follower.close();
+    }
+  }
+
+  /** A copy that keeps failing to begin holds trims up only half of the time. */
+  expectAtStart(broker: string): void {
+    const nowMs = this.#leader.clock.now();
+    if (nowMs > (this.#beginning.get(broker) ?? -Infinity) + BEGINNING_MS)
+      this.#beginning.set(broker, nowMs + BEGINNING_MS);
+  }
+
+  /** The offset from which copies that catch up still need the records. */
+  get needFrom(): number {
+    const { clock, log } = this.#leader;
+    if ([...this.#beginning.values()].some((untilMs) => clock.now() < untilMs)) return log.start;
+    return Math.min(...Array.from(this.#byBroker.values(), ({ needsFrom }) => needsFrom));
+  }
+
+  takeNeed(): Need | null {
+    let most: Need | null = null;
+    for (const follower of this.#byBroker.values()) {
+      most = follower.takeNeed() ?? most;
+      if (most?.kind === 'lastGap') break;
+    }
+    return most;
+  }
+
+  appended(records: readonly StoredRecord[]): void {
+    const amount = { records: records.length, bytes: bytesOf(records) };
+    for (const follower of this.#byBroker.values()) follower.appended(amount);
+  }
+
+  sendToAll(): void {
+    for (const follower of this.#byBroker.values()) follower.sendNext();
+  }
 }

@@ -1,3 +1,5 @@
+import type { Digests } from '../storage/digest.ts';
+
 /**
  * How followers copy from leaders, at `/copy` of the address named `copy`: MessagePack in binary frames. The follower
  * dials.
@@ -8,8 +10,8 @@ export const COPY_SUBPROTOCOL = 'evenkeel.copy.v1+msgpack';
 export const COPY_ADDRESS = 'copy';
 export const MAX_COPY_FRAME_BYTES = 8 * 1024 * 1024;
 /** The most records in one message. */
-export const RECORDS_PER_MESSAGE = 256;
-/** The most bytes of records in one message. The rest of the frame is for their epochs and lengths. */
+export const RECORDS_PER_MESSAGE = 2_000;
+/** The most bytes of records in one message. The rest of the frame is for its other fields. */
 export const RECORD_BYTES_PER_MESSAGE = MAX_COPY_FRAME_BYTES - 64 * 1024;
 
 /** From the follower to the leader. */
@@ -19,17 +21,19 @@ export type FollowMessage =
       readonly clusterId: string;
       readonly broker: string;
       readonly incarnation: number;
+      /** The follower reads frames that have a list of messages. Once it has got one, it sends such frames too. */
+      readonly lists?: true;
     }
   /** Asks for all records from `end` on. `lastEpoch` is the epoch of the record before `end`; 0 if there is none. */
-  | {
+  | ({
       readonly type: 'follow';
       readonly shard: string;
       readonly epoch: number;
       readonly end: number;
       readonly lastEpoch: number;
-      /** Of the records below `end` (`digestOf`). Absent: there are none, or the broker is older than release 0.4.0. */
-      readonly digest?: string;
-    }
+      /** Where its log begins. Absent: at 0, and it cannot begin anywhere else. */
+      readonly start?: number;
+    } & Digests)
   /** The follower has every record below `end` on disk. */
   | { readonly type: 'ack'; readonly shard: string; readonly epoch: number; readonly end: number }
   | { readonly type: 'unfollow'; readonly shard: string };
@@ -46,16 +50,19 @@ export type LeadMessage =
       readonly acknowledged?: number;
     }
   /** The follower's log differs from the leader's from `to` on: it removes those records and asks again. */
-  | {
+  | ({
       readonly type: 'truncate';
       readonly shard: string;
       readonly epoch: number;
       readonly to: number;
-      /** Of the leader's records below `to`. If the follower has that epoch there but another digest, it cuts nothing and asks from `to`. */
+      /** With the digests: of the leader's records below `to`. If the follower has that epoch there but another digest, it cuts nothing and asks from `to`. */
       readonly lastEpoch?: number;
-      readonly digest?: string;
+      /** The logs have too little in common to be compared. The follower gives its whole log up, and begins at this offset. */
+      readonly beginAt?: number;
       /** The follower's log is of another history: it keeps all of it aside. */
       readonly differs?: true;
-    }
+    } & Digests)
   /** The broker does not lead the shard at that epoch: the follower asks again later. */
   | { readonly type: 'refused'; readonly shard: string; readonly epoch: number };
+
+export type SendToCopy = (message: LeadMessage) => void;

@@ -4,6 +4,7 @@ import type { Connection, Net } from '../../../platform/net/net.ts';
 import { unawaited } from '../../../platform/unawaited.ts';
 import { Backoff } from '../../../platform/backoff.ts';
 import { CLOSE } from '../../../platform/net/close-codes.ts';
+import { Outbox } from './outbox.ts';
 import {
   COPY_PATH,
   COPY_SUBPROTOCOL,
@@ -11,6 +12,7 @@ import {
   type FollowMessage,
   type LeadMessage,
 } from './protocol.ts';
+import { differ, type Digests } from '../storage/digest.ts';
 import type { ShardLog } from '../storage/shard-log.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
@@ -49,6 +51,7 @@ export class CopySink {
   readonly #options: CopySinkOptions;
   readonly #followed = new Map<string, Followed>();
   #connection: Connection | null = null;
+  #outbox: Outbox | null = null;
   #timer: Timer | null = null;
   readonly #retries = new Set<Timer>();
   #closed = false;
@@ -111,13 +114,14 @@ export class CopySink {
       return;
     }
     this.#connection = connection;
-    connection.onMessage = (frame) => this.#take(connection, frame);
+    const outbox = (this.#outbox = new Outbox(this.#options.clock, (frame) => connection.send(frame)));
+    connection.onMessage = (frame) => this.#take(connection, outbox, frame);
     connection.onClose = () => {
       if (this.#connection !== connection) return;
       this.#connection = null;
       this.#scheduleDial();
     };
-    this.#send({ type: 'hello', clusterId, broker: self, incarnation });
+    this.#send({ type: 'hello', clusterId, broker: self, incarnation, lists: true });
     for (const [shard, { epoch }] of this.#followed) this.#ask(shard, epoch);
   }
 
@@ -131,34 +135,41 @@ export class CopySink {
     const followed = this.#followed.get(shard);
     if (followed?.epoch !== epoch) return;
     const { log } = followed;
-    const endBefore = log.end;
-    const end = from ?? endBefore;
-    const request = { type: 'follow', shard, epoch, end, lastEpoch: log.epochBefore(end) } as const;
-    if (end === 0) return this.#send(request);
+    const { start, end: endBefore } = log;
+    const end = from !== undefined && from > start ? from : endBefore;
+    const lastEpoch = log.epochBefore(end);
+    const request = { type: 'follow', shard, epoch, end, lastEpoch, ...(log.canTrim && { start }) } as const;
+    if (log.isEmpty) return this.#send(request);
     const connection = this.#connection;
     // A new connection asks for every shard.
     if (connection === null) return;
-    const send = (digest: string | null): void => {
+    const send = (digests: Digests | null): void => {
       if (this.#followed.get(shard) !== followed || this.#connection !== connection) return;
-      if (digest === null || log.end !== endBefore) this.#ask(shard, epoch);
-      else this.#send({ ...request, digest });
+      if (digests === null || log.end !== endBefore) this.#ask(shard, epoch);
+      else this.#send({ ...request, ...digests });
     };
     // If the disk failed, the store stops this broker.
-    log.digestBefore(end).then(send, () => {});
+    log.digestsBefore(end).then(send, () => {});
   }
 
   #send(message: FollowMessage): void {
-    this.#connection?.send(codec.encode(message));
+    if (this.#connection !== null) this.#outbox?.send(message);
   }
 
-  #take(connection: Connection, frame: string | Uint8Array): void {
-    let message: LeadMessage;
+  #take(connection: Connection, outbox: Outbox, frame: string | Uint8Array): void {
+    let messages: LeadMessage[];
     try {
-      message = readLead(codec.decode(frame));
+      const decoded = codec.decode(frame);
+      outbox.readsLists = Array.isArray(decoded);
+      messages = [decoded].flat().map(readLead);
     } catch {
       connection.terminate();
       return;
     }
+    for (const message of messages) this.#route(connection, message);
+  }
+
+  #route(connection: Connection, message: LeadMessage): void {
     const followed = this.#followed.get(message.shard);
     // The message is of an earlier epoch, or of a shard that this broker no longer follows here.
     if (followed?.epoch !== message.epoch) return;
@@ -204,9 +215,10 @@ export class CopySink {
 }
 
 /** Whether the records that a cut would leave have the leader's epoch, but not its content. */
-async function hasOtherRecords(log: ShardLog, { to, lastEpoch, digest }: Cut): Promise<boolean> {
-  if (digest === undefined || to === 0 || to > log.end || log.epochBefore(to) !== lastEpoch) return false;
-  return ((await log.digestBefore(to)) ?? digest) !== digest;
+async function hasOtherRecords(log: ShardLog, cut: Cut): Promise<boolean> {
+  const { to, lastEpoch } = cut;
+  if (to <= log.start || to > log.end || log.epochBefore(to) !== lastEpoch) return false;
+  return differ((await log.digestsBefore(to)) ?? {}, cut);
 }
 
 /** Checks the fields that this file uses; throws if one is wrong. */
@@ -216,7 +228,7 @@ function readLead(message: unknown): LeadMessage {
     typeof m['shard'] === 'string' &&
     isCount(m['epoch']) &&
     (m['type'] === 'refused' ||
-      (m['type'] === 'truncate' && isCount(m['to'])) ||
+      (m['type'] === 'truncate' && isCount(m['to']) && isCount(m['beginAt'] ?? 0)) ||
       (m['type'] === 'records' &&
         isCount(m['from']) &&
         isCount(m['acknowledged'] ?? 0) &&

@@ -1,7 +1,9 @@
 import { brokerCodec, MSGPACK_SUBPROTOCOL } from '../../../protocol/index.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import type { Connection } from '../../../platform/net/net.ts';
 import { CLOSE } from '../../../platform/net/close-codes.ts';
-import type { FollowMessage, LeadMessage } from './protocol.ts';
+import { Outbox } from './outbox.ts';
+import type { FollowMessage } from './protocol.ts';
 import type { LedShard } from '../led-shard.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
@@ -10,6 +12,7 @@ const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
 
 export interface CopySourceHost {
   readonly clusterId: string;
+  readonly clock: Pick<Clock, 'defer'>;
   /** The shard, if this broker leads it and has opened it. */
   led(shard: string): LedShard | undefined;
   /** The lowest incarnation of a broker that may copy; 0 if this one has seen none. */
@@ -21,13 +24,19 @@ export interface CopySourceHost {
 export class CopySource {
   readonly #host: CopySourceHost;
   readonly #connection: Connection;
+  readonly #outbox: Outbox;
   readonly #following = new Set<string>();
   #broker: string | null = null;
   #incarnation = 0;
+  #isEnded = false;
 
   constructor(host: CopySourceHost, connection: Connection) {
     this.#host = host;
     this.#connection = connection;
+    this.#outbox = new Outbox(host.clock, (frame) => {
+      if (connection.bufferedBytes > MAX_UNREAD_BYTES) connection.terminate();
+      else connection.send(frame);
+    });
     connection.onMessage = (frame) => this.#take(frame);
     connection.onClose = () => this.#ended();
   }
@@ -37,20 +46,20 @@ export class CopySource {
     this.#ended();
   }
 
-  readonly #send = (message: LeadMessage): void => {
-    if (this.#connection.bufferedBytes > MAX_UNREAD_BYTES) this.#connection.terminate();
-    else this.#connection.send(codec.encode(message));
-  };
-
   #take(frame: string | Uint8Array): void {
-    let message: FollowMessage;
+    let messages: FollowMessage[];
     try {
-      message = readFollow(codec.decode(frame));
+      messages = [codec.decode(frame)].flat().map(readFollow);
     } catch (error) {
       this.close(CLOSE.protocol, error instanceof Error ? error.message : 'malformed frame');
       return;
     }
+    for (const message of messages) if (!this.#isEnded) this.#handle(message);
+  }
+
+  #handle(message: FollowMessage): void {
     if (message.type === 'hello') {
+      this.#outbox.readsLists = message.lists === true;
       this.#greet(message);
       return;
     }
@@ -66,18 +75,18 @@ export class CopySource {
     switch (message.type) {
       case 'follow':
         if (led?.epoch !== message.epoch) {
-          this.#send({ type: 'refused', shard, epoch: message.epoch });
+          this.#outbox.send({ type: 'refused', shard, epoch: message.epoch });
           return;
         }
         this.#following.add(shard);
-        led.follow({ ...message, broker, incarnation: this.#incarnation, send: this.#send });
+        led.follow({ ...message, broker, incarnation: this.#incarnation, send: this.#outbox.send });
         return;
       case 'ack':
         if (led?.epoch === message.epoch) led.acknowledge(broker, this.#incarnation, message.end);
         return;
       case 'unfollow':
         this.#following.delete(shard);
-        led?.detach(broker, this.#send);
+        led?.detach(broker, this.#outbox.send);
     }
   }
 
@@ -101,8 +110,9 @@ export class CopySource {
   }
 
   #ended(): void {
+    this.#isEnded = true;
     if (this.#broker !== null) {
-      for (const shard of this.#following) this.#host.led(shard)?.detach(this.#broker, this.#send);
+      for (const shard of this.#following) this.#host.led(shard)?.detach(this.#broker, this.#outbox.send);
     }
     this.#following.clear();
     this.#host.ended(this);
@@ -121,7 +131,8 @@ function readFollow(message: unknown): FollowMessage {
       count('epoch') &&
       count('end') &&
       count('lastEpoch') &&
-      (m['digest'] === undefined || text('digest'))) ||
+      (m['start'] === undefined || (count('start') && Number(m['start']) <= Number(m['end']))) &&
+      ['digest', 'tail'].every((key) => m[key] === undefined || text(key))) ||
     (m['type'] === 'ack' && text('shard') && count('epoch') && count('end')) ||
     (m['type'] === 'unfollow' && text('shard'));
   if (!fits) throw new Error('malformed message: expected hello, follow, ack or unfollow');

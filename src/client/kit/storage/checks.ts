@@ -159,9 +159,37 @@ const CHECKS: Checks = {
     for (const { shard, kept } of trial.storage.dropped ?? [])
       if (kept !== undefined) deepStrictEqual([shard, kept], [shard, shard === B.shard]);
   },
+  async 'a trim, if the log has one, leaves the other records at their offsets'(trial) {
+    await trimmedLogs(trial);
+  },
 };
 
+/** Trims one log and lets another begin late. Returns whether the storage can trim. */
+async function trimmedLogs(trial: Trial): Promise<boolean> {
+  const log = await trial.filled(A, some(40, 1));
+  if (log.trim === undefined) return false;
+  await log.trim(25);
+  await truncate(log, 30);
+  await append(log, some(2, 2));
+  await expectRecords(log, 25, [...some(30, 1).slice(25), ...some(2, 2)]);
+  const late = await trial.storage.create(B);
+  await late.trim?.(5_000);
+  await append(late, some(3, 1));
+  await expectRecords(late, 5_000, some(3, 1));
+  return true;
+}
+
 const DURABLE_CHECKS: Checks = {
+  async 'a restart finds where a trimmed log begins'(trial) {
+    if (!(await trimmedLogs(trial))) return;
+    await trial.restart();
+    const [a, b] = [A, B].map((id) => trial.found.find(({ shard }) => shard === id.shard));
+    // A storage that deletes whole files may still have earlier records.
+    const start = Math.min(a?.start ?? 0, 25);
+    deepStrictEqual([a?.start ?? 0, a?.end, b?.start, b?.end], [start, 32, 5_000, 5_003]);
+    if (a) await expectRecords(a.log, start, [...some(30, 1).slice(start), ...some(2, 2)]);
+    if (b) await expectRecords(b.log, 5_000, some(3, 1));
+  },
   async 'a restart finds every log under its id, and an append continues it'(trial) {
     const logs = AWKWARD.map(
       (shard, i) => [{ shard, resourceRevision: 2 ** 40 + i }, some(i + 1, 1)] as const,

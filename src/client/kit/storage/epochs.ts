@@ -21,13 +21,20 @@ export function epochsBelow(epochs: EpochStarts, end: number): EpochStarts {
   return epochs.filter(([, start]) => start < end);
 }
 
+/** Returns the epochs of the records from `start` to `end`. The first of them then begins at `start`. */
+export function epochsFrom(epochs: EpochStarts, start: number, end: number): EpochStarts {
+  if (start >= end) return [];
+  return [[epochBefore(epochs, start + 1), start], ...epochs.filter(([, offset]) => offset > start)];
+}
+
 /** Finds the epochs of a log by binary search, since they never decrease. */
 export async function searchEpochs(
   end: number,
   epochAt: (offset: number) => Promise<number>,
+  first = 0,
 ): Promise<EpochStarts> {
   const epochs: [number, number][] = [];
-  for (let start = 0; start < end;) {
+  for (let start = first; start < end;) {
     const epoch = await epochAt(start);
     epochs.push([epoch, start++]);
     for (let later = end; start < later;) {

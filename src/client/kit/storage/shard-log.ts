@@ -1,8 +1,12 @@
 import { EvenkeelError } from '../../../errors.ts';
-import { digestOf } from './digest.ts';
-import { epochBefore, epochsBelow, epochsWith } from './epochs.ts';
+import { digestsOf, tailStart, type Digests } from './digest.ts';
+import { epochBefore, epochsBelow, epochsFrom, epochsWith } from './epochs.ts';
 import type { Awaitable, EpochStarts, FoundLog, LogStorage, StoredRecord } from './storage.ts';
 import { SerialQueue } from './serial-queue.ts';
+import { bytesOf, fitting, MAX_RECORDS_PER_APPEND } from './sizes.ts';
+
+/** A storage reads by count. So the first read is short and shows the size of the records, and no read is long. */
+const RECORDS_PER_READ = { first: 16, most: 256 };
 
 export interface ShardLogHost {
   /** Returns a promise if something must be stored before the next change. */
@@ -18,20 +22,38 @@ export class ShardLog {
   readonly #storage: LogStorage;
   readonly #host: ShardLogHost;
   readonly #queue = new SerialQueue();
+  #start: number;
   #end: number;
   #epochs: EpochStarts;
   #truncations = 0;
   #isDropped = false;
   /** The last digest. A hand-over asks for the same one several times. */
-  #digest: { readonly end: number; readonly text: string } | null = null;
+  #digest: { readonly from: number; readonly end: number; readonly digests: Digests } | null = null;
 
-  constructor({ shard, resourceRevision, log, end, epochs }: Required<FoundLog>, host: ShardLogHost) {
+  constructor(
+    { shard, resourceRevision, log, start = 0, end, epochs }: Required<FoundLog>,
+    host: ShardLogHost,
+  ) {
     this.shard = shard;
     this.resourceRevision = resourceRevision;
     this.#storage = log;
     this.#host = host;
+    this.#start = start;
     this.#end = end;
     this.#epochs = epochs;
+  }
+
+  /** Offset of the first record. */
+  get start(): number {
+    return this.#start;
+  }
+
+  get isEmpty(): boolean {
+    return this.#start === this.#end;
+  }
+
+  get canTrim(): boolean {
+    return this.#storage.trim !== undefined;
   }
 
   /** Offset of the next record. Every record below it is on disk. */
@@ -58,15 +80,21 @@ export class ShardLog {
     return this.#epochs.find(([one]) => one > epoch)?.[1] ?? this.#end;
   }
 
-  /** Returns the digest of the records below `end`, of which there must be one. `null`: the log was cut meanwhile. */
-  async digestBefore(end: number): Promise<string | null> {
-    if (this.#digest?.end === end) return this.#digest.text;
+  /**
+   * Returns the digests of the records below `end`, of which there must be one. `null`: the log was cut or trimmed meanwhile.
+   *
+   * @param start - where the copy begins whose log is compared.
+   */
+  async digestsBefore(end: number, start = this.#start): Promise<Digests | null> {
+    const from = tailStart(start, end);
+    if (this.#digest?.end === end && this.#digest.from === from) return this.#digest.digests;
     const truncations = this.#truncations;
-    const epochStart = this.#epochs.findLast(([, start]) => start < end)?.[1] ?? 0;
-    const text = await digestOf((from, count) => this.read(from, count), { end, epochStart });
-    if (this.#truncations !== truncations) return null;
-    this.#digest = { end, text };
-    return text;
+    const found = this.#epochs.findLast(([, offset]) => offset < end)?.[1] ?? 0;
+    const epochStart = this.#start === 0 || found > this.#start ? found : null;
+    const digests = await digestsOf((at, count) => this.read(at, count), { from, end, epochStart });
+    if (this.#truncations !== truncations || Math.min(from, epochStart ?? from) < this.#start) return null;
+    this.#digest = { from, end, digests };
+    return digests;
   }
 
   /** Resolves once the changes that were asked for so far have ended. */
@@ -95,27 +123,61 @@ export class ShardLog {
   }
 
   /**
-   * Returns up to `limit` records from an offset on; none if a truncation during the read may have removed some.
+   * Returns up to `limit` records from an offset on; none if a truncation or a trim may have removed some.
    *
    * @throws `corrupt`, and stops the broker, if a record is missing.
    */
   async read(from: number, limit: number): Promise<readonly StoredRecord[]> {
     const count = Math.min(this.#end - from, limit);
-    if (count <= 0) return [];
     const truncations = this.#truncations;
+    const areGone = (): boolean => this.#truncations !== truncations || from < this.#start;
+    if (count <= 0 || areGone()) return [];
     try {
       const records = await readExactly(this.shard, this.#storage, from, count);
-      return this.#truncations === truncations ? records : [];
+      return areGone() ? [] : records;
     } catch (error) {
-      if (this.#truncations !== truncations) return [];
+      if (areGone()) return [];
       throw this.#host.fail(error);
     }
+  }
+
+  /** Like `read`, for at most `maxBytes` or one record. */
+  async readFitting(from: number, limit: number, maxBytes: number): Promise<readonly StoredRecord[]> {
+    const records: StoredRecord[] = [];
+    const wanted = Math.min(limit, this.#end - from);
+    for (let count = RECORDS_PER_READ.first, leftBytes = maxBytes; count > 0 && records.length < wanted;) {
+      const part = await this.read(from + records.length, Math.min(count, wanted - records.length));
+      if (part.length === 0) return [];
+      records.push(...part);
+      const bytes = bytesOf(part);
+      leftBytes -= bytes;
+      count = Math.min(RECORDS_PER_READ.most, Math.floor((leftBytes / bytes) * part.length));
+    }
+    return fitting(records, maxBytes);
+  }
+
+  /**
+   * Gives up the records below an offset. A log without records begins there.
+   *
+   * @param startOf - returns that offset when its turn comes.
+   */
+  trim(startOf: () => number): Promise<void> {
+    return this.#queue.run(async () => {
+      const start = this.#isDropped ? 0 : startOf();
+      if (start <= this.#start) return;
+      // Before the change, so that no read begins on records that are being removed.
+      this.#start = start;
+      this.#end = Math.max(this.#end, start);
+      this.#epochs = epochsFrom(this.#epochs, start, this.#end);
+      await this.#change(() => this.#storage.trim?.(start));
+    });
   }
 
   /** Keeps the records below `end`; resolves once the others are gone from disk. */
   truncate(end: number): Promise<void> {
     return this.#inTurn(async () => {
       if (end >= this.#end) return;
+      if (end < this.#start) throw new Error(`${this.shard} cannot be cut below its start`);
       this.#cut(end);
       await this.#change(() => this.#storage.truncate(end));
     });
@@ -132,7 +194,10 @@ export class ShardLog {
 
   async #append(records: readonly StoredRecord[]): Promise<number> {
     const epochs = epochsWith(this.#epochs, this.#end, records);
-    await this.#change(() => this.#storage.append(records));
+    await this.#change(async () => {
+      for (let at = 0; at === 0 || at < records.length; at += MAX_RECORDS_PER_APPEND)
+        await this.#storage.append(records.slice(at, at + MAX_RECORDS_PER_APPEND));
+    });
     this.#epochs = epochs;
     this.#end += records.length;
     return this.#end;
@@ -142,6 +207,7 @@ export class ShardLog {
   #cut(end: number): void {
     this.#truncations++;
     this.#digest = null;
+    this.#start = Math.min(this.#start, end);
     this.#end = end;
     this.#epochs = epochsBelow(this.#epochs, end);
   }
@@ -175,5 +241,8 @@ export async function readExactly(
   const records = await storage.read(from, count);
   if (records.length === count) return records;
   const found = `the storage returned ${records.length} records instead of ${count} from offset ${from} on`;
-  throw new EvenkeelError('corrupt', `${shard}: ${found}`);
+  throw new EvenkeelError(
+    'corrupt',
+    `${shard}: ${found}. It may delete only those that broker.trim has given up`,
+  );
 }

@@ -1,6 +1,6 @@
 import { EvenkeelError } from '../../../errors.ts';
 import { asError } from '../../../platform/thrown.ts';
-import { searchEpochs } from './epochs.ts';
+import { epochsFrom, searchEpochs } from './epochs.ts';
 import { readExactly, ShardLog, type ShardLogHost } from './shard-log.ts';
 import type { BrokerStorage, DroppedLog, FoundLog, LogStorage } from './storage.ts';
 
@@ -47,13 +47,17 @@ export class ShardLogs {
     return [...this.#logs.keys()];
   }
 
+  get all(): ShardLog[] {
+    return [...this.#logs.values()];
+  }
+
   get(shard: string): ShardLog | undefined {
     return this.#logs.get(shard);
   }
 
   /** Whether any log has a record, apart from those set aside. */
   get hasRecords(): boolean {
-    return [...this.#logs.values()].some(({ end }) => end > 0);
+    return this.all.some(({ isEmpty }) => !isEmpty);
   }
 
   /** The logs that are set aside, the oldest first. */
@@ -70,7 +74,7 @@ export class ShardLogs {
     const raced = this.#logs.get(shard);
     if (raced !== undefined) return raced;
     const adopt = (log: LogStorage): ShardLog =>
-      this.#adopt({ shard, resourceRevision, log, end: 0, epochs: [] });
+      this.#adopt({ shard, resourceRevision, log, start: 0, end: 0, epochs: [] });
     const created = this.#storage.create({ shard, resourceRevision });
     return 'then' in created ? this.#inTurn(shard, async () => adopt(await created)) : adopt(created);
   }
@@ -93,7 +97,7 @@ export class ShardLogs {
     const id = this.dropped.findLast(
       (each) => each.shard === shard && each.resourceRevision === (resourceRevision ?? each.resourceRevision),
     );
-    if (id === undefined || (this.#logs.get(shard)?.end ?? 0) > 0) return false;
+    if (id === undefined || this.#logs.get(shard)?.isEmpty === false) return false;
     await this.removeShard(shard);
     return this.#inTurn(shard, async () => {
       const found = await this.#storage.restore?.(id);
@@ -130,8 +134,9 @@ export class ShardLogs {
 
 /** Searches a log for its epochs, unless its storage knows them. */
 export async function withEpochs(found: FoundLog): Promise<Required<FoundLog>> {
-  const { shard, resourceRevision, log, end } = found;
+  const { shard, resourceRevision, log, start = 0, end } = found;
   const epochAt = async (offset: number): Promise<number> =>
     (await readExactly(shard, log, offset, 1))[0]?.epoch ?? 0;
-  return { shard, resourceRevision, log, end, epochs: found.epochs ?? (await searchEpochs(end, epochAt)) };
+  const epochs = epochsFrom(found.epochs ?? (await searchEpochs(end, epochAt, start)), start, end);
+  return { shard, resourceRevision, log, start, end, epochs };
 }

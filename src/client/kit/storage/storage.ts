@@ -22,7 +22,9 @@ export interface LogId {
 export interface DroppedLog extends LogId {
   /** It was dropped with `keep`. The cluster's health lists such logs until they are deleted. */
   readonly kept?: boolean | undefined;
-  /** The number of its records. */
+  /** The offset of its first record; 0 by default. */
+  readonly start?: number | undefined;
+  /** The offset after its last record. */
   readonly end?: number | undefined;
 }
 
@@ -37,6 +39,11 @@ export interface LogStorage {
   read(from: number, count: number): Awaitable<readonly StoredRecord[]>;
   /** Removes the records from offset `end` on. */
   truncate(end: number): Awaitable<unknown>;
+  /**
+   * Makes the log begin at `start`; the other records keep their offsets. You may delete the earlier ones now or later. On a log
+   * without records, `start` may be beyond the end: the next record then gets that offset. `broker.trim` needs this method.
+   */
+  trim?(start: number): Awaitable<unknown>;
   /** About how many bytes the records take, if that is known. With it, the cluster prefers to copy small shards. */
   readonly sizeBytes?: number | undefined;
   /** It was dropped with `keep`, is back in use, and has taken no record since. The kit then keeps it again rather than cut it. */
@@ -55,7 +62,9 @@ export interface LogStorage {
 /** A log that a storage has. */
 export interface FoundLog extends LogId {
   readonly log: LogStorage;
-  /** The number of its records. */
+  /** The offset of its first record; 0 by default. */
+  readonly start?: number;
+  /** The offset after its last record. */
   readonly end: number;
   /** Without this, the kit searches the records for it. */
   readonly epochs?: EpochStarts;

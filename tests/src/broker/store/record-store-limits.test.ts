@@ -54,11 +54,12 @@ describe('a record store that is opened again', () => {
 });
 
 describe('a record store', () => {
-  it('deletes truncated records from disk, 1,000 in a write, and all rows of a replaced shard once it is purged', async () => {
-    const { disk, store, log } = await stored(1_003);
+  it('deletes truncated records from disk, 4,000 in a write, and all rows of a replaced shard once it is purged', async () => {
+    const { disk, store, log } = await stored(4_003);
+    const before = disk.writes.length;
     await log.truncate(2);
     // Each write also has the seal, which is a row like the description.
-    expect([disk.writes.slice(1), disk.rows.size]).toEqual([[2, 1_001, 2], 4]);
+    expect([disk.writes.slice(before), disk.rows.size]).toEqual([[2, 4_001, 2], 4]);
     await logsOf(store).openShard('s/0', 2);
     expect(disk.rows.size).toBe(4);
     await store.purge(0);
@@ -78,9 +79,10 @@ describe('a record store', () => {
   });
 
   it('begins another write once 4,096 operations wait', async () => {
+    const sizes = [1_000, 1_000, 1_000, 1_000, 91, 1];
     const { disk, store } = await stored(0);
-    const logs = await Promise.all([1, 2].map((i) => logsOf(store).openShard(`s/${i}`, 1)));
-    await Promise.all(logs.map((log, i) => log.append(someRecords(i === 0 ? 4_095 : 1, 1))));
+    const logs = await Promise.all(sizes.map((_, i) => logsOf(store).openShard(`s/${i + 1}`, 1)));
+    await Promise.all(logs.map((log, i) => log.append(someRecords(sizes[i]!, 1))));
     expect(disk.writes.slice(1)).toEqual([4_097, 3]);
   });
 

@@ -37,7 +37,8 @@ describe('the data API of a broker', () => {
       recordEpoch: epoch,
       readableEnd: 1,
       append: () => disk.wait(7),
-      log: { read: (from: number, limit: number) => disk.wait(records.slice(from, from + limit)) },
+      log: { start: 0 },
+      read: (from: number, limit: number) => disk.wait(records.slice(from, from + limit)),
     };
     return one as unknown as LedShard;
   }
@@ -122,7 +123,7 @@ describe('the data API of a broker', () => {
     [{ from: 1_501 }, undefined, 0],
   ])('reads %j of 1,500 acknowledged records from %s on: %d records', async (fields, first, count) => {
     const read = async (_from: number, limit: number) => someRecords(limit, 1);
-    served = Object.assign(led(3), { readableEnd: 1_500, log: { read } });
+    served = Object.assign(led(3), { readableEnd: 1_500, read });
     ask('read', fields);
     await disk.release();
     const found = answers[0]?.['records'] as { offset: number }[];

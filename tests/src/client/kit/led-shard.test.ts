@@ -306,8 +306,9 @@ describe('the leader of a shard', () => {
 
   it('rejects an append with outcome_unknown if the epoch ends before the records are on its own disk', async () => {
     const led = lead();
-    const appends = Promise.allSettled([led.append([payload('a')]), led.append([payload('b')])]);
+    const first = led.append([payload('a')]);
     await w.run(0);
+    const appends = Promise.allSettled([first, led.append([payload('b')])]);
     led.close();
     // The second has not begun, and is never written.
     expect(await w.settled(appends)).toMatchObject([

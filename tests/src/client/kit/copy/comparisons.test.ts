@@ -20,7 +20,7 @@ async function logOf(records: string) {
 async function verdictOf(leader: string, copy: string, { hasDigest = true } = {}) {
   const [own, other] = [await logOf(leader), await logOf(copy)];
   const { end } = other;
-  const digest = hasDigest ? await other.digestBefore(end) : undefined;
+  const digest = hasDigest ? (await other.digestsBefore(end))?.digest : undefined;
   const request = { broker: 'b2', incarnation: 1, end, lastEpoch: other.epochBefore(end), digest, send() {} };
   return new Promise((resolve, reject) =>
     new Comparisons(own, new SyncTimes(new VirtualClock()), reject).compare(request, resolve),

@@ -7,14 +7,15 @@ import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 import { logsOf } from '../../../../support/fakes/shard-logs.ts';
 
 const shard = 's/0';
-const HELLO = { type: 'hello', clusterId: 'test', broker: 'b1', incarnation: 3 };
+const HELLO = { type: 'hello', clusterId: 'test', broker: 'b1', incarnation: 3, lists: true };
 const follow = (end: number, lastEpoch: number, epoch = 5) => ({
   type: 'follow',
   shard,
   epoch,
   end,
   lastEpoch,
-  ...(end > 0 && { digest: expect.any(String) }),
+  start: 0,
+  ...(end > 0 && { digest: expect.any(String), tail: expect.any(String) }),
 });
 const RECORDS = { type: 'records', shard, epoch: 5, from: 2, records: [[5, Uint8Array.of(1)]] };
 const REFUSED = { type: 'refused', shard, epoch: 5 };
@@ -101,7 +102,7 @@ describe('a follower', () => {
     const cut = { type: 'truncate', shard, epoch: 5, to: 1, lastEpoch: 4 };
     expect(await tell({ ...cut, digest: 'of other records' })).toEqual([follow(1, 4)]);
     expect(log.end).toBe(2);
-    await tell({ ...cut, digest: await log.digestBefore(1) });
+    await tell({ ...cut, ...(await log.digestsBefore(1)) });
     expect(log.end).toBe(1);
   });
 

@@ -1,0 +1,52 @@
+/** A run has at most this size, or this part of the log. Within a run, all records count as equal. */
+const RUN = { bytes: 4_096, part: 1 / 256 };
+
+interface Run {
+  records: number;
+  bytes: number;
+}
+
+/** The sizes of a log's payloads, in runs of records. It is in memory only, since a start reads every record anyway. */
+export class SizeIndex {
+  readonly #runs: Run[] = [];
+  #bytes = 0;
+
+  get bytes(): number {
+    return Math.max(0, this.#bytes);
+  }
+
+  add(records: number, bytes: number): void {
+    const last = this.#runs.at(-1);
+    this.#bytes += bytes;
+    if (last === undefined || last.bytes + bytes > Math.max(RUN.bytes, RUN.part * this.#bytes))
+      this.#runs.push({ records, bytes });
+    else {
+      last.records += records;
+      last.bytes += bytes;
+    }
+  }
+
+  remove(records: number, side: 'first' | 'last'): void {
+    const at = side === 'first' ? 0 : -1;
+    for (let left = records, run = this.#runs.at(at); left > 0 && run; run = this.#runs.at(at)) {
+      const removed = Math.min(left, run.records);
+      const bytes = (run.bytes * removed) / run.records;
+      left -= removed;
+      run.records -= removed;
+      run.bytes -= bytes;
+      this.#bytes -= bytes;
+      if (run.records === 0) this.#runs.splice(at, 1);
+    }
+  }
+
+  /** Returns how many of the first records can go, so that `keptBytes` remain. */
+  recordsBeyond(keptBytes: number): number {
+    let [records, excess] = [0, this.#bytes - keptBytes];
+    for (const run of this.#runs) {
+      if (excess <= 0) break;
+      records += excess >= run.bytes ? run.records : Math.floor((run.records * excess) / run.bytes);
+      excess -= run.bytes;
+    }
+    return records;
+  }
+}

@@ -1,0 +1,161 @@
+import { EvenkeelError } from '../../errors.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { bytesOf, MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
+import type { StoredRecord } from './storage/storage.ts';
+
+const MIB = 1024 * 1024;
+/** The most bytes of appends without an answer. One stuck shard leaves room for the others. */
+const MAX_QUEUED_BYTES = { shard: 16 * MIB, broker: 48 * MIB };
+/** What a waiting append takes in memory beside its records. */
+const APPEND_OVERHEAD_BYTES = 512;
+/** A write takes no further append once it has this size. */
+const WRITE_BYTES = 4 * MIB;
+
+/** The appends of all shards of a broker that have no answer yet. */
+export interface Queued {
+  bytes: number;
+}
+
+interface Append {
+  readonly records: readonly StoredRecord[];
+  readonly bytes: number;
+  readonly resolve: (offset: number) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Appends that have shared a write. */
+interface Group {
+  readonly from: number;
+  readonly records: readonly StoredRecord[];
+  readonly appends: readonly Append[];
+}
+
+interface Writer {
+  /** Returns a promise if the next write must wait for it. */
+  turn(): Promise<void> | null;
+  /** Resolves with the log's new end once the records are synced. */
+  write(records: readonly StoredRecord[]): Promise<number>;
+  onWritten(records: readonly StoredRecord[], end: number): void;
+  /** No append waits for a write any more. */
+  onEmpty(): void;
+}
+
+/** The appends of one leadership, from their arrival to their answer. Those that arrive during a write share the next one. */
+export class AppendQueue {
+  readonly #shard: string;
+  readonly #writer: Writer;
+  readonly #ofBroker: Queued;
+  readonly #unwritten: Append[] = [];
+  /** In the order of the log, without gaps. */
+  readonly #unacknowledged: Group[] = [];
+  #bytes = 0;
+  #isWriting = false;
+
+  constructor(shard: string, writer: Writer, ofBroker: Queued) {
+    this.#shard = shard;
+    this.#writer = writer;
+    this.#ofBroker = ofBroker;
+  }
+
+  /** Whether the log may still grow. */
+  get isWriting(): boolean {
+    return this.#isWriting;
+  }
+
+  /** Whether every append has its answer. */
+  get isIdle(): boolean {
+    return this.#bytes === 0;
+  }
+
+  /**
+   * Resolves with the offset of the first record, once `acknowledge` has passed the last.
+   *
+   * @throws `overloaded`. A shard without waiting appends takes one of any size.
+   */
+  add(records: readonly StoredRecord[]): Promise<number> {
+    const isFull = this.#bytes >= MAX_QUEUED_BYTES.shard || this.#ofBroker.bytes >= MAX_QUEUED_BYTES.broker;
+    if (isFull && !this.isIdle)
+      throw new EvenkeelError(
+        'overloaded',
+        `appends to ${this.#shard} arrive faster than its copies take them, and this one was not stored: wait for answers, and retry`,
+      );
+    const bytes = bytesOf(records) + APPEND_OVERHEAD_BYTES;
+    this.#count(bytes);
+    return new Promise((resolve, reject) => {
+      this.#unwritten.push({ records, bytes, resolve, reject });
+      if (!this.#isWriting) unawaited(this.#writeAll());
+    });
+  }
+
+  /** Returns up to `limit` written records from an offset on, if they are still in memory. */
+  recent(from: number, limit: number): readonly StoredRecord[] | null {
+    const groups = this.#unacknowledged;
+    const records: StoredRecord[] = [];
+    for (let at = groups.findLastIndex((group) => group.from <= from); records.length < limit; at++) {
+      const group = groups[at];
+      if (group === undefined) break;
+      const skipped = Math.max(0, from - group.from);
+      records.push(...group.records.slice(skipped, skipped + limit - records.length));
+    }
+    return records.length === 0 ? null : records;
+  }
+
+  /** Answers the writes whose records are all below `end`. */
+  acknowledge(end: number): void {
+    const groups = this.#unacknowledged;
+    for (let group = groups[0]; group && group.from + group.records.length <= end; group = groups[0]) {
+      groups.shift();
+      let offset = group.from;
+      for (const { records, bytes, resolve } of group.appends) {
+        this.#count(-bytes);
+        resolve(offset);
+        offset += records.length;
+      }
+    }
+  }
+
+  /** Rejects the appends that are written, with `outcome_unknown`. */
+  giveUp(why: string): void {
+    for (const { appends } of this.#unacknowledged.splice(0))
+      this.#reject(appends, new EvenkeelError('outcome_unknown', why));
+  }
+
+  async #writeAll(): Promise<void> {
+    this.#isWriting = true;
+    while (this.#unwritten.length > 0) {
+      // Even without a pause, this lets the appends of one turn share the write.
+      await this.#writer.turn();
+      const appends = this.#unwritten.splice(0, this.#groupSize());
+      const records = appends.flatMap((each) => each.records);
+      const end = await this.#writer.write(records).catch((error: unknown) => this.#reject(appends, error));
+      if (end === undefined) continue;
+      this.#unacknowledged.push({ from: end - records.length, records, appends });
+      this.#writer.onWritten(records, end);
+    }
+    this.#isWriting = false;
+    this.#writer.onEmpty();
+  }
+
+  #groupSize(): number {
+    let [size, records, bytes] = [0, 0, 0];
+    for (const next of this.#unwritten) {
+      records += next.records.length;
+      if (records > MAX_RECORDS_PER_APPEND || bytes >= WRITE_BYTES) break;
+      bytes += next.bytes;
+      size++;
+    }
+    return size;
+  }
+
+  #reject(appends: readonly Append[], error: unknown): undefined {
+    for (const { bytes, reject } of appends) {
+      this.#count(-bytes);
+      reject(error);
+    }
+  }
+
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    this.#ofBroker.bytes += bytes;
+  }
+}

@@ -1,0 +1,64 @@
+import type { Clock } from '../../../platform/clock.ts';
+import type { Queued } from '../append-queue.ts';
+
+export const DEFAULT_COPY_BYTES_PER_SECOND = 64 * 1024 * 1024;
+/** What may be on its way to one broker's copies out of sync. Its copies in sync wait behind that on the connection. */
+const WINDOW_BYTES = 1024 * 1024;
+
+interface Destination {
+  bytes: number;
+  /** The copies that wait for room, in the order of their turns. */
+  readonly waiting: Set<() => void>;
+}
+
+/** What all shards of a broker share when they send to copies that are out of sync: a rate, and a window for each destination. */
+export class CopyBudget {
+  readonly bytesPerSecond: number;
+  readonly queued: Queued = { bytes: 0 };
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #destinations = new Map<string, Destination>();
+  #spentUntilMs = -Infinity;
+
+  constructor(clock: Pick<Clock, 'now'>, bytesPerSecond = DEFAULT_COPY_BYTES_PER_SECOND) {
+    this.#clock = clock;
+    this.bytesPerSecond = bytesPerSecond;
+  }
+
+  /** Takes bytes of backlog from the rate. Returns how long they must wait for those that were taken before, ms. */
+  spend(bytes: number): number {
+    const nowMs = this.#clock.now();
+    const dueAtMs = Math.max(nowMs, this.#spentUntilMs);
+    this.#spentUntilMs = dueAtMs + (1_000 * bytes) / this.bytesPerSecond;
+    return dueAtMs - nowMs;
+  }
+
+  /**
+   * Takes up to `bytes` of a destination's window, and returns how many. If that is 0, it calls back once there is room. The
+   * window grows by what the producers have in flight, or they would crowd the copies out.
+   */
+  reserve(broker: string, bytes: number, onRoom: () => void): number {
+    const destination = this.#destinations.get(broker) ?? { bytes: 0, waiting: new Set() };
+    this.#destinations.set(broker, destination);
+    const reserved = Math.min(Math.ceil(bytes), this.#roomOf(destination));
+    if (reserved === 0) destination.waiting.add(onRoom);
+    destination.bytes += reserved;
+    return reserved;
+  }
+
+  release(broker: string, bytes: number): void {
+    const destination = this.#destinations.get(broker);
+    if (destination === undefined || bytes === 0) return;
+    destination.bytes -= bytes;
+    for (const onRoom of destination.waiting) {
+      if (this.#roomOf(destination) === 0) return;
+      destination.waiting.delete(onRoom);
+      onRoom();
+    }
+  }
+
+  /** A sliver of room would cut the next message short. */
+  #roomOf({ bytes }: Destination): number {
+    const room = WINDOW_BYTES + this.queued.bytes - bytes;
+    return room < WINDOW_BYTES / 4 ? 0 : room;
+  }
+}

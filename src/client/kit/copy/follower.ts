@@ -1,0 +1,146 @@
+import type { SyncTimes } from '../../../platform/disk/sync-times.ts';
+import type { WatchedAssignment } from '../../../protocol/index.ts';
+import type { InSyncEvent } from '../in-sync.ts';
+import type { ShardLog } from '../storage/shard-log.ts';
+import { bytesOf, fitting } from '../storage/sizes.ts';
+import type { StoredRecord } from '../storage/storage.ts';
+import { CatchUp } from './catch-up.ts';
+import type { Need } from './pacer.ts';
+import { RECORD_BYTES_PER_MESSAGE, RECORDS_PER_MESSAGE, type SendToCopy } from './protocol.ts';
+import { Throttle, type Amount, type ThrottleOptions } from './throttle.ts';
+
+const WHOLE_MESSAGE: Amount = { records: RECORDS_PER_MESSAGE, bytes: RECORD_BYTES_PER_MESSAGE };
+
+/** What a follower uses of its shard's leadership. */
+export interface Leader extends ThrottleOptions {
+  readonly log: ShardLog;
+  /** Times the reads that followers wait for. */
+  readonly reads: SyncTimes;
+  /** Called if the log cannot be read: this broker must stop. */
+  readonly onFailure: (error: unknown) => void;
+  currentRow(): WatchedAssignment;
+  acknowledged(): number;
+  /** Whether producers wait for the copy: it is required, or a fence waits for it. */
+  waitsFor(broker: string): boolean;
+  recent(from: number, limit: number): readonly StoredRecord[] | null;
+  take(event: InSyncEvent): void;
+}
+
+interface Copy {
+  readonly broker: string;
+  readonly incarnation: number;
+  readonly send: SendToCopy;
+  readonly end: number;
+}
+
+/** Sends a leader's records to one copy whose log it has compared, one message at a time. */
+export class Follower {
+  readonly incarnation: number;
+  readonly #broker: string;
+  readonly #leader: Leader;
+  readonly #throttle: Throttle;
+  readonly #catchUp: CatchUp;
+  #send: SendToCopy | null;
+  #end: number;
+  /** The message that is being read, or has no answer yet. */
+  #underWay: { readonly atMs: number; readonly logEnd: number; readonly reservedBytes: number } | null = null;
+  /** How long its last message took, if that one reached the end of the log; ms. */
+  #nearInMs: number | null = null;
+
+  constructor({ broker, incarnation, send, end }: Copy, leader: Leader) {
+    this.incarnation = incarnation;
+    this.#broker = broker;
+    this.#leader = leader;
+    this.#send = send;
+    this.#end = end;
+    this.#throttle = new Throttle(leader, this.sendNext);
+    this.#catchUp = new CatchUp({ ofCopy: end, ofLeader: leader.log.end, atMs: leader.clock.now() });
+  }
+
+  /** `null` once its connection is closed. */
+  get send(): SendToCopy | null {
+    return this.#send;
+  }
+
+  /** Returns what it needs from the producers. It asks for the last gap once for each answer, so a silent copy asks no more. */
+  takeNeed(): Need | null {
+    const roundTripMs = this.#nearInMs;
+    this.#nearInMs = null;
+    if (this.#send === null || this.#leader.waitsFor(this.#broker)) return null;
+    if (roundTripMs !== null) return { kind: 'lastGap', copy: this.#broker, roundTripMs };
+    return this.#catchUp.isCrowdedOut(this.#leader.clock.now()) ? { kind: 'share' } : null;
+  }
+
+  /** The offset from which a trim should leave the records, so that a copy that gains need not begin again. */
+  get needsFrom(): number {
+    return this.#catchUp.gains(this.#leader.clock.now()) ? this.#end : Infinity;
+  }
+
+  appended(amount: Amount): void {
+    if (!this.#leader.waitsFor(this.#broker)) this.#throttle.earn(amount);
+    this.sendNext();
+  }
+
+  acknowledged(end: number): void {
+    const { clock, log } = this.#leader;
+    const [sent, atMs] = [this.#underWay, clock.now()];
+    this.#end = Math.max(this.#end, end);
+    this.#nearInMs = sent !== null && end >= sent.logEnd ? atMs - sent.atMs : null;
+    this.#catchUp.note({ ofCopy: this.#end, ofLeader: log.end, atMs }, this.#throttle.isBinding);
+    this.#endMessage();
+    this.sendNext();
+  }
+
+  close(): void {
+    this.#send = null;
+    this.#throttle.close();
+    this.#endMessage();
+  }
+
+  readonly sendNext = (): void => {
+    const { log, clock, budget } = this.#leader;
+    if (this.#underWay !== null || this.#send === null || this.#end >= log.end) return;
+    const isFree = this.#leader.waitsFor(this.#broker);
+    const allowed = isFree ? WHOLE_MESSAGE : this.#throttle.allowance(log.end - this.#end);
+    if (allowed === null) return;
+    const bytes = isFree ? allowed.bytes : budget.reserve(this.#broker, allowed.bytes, this.sendNext);
+    if (bytes === 0) return;
+    this.#underWay = { atMs: clock.now(), logEnd: log.end, reservedBytes: isFree ? 0 : bytes };
+    const recent = this.#leader.recent(this.#end, allowed.records);
+    if (recent !== null) this.#deliver(fitting(recent, bytes));
+    else this.#read({ records: allowed.records, bytes }).catch(this.#leader.onFailure);
+  };
+
+  async #read({ records, bytes }: Amount): Promise<void> {
+    const { log, clock, reads } = this.#leader;
+    const [copy, message] = [this.#broker, this.#underWay];
+    this.#leader.take({ type: 'waits', copy, nowMs: clock.now() });
+    const found = await reads.measure(() => log.readFitting(this.#end, records, bytes));
+    if (this.#underWay !== message) return;
+    this.#leader.take({ type: 'sent', copy, nowMs: clock.now() });
+    this.#deliver(found);
+  }
+
+  #deliver(found: readonly StoredRecord[]): void {
+    const { shard, epoch } = this.#leader.currentRow();
+    // They are trimmed. The copy asks again, and learns where to begin.
+    if (found.length === 0) return this.#send?.({ type: 'refused', shard, epoch });
+    if (this.#underWay?.reservedBytes !== 0)
+      this.#throttle.pay({ records: found.length, bytes: bytesOf(found) });
+    const records = found.map((record) => [record.epoch, record.payload] as const);
+    this.#send?.({
+      type: 'records',
+      shard,
+      epoch,
+      from: this.#end,
+      records,
+      acknowledged: this.#leader.acknowledged(),
+    });
+  }
+
+  #endMessage(): void {
+    const reservedBytes = this.#underWay?.reservedBytes ?? 0;
+    this.#underWay = null;
+    this.#leader.budget.release(this.#broker, reservedBytes);
+  }
+}

@@ -1,0 +1,82 @@
+import type { Clock } from '../../../platform/clock.ts';
+import { ResettableTimer } from '../../../platform/resettable-timer.ts';
+
+/** Producers run at least this long between two pauses for a backlog, ms. */
+const RUN_MS = 60;
+/** Such a pause lasts this part of the run before it, so producers keep two thirds of the time. */
+const PAUSE_PART = 0.5;
+const MAX_PAUSE_MS = 250;
+/** A pause for the last gap lasts at most three round trips of the copy, within these bounds, ms. */
+const LAST_GAP_MS = { least: 250, most: 2_000 };
+/** If that was in vain, producers then run this many times as long. */
+const REST_TIMES = 8;
+
+/** What the copies that are out of sync need from the producers. */
+export type Need =
+  /** It has all but the latest writes. It joins the in-sync set only at a moment when it lacks nothing. */
+  | { readonly kind: 'lastGap'; readonly copy: string; readonly roundTripMs: number }
+  /** It works, but producers leave it too little of the disk, the link or the CPU. */
+  | { readonly kind: 'share' };
+
+interface Pause {
+  readonly copy: string | null;
+  readonly forMs: number;
+  readonly end: () => void;
+  isCounting: boolean;
+}
+
+/** Pauses the writes of a shard for short times, so that its copies can catch up. No pause depends on such a copy to end. */
+export class Pacer {
+  readonly #clock: Clock;
+  readonly #timer: ResettableTimer;
+  #pause: Pause | null = null;
+  #runsSinceMs: number;
+  #restsUntilMs = -Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#timer = new ResettableTimer(clock);
+    this.#runsSinceMs = clock.now();
+  }
+
+  /** Returns the pause before the next write, if one is due. Call `update` afterwards. */
+  pauseFor(need: Need | null): Promise<void> | null {
+    const nowMs = this.#clock.now();
+    if (need === null) this.#runsSinceMs = nowMs;
+    const ranMs = nowMs - this.#runsSinceMs;
+    if (need?.kind === 'lastGap' && nowMs >= this.#restsUntilMs)
+      return this.#begin(
+        need.copy,
+        Math.min(Math.max(3 * need.roundTripMs, LAST_GAP_MS.least), LAST_GAP_MS.most),
+      );
+    if (need?.kind !== 'share' || ranMs < RUN_MS) return null;
+    return this.#begin(null, Math.min(PAUSE_PART * ranMs, MAX_PAUSE_MS));
+  }
+
+  /**
+   * @param isAcknowledged - whether the copies in sync have all records. A pause counts from then: until then they are as busy
+   *   as without it.
+   */
+  update(isAcknowledged: boolean, required: readonly string[]): void {
+    const pause = this.#pause;
+    if (pause === null) return;
+    if (pause.copy !== null && required.includes(pause.copy)) return this.resume();
+    if (pause.isCounting || !isAcknowledged) return;
+    pause.isCounting = true;
+    this.#timer.set(() => {
+      if (pause.copy !== null) this.#restsUntilMs = this.#clock.now() + REST_TIMES * pause.forMs;
+      this.resume();
+    }, pause.forMs);
+  }
+
+  resume(): void {
+    this.#timer.clear();
+    this.#pause?.end();
+    this.#pause = null;
+    this.#runsSinceMs = this.#clock.now();
+  }
+
+  #begin(copy: string | null, forMs: number): Promise<void> {
+    return new Promise((end) => (this.#pause = { copy, forMs, end, isCounting: false }));
+  }
+}

@@ -1,0 +1,21 @@
+import type { StoredRecord } from './storage.ts';
+
+/** The most records in one append, of a producer and to a storage. */
+export const MAX_RECORDS_PER_APPEND = 1_000;
+/** What a record takes beside its payload, in a message or on a disk. So limits in bytes also hold for empty records. */
+const RECORD_OVERHEAD_BYTES = 32;
+
+export function bytesOf(records: readonly StoredRecord[]): number {
+  let bytes = records.length * RECORD_OVERHEAD_BYTES;
+  for (const { payload } of records) bytes += payload.length;
+  return bytes;
+}
+
+/** Returns as many of the first records as fit into `maxBytes`, and at least one. */
+export function fitting(records: readonly StoredRecord[], maxBytes: number): readonly StoredRecord[] {
+  let bytes = 0;
+  const over = records.findIndex(
+    ({ payload }) => (bytes += payload.length + RECORD_OVERHEAD_BYTES) > maxBytes,
+  );
+  return over === -1 ? records : records.slice(0, Math.max(1, over));
+}
