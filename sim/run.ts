@@ -10,6 +10,7 @@ import { scheduleFaults } from './faults/families.ts';
 import { Injector } from './faults/injector.ts';
 import { revertsOf } from './faults/operator.ts';
 import {
+  BUSY_STREAMS,
   NODES_OVERLOADED,
   OPERATOR_MISTAKES,
   QUORUM_RESTORED,
@@ -22,6 +23,7 @@ import type { SimPlan } from './plan.ts';
 import { KEYS } from './scenario.ts';
 import { playOverload } from './services/overload.ts';
 import { playService } from './services/run.ts';
+import { playStreams } from './streams/run.ts';
 import { IMPORT_MS } from './targets/server-operations.ts';
 import type { Member, SimTarget } from './targets/target.ts';
 import { SimClient } from './workload/client.ts';
@@ -97,7 +99,7 @@ class Run {
   #strandings = 0;
   #aimed = 0;
   #settled = false;
-  /** The records that a run of mistakes has found again. */
+  /** The records that a run of its own has found again. */
   #recovered = 0;
 
   constructor(plan: SimPlan, target: SimTarget) {
@@ -118,6 +120,10 @@ class Run {
     if (this.#plan.faults.includes(SERVICE_TROUBLES)) return playService(world, this.#plan.seed);
     if (this.#plan.faults.includes(NODES_OVERLOADED)) return playOverload(world, this.#plan.seed);
     if (this.#plan.faults.includes(WRONG_CLOCKS)) return playWrongClocks(world, this.#plan.seed);
+    if (this.#plan.faults.includes(BUSY_STREAMS)) {
+      this.#recovered = await playStreams(world, this.#plan.seed);
+      return;
+    }
     const witness = new Witness(this.#cluster, this.#history);
     const faults = new Injector(this.#cluster, {
       onStranded: (leader) => this.#askStranded(leader),

@@ -13,7 +13,9 @@ export const SERVICE_TROUBLES = 'serviceTroubles';
 export const NODES_OVERLOADED = 'nodesOverloaded';
 /** Restores after wrong wall clocks (`sim/mistakes/clocks.ts`). */
 export const WRONG_CLOCKS = 'wrongClocks';
-const OWN_RUNS = [OPERATOR_MISTAKES, SERVICE_TROUBLES, NODES_OVERLOADED, WRONG_CLOCKS];
+/** Streams whose producers never pause (`sim/streams/`). */
+export const BUSY_STREAMS = 'busyStreams';
+const OWN_RUNS = [OPERATOR_MISTAKES, SERVICE_TROUBLES, NODES_OVERLOADED, WRONG_CLOCKS, BUSY_STREAMS];
 /** By then the founder's directory is written. */
 const DOWN_MS = 1_000;
 const ASK_EVERY_MS = 300;

@@ -37,7 +37,7 @@ export class Machines {
 
   kill(host: string): SimDisk {
     this.#processes.get(host)?.kill();
-    const disk = this.#disk(host);
+    const disk = this.disk(host);
     disk.settle(false);
     return disk;
   }
@@ -56,7 +56,7 @@ export class Machines {
 
   /** Takes a snapshot of the host's volume, while its process runs. */
   snapshot(host: string): SimDiskCopy {
-    return this.#disk(host).copy();
+    return this.disk(host).copy();
   }
 
   /** Ends the host's process, and returns its data directory for a command that works on it. */
@@ -68,13 +68,13 @@ export class Machines {
   /** Returns the data directory in a snapshot, on a machine of its own. */
   directoryIn(snapshot: SimDiskCopy): Place {
     const host = `reader-${this.#lives}`;
-    this.#disk(host).restore(snapshot);
+    this.disk(host).restore(snapshot);
     const place = this.directoryOf(host);
     this.#disks.delete(host);
     return place;
   }
 
-  #disk(host: string): SimDisk {
+  disk(host: string): SimDisk {
     const disk = this.#disks.get(host) ?? new SimDisk(this.world, host);
     this.#disks.set(host, disk);
     return disk;

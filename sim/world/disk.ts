@@ -9,6 +9,8 @@ export interface DiskFaults {
   /** The range of durations of a synced write. */
   syncMinMs: number;
   syncMaxMs: number;
+  /** How fast a store writes, on top of that. */
+  bytesPerMs: number;
   /** The probability that a write or sync fails. */
   failPart: number;
   /** The disk is full: every write fails. */
@@ -26,6 +28,7 @@ export interface DiskFaults {
 export const HEALTHY_DISK: Readonly<DiskFaults> = {
   syncMinMs: 0.1,
   syncMaxMs: 0.5,
+  bytesPerMs: Infinity,
   failPart: 0,
   full: false,
   freeBytes: 2 ** 40,
@@ -288,6 +291,11 @@ export class SimDisk {
     });
   }
 
+  /** Keeps the drive busy with this many bytes, so that the next sync ends later. */
+  occupy(bytes: number): void {
+    this.#idleAtMs = Math.max(this.#idleAtMs, this.world.nowMs) + bytes / this.faults.bytesPerMs;
+  }
+
   /** Resolves with the result of a read after the time that the read takes. */
   read<T>(process: SimProcess, answer: () => T): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -437,6 +445,7 @@ class ProcessStore implements KeyValueStore {
         ? { type: 'put' as const, key: copyOf(operation.key), value: copyOf(operation.value) }
         : { type: 'delete' as const, key: copyOf(operation.key) },
     );
+    this.#disk.occupy(batch.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0));
     await this.#disk.commit(this.#process, this.#directory, (image) =>
       image.stores.get(this.#directory)?.apply(batch),
     );
