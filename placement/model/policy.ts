@@ -70,7 +70,7 @@ export const policyFields = {
   moveTimeoutMs: {
     ...amount,
     default: 1_800_000,
-    meaning: 'how long a move may take before its fence; then it is abandoned',
+    meaning: 'how long the copy of a move may go without gaining on its leader; then the move is abandoned',
   },
   moveStallMs: {
     ...amount,

@@ -80,4 +80,8 @@ export interface ShardReport {
   readonly destinationPrepared?: boolean;
   /** Cluster time (ms) at which the destination's offset last rose; `null` if not known. */
   readonly progressAtMs: number | null;
+  /** Cluster time (ms) at which the destination last gained on the leader. Default: the start of the move. */
+  readonly gainedAtMs?: number;
+  /** Whether the destination has received records since then, but no faster than they were appended. Default: false. */
+  readonly destinationOutrun?: boolean;
 }

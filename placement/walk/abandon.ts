@@ -18,8 +18,8 @@ interface Grounds {
 }
 
 /**
- * Returns why a move cannot or should not finish, or `null`: the destination is gone, the copy stalled or took too
- * long, the fenced leader did not drain or lost the destination, or the copy that re-replication replaces is back.
+ * Returns why a move cannot or should not finish, or `null`: the destination is gone, the copy stalled or does not
+ * gain, the fenced leader did not drain or lost the destination, or the copy that re-replication replaces is back.
  */
 export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Grounds | null {
   const { to, drops } = move;
@@ -73,9 +73,14 @@ function fenceTimedOut(pass: Pass, row: Assignment, move: Move): Grounds | null 
 
 function timedOut(pass: Pass, row: Assignment, move: Move): Grounds | null {
   const { moveStallMs, moveTimeoutMs } = pass.policy;
-  const stalled = Math.max(move.progressAtMs, pass.report(row)?.progressAtMs ?? 0) + moveStallMs;
-  const over = move.startedAtMs + moveTimeoutMs;
+  const { progressAtMs, gainedAtMs = 0, destinationOutrun = false } = pass.report(row) ?? {};
+  const stalled = Math.max(move.progressAtMs, progressAtMs ?? 0, gainedAtMs) + moveStallMs;
+  const over = Math.max(move.startedAtMs, gainedAtMs) + moveTimeoutMs;
   pass.wakeAt(Math.min(stalled, over));
+  if (over <= pass.nowMs && destinationOutrun && stalled > pass.nowMs) {
+    const detail = `${row.leader} appended faster than ${move.to} could copy for ${moveTimeoutMs} ms (moveTimeoutMs)`;
+    return { rule: 'timeout', detail, failedAt: 'leader' };
+  }
   if (over <= pass.nowMs) {
     const detail = `${move.to} was not in sync within ${moveTimeoutMs} ms (moveTimeoutMs)`;
     return { rule: 'timeout', detail, failedAt: 'destination' };

@@ -337,6 +337,7 @@ export class LeaderTerm {
     if (change.kind === 'assignment') {
       const row = change.assignment;
       if (change.previous !== null) this.unresponsive.changed(change.previous, row, this.nowMs());
+      this.reports.catchUps.changed(row);
       this.unserved.note(row, { restarted: this.#restartLoops.has(row.shard) });
     } else if (change.kind === 'removed') {
       this.unserved.forget(change.shard);

@@ -54,6 +54,12 @@ export function serveOperators(
   node.serve('move.cancelAll', async (params) => cancelAll(leaderTerm(), state, params));
   node.serve('shard.explain', async ({ shard }) => explain(leaderTerm(), state, shard));
   node.serve('shard.observations', async (params) => observe(leaderTerm(), state, params));
+  node.serve('shard.catchUps', async ({ shard }) =>
+    leaderTerm().reports.catchUps.of(
+      shard === undefined ? state.moving.keys() : [shard],
+      leaderTerm().nowMs(),
+    ),
+  );
   node.serve('broker.contacts', async () => brokerContacts(leaderTerm(), state));
   node.serve('broker.evict', async ({ broker, force, request, by }) => {
     const { revision, value } = await leaderTerm().evict(
@@ -83,7 +89,9 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const moves = plan?.hold === 'awaits_approval' ? plan.left.optional : 0;
   const { trouble } = leaderTerm.passes;
   const admitsInMs = restoreWaitMs(leaderTerm.nowMs(), timings, state);
+  const losing = leaderTerm.reports.catchUps.losing(state, leaderTerm.nowMs());
   return {
+    ...(losing && { losing }),
     ...(trouble && { planner: trouble }),
     ...(admitsInMs > 0 && { admitsInMs }),
     ...(layout && moves > 0 && { unapproved: { layout: layout.id, moves } }),

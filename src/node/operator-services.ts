@@ -166,6 +166,25 @@ export interface Concerns {
   readonly planner?: { readonly forMs: number; readonly error: string | null };
   /** Present while moves wait for the approval of their layout. */
   readonly unapproved?: { readonly layout: number; readonly moves: number };
+  /** Present while copies fall further behind. */
+  readonly losing?: LosingCopies;
+}
+
+/** How a copy that is out of sync advances. Rates are `null` until they are measured. */
+export interface CatchUp {
+  readonly broker: string;
+  readonly recordsLeft: number;
+  readonly copiedPerSecond: number | null;
+  readonly appendedPerSecond: number | null;
+  /** `null` unless the copy gains. */
+  readonly timeLeftMs: number | null;
+}
+
+/** The copies whose lag has grown for a while. */
+export interface LosingCopies {
+  readonly count: number;
+  /** Some of them, the one that lacks most first. */
+  readonly worst: readonly (CatchUp & { readonly shard: string; readonly leader: string })[];
 }
 
 /** Steps that the last pass wanted and could not take until somebody adds capacity or brings a broker back. */
@@ -207,6 +226,10 @@ export interface OperatorServices {
   'move.cancelAll': (params: CancelAllParams) => Promise<CancelAllAnswer>;
   'shard.explain': (params: Pick<ShardParams, 'shard'>) => Promise<ExplainAnswer>;
   'shard.observations': (params: { readonly shard?: string }) => Promise<Observations>;
+  /** By shard: the copies out of sync of this shard, or else of all that move. Leaders before release 0.5.0 lack it. */
+  'shard.catchUps': (params: {
+    readonly shard?: string;
+  }) => Promise<Readonly<Record<string, readonly CatchUp[]>>>;
   'broker.contacts': (params: NoParams) => Promise<BrokerContacts>;
   'broker.evict': (
     params: EvictParams,

@@ -3,6 +3,7 @@ import type { Assignment, Move, Policy, Reports, ShardReport } from '../../../pl
 import { ownValue } from '../../platform/encoding/own-value.ts';
 import type { OffsetReport } from '../../node/index.ts';
 import type { AssignmentRow, BrokerRow } from '../../state/index.ts';
+import { CatchUps } from './catch-ups.ts';
 
 /** The shortest time over which the rate of a copy is measured, ms. */
 const RATE_WINDOW_MS = 2_000;
@@ -33,9 +34,10 @@ interface ShardOffsets {
 
 /**
  * The offsets that shard leaders have reported to this Raft leader. They never enter the log, and a new Raft leader
- * starts without them. A move therefore counts as stalled only after the full timeout under one leader.
+ * starts without them. A move therefore stalls or times out only after the full timeout under one leader.
  */
 export class ReportBook {
+  readonly catchUps = new CatchUps();
   readonly #shards = new Map<string, ShardOffsets>();
   /** By shard: the last move whose destination has reported that it has prepared. */
   readonly #prepared = new Map<string, Move>();
@@ -57,6 +59,7 @@ export class ReportBook {
     row: AssignmentRow,
     options: { destination: BrokerRow | undefined; nowMs: number; policy: Policy },
   ): boolean {
+    this.catchUps.note(report, row, options.nowMs, options.policy.moveTimeoutMs);
     const known = this.#shards.get(report.shard);
     const to = row.move?.to;
     const destination =
@@ -100,6 +103,7 @@ export class ReportBook {
     if (known !== undefined && renamedTo !== undefined) this.#shards.set(renamedTo, known);
     this.#shards.delete(shard);
     this.#prepared.delete(shard);
+    this.catchUps.forget(shard, renamedTo);
   }
 
   /** Returns what the planner needs to know about the shards with a move in flight. */
@@ -134,6 +138,7 @@ export class ReportBook {
     const current = known !== undefined && known.generation === row.generation ? known : null;
     const prepared = this.#prepared.get(row.shard);
     const reported = ownValue(current?.followers ?? {}, to);
+    const gain = this.catchUps.gainOf(row.shard, to);
     return {
       generation: row.generation,
       lagRecords:
@@ -149,6 +154,9 @@ export class ReportBook {
         this.#beganAtMs,
         known?.destination?.startsWith(`${to}#`) === true ? known.progressAtMs : 0,
       ),
+      // The row has the time at which the destination last got in sync.
+      gainedAtMs: Math.max(this.#beganAtMs, row.move?.progressAtMs ?? 0, gain?.atMs ?? 0),
+      ...(gain?.isOutrun === true && { destinationOutrun: true }),
     };
   }
 }

@@ -1,0 +1,97 @@
+import { isServing, type Assignment } from '../../../placement/model/index.ts';
+import type { CatchUp, LosingCopies, OffsetReport } from '../../node/index.ts';
+import { ownValue } from '../../platform/encoding/own-value.ts';
+import type { StateView } from '../../state/index.ts';
+import { CopyGain } from './copy-gain.ts';
+import { CopyPace } from './copy-pace.ts';
+
+/** Figures are not shown once their last report is this old, ms. */
+const STALE_MS = 15_000;
+/** A copy loses ground once its lag has grown for this long, ms. */
+const LOSING_MS = 20_000;
+/** The most copies that `losing` names. */
+const MAX_NAMED = 20;
+
+interface Tracked {
+  readonly leader: string;
+  readonly pace: CopyPace;
+  readonly gain: CopyGain;
+}
+
+/** Follows every copy that is out of sync, from the first report that has its offset. */
+export class CatchUps {
+  /** By shard, then by broker. */
+  readonly #shards = new Map<string, Map<string, Tracked>>();
+
+  note(
+    { leaderOffset, followers }: OffsetReport,
+    row: Assignment,
+    atMs: number,
+    moveTimeoutMs: number,
+  ): void {
+    for (const broker of row.replicas) {
+      const offset = ownValue(followers, broker);
+      if (offset === undefined || row.inSync.includes(broker)) continue;
+      const sample = { atMs, leaderOffset, offset };
+      const copies = this.#shards.get(row.shard) ?? new Map<string, Tracked>();
+      const copy = copies.get(broker) ?? {
+        leader: row.leader,
+        pace: new CopyPace(sample),
+        gain: new CopyGain(sample),
+      };
+      copy.pace.note(sample);
+      copy.gain.note(sample, moveTimeoutMs);
+      this.#shards.set(row.shard, copies.set(broker, copy));
+    }
+  }
+
+  /** Forgets the copies that are in sync or dropped, or that have another leader now. */
+  changed({ shard, leader, replicas, inSync }: Assignment): void {
+    const copies = this.#shards.get(shard);
+    if (copies === undefined) return;
+    for (const [broker, copy] of copies) {
+      if (copy.leader !== leader || inSync.includes(broker) || !replicas.includes(broker))
+        copies.delete(broker);
+    }
+    if (copies.size === 0) this.#shards.delete(shard);
+  }
+
+  forget(shard: string, renamedTo?: string): void {
+    const copies = this.#shards.get(shard);
+    if (copies !== undefined && renamedTo !== undefined) this.#shards.set(renamedTo, copies);
+    this.#shards.delete(shard);
+  }
+
+  gainOf(shard: string, broker: string): CopyGain | undefined {
+    return this.#shards.get(shard)?.get(broker)?.gain;
+  }
+
+  /** Returns the figures by shard, for those that have any. */
+  of(shards: Iterable<string>, nowMs: number): Record<string, CatchUp[]> {
+    const found: Record<string, CatchUp[]> = {};
+    for (const shard of shards) {
+      for (const [broker, { pace }] of this.#current(shard, nowMs))
+        (found[shard] ??= []).push({ broker, ...pace.figures() });
+    }
+    return found;
+  }
+
+  /** Returns the copies on running brokers that lose ground, or `null` if none does. */
+  losing({ brokers }: StateView, nowMs: number): LosingCopies | null {
+    const found = [...this.#shards.keys()].flatMap((shard) =>
+      this.#current(shard, nowMs).flatMap(([broker, { leader, pace }]) => {
+        const row = brokers.get(broker);
+        if (row === undefined || !isServing(row) || pace.losingForMs < LOSING_MS) return [];
+        return { shard, broker, leader, ...pace.figures() };
+      }),
+    );
+    found.sort((a, b) => b.recordsLeft - a.recordsLeft);
+    return found.length === 0 ? null : { count: found.length, worst: found.slice(0, MAX_NAMED) };
+  }
+
+  #current(shard: string, nowMs: number): [string, Tracked][] {
+    return [...(this.#shards.get(shard) ?? [])].filter(
+      ([, { pace }]) => nowMs - pace.reportedAtMs < STALE_MS,
+    );
+  }
+}
