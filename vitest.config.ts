@@ -22,7 +22,7 @@ const MEDIUM = [
   'tests/src/backup/mistakes.test.ts',
   'tests/src/cli/{commands,pinned}.test.ts',
   'tests/src/client/worker/worker.test.ts',
-  'tests/src/control/{brokers/long-leases,passes}.test.ts',
+  'tests/src/control/{brokers/long-leases,long-moves,passes}.test.ts',
   'tests/src/platform/encoding/document.test.ts',
   'tests/src/state/tables/session-shares.test.ts',
   'tests/src/upgrade/{releases,restored}.test.ts',

@@ -59,6 +59,7 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   leaders: [(n) => `${counted(n, 'shard is', 'shards are')} not served`, AFFECTED],
   appends: [(n) => `${counted(n, 'shard refuses', 'shards refuse')} appends`, AFFECTED],
   copies: [(n) => `${counted(n, 'shard lacks', 'shards lack')} a copy`, UNHEALTHY],
+  lag: ['Copies fall further behind', UNHEALTHY],
   brokers: ['Not every broker is up', BROKERS],
   evicted: ['A broker is evicted', BROKERS],
   unresponsive: ['A broker does not respond', BROKERS],

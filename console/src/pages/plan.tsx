@@ -7,6 +7,7 @@ import { href } from '../data/route.ts';
 import { mayOperate, session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { planActions } from '../plan/actions.ts';
+import { MoveCatchUps } from '../plan/catch-ups.tsx';
 import { COMPARED_STREAMS, Comparison, type Sides } from '../plan/comparison.tsx';
 import { FindingsCard } from '../plan/findings.tsx';
 import { loadMeasure, loadsAfter, sizeMeasure } from '../plan/measures.ts';
@@ -66,6 +67,7 @@ export function Plan(): JSX.Element {
                 </Card>
               )}
             </div>
+            {progress.movesInFlight > 0 && <MoveCatchUps />}
             {found.layout && (found.moves.length > 0 || found.layout.deferred) && (
               <PriceCards layout={found.layout} />
             )}

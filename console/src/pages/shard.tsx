@@ -9,6 +9,7 @@ import { href, type Route } from '../data/route.ts';
 import { session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { EventList } from '../history/event-list.tsx';
+import { ShardCatchUps } from '../plan/catch-ups.tsx';
 import { MoveList } from '../plan/moves.tsx';
 import { shardStateOf } from '../shards/state.ts';
 import {
@@ -161,6 +162,7 @@ function Place({ row, found }: { readonly row: Assignment; readonly found: Expla
           )}
         </Card>
       )}
+      {row.inSync.length < row.replicas.length && <ShardCatchUps shard={row.shard} />}
     </>
   );
 }

@@ -1,6 +1,6 @@
 import { releaseOf, type DueRow } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { askObservations, type AnswerOf } from '../../node/index.ts';
+import { askObservations, type AnswerOf, type ParamsOf } from '../../node/index.ts';
 import { Conditions, listDeploys, listDue, type DeployRow } from '../../views/index.ts';
 import type { RpcContext } from './method.ts';
 
@@ -9,14 +9,15 @@ const TIMEOUT_MS = 500;
 const OBSERVE_MS = 2_000;
 
 /** Asks the Raft leader for facts that a read can do without. Resolves with null if no leader replies soon. */
-export async function leaderHint<K extends 'broker.contacts' | 'cluster.time'>(
+export async function leaderHint<K extends 'broker.contacts' | 'cluster.time' | 'shard.catchUps'>(
   context: RpcContext,
   service: K,
+  params: ParamsOf<K> = {},
 ): Promise<AnswerOf<K> | null> {
   const { node } = context;
   if (node.leadership().leaderId === null) return null;
   try {
-    return await node.askLeader(service, {}, Math.min(TIMEOUT_MS, context.remainingMs()));
+    return await node.askLeader(service, params, Math.min(TIMEOUT_MS, context.remainingMs()));
   } catch (error) {
     if (!(error instanceof EvenkeelError)) throw error;
     return null;

@@ -1,4 +1,5 @@
 import type { AdminClient } from '../../../client/index.ts';
+import { catchUpText } from '../../../views/catch-up-text.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
@@ -38,7 +39,8 @@ export function waitUntilEmpty(session: Session, id: string, afterwards: string)
       const status = await client.call('placement.status');
       const progress = status.pending === null ? progressText(status) : 'waiting for the next layout';
       const bytesLeft = status.bytes === undefined ? 0 : status.bytes.total - status.bytes.done;
-      return { done: false, text: `${text}; ${progress}`, left: leaders + copies + bytesLeft };
+      const parts = [text, ...(await largestCopyText(client, id)), progress];
+      return { done: false, text: parts.join('; '), left: leaders + copies + bytesLeft };
     },
     reasons: async () => [
       ...(isLive ? [`${id} is not draining: run \`evenkeel broker drain ${id}\``] : []),
@@ -46,6 +48,18 @@ export function waitUntilEmpty(session: Session, id: string, afterwards: string)
     ],
     afterwards,
   });
+}
+
+/** Describes the move off the broker that has the most records left, once its rate is measured. */
+async function largestCopyText(client: AdminClient, id: string): Promise<string[]> {
+  return (await client.call('move.list')).items
+    .filter(({ from, drops }) => from === id || drops === id)
+    .flatMap(({ shard, catchUp }) =>
+      catchUp && catchUp.copiedPerSecond !== null ? { shard, ...catchUp } : [],
+    )
+    .sort((a, b) => b.recordsLeft - a.recordsLeft)
+    .slice(0, 1)
+    .map((copy) => `${copy.shard} to ${copy.broker}: ${catchUpText(copy)}`);
 }
 
 /** Returns why the planner cannot move the broker's shards. */

@@ -3,6 +3,7 @@ import type { MoveRole } from '../../../../placement/model/index.ts';
 import type { AdminResult } from '../../../client/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { ownValue } from '../../../platform/encoding/own-value.ts';
+import { catchUpText, timeLeftText } from '../../../views/catch-up-text.ts';
 import { durationText } from '../../../views/duration.ts';
 import type { MoveItem } from '../../../wire/index.ts';
 import { parseCount } from '../../framework/arguments.ts';
@@ -26,7 +27,15 @@ const columnsAt = (nowMs: number | null): Column<MoveItem>[] => [
   { name: 'ADVANCED', wide: true, cell: ({ progressAtMs }) => agoText(progressAtMs, nowMs) },
   { name: 'DROPS', wide: true, cell: ({ drops }) => drops },
   { name: 'GENERATION', wide: true, cell: ({ generation }) => generation },
+  { name: 'LEFT', cell: ({ catchUp }) => catchUp?.recordsLeft ?? null },
+  { name: 'RATE', cell: ({ catchUp }) => rateText(catchUp?.copiedPerSecond ?? null) },
+  { name: 'APPENDS', wide: true, cell: ({ catchUp }) => rateText(catchUp?.appendedPerSecond ?? null) },
+  { name: 'TIME LEFT', cell: ({ catchUp }) => (catchUp ? timeLeftText(catchUp) : null) },
 ];
+
+function rateText(perSecond: number | null): string | null {
+  return perSecond === null ? null : `${perSecond}/s`;
+}
 
 function agoText(atMs: number, nowMs: number | null): string | null {
   return nowMs === null ? null : `${durationText(Math.max(0, nowMs - atMs))} ago`;
@@ -105,9 +114,15 @@ function startedText(started: AdminResult<'move.start'>): string {
 async function moveProgress({ client }: Session, started: AdminResult<'move.start'>): Promise<WaitProgress> {
   const { shard, role } = started;
   const to = started.to ?? '';
-  const { assignment, decision } = await client.call('shard.show', { shard });
+  const { assignment, decision, catchUps } = await client.call('shard.show', { shard });
   const { move, leader, inSync, state } = assignment;
   if (move?.to === to && move.role === role) {
+    const catchUp = catchUps?.find(({ broker }) => broker === to);
+    if (catchUp !== undefined && catchUp.copiedPerSecond !== null) {
+      const text = `${shard} to ${to}: ${catchUpText(catchUp)}`;
+      return { done: false, text, left: catchUp.recordsLeft, hasTimeLeft: true };
+    }
+    // The rates are not measured yet, or the Raft leader is older than release 0.5.0.
     const offsets = inSync.includes(to) ? null : (await client.call('shard.explain', { shard })).offsets;
     const end = offsets === null ? undefined : ownValue(offsets.followers, to);
     if (offsets === null || end === undefined) return { done: false, text: `${shard}: ${move.step}` };

@@ -1,6 +1,7 @@
 import type { Assignment, Step } from '../../../../placement/model/index.ts';
 import { WAITS } from '../../../../placement/model/layout/plan.ts';
 import type { AdminResult } from '../../../client/index.ts';
+import { catchUpText } from '../../../views/catch-up-text.ts';
 import { causeText, conditionText } from '../../../views/condition-text.ts';
 import { counted, table, type Column } from '../../framework/output/output.ts';
 import { historyTable } from '../history/table.ts';
@@ -52,15 +53,18 @@ export function listText(
   return table([...COLUMNS, ...(hasProblems ? [problem] : [])], rows, wide) + (unplaced === 0 ? '' : rest);
 }
 
-type Shown = Pick<AdminResult<'shard.show'>, 'assignment' | 'decision' | 'condition'>;
+type Shown = Pick<AdminResult<'shard.show'>, 'assignment' | 'decision' | 'condition' | 'catchUps'>;
 
-export function shownText({ assignment, decision, condition }: Shown): string {
+export function shownText({ assignment, decision, condition, catchUps = [] }: Shown): string {
   const why =
     decision === null
       ? 'imported: this cluster has not moved it yet'
       : `${decision.step} (${decision.reason}, ${decision.rule}) at revision ${decision.revision}: ${decision.detail}`;
   const seen = condition === undefined ? [] : [`it is ${conditionText(condition)}`];
-  return [table(COLUMNS, [{ ...assignment, found: condition }], true), '', ...seen, why].join('\n');
+  const behind = catchUps.map((copy) => `the copy on ${copy.broker}: ${catchUpText(copy)}`);
+  return [table(COLUMNS, [{ ...assignment, found: condition }], true), '', ...seen, ...behind, why].join(
+    '\n',
+  );
 }
 
 /** Returns how far each copy is that is not in sync yet. */

@@ -21,9 +21,9 @@ export class ProgressLine {
   }
 
   /** @param left - the remaining work in any unit, if it is known. */
-  update(text: string, left?: number): void {
+  update(text: string, left?: number, hasTimeLeft = false): void {
     const { note, status } = this.#environment;
-    if (status !== null) status(left === undefined ? text : this.#withBar(text, left));
+    if (status !== null) status(left === undefined ? text : this.#withBar(text, left, hasTimeLeft));
     else if (text !== this.#text && text !== '') note(`${text}\n`);
     this.#text = text;
   }
@@ -39,12 +39,12 @@ export class ProgressLine {
     if (this.#environment.status !== null && this.#text !== '') this.note(this.#text);
   }
 
-  #withBar(text: string, left: number): string {
+  #withBar(text: string, left: number, hasTimeLeft: boolean): string {
     const nowMs = this.#environment.clock.now();
     if (left > this.#start.left) this.#start = { left, atMs: nowMs };
     const done = this.#start.left - left;
     const bar = barText(done, this.#start.left);
-    if (done === 0 || left === 0) return `${bar} ${text}`;
+    if (hasTimeLeft || done === 0 || left === 0) return `${bar} ${text}`;
     // The time comes first, because a narrow terminal cuts the end off.
     return `${bar} about ${durationText(((nowMs - this.#start.atMs) * left) / done)} to go; ${text}`;
   }

@@ -46,6 +46,8 @@ export interface WaitProgress {
   readonly text: string;
   /** The remaining work, in any unit. With it a terminal shows a bar and the time left. */
   readonly left?: number;
+  /** The text tells the time left, so the bar gets no estimate of its own. */
+  readonly hasTimeLeft?: boolean;
 }
 
 export interface WaitCondition extends Pick<Unfinished, 'until' | 'afterwards'> {
@@ -84,7 +86,7 @@ export async function waitUntil({ command, environment }: Session, wait: WaitCon
     const found = unchanged % POLLS_BETWEEN_REASONS === POLLS_BEFORE_REASONS ? await readReasons() : reasons;
     if (signal.aborted) return false;
     tell(found);
-    line.update(progress.text, progress.left);
+    line.update(progress.text, progress.left, progress.hasTimeLeft);
     return progress.done;
   }).finally(() => line.end());
   if (end === 'done') return;

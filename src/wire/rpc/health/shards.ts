@@ -32,10 +32,12 @@ import { firstLines, firstOf } from '../../../platform/text/lists.ts';
 import { inSlices } from '../../../platform/slices.ts';
 import { brokerStateChecks } from './broker-states.ts';
 import { fact } from './facts.ts';
+import { lagChecks } from './lag.ts';
 import { modeChecks } from './modes.ts';
 import { serviceChecks } from './service.ts';
 import { stopChecks } from './stops.ts';
 import type { Finding } from './table.ts';
+import { catchUpSchema } from '../schemas/catch-up.ts';
 import { counterSchema, stoppedMovesSchema } from '../schemas/common.ts';
 
 /** How many failed moves in a row of one shard count as a problem. */
@@ -70,6 +72,12 @@ export const concernsSchema = z.object({
   stops: z.array(stoppedMovesSchema).exactOptional(),
   planner: z.object({ forMs: z.number(), error: z.string().nullable() }).exactOptional(),
   unapproved: z.object({ layout: counterSchema, moves: counterSchema }).exactOptional(),
+  losing: z
+    .object({
+      count: counterSchema,
+      worst: z.array(catchUpSchema.extend({ shard: z.string(), leader: z.string() })),
+    })
+    .exactOptional(),
 }) satisfies z.ZodType<Concerns>;
 
 /**
@@ -92,7 +100,12 @@ export async function shardChecks(
   const [leaders, ...ofService] = serviceChecks(conditions, counts);
   return [
     leaders!,
-    copiesCheck({ lacking, waiting }, state, await countLoads(state, clock)),
+    copiesCheck(
+      { lacking, waiting, isLosing: known?.losing !== undefined },
+      state,
+      await countLoads(state, clock),
+    ),
+    ...lagChecks(known?.losing),
     ...ofService,
     ...brokerStateChecks(state, known),
     brokersCheck(state, known, await listDue(state, clock, known?.nowMs ?? state.timeMs)),
@@ -105,7 +118,7 @@ export async function shardChecks(
 }
 
 function copiesCheck(
-  { lacking, waiting }: { lacking: readonly ReplicationRow[]; waiting: number },
+  { lacking, waiting, isLosing }: { lacking: readonly ReplicationRow[]; waiting: number; isLosing: boolean },
   state: StateView,
   loads: ReadonlyMap<string, Load>,
 ): Finding {
@@ -120,7 +133,8 @@ function copiesCheck(
   const parts = [`${shardsText(short)} with too few in-sync copies`];
   if (waiting > 0) return { name, ok: false, detail: `${parts[0]}; ${waiting} of them ${WAITING}`, facts };
   if (behind.length > 0) parts.push(firstOf(behind.map(absenceText)));
-  if (behind.length === 0 || behind.some(({ maintenance }) => maintenance === undefined))
+  if (isLosing) parts.push('some copies do not catch up: see the check lag');
+  else if (behind.length === 0 || behind.some(({ maintenance }) => maintenance === undefined))
     parts.push('start missing brokers, or wait for new copies');
   return { name, ok: false, detail: parts.join('; '), shards: short, facts };
 }

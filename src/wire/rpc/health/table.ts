@@ -50,6 +50,7 @@ export const CHECKS = {
   leaders: { severity: 'outage', guide: 'troubleshooting', command: SHARDS },
   appends: { severity: 'outage', guide: 'resources', command: SHARDS },
   copies: { severity: 'risk', guide: 'brokers', command: SHARDS },
+  lag: { severity: 'risk', guide: 'rebalancing', command: SHARDS },
   // The brokers
   brokers: { severity: 'risk', guide: 'brokers', command: BROKERS },
   evicted: { severity: 'risk', guide: 'brokers', command: BROKERS },

@@ -11,6 +11,7 @@ import {
   nowSchema,
   shardSchema,
 } from '../schemas/common.ts';
+import { catchUpSchema } from '../schemas/catch-up.ts';
 import { inSlices, inTurns } from '../../../platform/slices.ts';
 import { resourceFilter } from './shard.ts';
 import { defineRead, defineWrite } from '../method.ts';
@@ -19,6 +20,9 @@ import { leaderHint } from '../leader-hint.ts';
 const moveItem = moveRowSchema.extend({
   shard: shardSchema,
   generation: counterSchema.describe('the generation of the shard'),
+  catchUp: catchUpSchema
+    .optional()
+    .describe('present while the destination is out of sync and its offset is reported'),
 });
 export type MoveItem = z.output<typeof moveItem>;
 
@@ -35,14 +39,19 @@ const list = defineRead({
   async handler(context, { kind, resource }) {
     const { node, clock, admitLarge } = context;
     const { state } = node;
-    const nowMs = await leaderHint(context, 'cluster.time');
+    const [nowMs, catchUps] = await Promise.all([
+      leaderHint(context, 'cluster.time'),
+      leaderHint(context, 'shard.catchUps'),
+    ]);
     await admitLarge();
     const { revision } = state;
     const isWanted = resourceFilter(state, { kind, resource });
     const moving = [...state.moving.values()].filter(({ shard }) => isWanted(shard));
     const items: MoveItem[] = [];
     await inSlices(await inTurns(inShardOrder(moving), clock), clock, ({ shard, generation, move }) => {
-      if (move !== null) items.push({ shard, generation, ...move });
+      if (move === null) return;
+      const catchUp = catchUps?.[shard]?.find(({ broker }) => broker === move.to);
+      items.push({ shard, generation, ...move, ...(catchUp && { catchUp }) });
     });
     return { revision, items, nowMs };
   },

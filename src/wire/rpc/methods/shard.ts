@@ -22,7 +22,8 @@ import {
   type ShardCondition,
   type ShardProblem,
 } from '../../../views/index.ts';
-import { conditionsNow } from '../leader-hint.ts';
+import { conditionsNow, leaderHint } from '../leader-hint.ts';
+import { catchUpSchema } from '../schemas/catch-up.ts';
 import {
   assignmentRowSchema,
   counterSchema,
@@ -266,11 +267,20 @@ const show = defineRead({
     decision: decision
       .nullable()
       .describe('the decision that last placed or moved it; `null` if it was imported'),
+    catchUps: z
+      .array(catchUpSchema)
+      .optional()
+      .describe('the copies out of sync whose offsets are reported, if there are any'),
   },
   http: { verb: 'GET', path: '/shard-assignments/{shard}' },
   async handler(context, { shard }) {
-    const known = await conditionsNow(context, shard);
     const { state } = context.node;
+    const { inSync = [], replicas = [] } = state.assignments.get(shard) ?? {};
+    const [known, behind] = await Promise.all([
+      conditionsNow(context, shard),
+      inSync.length < replicas.length ? leaderHint(context, 'shard.catchUps', { shard }) : null,
+    ]);
+    const catchUps = behind?.[shard];
     const row = state.assignments.get(shard);
     if (row === undefined) {
       const { resource, number } = splitShard(shard);
@@ -278,7 +288,12 @@ const show = defineRead({
       const unplaced = `${shard} is not placed yet; \`evenkeel shard explain ${shard}\` says why`;
       throw exists ? new EvenkeelError('not_found', unplaced) : notFound('shard', shard);
     }
-    return { assignment: assignmentRow(row), condition: known.of(shard, row), decision: row.decision };
+    return {
+      assignment: assignmentRow(row),
+      condition: known.of(shard, row),
+      decision: row.decision,
+      ...(catchUps && { catchUps }),
+    };
   },
 });
 
