@@ -6,6 +6,8 @@ import * as x509 from '@peculiar/x509';
 
 /** Every TLS 1.3 implementation has it (RFC 8446, 9.1). */
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+/** The CA that Helm makes has such a key. */
+const RSA = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };
 /** RFC 5280, appendix A.1. */
 const MAX_COMMON_NAME_LENGTH = 64;
 
@@ -48,11 +50,17 @@ export async function createAuthority(validity: Validity): Promise<KeyPair> {
   return pemOf(certificate, keys);
 }
 
-/** Makes a new key, and a certificate for it that a CA from `createAuthority` signs. */
+/** Makes a new key, and a certificate for it that a CA with a P-256 or RSA key signs. */
 export async function issueCertificate(authority: KeyPair, subject: Subject): Promise<KeyPair> {
   const { name, uris, hosts, uses, notBefore, notAfter } = subject;
   const issuer = new x509.X509Certificate(authority.cert);
-  const der = createPrivateKey(authority.key).export({ type: 'pkcs8', format: 'der' });
+  const issuerKey = createPrivateKey(authority.key);
+  const signingAlgorithm = issuerKey.asymmetricKeyType === 'rsa' ? RSA : ALGORITHM;
+  // Other tools derive the id of a key in other ways.
+  const { keyId } =
+    issuer.getExtension(x509.SubjectKeyIdentifierExtension) ??
+    (await x509.SubjectKeyIdentifierExtension.create(issuer.publicKey));
+  const der = issuerKey.export({ type: 'pkcs8', format: 'der' });
   const keys = await newKeys();
   const certificate = await x509.X509CertificateGenerator.create({
     subject: [{ CN: [name.slice(0, MAX_COMMON_NAME_LENGTH)] }],
@@ -60,8 +68,8 @@ export async function issueCertificate(authority: KeyPair, subject: Subject): Pr
     notBefore,
     notAfter: notAfter < issuer.notAfter ? notAfter : issuer.notAfter,
     publicKey: keys.publicKey,
-    signingKey: await webcrypto.subtle.importKey('pkcs8', der, ALGORITHM, false, ['sign']),
-    signingAlgorithm: ALGORITHM,
+    signingKey: await webcrypto.subtle.importKey('pkcs8', der, signingAlgorithm, false, ['sign']),
+    signingAlgorithm,
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
@@ -71,7 +79,7 @@ export async function issueCertificate(authority: KeyPair, subject: Subject): Pr
         ...hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const),
       ]),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
-      await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
+      new x509.AuthorityKeyIdentifierExtension(keyId),
     ],
   });
   return pemOf(certificate, keys);

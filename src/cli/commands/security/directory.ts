@@ -118,6 +118,11 @@ export class SecurityDirectory {
     return this.#issue({ name, hosts: [], uses: ['clientAuth'], ...validFor(lifeMs) }, limit);
   }
 
+  /** Writes the files of a broker that also serves TLS. Its certificate names no host, so it cannot pass for a node's. */
+  issueServingBroker(name: string, lifeMs = YEAR_MS): Promise<void> {
+    return this.#issue({ name, hosts: [], uses: ['serverAuth', 'clientAuth'], ...validFor(lifeMs) });
+  }
+
   async #issue(subject: Omit<Subject, 'uris'>, limit?: string): Promise<void> {
     const uris = [`evenkeel://${this.clusterId}/${limitedTo(subject.name, limit)}`];
     const { cert = '', key = '' } = readTlsFiles({ cert: this.caFile, key: this.caKeyFile });

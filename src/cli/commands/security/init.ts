@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import { InvalidArgumentError } from 'commander';
 import { idProblem, quote } from '../../../command/names.ts';
+import { EvenkeelError } from '../../../errors.ts';
 import { parseAddress } from '../../../platform/net/address.ts';
 import { parseDuration } from '../../framework/arguments.ts';
 import type { CliCommand } from '../../framework/command.ts';
@@ -17,6 +18,11 @@ interface InitOptions {
   readonly hosts?: readonly string[];
   readonly validFor?: number;
   readonly renew?: true;
+}
+
+interface IssueOptions extends Pick<InitOptions, 'dir' | 'validFor'> {
+  readonly resources?: string;
+  readonly copyTls?: true;
 }
 
 /** Adds `security init` and `security issue`. They write files, and need no cluster. */
@@ -48,22 +54,21 @@ export function addSecurityInit(noun: CliCommand, environment: CliEnvironment): 
     .example('security issue broker/b1 --dir secrets', 'security issue view/ann --dir secrets --valid-for 7d')
     .requiredOption('--dir <dir>', 'directory of the CA')
     .addOption(resourcesOption())
+    .option('--copy-tls', "let a broker also serve TLS with it, as the broker's --tls-dir")
     .option('--valid-for <duration>', 'life of the certificate (365d for a broker, else 30d)', parseLife)
     .addOption(outputOption());
-  issue.action(
-    async (
-      name: string,
-      { dir, validFor, resources }: Pick<InitOptions, 'dir' | 'validFor'> & { resources?: string },
-    ) => {
-      const { SecurityDirectory } = await import('./directory.ts');
-      const { tlsPathsIn } = await import('../../../platform/tls/files.ts');
-      const secrets = new SecurityDirectory(dir);
-      await secrets.issueClient(name, validFor, resources);
-      const data = tlsPathsIn(secrets.directoryOf(name));
-      const flags = ['--ca', data.ca, '--cert', data.cert, '--key', data.key];
-      print(issue, environment, { data, text: () => flags.map(shellWord).join(' ') });
-    },
-  );
+  issue.action(async (name: string, { dir, validFor, resources, copyTls }: IssueOptions) => {
+    if (copyTls && (!name.startsWith('broker/') || resources !== undefined))
+      throw new EvenkeelError('invalid_argument', '--copy-tls is only for a broker without --resources');
+    const { SecurityDirectory } = await import('./directory.ts');
+    const { tlsPathsIn } = await import('../../../platform/tls/files.ts');
+    const secrets = new SecurityDirectory(dir);
+    if (copyTls) await secrets.issueServingBroker(name, validFor);
+    else await secrets.issueClient(name, validFor, resources);
+    const data = tlsPathsIn(secrets.directoryOf(name));
+    const flags = ['--ca', data.ca, '--cert', data.cert, '--key', data.key];
+    print(issue, environment, { data, text: () => flags.map(shellWord).join(' ') });
+  });
 }
 
 async function initialize(options: InitOptions): Promise<View> {

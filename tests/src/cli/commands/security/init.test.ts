@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { checkServerIdentity } from 'node:tls';
 import { afterAll, expect, test } from 'vitest';
 import { runCli } from '../../../../support/worlds/cli.ts';
 import { temporaryDirectory } from '../../../../support/data-directories.ts';
@@ -67,7 +68,18 @@ test('issue makes a certificate for clients only, with the life that was asked f
   expect(Math.round((Date.parse(validTo) - Date.now()) / 86_400_000)).toBe(7);
 });
 
+test('issue --copy-tls makes a certificate that serves too, but for no host', async () => {
+  const { run, read } = directory('copy');
+  await run('init --members n1=a');
+  await run('issue broker/localhost --copy-tls');
+  const certificate = new X509Certificate(read('broker/localhost/tls.crt'));
+  expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2']);
+  expect(checkServerIdentity('localhost', certificate.toLegacyObject())).toBeInstanceOf(Error);
+});
+
 test.each([
+  ['issue view/ann --copy-tls', 'only for a broker'],
+  ['issue broker/w1 --copy-tls --resources carts', 'only for a broker'],
   ['init --members n1', 'as id=host'],
   ['init --members n1=a,n1=b', 'each member once'],
   ['init --members ../n1=a', 'must begin with a letter'],
