@@ -1,5 +1,6 @@
 import { idProblem } from '../command/index.ts';
 import type { Certificate, Handshake } from '../platform/net/net.ts';
+import { namesIn } from '../platform/tls/names.ts';
 import { BEARER_SUBPROTOCOL_PREFIX } from '../protocol/index.ts';
 import { parseRights } from './limited-role.ts';
 import type { Principal } from './principal.ts';
@@ -27,12 +28,11 @@ export function credentialsOf({ host, headers, certificate }: Handshake, cluster
 }
 
 /** The first name `evenkeel://<cluster>/<role>/<name>` counts, which may end in `@<resources>`. A member's certificate has none. */
-function principalOf({ uris, expiresAtMs }: Certificate, clusterId: string): Principal | null {
-  for (const uri of uris) {
-    const [, cluster, kind = '', name = '', limit = ''] =
-      /^evenkeel:\/\/([^/]+)\/([a-z]+)\/([^@]+)(@.*)?$/.exec(uri) ?? [];
+function principalOf(certificate: Certificate, clusterId: string): Principal | null {
+  const { expiresAtMs } = certificate;
+  for (const { kind, name, limit } of namesIn(certificate, clusterId)) {
     const rights = parseRights(`${kind === 'broker' ? `broker:${name}` : kind}${limit}`);
-    if (cluster !== clusterId || rights === null || idProblem('name', name) !== null) continue;
+    if (rights === null || idProblem('name', name) !== null) continue;
     return { name: `cert:${kind}/${name}`, ...rights, expiresAtMs, tokenId: null };
   }
   return null;

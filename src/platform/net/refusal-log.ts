@@ -10,12 +10,15 @@ export const WINDOW_MS = 60_000;
 export class RefusalLog {
   readonly counts = new Map<RefusalKind, number>(REFUSAL_KINDS.map((kind) => [kind, 0]));
   readonly #clock: Clock;
-  readonly #logger: Logger;
+  readonly #logger: Pick<Logger, 'warn'>;
   readonly #port: string;
   readonly #logged = new Set<string>();
   #windowEndsMs = -Infinity;
 
-  constructor(port: 'client' | 'peer', { clock, logger }: { clock: Clock; logger: Logger }) {
+  constructor(
+    port: 'client' | 'peer' | 'broker',
+    { clock, logger }: { clock: Clock; logger: Pick<Logger, 'warn'> },
+  ) {
     this.#port = port;
     this.#clock = clock;
     this.#logger = logger;

@@ -23,8 +23,8 @@ export interface WatchedKeysOptions {
   /** Has `ca.crt`, `tls.crt` and `tls.key`. */
   readonly directory: string;
   readonly clock: Clock;
-  readonly logger: Logger;
-  /** Returns why the certificate is not this node's, in words that follow its name, or null. */
+  readonly logger: Pick<Logger, 'info' | 'warn'>;
+  /** Returns why the certificate is not this process's, in words that follow its name, or null. */
   readonly check: (certificate: Certificate) => string | null;
 }
 
@@ -37,7 +37,7 @@ interface Loaded {
   readonly trusted: readonly string[];
 }
 
-/** A node's keys, read again when their files change. Files that would not work never replace keys that do. */
+/** The keys of a node or broker, read again when their files change. Files that would not work never replace keys that do. */
 export class WatchedKeys implements RotatingKeys {
   readonly #options: WatchedKeysOptions;
   readonly #onDistrust = new Set<() => void>();

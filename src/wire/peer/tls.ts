@@ -1,6 +1,6 @@
 import type { MemberId } from '../../../raft/index.ts';
-import { EvenkeelError } from '../../errors.ts';
 import type { Certificate, ListenTls, Net, RotatingKeys } from '../../platform/net/net.ts';
+import { withMutualTls } from '../../platform/tls/mutual.ts';
 import type { MemberNames } from './member-names.ts';
 
 /** Mutual TLS between members. */
@@ -19,18 +19,5 @@ export function listenTls({ keys, names, allowPlain }: PeerTls): ListenTls {
 /** Returns a network whose connections reach this peer or fail: nothing is sent before its certificate is checked. */
 export function netTo(peer: MemberId, net: Net, { keys, names, allowPlain }: PeerTls): Net {
   const check = (certificate: Certificate): string | null => names.problem(certificate, peer);
-  return {
-    listen: (address, options) => net.listen(address, options),
-    async connect(address, options) {
-      try {
-        // TLS adds a round trip, and signatures on both ends.
-        const timeoutMs = 2 * options.timeoutMs;
-        return await net.connect(address, { ...options, timeoutMs, tls: { keys: keys.current, check } });
-      } catch (error) {
-        const isPlain = error instanceof EvenkeelError && error.data['handshake'] === 'plain';
-        if (isPlain && allowPlain) return net.connect(address, options);
-        throw error;
-      }
-    },
-  };
+  return withMutualTls(net, { keys, allowPlain, check });
 }
