@@ -21,7 +21,7 @@ const MEDIUM = [
   'tests/src/apply/{machine,size,users-text}.test.ts',
   'tests/src/backup/mistakes.test.ts',
   'tests/src/cli/{commands,pinned}.test.ts',
-  'tests/src/client/worker/worker.test.ts',
+  'tests/src/client/{kit/port/port,worker/worker}.test.ts',
   'tests/src/control/{brokers/long-leases,long-moves,passes}.test.ts',
   'tests/src/platform/encoding/document.test.ts',
   'tests/src/state/tables/session-shares.test.ts',

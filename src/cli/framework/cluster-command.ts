@@ -4,13 +4,13 @@ import { EvenkeelError } from '../../errors.ts';
 import { parseTimeout } from './arguments.ts';
 import type { CliCommand } from './command.ts';
 import { confirm, type Question } from './confirm.ts';
-import { addConnectionOptions, CONNECTION_GROUP, connectionOf } from './connection.ts';
+import { addConnectionOptions, CONNECTION_GROUP, connectionOf, type ClientSettings } from './connection.ts';
 import type { CliEnvironment } from './environment.ts';
 import { FORMATS, type Format, type View } from './output/output.ts';
 import { print } from './output/print.ts';
 
 /** What a command gets to talk to the cluster and print its result. */
-export interface Session {
+export interface Session extends Pick<ClientSettings, 'tlsKeys'> {
   readonly client: AdminClient;
   readonly command: CliCommand;
   readonly environment: CliEnvironment;
@@ -44,10 +44,12 @@ export function clusterCommand<Given extends object>(
   return command.action(async () => {
     const options = command.opts<Given & { output: Format; timeout?: number }>();
     const { output: format, timeout: timeoutMs = DEFAULT_CALL_TIMEOUT_MS } = options;
-    const client = new AdminClient({ ...(await connectionOf(command, environment)), timeoutMs });
+    const { tlsKeys, ...connection } = await connectionOf(command, environment);
+    const client = new AdminClient({ ...connection, timeoutMs });
     let written: View | undefined;
     const session: Session = {
       client,
+      tlsKeys,
       command,
       environment,
       format,

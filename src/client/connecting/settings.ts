@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { EvenkeelError } from '../../errors.ts';
 import { readTokenFile } from '../../platform/disk/private-file.ts';
 import { addressOfEndpoint, isLoopback } from '../../platform/net/address.ts';
-import type { Net } from '../../platform/net/net.ts';
+import type { Net, TlsKeys } from '../../platform/net/net.ts';
 import { quote } from '../../platform/text/printable.ts';
 import { readTlsFiles } from '../../platform/tls/files.ts';
 import type { Env, Profile } from './profiles.ts';
@@ -52,6 +52,8 @@ export interface Dialing {
   readonly net: Net;
   readonly endpoints: readonly string[];
   readonly token?: TokenSource | undefined;
+  /** Returns the keys with which `net` dials, if it uses TLS. */
+  readonly tlsKeys?: (() => TlsKeys) | undefined;
 }
 
 /**
@@ -79,8 +81,10 @@ export function dialingOf(settings: Settings, net: Net, names: { ca: string; tok
   if (
     (ca ?? cert ?? key ?? tlsServerName) !== undefined ||
     given.some((endpoint) => /^(?:https|wss):/.test(endpoint))
-  )
-    return { net: secured(net, settings), endpoints, token };
+  ) {
+    const tlsKeys = fresh([ca, cert, key], () => readTlsFiles(settings));
+    return { net: secured(net, tlsKeys, tlsServerName), endpoints, token, tlsKeys };
+  }
   const exposed = given.find((endpoint) => !endpoint.includes('://') && !isLoopback(endpoint));
   if (token === undefined || exposed === undefined) return { net, endpoints, token };
   const message = `the token would travel to ${exposed} in plain text: give ${names.ca}, or write http://${exposed} to allow it`;
@@ -88,11 +92,10 @@ export function dialingOf(settings: Settings, net: Net, names: { ca: string; tok
 }
 
 /** Loads TLS at the first connection: most commands of the CLI need none. */
-function secured(net: Net, paths: Profile): Net {
-  const keys = fresh([paths.ca, paths.cert, paths.key], () => readTlsFiles(paths));
+function secured(net: Net, keys: () => TlsKeys, serverName: string | undefined): Net {
   return {
     connect: async (...args) =>
-      (await import('../../platform/tls/tls.ts')).withTls(net, keys, paths.tlsServerName).connect(...args),
+      (await import('../../platform/tls/tls.ts')).withTls(net, keys, serverName).connect(...args),
     listen: (...args) => net.listen(...args),
   };
 }

@@ -29,6 +29,10 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
   readonly listen: string;
   /** Where they reach it, if not at `listen`: `host:port`, or a host with the port that it listens on. */
   readonly advertise?: string | undefined;
+  /** A directory with `ca.crt`, `tls.crt` and `tls.key` of this broker. With it, copying and `/data` use mutual TLS. */
+  readonly tlsDir?: string | undefined;
+  /** With `tlsDir`: `require` by default, or `accept` to allow brokers and clients without TLS while a cluster switches. */
+  readonly copyTls?: 'require' | 'accept' | undefined;
   /** Further addresses to register. */
   readonly addresses?: Readonly<Record<string, string>> | undefined;
   /** Whether it serves `/data`. */

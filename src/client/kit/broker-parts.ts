@@ -13,6 +13,8 @@ import { CopyReporter } from './copy-reporter.ts';
 import { COPY_ADDRESS } from './copy/protocol.ts';
 import { DATA_ADDRESS } from './data-api.ts';
 import { Discards } from './discards.ts';
+import { DATA_TLS_ADDRESS } from './port/data-access.ts';
+import type { BrokerPort } from './port/port.ts';
 import { Reporter } from './reporter.ts';
 import { stalledAmong, type ServedShards } from './served-shards.ts';
 import { ShardKeeper } from './shard-keeper.ts';
@@ -35,6 +37,7 @@ interface Owner {
   readonly store: Store;
   /** Where it listens. */
   readonly address: string;
+  readonly port: BrokerPort;
   readonly served: ServedShards;
   /** Stops the broker at once. */
   readonly fail: (error: unknown) => void;
@@ -135,13 +138,13 @@ export class BrokerParts {
   }
 
   #newKeeper(): ShardKeeper {
-    const { clusterId, id, net, copyRate, onOpenedEmpty } = this.#options;
+    const { clusterId, id, copyRate, onOpenedEmpty } = this.#options;
     const { client } = this;
     return new ShardKeeper({
       self: id,
       catalog: this.#owner.store.catalog,
       clusterId,
-      net,
+      netTo: (leader) => this.#owner.port.netTo(leader),
       clock: this.#awake,
       records: this.#owner.store.records,
       discards: this.#discards,
@@ -195,12 +198,13 @@ export class BrokerParts {
 }
 
 function registrationOf(options: ReplicatedBrokerOptions, bound: string): Registration {
-  const { id, labels, dataApi, advertise } = options;
+  const { id, labels, dataApi, advertise, tlsDir, copyTls } = options;
   const address = advertise === undefined ? bound : withPortOf(advertise, bound);
   const addresses = {
     ...options.addresses,
     [COPY_ADDRESS]: address,
-    ...(dataApi && { [DATA_ADDRESS]: address }),
+    ...(dataApi && (tlsDir === undefined || copyTls === 'accept') && { [DATA_ADDRESS]: address }),
+    ...(dataApi && tlsDir !== undefined && { [DATA_TLS_ADDRESS]: address }),
   };
   return { id, addresses, ...settingsOf(options), ...(labels === undefined ? {} : { labels }) };
 }

@@ -2,6 +2,8 @@
 export { COPY_PATH } from './copy/protocol.ts';
 export { DATA_ADDRESS, DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES } from './data-api.ts';
 export type { BrokerLog, OpenedShard, ReplicatedBrokerOptions } from './broker-options.ts';
+export { ownerProblem } from './port/certificates.ts';
+export { DATA_TLS_ADDRESS } from './port/data-access.ts';
 export { ReplicatedBroker } from './replicated-broker.ts';
 export { epochBefore, epochsBelow, epochsWith } from './storage/epochs.ts';
 export { checkOwner, newIdentity, type Identity, type StoreOwner } from './storage/identity.ts';

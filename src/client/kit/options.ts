@@ -22,13 +22,17 @@ export interface BrokerOptions extends ConnectionOptions {
   /** The broker joins no cluster of another id. That of `npm start` is `dev`. */
   readonly clusterId: string;
   readonly storage: BrokerStorage;
-  /** Where it listens for other brokers; `127.0.0.1:0` by default. It asks for no credentials. */
+  /** Where it listens for other brokers; `127.0.0.1:0` by default. Without `tlsDir` it asks for no credentials. */
   readonly listen?: string | undefined;
   /** Where they reach it, if not at `listen`: `host:port`, or a host with the port that it listens on. */
   readonly advertise?: string | undefined;
+  /** A directory with `ca.crt`, `tls.crt` and `tls.key` of this broker. With it, copying and `/data` use mutual TLS. */
+  readonly tlsDir?: string | undefined;
+  /** With `tlsDir`: `require` by default, or `accept` to allow brokers and clients without TLS while a cluster switches. */
+  readonly copyTls?: 'require' | 'accept' | undefined;
   /** Where clients reach your own API, by name, such as `{ service: 'http://10.0.0.7:8080' }`. Routers see these. */
   readonly addresses?: Readonly<Record<string, string>> | undefined;
-  /** Also serves `evenkeel broker append` and `broker read` at `listen`, to anybody. */
+  /** Also serves `evenkeel broker append` and `broker read` at `listen`: to anybody, unless TLS is required. */
   readonly dataApi?: boolean | undefined;
   /** The broker's rack or zone. */
   readonly zone?: string;
@@ -61,6 +65,8 @@ const RULES: Rules<BrokerOptions> = {
     expected: 'an object with names other than copy and data',
     accepts: (value) => OBJECT.accepts(value) && !['copy', 'data'].some((name) => name in Object(value)),
   },
+  tlsDir: TEXT,
+  copyTls: { expected: 'require or accept', accepts: (value) => value === 'require' || value === 'accept' },
   dataApi: FLAG,
   zone: TEXT,
   weight: wholeNumber(1, 1_000),

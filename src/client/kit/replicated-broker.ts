@@ -20,6 +20,8 @@ import {
   type Appended,
   type ReadResult,
 } from './data-api.ts';
+import { dataHostFor } from './port/data-access.ts';
+import { BrokerPort } from './port/port.ts';
 import { ServedShards } from './served-shards.ts';
 import { openStore, type Store } from './storage/store.ts';
 
@@ -40,6 +42,7 @@ export class ReplicatedBroker {
   readonly #options: ReplicatedBrokerOptions;
   readonly #sources = new Set<CopySource>();
   readonly #served: ServedShards;
+  readonly #port: BrokerPort;
   /** Not `null` exactly between `start` and the beginning of `stop`. */
   #running: Running | null = null;
   #stopping: Promise<void> | undefined;
@@ -47,6 +50,7 @@ export class ReplicatedBroker {
 
   constructor(options: ReplicatedBrokerOptions) {
     this.#options = options;
+    this.#port = new BrokerPort(options);
     this.#served = new ServedShards(options.id, () => this.#parts);
   }
 
@@ -57,12 +61,13 @@ export class ReplicatedBroker {
    * @throws what the storage throws, `wrong_directory`, `corrupt` or `address_in_use`.
    */
   async start(): Promise<{ readonly address: string }> {
-    const { storage, net, listen, dataApi } = this.#options;
+    const { storage, listen, dataApi } = this.#options;
     const store = await openStore(storage, this.#options, (error) => this.#fail(error));
     let listener: Listener;
     try {
-      listener = await net.listen(listen, {
-        routes: { [COPY_PATH]: this.#copies(), ...(dataApi && { [DATA_PATH]: this.#data() }) },
+      listener = await this.#port.listen(listen, {
+        [COPY_PATH]: this.#copies(),
+        ...(dataApi && { [DATA_PATH]: this.#data() }),
       });
     } catch (error) {
       await store.close();
@@ -71,6 +76,7 @@ export class ReplicatedBroker {
     const parts = new BrokerParts(this.#options, {
       store,
       address: listener.address,
+      port: this.#port,
       served: this.#served,
       fail: (error) => this.#fail(error),
     });
@@ -206,6 +212,7 @@ export class ReplicatedBroker {
       clusterId: this.#options.clusterId,
       led: (shard: string) => this.#parts?.keeper.led.get(shard),
       incarnationOf: (id: string) => this.#parts?.client.view.countsFrom(id) ?? 0,
+      whyNotFrom: this.#port.whyNotFrom.bind(this.#port),
       ended: (source: CopySource) => this.#sources.delete(source),
     };
     return {
@@ -219,7 +226,8 @@ export class ReplicatedBroker {
     return {
       subprotocols: [DATA_SUBPROTOCOL],
       maxPayloadBytes: MAX_DATA_FRAME_BYTES,
-      onConnection: (connection) => serveData(this.#served, connection),
+      onConnection: (connection) =>
+        serveData(dataHostFor(connection, this.#served, this.#options.clusterId), connection),
     };
   }
 

@@ -16,7 +16,7 @@ import type { ShardLogs } from './storage/shard-logs.ts';
 export interface ShardKeeperOptions {
   readonly self: string;
   readonly clusterId: string;
-  readonly net: Net;
+  readonly netTo: (leader: string) => Net;
   readonly clock: Clock;
   readonly records: ShardLogs;
   readonly discards: Pick<Discards, 'mustKeep' | 'drop'>;
@@ -226,7 +226,7 @@ export class ShardKeeper {
 
   /** Returns `null` while the address of the broker is not known. */
   #sinkTo(broker: string): CopySink | null {
-    const { net, clock, clusterId, self, view, catalog } = this.#options;
+    const { netTo, clock, clusterId, self, view, catalog } = this.#options;
     const incarnation = this.#options.incarnation();
     const address = view.brokers.get(broker)?.addresses[COPY_ADDRESS];
     if (address === undefined || incarnation === null) return null;
@@ -234,6 +234,7 @@ export class ShardKeeper {
     if (known?.address === address && known.incarnation === incarnation) return known;
     const cut = this.#cut.bind(this);
     const onAcknowledged = catalog.noteAcknowledged.bind(catalog);
+    const net = netTo(broker);
     const sink = new CopySink({ net, clock, clusterId, self, address, incarnation, cut, onAcknowledged });
     this.#sinks.set(broker, sink);
     return sink;

@@ -5,6 +5,7 @@ import { CLOSE } from '../../../platform/net/close-codes.ts';
 import type { Session } from '../../framework/cluster-command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { readOwner } from '../../framework/without-quorum.ts';
+import { dataRouteTo, type DataRoute } from './data-route.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -32,7 +33,6 @@ type Answer = Readonly<Record<string, unknown>>;
 
 export async function askLeader(session: Session, shard: string, request: object): Promise<Answer> {
   const { client } = session;
-  const { DATA_ADDRESS } = await import('../../../broker/index.ts');
   const resource = parseResource(shard.replace(/\/\d+$/, '')) ?? { name: shard };
   const { assignment, broker, revision, term, leaderId } = await readOwner(
     client,
@@ -43,25 +43,27 @@ export async function askLeader(session: Session, shard: string, request: object
       return { ...shown, broker };
     },
   );
-  const address = broker.addresses[DATA_ADDRESS];
-  if (address === undefined) {
-    const message = `broker ${broker.id} has no address "${DATA_ADDRESS}": only reference brokers take this command`;
-    throw new EvenkeelError('refused', message);
-  }
   const asked = { ...request, shard: assignment.shard };
-  const answer = await askBroker(session.environment, address, asked);
+  const answer = await askBroker(session.environment, await dataRouteTo(broker, session), asked);
   return { revision, term, leaderId, ...answer };
 }
 
-async function askBroker(environment: CliEnvironment, address: string, request: object): Promise<Answer> {
+async function askBroker(
+  environment: CliEnvironment,
+  { address, ...security }: DataRoute,
+  request: object,
+): Promise<Answer> {
   const { DATA_PATH, DATA_SUBPROTOCOL } = await import('../../../broker/index.ts');
   const options = {
+    ...security,
     path: DATA_PATH,
     subprotocol: DATA_SUBPROTOCOL,
     maxPayloadBytes: MAX_ANSWER_BYTES,
     timeoutMs: CONNECT_TIMEOUT_MS,
   };
   const connection = await environment.net.connect(address, options).catch((error: unknown) => {
+    // The broker runs, and the error says what is wrong with a certificate.
+    if (error instanceof EvenkeelError && 'handshake' in error.data) throw error;
     throw new EvenkeelError(
       'unreachable',
       `cannot connect to the broker at ${address}: ${String(error)}; check that it runs`,

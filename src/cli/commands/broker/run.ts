@@ -21,6 +21,8 @@ interface RunOptions extends Partial<BrokerSettings> {
   readonly dataDir: string;
   readonly listen: string;
   readonly advertise?: string;
+  readonly tlsDir?: string;
+  readonly copyTls?: 'require' | 'accept';
   readonly probeListen?: string;
   readonly label?: Record<string, string>;
   readonly copyRate: number;
@@ -50,6 +52,13 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
       '--probe-listen <host:port>',
       'address for /livez and /readyz; the broker is ready while it has a lease and its copies are in sync',
       parseProbeAddress,
+    )
+    .option('--tls-dir <dir>', 'directory with ca.crt, tls.crt and tls.key, for mutual TLS at --listen')
+    .addOption(
+      new Option(
+        '--copy-tls <mode>',
+        'with --tls-dir: whether to allow brokers and clients without TLS (require)',
+      ).choices(['require', 'accept']),
     )
     .option('--zone <zone>', 'zone of the broker (a zone of its own)')
     .option('--max-shards <n>', 'the most copies on the broker (no limit)', parseCount)
@@ -123,6 +132,8 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     dataDir,
     listen,
     advertise,
+    tlsDir: options.tlsDir,
+    copyTls: options.copyTls,
     ...connection,
     net,
     controlNet: connection.net,

@@ -14,6 +14,8 @@ export interface CopySourceHost {
   led(shard: string): LedShard | undefined;
   /** The lowest incarnation of a broker that may copy; 0 if this one has seen none. */
   incarnationOf(broker: string): number;
+  /** Returns why the other end of a connection may not copy as this broker, or `null`. */
+  whyNotFrom?(connection: Connection, broker: string): string | null;
   ended(source: CopySource): void;
 }
 
@@ -82,7 +84,9 @@ export class CopySource {
   }
 
   #greet({ clusterId, broker, incarnation }: Extract<FollowMessage, { type: 'hello' }>): void {
-    if (clusterId !== this.#host.clusterId)
+    const refusal = this.#host.whyNotFrom?.(this.#connection, broker) ?? null;
+    if (refusal !== null) this.close(CLOSE.refused, refusal);
+    else if (clusterId !== this.#host.clusterId)
       this.close(CLOSE.refused, `this broker belongs to cluster ${this.#host.clusterId}, not ${clusterId}`);
     else if (!this.#isReplaced(broker, incarnation)) {
       this.#broker = broker;

@@ -25,7 +25,7 @@ async function keeping(rows: WatchedAssignment[], { seedRecords = 0, brokers = B
   const state = { incarnation: 1 as number | null };
   const events: string[] = [];
   const keeper = new ShardKeeper({
-    ...{ self: 'b1', clusterId: 'test', net, clock, records, view, copyRate: 1_000 },
+    ...{ self: 'b1', clusterId: 'test', netTo: () => net, clock, records, view, copyRate: 1_000 },
     discards: discardsOf(records),
     catalog: NO_CATALOG,
     onOpenedEmpty: (opened) => void seed(opened, seedRecords),

@@ -34,7 +34,7 @@ async function keeperOf(w: BrokerWorld, brokers: readonly WatchedBroker[] = []) 
   const keeper = new ShardKeeper({
     self: 'b1',
     clusterId: 'test',
-    net: w.network.netOf(process),
+    netTo: () => w.network.netOf(process),
     clock: process.clock,
     records: logs,
     discards: discardsOf(logs),

@@ -1,0 +1,122 @@
+import { EvenkeelError } from '../../../errors.ts';
+import type { Connection, Listener, ListenOptions, ListenTls, Net } from '../../../platform/net/net.ts';
+import { RefusalLog } from '../../../platform/net/refusal-log.ts';
+import { messageOf } from '../../../platform/thrown.ts';
+import { withMutualTls } from '../../../platform/tls/mutual.ts';
+import type { WatchedKeys } from '../../../platform/tls/watched-keys.ts';
+import type { ReplicatedBrokerOptions } from '../broker-options.ts';
+import { ownerProblem } from './certificates.ts';
+
+/** A reason quotes the other end. */
+const MAX_REASON_LENGTH = 300;
+
+type PortOptions = Pick<
+  ReplicatedBrokerOptions,
+  'id' | 'clusterId' | 'net' | 'clock' | 'log' | 'tlsDir' | 'copyTls'
+>;
+
+/** How a broker listens, and dials its leaders: with mutual TLS if it has keys. It logs why a connection is refused. */
+export class BrokerPort {
+  readonly #options: PortOptions;
+  readonly #refusals: RefusalLog;
+  /** By leader: the last connection with TLS. */
+  readonly #dialed = new Map<string, Connection>();
+  /** By leader: the failure that was logged since the last connection. */
+  readonly #logged = new Map<string, string>();
+  #keys: WatchedKeys | null = null;
+
+  constructor(options: PortOptions) {
+    if (options.copyTls !== undefined && options.tlsDir === undefined)
+      throw new EvenkeelError('invalid_argument', 'copyTls (--copy-tls) needs tlsDir (--tls-dir)');
+    this.#options = options;
+    this.#refusals = new RefusalLog('broker', { clock: options.clock, logger: options.log });
+  }
+
+  /** Loads the keys, and follows their files until the listener is closed. Call it before `netTo`. */
+  listen(address: string, routes: ListenOptions['routes']): Promise<Listener> {
+    const { net, tlsDir } = this.#options;
+    return tlsDir === undefined
+      ? net.listen(address, { routes })
+      : this.#listenWithTls(address, routes, tlsDir);
+  }
+
+  /** Returns the network over which to copy from this leader. */
+  netTo(leader: string): Net {
+    const { net: plain, log } = this.#options;
+    const net = this.#keys === null ? plain : withMutualTls(plain, this.#tls(this.#keys, leader));
+    return {
+      listen: (address, options) => net.listen(address, options),
+      connect: async (address, options) => {
+        try {
+          const connection = await net.connect(address, options);
+          if (connection.handshake?.encrypted === true) this.#dialed.set(leader, connection);
+          this.#logged.delete(leader);
+          return connection;
+        } catch (error) {
+          // A leader that does not answer is the nodes' to report.
+          if (
+            error instanceof EvenkeelError &&
+            'handshake' in error.data &&
+            error.message !== this.#logged.get(leader)
+          ) {
+            this.#logged.set(leader, error.message);
+            log.warn({ reason: error.message }, `cannot copy from ${leader}`);
+          }
+          throw error;
+        }
+      },
+    };
+  }
+
+  /** Returns why a client may not copy as this broker, or `null`. Without a certificate, the listener has allowed plain text. */
+  whyNotFrom({ handshake }: Connection, broker: string): string | null {
+    if (!handshake?.certificate) return null;
+    const problem = ownerProblem(handshake.certificate, this.#options.clusterId, broker);
+    if (problem === null) return null;
+    const reason = `the client certificate ${problem}`.slice(0, MAX_REASON_LENGTH);
+    this.#refusals.note({ kind: 'certificate', host: handshake.host, reason });
+    return reason;
+  }
+
+  async #listenWithTls(
+    address: string,
+    routes: ListenOptions['routes'],
+    directory: string,
+  ): Promise<Listener> {
+    const keys = (this.#keys = await openKeys(directory, this.#options));
+    // Each follower dials again, and so checks its leader against the CAs that are left.
+    keys.onDistrust(() => this.#dialed.forEach((connection) => connection.terminate()));
+    const listener = await this.#options.net
+      .listen(address, { routes, tls: this.#tls(keys), onRefused: (refused) => this.#refusals.note(refused) })
+      .catch((error: unknown) => {
+        keys.stop();
+        throw error;
+      });
+    return { address: listener.address, close: () => listener.close().finally(() => keys.stop()) };
+  }
+
+  #tls(keys: WatchedKeys, broker?: string): Required<ListenTls> {
+    const { clusterId, copyTls } = this.#options;
+    return {
+      keys,
+      allowPlain: copyTls === 'accept',
+      check: (certificate) => ownerProblem(certificate, clusterId, broker),
+    };
+  }
+}
+
+async function openKeys(directory: string, { id, clusterId, clock, log }: PortOptions): Promise<WatchedKeys> {
+  // Most programs that import the SDK need no TLS server.
+  const watched = await import('../../../platform/tls/watched-keys.ts');
+  try {
+    return await watched.WatchedKeys.open({
+      directory,
+      clock,
+      logger: log,
+      check: (certificate) => ownerProblem(certificate, clusterId, id),
+    });
+  } catch (error) {
+    const advice = `\`evenkeel security issue broker/${id} --copy-tls\` makes the files`;
+    throw new EvenkeelError('invalid_argument', `${messageOf(error)}; ${advice}`);
+  }
+}
