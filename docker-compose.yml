@@ -139,7 +139,7 @@ services:
     <<: *admin
     profiles: [cli]
 
-  # Renews the certificates of the brokers and Prometheus at each start.
+  # Renews the certificates of the brokers, their client and Prometheus at each start.
   client-keys:
     <<: *task
     profiles: [brokers, monitoring]
@@ -147,7 +147,10 @@ services:
     entrypoint: [sh, -ec]
     command:
       - |
-        for name in broker/b1 broker/b2 broker/b3 view/prometheus; do
+        for name in broker/b1 broker/b2 broker/b3; do
+          evenkeel security issue "$$name" --dir /etc/evenkeel --valid-for 365d --copy-tls
+        done
+        for name in operate/cli view/prometheus; do
           evenkeel security issue "$$name" --dir /etc/evenkeel --valid-for 365d
         done
         # Prometheus runs as another user. The directories above this one stay closed.
@@ -176,19 +179,19 @@ services:
         fi
   b1:
     <<: *broker
-    command: broker run --id=b1 --cluster-id=compose --listen=b1:7601 --data-dir=/var/lib/evenkeel
+    command: broker run --id=b1 --cluster-id=compose --listen=b1:7601 --data-dir=/var/lib/evenkeel --tls-dir=/etc/evenkeel
     volumes:
       - b1:/var/lib/evenkeel
       - { <<: *keys, volume: { subpath: broker/b1, nocopy: true } }
   b2:
     <<: *broker
-    command: broker run --id=b2 --cluster-id=compose --listen=b2:7601 --data-dir=/var/lib/evenkeel
+    command: broker run --id=b2 --cluster-id=compose --listen=b2:7601 --data-dir=/var/lib/evenkeel --tls-dir=/etc/evenkeel
     volumes:
       - b2:/var/lib/evenkeel
       - { <<: *keys, volume: { subpath: broker/b2, nocopy: true } }
   b3:
     <<: *broker
-    command: broker run --id=b3 --cluster-id=compose --listen=b3:7601 --data-dir=/var/lib/evenkeel
+    command: broker run --id=b3 --cluster-id=compose --listen=b3:7601 --data-dir=/var/lib/evenkeel --tls-dir=/etc/evenkeel
     volumes:
       - b3:/var/lib/evenkeel
       - { <<: *keys, volume: { subpath: broker/b3, nocopy: true } }

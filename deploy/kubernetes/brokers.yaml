@@ -1,5 +1,5 @@
 # Three reference brokers for the Helm release `evenkeel` in the same namespace: a pattern for your own brokers.
-# docs/guides/kubernetes.md says how to make the secret broker-tokens and to name your image.
+# docs/guides/kubernetes.md says how to make their secrets and to name your image.
 apiVersion: v1
 kind: Service
 metadata:
@@ -58,6 +58,9 @@ spec:
             - --probe-listen=0.0.0.0:7602
             - --zone=$(ZONE)
             - --token-file=/etc/evenkeel/$(POD_NAME)
+            - --tls-dir=/etc/evenkeel/tls/$(POD_NAME)
+            # If the brokers run without TLS now, roll `accept` out first.
+            - --copy-tls=require
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -104,6 +107,25 @@ spec:
             sources:
               - secret: { name: evenkeel-0-tls, items: [{ key: ca.crt, path: ca.crt }] }
               - secret: { name: broker-tokens }
+              # One for each replica.
+              - secret:
+                  name: broker-0-tls
+                  items:
+                    - { key: ca.crt, path: tls/broker-0/ca.crt }
+                    - { key: tls.crt, path: tls/broker-0/tls.crt }
+                    - { key: tls.key, path: tls/broker-0/tls.key }
+              - secret:
+                  name: broker-1-tls
+                  items:
+                    - { key: ca.crt, path: tls/broker-1/ca.crt }
+                    - { key: tls.crt, path: tls/broker-1/tls.crt }
+                    - { key: tls.key, path: tls/broker-1/tls.key }
+              - secret:
+                  name: broker-2-tls
+                  items:
+                    - { key: ca.crt, path: tls/broker-2/ca.crt }
+                    - { key: tls.crt, path: tls/broker-2/tls.crt }
+                    - { key: tls.key, path: tls/broker-2/tls.key }
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -121,7 +143,7 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: broker }
 ---
-# The port for records has neither TLS nor credentials. Add your producers and consumers here.
+# The port for records also asks for a certificate. Add your producers and consumers here.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

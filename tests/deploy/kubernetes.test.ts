@@ -277,6 +277,7 @@ describe('with a default storage class', () => {
       for (const { id, zone, addresses } of items) {
         expect((await operator.json(`kubectl get pod ${id}`)).spec.nodeName).toBe(`machine-${zone}`);
         expect(addresses.copy).toBe(`${id}.brokers.prod.svc:7601`);
+        expect(Object.keys(addresses).sort()).toEqual(['copy', 'data-tls']);
       }
       expect(items).toHaveLength(3);
       await operator.run('evenkeel stream create orders --shards 3 --replication-factor 3 --wait');

@@ -97,6 +97,12 @@ describe('the compose file with its profiles', () => {
     await expect.poll(() => cli('cluster health'), PATIENT).toBeTruthy();
   });
 
+  it('takes records only with a certificate', async () => {
+    const keys = '--cert /etc/evenkeel/operate/cli/tls.crt --key /etc/evenkeel/operate/cli/tls.key';
+    await expect.poll(() => cli(`broker append orders/0 hello ${keys}`), PATIENT).toContain('offset');
+    await expect(cli('broker read orders/0')).rejects.toThrow('takes certificates');
+  });
+
   it('returns data for every query of the dashboard', async () => {
     await expect.poll(() => query('evenkeel_backup_last_timestamp_seconds > 0'), PATIENT).toHaveLength(1);
     const { panels }: { panels: { targets?: { expr: string }[] }[] } = JSON.parse(
