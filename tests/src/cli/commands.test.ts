@@ -142,8 +142,8 @@ stream:perf-quorum/2  b3      b3,b1     b3       active  -              7      5
     ],
     [
       'move list -o wide',
-      `SHARD       ROLE    FROM  TO  STEP    REASON   COPIES  STARTED  ADVANCED  DROPS  GENERATION
-cache:kv/0  leader  b2    b3  staged  balance  yes     -        -         b2              1
+      `SHARD       ROLE    FROM  TO  STEP    REASON   COPIES  STARTED  ADVANCED  DROPS  GENERATION  LEFT  RATE  APPENDS  TIME LEFT
+cache:kv/0  leader  b2    b3  staged  balance  yes     -        -         b2              1  -     -     -        -
 `,
     ],
     [
