@@ -42,7 +42,7 @@ export function drawSetting(random: SimRandom): Setting {
     linkBytesPerMs,
     copyRate: random.pick([300, Infinity, Infinity]),
     copyBytesPerSecond: random.pick([300_000, 2 ** 26]),
-    maxShardBytes: random.pick([undefined, undefined, 200_000, 2_000_000]),
+    maxShardBytes: random.pick([null, null, 200_000, 2_000_000]) ?? undefined,
   };
 }
 

@@ -141,7 +141,7 @@ describe('the data API of a broker', () => {
   });
 
   it('answers a read that fails for an unknown reason as internal', async () => {
-    served = Object.assign(led(3), { log: { read: () => Promise.reject(new Error('broken')) } });
+    served = Object.assign(led(3), { read: () => Promise.reject(new Error('broken')) });
     ask('read', {});
     await disk.release();
     expect(answers).toMatchObject([{ error: { code: 'internal' } }]);
