@@ -98,8 +98,8 @@ export class DirectoryStorage implements BrokerStorage {
     const { clock, log, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
     const { records } = this.#directory;
     const released = this.#released.splice(0);
-    for (const { shard, end } of released)
-      log.warn({ shard, records: end }, 'deleting a kept copy, as asked');
+    for (const { shard, start = 0, end } of released)
+      log.warn({ shard, records: end - start }, 'deleting a kept copy, as asked');
     await records.deleteDropped(released);
     await records.purge(clock.wallNow() - keepDroppedMs);
   }
@@ -122,9 +122,9 @@ export class DirectoryStorage implements BrokerStorage {
   #release(kept: readonly DroppedLog[]): void {
     const { log, dataDir } = this.#options;
     this.#released = kept.filter(({ unclaimed }) => unclaimed);
-    for (const { shard, end } of kept.filter(({ unclaimed }) => !unclaimed))
+    for (const { shard, start = 0, end } of kept.filter(({ unclaimed }) => !unclaimed))
       log.warn(
-        { shard, records: end },
+        { shard, records: end - start },
         `--delete-kept leaves this copy, which is not known to be left over from a restore. To delete it, stop the broker and run: evenkeel broker delete-kept ${dataDir} ${shard}`,
       );
   }

@@ -178,11 +178,17 @@ export class RecordStore {
     return this.#logOf({ ...meta, shard: meta.dropped.shard }).read(from, count);
   }
 
-  /** Deletes the logs that were set aside at or before that time, ms since 1970, except those kept for good. */
+  /**
+   * Deletes the logs that were set aside at or before that time, ms since 1970, except those kept for good. A slow copy of a trimmed
+   * shard begins again and again. So a log also goes once a later one is set aside that begins after its end.
+   */
   purge(untilMs: number): Promise<void> {
-    return this.deleteDropped(
-      this.dropped.filter(({ kept, droppedAtMs }) => !kept && droppedAtMs <= untilMs),
-    );
+    const { dropped } = this;
+    const keyOf = ({ shard, resourceRevision }: DroppedLog): string => `${shard} ${resourceRevision}`;
+    const lastStarts = new Map(dropped.map((log) => [keyOf(log), log.start ?? -1]));
+    const isDue = (log: DroppedLog): boolean =>
+      log.droppedAtMs <= untilMs || log.end <= lastStarts.get(keyOf(log))!;
+    return this.deleteDropped(dropped.filter((log) => !log.kept && isDue(log)));
   }
 
   /** Deletes these logs, if they are still set aside. */

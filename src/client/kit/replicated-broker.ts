@@ -204,7 +204,8 @@ export class ReplicatedBroker {
     if (log === undefined) return null;
     if (!log.canTrim)
       throw new EvenkeelError('invalid_argument', "trim: the storage's log has no method trim");
-    await this.#parts?.keeper.trim(log, before);
+    // Without a lease its rows may be stale, and its records the last of a history that the shard has left.
+    if (this.hasLease) await this.#parts?.keeper.trim(log, before);
     return log.start;
   }
 

@@ -98,9 +98,7 @@ export class ShardKeeper {
   trim(log: ShardLog, before: number): Promise<void> {
     return log.trim(() => {
       const neededFrom = this.led.get(log.shard)?.neededFrom ?? this.#options.catalog.acknowledgedEnd(log);
-      // A copy that neither leads nor follows may be about to be kept aside, with records that its shard lacks.
-      const isInUse = this.led.has(log.shard) || this.#followed.has(log.shard);
-      return isInUse && !log.wasKept ? Math.min(before, neededFrom - LAST_RECORDS) : 0;
+      return this.#isOfItsShard(log) ? Math.min(before, neededFrom - LAST_RECORDS) : 0;
     });
   }
 
@@ -109,6 +107,16 @@ export class ShardKeeper {
     for (const shard of [...this.led.keys()]) this.#stopLeading(shard);
     for (const sink of this.#sinks.values()) sink.close();
     this.#sinks.clear();
+  }
+
+  /** Any other log may be about to be kept aside, with records that its shard lacks. */
+  #isOfItsShard({ shard, wasKept }: ShardLog): boolean {
+    const { view, self } = this.#options;
+    const sink = this.#followed.get(shard);
+    const isInSync = view.assignments.get(shard)?.inSync.includes(self) === true;
+    return (
+      !wasKept && (this.led.has(shard) || (sink !== undefined && (isInSync || sink.hasContinued(shard))))
+    );
   }
 
   #carryOut(shard: string): void {
@@ -216,7 +224,8 @@ export class ShardKeeper {
       end < catalog.acknowledgedEnd(log) ||
       (await discards.mustKeep(log, { cut: true }));
     if (this.#closed || !isFollowed() || log.end !== endBefore) return;
-    if (!keep && beginAt === undefined) return log.truncate(end);
+    // A storage may set a log aside that is cut to 0. A trimmed log gets that chance by a drop.
+    if (!keep && beginAt === undefined && (end === 0 || end > log.start)) return log.truncate(end);
     this.#unfollow(log.shard);
     await discards.drop(log.shard, keep);
     this.#carryOut(log.shard);

@@ -60,7 +60,8 @@ export interface TrimmableBroker extends Broker {
   copies(): LocalCopy[];
   /**
    * Gives up the records of this broker's copy below an offset. Call it on every broker. The copy keeps the last 16 acknowledged
-   * records and all later ones, and those that a copy needs while it catches up.
+   * records and all later ones, and those that a copy needs while it catches up. Nothing is trimmed without a lease, or before a
+   * copy that is out of sync has been compared with the leader's.
    *
    * @returns the offset at which the copy now begins; `null` if the broker has none, as just after a move.
    * @throws {EvenkeelError} `invalid_argument`, also if the storage's log has no `trim`.

@@ -11,6 +11,8 @@ export interface FollowRequest extends Digests {
   readonly lastEpoch: number;
   /** Absent if its storage or its release cannot trim. */
   readonly start?: number | undefined;
+  /** The most records that it takes in one message, if that is less than usual. */
+  readonly maxRecords?: number;
   readonly send: SendToCopy;
 }
 

@@ -1,15 +1,21 @@
 import type { SyncTimes } from '../../../platform/disk/sync-times.ts';
+import { ResettableTimer } from '../../../platform/resettable-timer.ts';
 import type { WatchedAssignment } from '../../../protocol/index.ts';
 import type { InSyncEvent } from '../in-sync.ts';
 import type { ShardLog } from '../storage/shard-log.ts';
 import { bytesOf, fitting } from '../storage/sizes.ts';
 import type { StoredRecord } from '../storage/storage.ts';
 import { CatchUp } from './catch-up.ts';
+import type { FollowRequest } from './comparisons.ts';
 import type { Need } from './pacer.ts';
 import { RECORD_BYTES_PER_MESSAGE, RECORDS_PER_MESSAGE, type SendToCopy } from './protocol.ts';
 import { Throttle, type Amount, type ThrottleOptions } from './throttle.ts';
 
 const WHOLE_MESSAGE: Amount = { records: RECORDS_PER_MESSAGE, bytes: RECORD_BYTES_PER_MESSAGE };
+/** A copy that lacks more acknowledged records than this is not worth a pause, as when it wakes from a stall. */
+const LAST_GAP_RECORDS = 2 * RECORDS_PER_MESSAGE;
+/** A message without an answer gives its room back after this time, so that one hanging log holds up no other, ms. */
+const RESERVATION_MS = 10_000;
 
 /** What a follower uses of its shard's leadership. */
 export interface Leader extends ThrottleOptions {
@@ -26,28 +32,27 @@ export interface Leader extends ThrottleOptions {
   take(event: InSyncEvent): void;
 }
 
-interface Copy {
-  readonly broker: string;
-  readonly incarnation: number;
-  readonly send: SendToCopy;
-  readonly end: number;
-}
-
 /** Sends a leader's records to one copy whose log it has compared, one message at a time. */
 export class Follower {
   readonly incarnation: number;
   readonly #broker: string;
   readonly #leader: Leader;
   readonly #throttle: Throttle;
-  readonly #catchUp: CatchUp;
+  readonly #maxRecords: number;
+  readonly #expiry: ResettableTimer;
+  /** `null` while it is in sync. */
+  #catchUp: CatchUp | null;
+  #reservedBytes = 0;
   #send: SendToCopy | null;
   #end: number;
   /** The message that is being read, or has no answer yet. */
-  #underWay: { readonly atMs: number; readonly logEnd: number; readonly reservedBytes: number } | null = null;
+  #underWay: { readonly atMs: number; readonly logEnd: number; readonly isFree: boolean } | null = null;
   /** How long its last message took, if that one reached the end of the log; ms. */
   #nearInMs: number | null = null;
 
-  constructor({ broker, incarnation, send, end }: Copy, leader: Leader) {
+  constructor({ broker, incarnation, send, end, maxRecords = Infinity }: FollowRequest, leader: Leader) {
+    this.#maxRecords = maxRecords;
+    this.#expiry = new ResettableTimer(leader.clock);
     this.incarnation = incarnation;
     this.#broker = broker;
     this.#leader = leader;
@@ -67,13 +72,14 @@ export class Follower {
     const roundTripMs = this.#nearInMs;
     this.#nearInMs = null;
     if (this.#send === null || this.#leader.waitsFor(this.#broker)) return null;
-    if (roundTripMs !== null) return { kind: 'lastGap', copy: this.#broker, roundTripMs };
-    return this.#catchUp.isCrowdedOut(this.#leader.clock.now()) ? { kind: 'share' } : null;
+    if (roundTripMs !== null && this.#leader.acknowledged() - this.#end <= LAST_GAP_RECORDS)
+      return { kind: 'lastGap', copy: this.#broker, roundTripMs };
+    return this.#catchUp?.isCrowdedOut(this.#leader.clock.now()) === true ? { kind: 'share' } : null;
   }
 
   /** The offset from which a trim should leave the records, so that a copy that gains need not begin again. */
   get needsFrom(): number {
-    return this.#catchUp.gains(this.#leader.clock.now()) ? this.#end : Infinity;
+    return this.#catchUp?.gains(this.#leader.clock.now()) === true ? this.#end : Infinity;
   }
 
   appended(amount: Amount): void {
@@ -86,7 +92,9 @@ export class Follower {
     const [sent, atMs] = [this.#underWay, clock.now()];
     this.#end = Math.max(this.#end, end);
     this.#nearInMs = sent !== null && end >= sent.logEnd ? atMs - sent.atMs : null;
-    this.#catchUp.note({ ofCopy: this.#end, ofLeader: log.end, atMs }, this.#throttle.isBinding);
+    const ends = { ofCopy: this.#end, ofLeader: log.end, atMs };
+    if (this.#leader.waitsFor(this.#broker)) this.#catchUp = null;
+    else (this.#catchUp ??= new CatchUp(ends)).note(ends, this.#throttle.isBinding);
     this.#endMessage();
     this.sendNext();
   }
@@ -98,18 +106,34 @@ export class Follower {
   }
 
   readonly sendNext = (): void => {
-    const { log, clock, budget } = this.#leader;
+    const { log, clock } = this.#leader;
     if (this.#underWay !== null || this.#send === null || this.#end >= log.end) return;
     const isFree = this.#leader.waitsFor(this.#broker);
     const allowed = isFree ? WHOLE_MESSAGE : this.#throttle.allowance(log.end - this.#end);
     if (allowed === null) return;
-    const bytes = isFree ? allowed.bytes : budget.reserve(this.#broker, allowed.bytes, this.sendNext);
+    const bytes = isFree ? allowed.bytes : this.#reserve(allowed.bytes);
     if (bytes === 0) return;
-    this.#underWay = { atMs: clock.now(), logEnd: log.end, reservedBytes: isFree ? 0 : bytes };
-    const recent = this.#leader.recent(this.#end, allowed.records);
+    this.#underWay = { atMs: clock.now(), logEnd: log.end, isFree };
+    const records = Math.min(allowed.records, this.#maxRecords);
+    const recent = this.#leader.recent(this.#end, records);
     if (recent !== null) this.#deliver(fitting(recent, bytes));
-    else this.#read({ records: allowed.records, bytes }).catch(this.#leader.onFailure);
+    else this.#read({ records, bytes }).catch(this.#leader.onFailure);
   };
+
+  /** Returns how many of the bytes the destination's window has room for. */
+  #reserve(bytes: number): number {
+    this.#reservedBytes = this.#leader.budget.reserve(this.#broker, bytes, this.sendNext);
+    if (this.#reservedBytes > 0) this.#setReserved(this.#reservedBytes);
+    return Math.min(bytes, this.#reservedBytes);
+  }
+
+  #setReserved(bytes: number): void {
+    const released = this.#reservedBytes - bytes;
+    this.#reservedBytes = bytes;
+    if (bytes === 0) this.#expiry.clear();
+    else this.#expiry.set(() => this.#setReserved(0), RESERVATION_MS);
+    this.#leader.budget.release(this.#broker, released);
+  }
 
   async #read({ records, bytes }: Amount): Promise<void> {
     const { log, clock, reads } = this.#leader;
@@ -125,8 +149,11 @@ export class Follower {
     const { shard, epoch } = this.#leader.currentRow();
     // They are trimmed. The copy asks again, and learns where to begin.
     if (found.length === 0) return this.#send?.({ type: 'refused', shard, epoch });
-    if (this.#underWay?.reservedBytes !== 0)
-      this.#throttle.pay({ records: found.length, bytes: bytesOf(found) });
+    if (this.#underWay?.isFree === false) {
+      const bytes = bytesOf(found);
+      this.#throttle.pay({ records: found.length, bytes });
+      this.#setReserved(bytes);
+    }
     const records = found.map((record) => [record.epoch, record.payload] as const);
     this.#send?.({
       type: 'records',
@@ -139,8 +166,7 @@ export class Follower {
   }
 
   #endMessage(): void {
-    const reservedBytes = this.#underWay?.reservedBytes ?? 0;
     this.#underWay = null;
-    this.#leader.budget.release(this.#broker, reservedBytes);
+    this.#setReserved(0);
   }
 }

@@ -44,6 +44,7 @@ interface Followed {
   readonly log: ShardLog;
   readonly epoch: number;
   readonly backoff: Backoff;
+  hasContinued?: true;
 }
 
 /** Copies every shard that one other broker leads, over one connection. It dials again until it is closed. */
@@ -79,6 +80,11 @@ export class CopySink {
     if (known?.epoch === epoch && known.log === log) return;
     this.#followed.set(log.shard, { log, epoch, backoff: new Backoff(AFTER_REFUSAL) });
     this.#ask(log.shard, epoch);
+  }
+
+  /** Whether the leader has compared the log with its own, and has sent the next records. */
+  hasContinued(shard: string): boolean {
+    return this.#followed.get(shard)?.hasContinued === true;
   }
 
   unfollow(shard: string): void {
@@ -191,6 +197,7 @@ export class CopySink {
           this.#ask(shard, epoch);
           return;
         }
+        followed.hasContinued = true;
         this.#options.onAcknowledged?.(log, Math.min(end, message.acknowledged ?? 0));
         if (this.#connection === connection && this.#followed.get(shard)?.epoch === epoch) {
           this.#send({ type: 'ack', shard, epoch, end });

@@ -5,6 +5,7 @@ import { CLOSE } from '../../../platform/net/close-codes.ts';
 import { Outbox } from './outbox.ts';
 import type { FollowMessage } from './protocol.ts';
 import type { LedShard } from '../led-shard.ts';
+import { MAX_RECORDS_PER_APPEND } from '../storage/sizes.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
 /** A follower that leaves this much unread is disconnected; it dials again. Bytes. */
@@ -81,7 +82,14 @@ export class CopySource {
           return;
         }
         this.#following.add(shard);
-        led.follow({ ...message, broker, incarnation: this.#incarnation, send: this.#outbox.send });
+        led.follow({
+          ...message,
+          broker,
+          incarnation: this.#incarnation,
+          send: this.#outbox.send,
+          // Releases before 0.5.0 give a whole message to their storage.
+          maxRecords: this.#outbox.readsLists ? Infinity : MAX_RECORDS_PER_APPEND,
+        });
         return;
       case 'ack':
         if (led?.epoch === message.epoch) led.acknowledge(broker, this.#incarnation, message.end);

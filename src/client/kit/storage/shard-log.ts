@@ -5,8 +5,8 @@ import type { Awaitable, EpochStarts, FoundLog, LogStorage, StoredRecord } from 
 import { SerialQueue } from './serial-queue.ts';
 import { bytesOf, fitting, MAX_RECORDS_PER_APPEND } from './sizes.ts';
 
-/** A storage reads by count. So the first read is short and shows the size of the records, and no read is long. */
-const RECORDS_PER_READ = { first: 16, most: 256 };
+/** A storage reads by count, and the next records may be much larger than the last. */
+const RECORDS_PER_READ = 256;
 
 export interface ShardLogHost {
   /** Returns a promise if something must be stored before the next change. */
@@ -27,6 +27,8 @@ export class ShardLog {
   #epochs: EpochStarts;
   #truncations = 0;
   #isDropped = false;
+  /** The mean size of the records that `readFitting` has read last. */
+  #recordBytes = Infinity;
   /** The last digest. A hand-over asks for the same one several times. */
   #digest: { readonly from: number; readonly end: number; readonly digests: Digests } | null = null;
 
@@ -145,13 +147,19 @@ export class ShardLog {
   async readFitting(from: number, limit: number, maxBytes: number): Promise<readonly StoredRecord[]> {
     const records: StoredRecord[] = [];
     const wanted = Math.min(limit, this.#end - from);
-    for (let count = RECORDS_PER_READ.first, leftBytes = maxBytes; count > 0 && records.length < wanted;) {
-      const part = await this.read(from + records.length, Math.min(count, wanted - records.length));
+    for (let leftBytes = maxBytes; records.length < wanted;) {
+      const count = Math.min(
+        RECORDS_PER_READ,
+        wanted - records.length,
+        Math.floor(leftBytes / this.#recordBytes),
+      );
+      if (count < 1 && records.length > 0) break;
+      const part = await this.read(from + records.length, Math.max(1, count));
       if (part.length === 0) return [];
       records.push(...part);
       const bytes = bytesOf(part);
       leftBytes -= bytes;
-      count = Math.min(RECORDS_PER_READ.most, Math.floor((leftBytes / bytes) * part.length));
+      this.#recordBytes = bytes / part.length;
     }
     return fitting(records, maxBytes);
   }

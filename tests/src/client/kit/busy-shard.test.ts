@@ -1,0 +1,158 @@
+import { describe, expect, it } from 'vitest';
+import { CopyBudget } from '../../../../src/client/kit/copy/budget.ts';
+import type { LeadMessage } from '../../../../src/client/kit/copy/protocol.ts';
+import { LedShard } from '../../../../src/client/kit/led-shard.ts';
+import { ShardLog } from '../../../../src/client/kit/storage/shard-log.ts';
+import type { StoredRecord } from '../../../../src/client/kit/storage/storage.ts';
+import { SyncTimes } from '../../../../src/platform/disk/sync-times.ts';
+import { sleep } from '../../../../src/platform/waits.ts';
+import { outcomeOf } from '../../../support/fakes/scripted-net.ts';
+import { shownRow } from '../../../support/fakes/scripted-node.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
+
+const MIB = 2 ** 20;
+const SYNC_MS = 10;
+const payloads = (count: number, bytes = 1) => Array<Uint8Array>(count).fill(new Uint8Array(bytes));
+
+/** Broker b1. It is the only copy in sync of its shards, and b2 has a copy of each. */
+function broker(bytesPerSecond?: number) {
+  const clock = new VirtualClock({ thorough: true });
+  const budget = new CopyBudget(clock, bytesPerSecond);
+  const counts = { syncs: 0, read: 0, sentBytes: 0 };
+
+  function lead(backlog: readonly Uint8Array[] = [], copyRate = Infinity) {
+    const records: StoredRecord[] = backlog.map((payload) => ({ epoch: 4, payload }));
+    const storage = {
+      append: (more: readonly StoredRecord[]) => records.push(...more),
+      read: (from: number, count: number) => ((counts.read += count), records.slice(from, from + count)),
+      sync: () => sleep(clock, SYNC_MS).then(() => counts.syncs++),
+      truncate() {},
+      drop() {},
+    };
+    const log = new ShardLog(
+      { shard: 's/0', resourceRevision: 1, log: storage, start: 0, end: records.length, epochs: [[4, 0]] },
+      { beforeChange: () => null, fail: (error) => error as Error },
+    );
+    const led = new LedShard({
+      ...{ self: 'b1', row: shownRow('s/0', ['b1', 'b2'], { inSync: ['b1'] }), log, clock, copyRate, budget },
+      ...{
+        reads: new SyncTimes(clock),
+        onChange() {},
+        onFailure: (error) => expect.unreachable(String(error)),
+      },
+    });
+    const seen = { appended: 0, longestMs: 0, copied: 0, isInSync: false };
+    /** @param tripMs - how long b2 takes for a message with this many records */
+    const follow = (tripMs: (records: number) => number) => {
+      const acknowledge = (end: number) => {
+        led.acknowledge('b2', 1, (seen.copied = end));
+        seen.isInSync ||= led.change()?.inSync?.includes('b2') === true;
+      };
+      const send = (message: LeadMessage) => {
+        if (message.type !== 'records') return;
+        const { from, records: sent } = message;
+        for (const [, payload] of sent) counts.sentBytes += payload.length;
+        clock.setTimeout(() => acknowledge(from + sent.length), tripMs(sent.length));
+      };
+      led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
+    };
+    const produce = async (batch: number) => {
+      for (let atMs = clock.now(); !seen.isInSync; atMs = clock.now()) {
+        await led.append(payloads(batch));
+        seen.appended += batch;
+        seen.longestMs = Math.max(seen.longestMs, clock.now() - atMs);
+      }
+    };
+    return { led, seen, follow, produce: (batch: number) => void produce(batch) };
+  }
+  return { clock, counts, lead };
+}
+
+describe('appends', () => {
+  it('that arrive during a sync share the next one, and have no answer before it', async () => {
+    const { clock, counts, lead } = broker();
+    const { led } = lead();
+    void led.append(payloads(1));
+    await clock.advance(1);
+    const later = [2, 3, 1].map((count) => outcomeOf(led.append(payloads(count))));
+    await clock.advance(2 * SYNC_MS - 2);
+    expect(later.map(({ now }) => now)).toEqual(['waiting', 'waiting', 'waiting']);
+    await clock.advance(1);
+    expect([later.map(({ now }) => now), counts.syncs]).toEqual([[1, 3, 6], 2]);
+  });
+
+  it('get `overloaded` beyond 16 MiB of a shard or 48 MiB of a broker, and are not stored', async () => {
+    const { clock, lead } = broker();
+    const shards = [1, 2, 3, 4].map(() => lead().led);
+    const outcomes = Promise.allSettled(
+      shards.flatMap((led) => Array.from({ length: 20 }, () => led.append(payloads(1, MIB)))),
+    );
+    await clock.advance(1_000);
+    expect(shards.map(({ log }) => log.end)).toEqual([16, 16, 16, 1]);
+    const codes = (await outcomes).flatMap((each) => (each.status === 'rejected' ? each.reason.code : []));
+    expect(codes).toEqual(Array(31).fill('overloaded'));
+    expect(shards.every(({ isIdle }) => isIdle)).toBe(true);
+  });
+});
+
+describe('a copy of a busy shard', () => {
+  it.each([
+    ['answers more slowly than the leader writes', Infinity, () => 25],
+    ['has a limit below the rate of the producers', 2_000, () => 5],
+    ['is a little slower than the producers', Infinity, (records: number) => records / 9],
+  ])('gets in sync although it %s', async (_, copyRate, tripMs) => {
+    const { clock, lead } = broker();
+    const { seen, follow, produce } = lead(payloads(5_000), copyRate);
+    produce(100);
+    follow(tripMs);
+    await clock.advance(5_000);
+    expect(seen.isInSync).toBe(true);
+    expect(seen.longestMs).toBeLessThan(500);
+  });
+
+  it.each([
+    ['never answers', () => 1e9],
+    ['stalls for 3 s with each message', () => 3_000],
+  ])('costs the producers nothing if it %s', async (_, tripMs) => {
+    const { clock, lead } = broker();
+    const { seen, follow, produce } = lead(payloads(1));
+    follow(tripMs);
+    produce(100);
+    await clock.advance(7_000);
+    expect(seen).toMatchObject({ appended: 70_000, longestMs: SYNC_MS });
+  });
+});
+
+describe('the backlogs of a broker', () => {
+  it.each([1, 20])('share one rate, in %i shards', async (shards) => {
+    const { clock, counts, lead } = broker(MIB);
+    for (let n = 0; n < shards; n++) lead(payloads(20_000, 1_000)).follow(() => 1);
+    await clock.advance(10_000);
+    expect(counts.sentBytes / (10 * MIB)).toBeCloseTo(1, 1);
+  });
+
+  it('send a broker only a few large records before it answers', async () => {
+    const { clock, counts, lead } = broker();
+    for (let n = 0; n < 50; n++) lead(payloads(1, MIB)).follow(() => 1e9);
+    await clock.advance(1_000);
+    expect(counts.sentBytes).toBeLessThanOrEqual(4 * MIB);
+  });
+
+  it('go on if one log of the destination hangs', async () => {
+    const { clock, lead } = broker();
+    lead(payloads(5, MIB)).follow(() => 1e9);
+    await clock.advance(100);
+    const { seen, follow } = lead(payloads(5));
+    follow(() => 1);
+    await clock.advance(11_000);
+    expect(seen.isInSync).toBe(true);
+  });
+
+  it('read each large record once', async () => {
+    const { clock, counts, lead } = broker();
+    const { seen, follow } = lead(payloads(50, MIB));
+    follow(() => 1);
+    await clock.advance(5_000);
+    expect([seen.copied, counts.read]).toEqual([50, 50]);
+  });
+});
