@@ -9,6 +9,8 @@ import { CopyPace } from './copy-pace.ts';
 const STALE_MS = 15_000;
 /** A copy loses ground once its lag has grown for this long, ms. */
 const LOSING_MS = 20_000;
+/** Any growth counts after this long without a gain: a copy of a trimmed log skips ahead whenever it has fallen too far behind, ms. */
+const NO_GAIN_MS = 60_000;
 /** The most copies that `losing` names. */
 const MAX_NAMED = 20;
 
@@ -79,9 +81,12 @@ export class CatchUps {
   /** Returns the copies on running brokers that lose ground, or `null` if none does. */
   losing({ brokers }: StateView, nowMs: number): LosingCopies | null {
     const found = [...this.#shards.keys()].flatMap((shard) =>
-      this.#current(shard, nowMs).flatMap(([broker, { leader, pace }]) => {
+      this.#current(shard, nowMs).flatMap(([broker, { leader, pace, gain }]) => {
         const row = brokers.get(broker);
-        if (row === undefined || !isServing(row) || pace.losingForMs < LOSING_MS) return [];
+        const isLosing =
+          pace.losingForMs >= LOSING_MS ||
+          (pace.losingForMs > 0 && gain.isOutrun && nowMs - gain.atMs >= NO_GAIN_MS);
+        if (row === undefined || !isServing(row) || !isLosing) return [];
         return { shard, broker, leader, ...pace.figures() };
       }),
     );

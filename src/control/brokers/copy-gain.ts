@@ -4,8 +4,8 @@ import { lagOf, type Sample } from './copy-pace.ts';
 const PERIODS_PER_TIMEOUT = 8;
 /** A fall by less than this part of the lag is noise. */
 const CLEAR_FALL = 0.01;
-/** A copy that is cut back more often goes in circles, and must not keep its slot that way. */
-const MAX_FRESH_STARTS = 3;
+/** A copy that is cut back or outrun more often without a new low goes in circles, and must not keep its slot that way. */
+const MAX_SETBACKS = 3;
 
 /**
  * When a copy last gained on its leader: its lag reached a new low, or fell clearly, as after a burst of appends. A fall
@@ -14,14 +14,17 @@ const MAX_FRESH_STARTS = 3;
 export class CopyGain {
   #gain: Sample;
   #last: Sample;
+  #lowestEver: number;
+  /** Since the last setback. */
   #lowest: number;
   #period: { readonly fromMs: number; readonly lowestBefore: number; lowest: number };
-  #freshStarts = 0;
+  #setbacks = 0;
 
   constructor(first: Sample) {
     this.#gain = first;
     this.#last = first;
     this.#lowest = lagOf(first);
+    this.#lowestEver = this.#lowest;
     this.#period = { fromMs: first.atMs, lowestBefore: this.#lowest, lowest: this.#lowest };
   }
 
@@ -37,12 +40,16 @@ export class CopyGain {
 
   note(sample: Sample, moveTimeoutMs: number): void {
     const lag = lagOf(sample);
-    if (sample.offset < this.#last.offset && this.#freshStarts++ < MAX_FRESH_STARTS) this.#lowest = lag;
-    if (sample.atMs - this.#period.fromMs >= moveTimeoutMs / PERIODS_PER_TIMEOUT)
+    const periodMs = moveTimeoutMs / PERIODS_PER_TIMEOUT;
+    if (sample.atMs - this.#period.fromMs >= periodMs)
       this.#period = { fromMs: sample.atMs, lowestBefore: this.#period.lowest, lowest: Infinity };
     const period = this.#period;
     const hasFallen = lag < lagOf(this.#last) && lag < (1 - CLEAR_FALL) * period.lowestBefore;
-    if (lag < this.#lowest || hasFallen) this.#gain = sample;
+    const recovers = hasFallen && lag >= this.#lowest && sample.atMs - this.atMs >= periodMs;
+    if (lag < this.#lowestEver) [this.#lowestEver, this.#setbacks] = [lag, 0];
+    else if ((recovers || sample.offset < this.#last.offset) && this.#setbacks++ < MAX_SETBACKS)
+      this.#lowest = recovers ? Infinity : lag;
+    if (lag < this.#lowest) this.#gain = sample;
     this.#lowest = Math.min(this.#lowest, lag);
     period.lowest = Math.min(period.lowest, lag);
     this.#last = sample;

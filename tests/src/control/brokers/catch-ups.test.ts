@@ -59,6 +59,14 @@ it.each<[string, Offsets]>([
   expect(after(1_000, offsets).gainedAtMs).toBeLessThan(50_000);
 });
 
+it('long waves of appends count as gains only while their lows fall', () => {
+  const waves =
+    (trend: number): Offsets =>
+    (s) => [50_000 + (1_000 + trend) * s + 10_000 * Math.sin(s / 40), 1_000 * s];
+  expect(after(5_000, waves(1)).gainedAtMs).toBeLessThan(1_500_000);
+  expect(after(5_000, waves(-1)).gainedAtMs).toBeGreaterThan(5_000_000 - TIMEOUT_MS);
+});
+
 it.each([{ inSync: ['b1', 'b2'] }, { replicas: ['b1'] }, { leader: 'b3' }])(
   'a copy is forgotten once its row has %o',
   (change) => {
