@@ -11,6 +11,8 @@ const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.
 const QUICK_CLUSTER = ['tests/cluster/level.test.ts'];
 /** These build a release before the last one. */
 const OLDER_RELEASES = ['tests/cluster/rolling/from-0.{1,2,3}.0.test.ts'];
+/** It keeps both cores busy, which would starve the others. */
+const SATURATING = ['tests/cluster/bench-streams.test.ts'];
 const SIM = ['tests/sim/seeds.test.ts'];
 /** These check the deployment files with programs that npm does not install. */
 const DEPLOY = ['tests/deploy/**/*.test.ts'];
@@ -20,6 +22,7 @@ const MEDIUM = [
   'tests/placement/{layout/disks,layout/layout,layout/load/search,layout/pairs,pools,properties}.test.ts',
   'tests/src/apply/{machine,size,users-text}.test.ts',
   'tests/src/backup/mistakes.test.ts',
+  'tests/src/broker/trims.test.ts',
   'tests/src/cli/{commands,pinned}.test.ts',
   'tests/src/client/{kit/port/port,worker/worker}.test.ts',
   'tests/src/control/{brokers/long-leases,long-moves,passes}.test.ts',
@@ -52,7 +55,7 @@ const SLOW = [
 /** Those of them that `test:commit` runs. */
 const SLOW_IN_COMMIT = [
   'tests/placement/{balance,cases}.test.ts',
-  'tests/sim/faults/services.test.ts',
+  'tests/sim/faults/{services,streams}.test.ts',
   ...SLOW.filter((files) => /^tests\/src\/(?!kafka)/.test(files)),
 ];
 
@@ -115,13 +118,14 @@ const COMMIT_PROJECTS = inTurn([
     // With few seeds the simulator needs only one core, so it runs beside the others.
     exclude: [],
   },
-  { name: 'processes', ...PROCESSES, exclude: [...QUICK_CLUSTER, ...OLDER_RELEASES] },
+  { name: 'processes', ...PROCESSES, exclude: [...QUICK_CLUSTER, ...OLDER_RELEASES, ...SATURATING] },
 ]);
 
 /** All that the quick suite leaves out. */
 const LONG_PROJECTS = inTurn([
   { name: 'long-unit', ...LONG, ...IN_PROCESS, include: [...RANDOM, ...MEDIUM, ...SLOW], maxWorkers: '100%' },
-  { name: 'long-cluster', ...PROCESSES, exclude: QUICK_CLUSTER },
+  { name: 'long-cluster', ...PROCESSES, exclude: [...QUICK_CLUSTER, ...SATURATING] },
+  { name: 'long-busy', ...LONG, include: SATURATING },
   // This file uses all cores itself.
   { name: 'long-sim', ...LONG, include: SIM },
 ]);

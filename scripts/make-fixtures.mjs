@@ -13,6 +13,7 @@ import { midDeploy } from './fixtures/mid-deploy.mjs';
 import { randomLogs } from './fixtures/random-logs.mjs';
 import { BROKERS, NODES, ReleaseCluster, until } from './fixtures/release-cluster.mjs';
 import { stranded } from './fixtures/stranded.mjs';
+import { trimmed } from './fixtures/trimmed.mjs';
 
 const ROOT = join(import.meta.dirname, '..');
 const ORDERS = ['stream:orders/0', 'stream:orders/1', 'stream:orders/2'];
@@ -140,6 +141,10 @@ try {
     const more = await everyField(cluster, data);
     await cluster.cli('backup', join(target, 'cluster.backup'));
     await save('every-field', cluster, more);
+    rmSync(data, { recursive: true });
+    const fresh = await ReleaseCluster.load(tree, data);
+    await trimmed(fresh);
+    await save('trimmed', fresh);
   } else await saveRelease(cluster, tree);
 } finally {
   rmSync(scratch, { recursive: true, force: true });

@@ -3,7 +3,7 @@ import { continues, decodeBackup, descentOf } from '../../src/backup/index.ts';
 import { shardIdOf, type StateView } from '../../src/state/index.ts';
 import { readAll, type Ledger } from './ledger.ts';
 import { ignoreRefusal } from './refusal.ts';
-import { BROKERS, type Site } from './site.ts';
+import { BROKERS, type Site, type StoredCopy } from './site.ts';
 
 /** How long a read may take: its broker may be killed meanwhile. */
 const READ_MS = 500;
@@ -13,7 +13,7 @@ export class Reader {
   readonly #site: Site;
   readonly #ledger: Ledger;
   /** By creation of a shard: its records at the last read, and the epoch then. */
-  readonly #read = new Map<string, { readonly texts: readonly string[]; readonly epoch: number }>();
+  readonly #read = new Map<string, { readonly texts: ReadonlyMap<number, string>; readonly epoch: number }>();
 
   constructor(site: Site, ledger: Ledger) {
     this.#site = site;
@@ -26,15 +26,16 @@ export class Reader {
       const texts = await Promise.race([readAll(served).catch(ignoreRefusal), world.pause(READ_MS)]);
       if (texts === undefined) continue;
       const key = `${served.shard} ${served.createdRevision}`;
-      const { texts: before = [], epoch = 0 } = this.#read.get(key) ?? {};
-      const offset = texts.findIndex((text, i) => text !== (before[i] ?? text));
-      if (offset >= 0 || texts.length > before.length) this.#read.set(key, { texts, epoch: served.epoch });
-      if (offset < 0 || this.#ledger.isReleased(before[offset] ?? '')) continue;
+      const { texts: before = new Map<number, string>(), epoch = 0 } = this.#read.get(key) ?? {};
+      const [offset = -1] = [...texts].find(([at, text]) => text !== (before.get(at) ?? text)) ?? [];
+      if (offset >= 0 || Math.max(...texts.keys()) > Math.max(...before.keys()))
+        this.#read.set(key, { texts, epoch: served.epoch });
+      if (offset < 0 || this.#ledger.isReleased(before.get(offset) ?? '')) continue;
       if (this.#ledger.isGivenUp(served.shard, epoch)) continue;
       const health = await admin.call('cluster.health').catch(ignoreRefusal);
       if (health?.checks.every(({ ok }) => ok) !== true) continue;
       throw new Error(
-        `unsafe: offset ${offset} of ${served.name} was read as "${before[offset]}", is "${texts[offset]}" now, and health passes`,
+        `unsafe: offset ${offset} of ${served.name} was read as "${before.get(offset)}", is "${texts.get(offset)}" now, and health passes`,
       );
     }
   }
@@ -60,18 +61,27 @@ export class Epochs {
 
 /** Checks that the copies in sync of each shard have the same records. Nobody may be writing. */
 export async function checkCopies(site: Site): Promise<void> {
-  const logs = new Map<string, string>();
+  const logs = new Map<string, StoredCopy>();
   for (const id of BROKERS)
-    for (const { shard, isKept, records } of await site.copiesIn(site.machines.snapshot(id)))
-      if (!isKept && records.length > 0) logs.set(`${id} ${shard}`, JSON.stringify(records));
+    for (const copy of await site.copiesIn(site.machines.snapshot(id)))
+      if (!copy.isKept && copy.records.length > 0) logs.set(`${id} ${copy.shard}`, copy);
   for (const row of site.node.state.assignments.list()) {
-    const logOf = (id: string): string | undefined => logs.get(`${id} ${shardIdOf(row)}`);
-    const other = row.inSync.find((id) => site.brokers.has(id) && logOf(id) !== logOf(row.leader));
+    const logOf = (id: string): StoredCopy | undefined => logs.get(`${id} ${shardIdOf(row)}`);
+    const other = row.inSync.find((id) => site.brokers.has(id) && !endAlike(logOf(id), logOf(row.leader)));
     if (other !== undefined)
       throw new Error(
         `unsafe: ${other} is in sync with ${row.leader} for ${row.shard}, but has other records`,
       );
   }
+}
+
+/** Each broker trims for itself, so copies may begin at different offsets. */
+function endAlike(a: StoredCopy | undefined, b: StoredCopy | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  const shared = Math.min(a.records.length, b.records.length);
+  return (
+    a.end === b.end && JSON.stringify(a.records.slice(-shared)) === JSON.stringify(b.records.slice(-shared))
+  );
 }
 
 /** The one file of a backup job. Checks that no backup replaces it which lacks one of its events. */

@@ -25,7 +25,7 @@ export interface Served extends Origin {
 
 /**
  * Writes records, and checks that every acknowledged record is readable in its stream, or is kept aside and named by health.
- * Only the deletion of its stream releases a record, or the loss of its last copy in sync.
+ * Only a trim or the deletion of its stream releases a record, or the loss of its last copy in sync.
  */
 export class Ledger {
   readonly #site: Site;
@@ -100,6 +100,14 @@ export class Ledger {
     await Promise.race([Promise.all(appends), world.pause(APPEND_MS)]);
   }
 
+  /** Gives up the records that a client can read now, on some brokers. The records of another history must stay. */
+  async trim(served: Served, brokers: readonly string[]): Promise<void> {
+    const texts = await readAll(served);
+    for (const text of texts.values()) this.#written.delete(text);
+    const end = Math.max(-1, ...texts.keys()) + 1;
+    await Promise.all(brokers.map(async (id) => this.#site.brokers.get(id)?.trimById(served.shard, end)));
+  }
+
   /** An operator has asked to delete this creation of a resource. */
   release({ kind, name, id = `${kind}:${name}`, createdRevision }: ResourceRow): void {
     for (const [text, written] of this.#written) {
@@ -132,7 +140,7 @@ export class Ledger {
     const found = (shard: string, texts: readonly string[]): void => {
       for (const text of texts) if (missing.get(text)?.shard === shard) missing.delete(text);
     };
-    for (const each of this.served()) found(each.shard, await readAll(each));
+    for (const each of this.served()) found(each.shard, [...(await readAll(each)).values()]);
     const { checks } = await site.admin.call('cluster.health');
     const names = (check: string, broker: string): boolean =>
       checks.some(({ name, ok, detail }) => name === check && !ok && detail.includes(`${broker} `));
@@ -155,12 +163,14 @@ export class Ledger {
   }
 }
 
-export async function readAll({ broker, name }: Served): Promise<string[]> {
-  const texts: string[] = [];
-  for (;;) {
-    const { records, end } = await broker.read(name, texts.length);
-    texts.push(...records.map(({ payload }) => Buffer.from(payload).toString()));
-    if (texts.length >= end) return texts;
+/** Returns the records of a shard by offset. */
+export async function readAll({ broker, name }: Served): Promise<Map<number, string>> {
+  const texts = new Map<number, string>();
+  for (let from: number | undefined; ;) {
+    const { records, end } = await broker.read(name, from);
+    for (const { offset, payload } of records) texts.set(offset, Buffer.from(payload).toString());
+    from = (records.at(-1)?.offset ?? end) + 1;
+    if (from >= end) return texts;
   }
 }
 

@@ -26,9 +26,10 @@ export async function playMistakes(world: SimWorld, seed: number): Promise<numbe
   const random = new SimRandom(seed, 'mistakes');
   const site = new Site(world, random.chance(0.4) ? ['n1', 'n2', 'n3'] : ['n1']);
   const desk: Desk = { site, ledger: new Ledger(site), random, backups: [], exports: [], snapshots: [] };
+  const trims = new SimRandom(seed, 'trims');
   const taken: string[] = [];
   try {
-    await playOut(world, play(desk, taken), LONGEST_MS);
+    await playOut(world, play(desk, taken, trims.chance(0.4) ? trims : null), LONGEST_MS);
   } catch (error) {
     if (error instanceof Error)
       error.message += `\n  steps on ${site.nodes.ids.join(' ')}: ${taken.join(' ')}`;
@@ -37,7 +38,8 @@ export async function playMistakes(world: SimWorld, seed: number): Promise<numbe
   return desk.ledger.count;
 }
 
-async function play(desk: Desk, taken: string[]): Promise<void> {
+/** @param trims - draws the trims, in runs that have some */
+async function play(desk: Desk, taken: string[], trims: SimRandom | null): Promise<void> {
   const { site, ledger, random } = desk;
   const reader = new Reader(site, ledger);
   await site.nodes.formEmpty();
@@ -59,6 +61,7 @@ async function play(desk: Desk, taken: string[]): Promise<void> {
     await site.world.pause(random.pick(PAUSES_MS));
     await ledger.append();
     await reader.read();
+    if (trims !== null) await trimSome(desk, trims);
   }
   await putRight(desk);
   await ledger.append();
@@ -67,6 +70,22 @@ async function play(desk: Desk, taken: string[]): Promise<void> {
   await reader.read();
   await checkCopies(site);
   await ledger.check();
+}
+
+async function trimSome({ site, ledger }: Desk, random: SimRandom): Promise<void> {
+  const trims = ledger
+    .served()
+    .filter(() => random.chance(0.15))
+    .map((served) =>
+      ledger
+        .trim(
+          served,
+          BROKERS.filter(() => random.chance(0.8)),
+        )
+        .catch(ignoreRefusal),
+    );
+  // A broker may exit meanwhile.
+  await Promise.race([Promise.all(trims), site.world.pause(500)]);
 }
 
 /** Starts what runs beside the operator: writers, a store that fences by epoch, and the backup job. Returns what stops them. */

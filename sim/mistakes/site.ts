@@ -20,6 +20,7 @@ export interface StoredCopy {
   /** The id of the shard. */
   readonly shard: string;
   readonly isKept: boolean;
+  readonly end: number;
   readonly records: readonly { readonly epoch: number; readonly text: string }[];
 }
 
@@ -98,18 +99,21 @@ export class Site {
     return withRecords({ disk, path, random }, async (store) => {
       const copies: StoredCopy[] = [];
       const add = (
-        shard: string,
-        isKept: boolean,
+        copy: Omit<StoredCopy, 'records'>,
         records: Awaited<ReturnType<typeof store.readDropped>>,
       ): void =>
         void copies.push({
-          shard,
-          isKept,
+          ...copy,
           records: records.map(({ epoch, payload }) => ({ epoch, text: Buffer.from(payload).toString() })),
         });
-      for (const { shard, log, end } of store.found) add(shard, false, end > 0 ? await log.read(0, end) : []);
+      for (const { shard, log, start, end } of store.found)
+        add({ shard, isKept: false, end }, end > start ? await log.read(start, end - start) : []);
       for (const log of store.dropped)
-        if (log.kept) add(log.shard, true, await store.readDropped(log, 0, log.end));
+        if (log.kept)
+          add(
+            { shard: log.shard, isKept: true, end: log.end },
+            await store.readDropped(log, log.start ?? 0, log.end),
+          );
       return copies;
     });
   }

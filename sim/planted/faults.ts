@@ -473,8 +473,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/client/kit/shard-keeper.ts',
-        find: 'if (!keep && beginAt === undefined) return log.truncate(end);',
-        replace: 'if (!keep || end >= 0) return log.truncate(end);',
+        find: 'if (!keep && beginAt === undefined && (end === 0',
+        replace: 'if (beginAt === undefined && (end === 0',
       },
     ],
   },
@@ -844,6 +844,62 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
         file: 'src/control/brokers/long-leases.ts',
         find: 'silenceUntilFreeMs(timings), longMs);',
         replace: 'silenceUntilFreeMs(timings), 0 * longMs);',
+      },
+    ],
+  },
+  {
+    name: 'last-gap-stays',
+    fault: 'producers never pause for a copy that lacks only the latest writes',
+    target: 'server',
+    seeds: 20,
+    only: 'busyStreams',
+    edits: [
+      {
+        file: 'src/client/kit/led-shard.ts',
+        find: "this.#row.state === 'active' ? this.#followers.takeNeed() : null",
+        replace: 'null',
+      },
+    ],
+  },
+  {
+    name: 'appends-throttled',
+    fault: 'new records count against the limit on a backlog',
+    target: 'server',
+    seeds: 20,
+    only: 'busyStreams',
+    edits: [
+      {
+        file: 'src/client/kit/copy/follower.ts',
+        find: 'if (!this.#leader.waitsFor(this.#broker)) this.#throttle.earn(amount);',
+        replace: '',
+      },
+    ],
+  },
+  {
+    name: 'gaining-move-given-up',
+    fault: 'the time limit of a move counts from its start, although its copy gains',
+    target: 'server',
+    seeds: 20,
+    only: 'busyStreams',
+    edits: [
+      {
+        file: 'placement/walk/abandon.ts',
+        find: 'Math.max(move.startedAtMs, gainedAtMs)',
+        replace: 'move.startedAtMs',
+      },
+    ],
+  },
+  {
+    name: 'start-of-log-ignored',
+    fault: 'a leader offers a copy the records that it has trimmed',
+    target: 'server',
+    seeds: 20,
+    only: 'busyStreams',
+    edits: [
+      {
+        file: 'src/client/kit/copy/comparisons.ts',
+        find: 'return to > start ? tailStart(start, to) < own : start !== own;',
+        replace: 'return to > start && tailStart(start, to) < own;',
       },
     ],
   },
