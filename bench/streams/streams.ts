@@ -75,7 +75,9 @@ async function rates(): Promise<void> {
     await printRates('evenkeel', async (count) => {
       const producers = new Producers(site, [shard], { ...traffic, producers: count, recordsPerAppend: 1 });
       producers.start();
-      return producers.rateOver(rateMs).finally(() => producers.stop());
+      const rate = await producers.rateOver(rateMs);
+      await producers.stop();
+      return rate;
     });
   });
   const version = natsVersion();

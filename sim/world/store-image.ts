@@ -27,13 +27,21 @@ export class SimStoreImage {
     return this.#values.get(latin1(key))?.slice() ?? null;
   }
 
-  range(options: { gte: Uint8Array; lt: Uint8Array; limit: number }): [Uint8Array, Uint8Array][] {
+  range(options: {
+    gte: Uint8Array;
+    lt: Uint8Array;
+    limit: number;
+    maxBytes?: number | undefined;
+  }): [Uint8Array, Uint8Array][] {
     const out: [Uint8Array, Uint8Array][] = [];
     const lt = latin1(options.lt);
-    for (let at = this.#find(latin1(options.gte)); out.length < options.limit; at++) {
+    let leftBytes = options.maxBytes ?? Infinity;
+    for (let at = this.#find(latin1(options.gte)); out.length < options.limit && leftBytes >= 0; at++) {
       const key = this.#keys[at];
       if (key === undefined || key >= lt) break;
-      out.push([new Uint8Array(Buffer.from(key, 'latin1')), (this.#values.get(key) as Uint8Array).slice()]);
+      const value = this.#values.get(key) as Uint8Array;
+      leftBytes -= key.length + value.length;
+      out.push([new Uint8Array(Buffer.from(key, 'latin1')), value.slice()]);
     }
     return out;
   }

@@ -30,7 +30,9 @@ export async function withJetStream<T>(use: (client: JetStreamClient) => Promise
     });
     await first.close();
     const connection = await connect({ port: ports[Number(leader)]! });
-    return await use(connection.jetstream()).finally(() => connection.close());
+    const result = await use(connection.jetstream());
+    await connection.close();
+    return result;
   } finally {
     await Promise.all(
       servers.filter((server) => server.kill('SIGKILL')).map((server) => once(server, 'exit')),

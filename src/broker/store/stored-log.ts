@@ -93,7 +93,11 @@ export class StoredLog implements LogStorage {
   }
 
   /** @throws `corrupt`, and ends the store, if a record is damaged or missing. */
-  async read(from: number, count: number): Promise<StoredRecord[]> {
+  read(from: number, count: number): Promise<StoredRecord[]> {
+    return this.readSome(from, count);
+  }
+
+  async readSome(from: number, count: number, maxBytes?: number): Promise<StoredRecord[]> {
     const { id } = this.#meta;
     const until = from + count;
     const truncations = this.#truncations;
@@ -101,11 +105,12 @@ export class StoredLog implements LogStorage {
       gte: recordKey(id, from),
       lt: recordKey(id, until),
       limit: count,
+      maxBytes,
     });
     // A truncation or a trim during the read may have removed some of these records.
     if (this.#truncations !== truncations || from < this.#start) return [];
     try {
-      return this.#checked(from, until, rows);
+      return this.#checked(from, maxBytes === undefined ? until : from + 1, rows);
     } catch (error) {
       throw this.#store.fail(error);
     }
@@ -159,7 +164,7 @@ export class StoredLog implements LogStorage {
   }
 
   /**
-   * Throws `corrupt` unless the rows are the records from `from` to `until - 1`, each with the epoch in the
+   * Throws `corrupt` unless the rows are the records from `from` to at least `until - 1`, each with the epoch in the
    * description.
    */
   #checked(from: number, until: number, rows: readonly [Uint8Array, Uint8Array][]): StoredRecord[] {

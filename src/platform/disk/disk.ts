@@ -47,7 +47,13 @@ export interface FixedFile {
 export interface KeyValueStore {
   get(key: Uint8Array): Promise<Uint8Array | null>;
   /** Returns the rows of `[gte, lt)` in key order, at most `limit`. */
-  range(options: { gte: Uint8Array; lt: Uint8Array; limit: number }): Promise<[Uint8Array, Uint8Array][]>;
+  range(options: {
+    gte: Uint8Array;
+    lt: Uint8Array;
+    limit: number;
+    /** The store may stop once the rows have about this size. */
+    maxBytes?: number | undefined;
+  }): Promise<[Uint8Array, Uint8Array][]>;
   /** Carries out all operations in order, or none. Resolves once they are synced to disk. */
   write(operations: readonly StoreOperation[]): Promise<void>;
   close(): Promise<void>;

@@ -99,14 +99,22 @@ class LevelStore implements KeyValueStore {
     }
   }
 
-  async range(options: {
-    gte: Uint8Array;
-    lt: Uint8Array;
-    limit: number;
-  }): Promise<[Uint8Array, Uint8Array][]> {
+  async range({
+    maxBytes,
+    ...range
+  }: Parameters<KeyValueStore['range']>[0]): Promise<[Uint8Array, Uint8Array][]> {
     try {
-      const rows = await this.#db.iterator({ ...options, highWaterMarkBytes: READ_AHEAD_BYTES }).all();
-      return rows.map(([key, value]) => [plain(key), plain(value)]);
+      const iterator = this.#db.iterator({
+        ...range,
+        highWaterMarkBytes: Math.ceil(maxBytes ?? READ_AHEAD_BYTES),
+      });
+      // One call of `nextv` ends with the row that passes the mark.
+      try {
+        const rows = await (maxBytes === undefined ? iterator.all() : iterator.nextv(range.limit));
+        return rows.map(([key, value]) => [plain(key), plain(value)]);
+      } finally {
+        await iterator.close();
+      }
     } catch (error) {
       throw storeError(error, this.#path);
     }

@@ -12,8 +12,8 @@ import { RECORD_BYTES_PER_MESSAGE, RECORDS_PER_MESSAGE, type SendToCopy } from '
 import { Throttle, type Amount, type ThrottleOptions } from './throttle.ts';
 
 const WHOLE_MESSAGE: Amount = { records: RECORDS_PER_MESSAGE, bytes: RECORD_BYTES_PER_MESSAGE };
-/** A copy that lacks more acknowledged records than this is not worth a pause, as when it wakes from a stall. */
-const LAST_GAP_RECORDS = 2 * RECORDS_PER_MESSAGE;
+/** A last gap that takes longer than this is closed only once it shrinks no further by itself, ms. */
+const SHORT_PAUSE_MS = 250;
 /** A message without an answer gives its room back after this time, so that one hanging log holds up no other, ms. */
 const RESERVATION_MS = 10_000;
 
@@ -72,9 +72,10 @@ export class Follower {
     const roundTripMs = this.#nearInMs;
     this.#nearInMs = null;
     if (this.#send === null || this.#leader.waitsFor(this.#broker)) return null;
-    if (roundTripMs !== null && this.#leader.acknowledged() - this.#end <= LAST_GAP_RECORDS)
+    if (roundTripMs !== null && this.#isWorthAPause(roundTripMs))
       return { kind: 'lastGap', copy: this.#broker, roundTripMs };
-    return this.#catchUp?.isCrowdedOut(this.#leader.clock.now()) === true ? { kind: 'share' } : null;
+    const pausePart = this.#catchUp?.pausePart(this.#leader.clock.now()) ?? 0;
+    return pausePart > 0 ? { kind: 'share', pausePart } : null;
   }
 
   /** The offset from which a trim should leave the records, so that a copy that gains need not begin again. */
@@ -119,6 +120,15 @@ export class Follower {
     if (recent !== null) this.#deliver(fitting(recent, bytes));
     else this.#read({ records, bytes }).catch(this.#leader.onFailure);
   };
+
+  #isWorthAPause(roundTripMs: number): boolean {
+    // A copy that wakes from a stall answers a message that reached the end long ago.
+    if (this.#leader.acknowledged() - this.#end > RECORDS_PER_MESSAGE) return false;
+    return (
+      roundTripMs <= SHORT_PAUSE_MS ||
+      this.#catchUp?.gains(this.#leader.clock.now(), 3 * roundTripMs) !== true
+    );
+  }
 
   /** Returns how many of the bytes the destination's window has room for. */
   #reserve(bytes: number): number {

@@ -3,8 +3,6 @@ import { ResettableTimer } from '../../../platform/resettable-timer.ts';
 
 /** Producers run at least this long between two pauses for a backlog, ms. */
 const RUN_MS = 60;
-/** Such a pause lasts this part of the run before it, so producers keep two thirds of the time. */
-const PAUSE_PART = 0.5;
 const MAX_PAUSE_MS = 250;
 /** A pause for the last gap lasts at most three round trips of the copy, within these bounds, ms. */
 const LAST_GAP_MS = { least: 250, most: 2_000 };
@@ -15,8 +13,8 @@ const REST_TIMES = 8;
 export type Need =
   /** It has all but the latest writes. It joins the in-sync set only at a moment when it lacks nothing. */
   | { readonly kind: 'lastGap'; readonly copy: string; readonly roundTripMs: number }
-  /** It works, but producers leave it too little of the disk, the link or the CPU. */
-  | { readonly kind: 'share' };
+  /** It works, but producers leave it too little of the disk, the link or the CPU. A pause lasts this part of the run before it. */
+  | { readonly kind: 'share'; readonly pausePart: number };
 
 interface Pause {
   readonly copy: string | null;
@@ -50,7 +48,7 @@ export class Pacer {
         Math.min(Math.max(3 * need.roundTripMs, LAST_GAP_MS.least), LAST_GAP_MS.most),
       );
     if (need?.kind !== 'share' || ranMs < RUN_MS) return null;
-    return this.#begin(null, Math.min(PAUSE_PART * ranMs, MAX_PAUSE_MS));
+    return this.#begin(null, Math.min(need.pausePart * ranMs, MAX_PAUSE_MS));
   }
 
   /**

@@ -9,8 +9,8 @@ export const COPY_SUBPROTOCOL = 'evenkeel.copy.v1+msgpack';
 /** The name of this address in a broker's registration. */
 export const COPY_ADDRESS = 'copy';
 export const MAX_COPY_FRAME_BYTES = 8 * 1024 * 1024;
-/** The most records in one message. */
-export const RECORDS_PER_MESSAGE = 2_000;
+/** The most records in one message. A saturated leader makes several whole writes during each round trip of a backlog. */
+export const RECORDS_PER_MESSAGE = 8_000;
 /** The most bytes of records in one message. The rest of the frame is for its other fields. */
 export const RECORD_BYTES_PER_MESSAGE = MAX_COPY_FRAME_BYTES - 64 * 1024;
 

@@ -273,4 +273,6 @@ async function expectRecords(
 ): Promise<void> {
   const plain = ({ epoch, payload }: StoredRecord): object => ({ epoch, payload: Buffer.from(payload) });
   deepStrictEqual((await log.read(from, expected.length)).map(plain), expected.map(plain));
+  const first = (await log.readSome?.(from, expected.length, 100)) ?? [];
+  deepStrictEqual(first.map(plain), expected.slice(0, first.length).map(plain));
 }

@@ -5,7 +5,7 @@ import type { Awaitable, EpochStarts, FoundLog, LogStorage, StoredRecord } from 
 import { SerialQueue } from './serial-queue.ts';
 import { bytesOf, fitting, MAX_RECORDS_PER_APPEND } from './sizes.ts';
 
-/** A storage reads by count, and the next records may be much larger than the last. */
+/** For a storage that reads only by count. The next records may be much larger than the last. */
 const RECORDS_PER_READ = 256;
 
 export interface ShardLogHost {
@@ -32,10 +32,7 @@ export class ShardLog {
   /** The last digest. A hand-over asks for the same one several times. */
   #digest: { readonly from: number; readonly end: number; readonly digests: Digests } | null = null;
 
-  constructor(
-    { shard, resourceRevision, log, start = 0, end, epochs }: Required<FoundLog>,
-    host: ShardLogHost,
-  ) {
+  constructor({ shard, resourceRevision, log, start, end, epochs }: Required<FoundLog>, host: ShardLogHost) {
     this.shard = shard;
     this.resourceRevision = resourceRevision;
     this.#storage = log;
@@ -129,22 +126,16 @@ export class ShardLog {
    *
    * @throws `corrupt`, and stops the broker, if a record is missing.
    */
-  async read(from: number, limit: number): Promise<readonly StoredRecord[]> {
-    const count = Math.min(this.#end - from, limit);
-    const truncations = this.#truncations;
-    const areGone = (): boolean => this.#truncations !== truncations || from < this.#start;
-    if (count <= 0 || areGone()) return [];
-    try {
-      const records = await readExactly(this.shard, this.#storage, from, count);
-      return areGone() ? [] : records;
-    } catch (error) {
-      if (areGone()) return [];
-      throw this.#host.fail(error);
-    }
+  read(from: number, limit: number): Promise<readonly StoredRecord[]> {
+    return this.#read(from, limit, (count) => readExactly(this.shard, this.#storage, from, count));
   }
 
   /** Like `read`, for at most `maxBytes` or one record. */
   async readFitting(from: number, limit: number, maxBytes: number): Promise<readonly StoredRecord[]> {
+    const readSome = this.#storage.readSome?.bind(this.#storage);
+    const some =
+      readSome === undefined ? [] : await this.#read(from, limit, (count) => readSome(from, count, maxBytes));
+    if (some.length > 0) return fitting(some, maxBytes);
     const records: StoredRecord[] = [];
     const wanted = Math.min(limit, this.#end - from);
     for (let leftBytes = maxBytes; records.length < wanted;) {
@@ -198,6 +189,24 @@ export class ShardLog {
       this.#cut(0);
       await this.#change(() => this.#storage.drop(keep, isUnclaimed));
     });
+  }
+
+  async #read(
+    from: number,
+    limit: number,
+    read: (count: number) => Awaitable<readonly StoredRecord[]>,
+  ): Promise<readonly StoredRecord[]> {
+    const count = Math.min(this.#end - from, limit);
+    const truncations = this.#truncations;
+    const areGone = (): boolean => this.#truncations !== truncations || from < this.#start;
+    if (count <= 0 || areGone()) return [];
+    try {
+      const records = await read(count);
+      return areGone() ? [] : records;
+    } catch (error) {
+      if (areGone()) return [];
+      throw this.#host.fail(error);
+    }
   }
 
   async #append(records: readonly StoredRecord[]): Promise<number> {

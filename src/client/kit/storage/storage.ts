@@ -37,6 +37,8 @@ export interface LogStorage {
   append(records: readonly StoredRecord[]): Awaitable<unknown>;
   /** Returns `count` records from an offset on. The kit asks only for records that exist. */
   read(from: number, count: number): Awaitable<readonly StoredRecord[]>;
+  /** Like `read`, but it may stop once it has about `maxBytes`. With it, a backlog takes one read for each message. */
+  readSome?(from: number, count: number, maxBytes: number): Awaitable<readonly StoredRecord[]>;
   /** Removes the records from offset `end` on. */
   truncate(end: number): Awaitable<unknown>;
   /**

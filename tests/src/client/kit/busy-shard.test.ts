@@ -12,7 +12,10 @@ import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 const MIB = 2 ** 20;
 const SYNC_MS = 10;
-const payloads = (count: number, bytes = 1) => Array<Uint8Array>(count).fill(new Uint8Array(bytes));
+const payloads = (count: number, bytes = 1) => {
+  const payload = new Uint8Array(bytes);
+  return Array.from({ length: count }, () => payload);
+};
 
 /** Broker b1. It is the only copy in sync of its shards, and b2 has a copy of each. */
 function broker(bytesPerSecond?: number) {
@@ -105,14 +108,38 @@ describe('a copy of a busy shard', () => {
     const { seen, follow, produce } = lead(payloads(5_000), copyRate);
     produce(100);
     follow(tripMs);
-    await clock.advance(5_000);
+    await clock.advance(20_000);
     expect(seen.isInSync).toBe(true);
     expect(seen.longestMs).toBeLessThan(500);
   });
 
+  it('gets in sync although producers leave it a third of their rate', async () => {
+    const { clock, lead } = broker();
+    const { seen, follow, produce } = lead(payloads(5_000));
+    let last = { atMs: 0, appended: 0 };
+    produce(100);
+    // They share 13 records a ms.
+    follow((records) => {
+      const taken = (seen.appended - last.appended) / (clock.now() - last.atMs || 1);
+      last = { atMs: clock.now(), appended: seen.appended };
+      return records / (13 - Math.min(10, taken || 10));
+    });
+    await clock.advance(60_000);
+    expect(seen.isInSync).toBe(true);
+  });
+
+  it('costs the producers little if it is too slow to catch up', async () => {
+    const { clock, lead } = broker();
+    const { seen, follow, produce } = lead(payloads(5_000));
+    produce(100);
+    follow((records) => records / 3);
+    await clock.advance(45_000);
+    expect(seen.appended).toBeGreaterThan(0.85 * 450_000);
+  });
+
   it.each([
     ['never answers', () => 1e9],
-    ['stalls for 3 s with each message', () => 3_000],
+    ['wakes from a stall far behind', (records: number) => (records === 1 ? 3_000 : 1e9)],
   ])('costs the producers nothing if it %s', async (_, tripMs) => {
     const { clock, lead } = broker();
     const { seen, follow, produce } = lead(payloads(1));

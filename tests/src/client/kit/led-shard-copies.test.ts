@@ -51,23 +51,23 @@ type Options = Partial<WatchedAssignment> & { records?: number; copyRate?: numbe
 type Rig = Awaited<ReturnType<typeof leading>>;
 
 describe('the records that a leader sends', () => {
-  it('go to a copy in sync at once, 2,000 at most, and one message at a time', async () => {
-    const { clock, led, follow, append } = await leading({ records: 2_044, copyRate: 1 });
+  it('go to a copy in sync at once, 8,000 at most, and one message at a time', async () => {
+    const { clock, led, follow, append } = await leading({ records: 8_044, copyRate: 1 });
     const { got } = follow('b2');
     await append();
-    expect(got).toEqual(['0+2000']);
-    for (const end of [2_000, 2_045]) {
+    expect(got).toEqual(['0+8000']);
+    for (const end of [8_000, 8_045]) {
       led.acknowledge('b2', 1, end);
       await clock.settle();
     }
-    expect(got).toEqual(['0+2000', '2000+45']);
+    expect(got).toEqual(['0+8000', '8000+45']);
   });
 
   it.each([
     [100, 25, '0+10', 100],
     [100, 4, '0+4', 40],
     [2, 4, '0+1', 500],
-    [40_000, 2_100, '0+2000', 50],
+    [160_000, 8_100, '0+8000', 50],
   ])(
     'go to a copy out of sync at %d a second: of %d first %s after %d ms',
     async (copyRate, records, part, ms) => {
