@@ -100,7 +100,7 @@ export class AppendQueue {
     return records.length === 0 ? null : records;
   }
 
-  /** Answers the writes whose records are all below `end`. */
+  /** Resolves the appends of the writes whose records are all below `end`. */
   acknowledge(end: number): void {
     const groups = this.#unacknowledged;
     for (let group = groups[0]; group && group.from + group.records.length <= end; group = groups[0]) {

@@ -17,7 +17,6 @@ import {
   type Sizes,
 } from '../../../kafka/index.ts';
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
-import { parseBytes } from '../../../platform/text/byte-sizes.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { addToolOptions, toolFlagsOf, type ToolFlags } from './tools.ts';
@@ -41,9 +40,6 @@ export interface Inputs extends BrokerOptions {
   /** By the name of a file: what Kafka's tools have printed, with `--bootstrap-server`. */
   readonly printed: ReadonlyMap<string, string>;
 }
-
-/** Below this a copy hardly moves, and the number was probably meant as megabytes. */
-const MIN_THROTTLE_BYTES = 1_024;
 
 const NO_TOPICS: Listing = { topics: [], liveBrokers: null, notes: [] };
 
@@ -189,12 +185,4 @@ function parseRacks(text: string, before?: Racks): Racks {
   const racks = parseBrokers(text, before);
   if ([...racks.values()].includes(null)) throw new InvalidArgumentError('It must be like 1=a,2=b.');
   return racks;
-}
-
-export function parseThrottle(text: string): number {
-  const bytes = parseBytes(text.replace(/\/s$/i, ''));
-  if (bytes !== null && bytes >= MIN_THROTTLE_BYTES) return bytes;
-  throw new InvalidArgumentError(
-    'It must be a size like 50MB, and at least 1KiB. A plain number means bytes.',
-  );
 }

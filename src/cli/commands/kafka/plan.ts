@@ -15,7 +15,7 @@ import {
   type PlanOptions,
 } from '../../../kafka/index.ts';
 import { parseBytes } from '../../../platform/text/byte-sizes.ts';
-import { parseCount, parsePositive } from '../../framework/arguments.ts';
+import { parseCount, parsePositive, parseSize } from '../../framework/arguments.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption, shellWord } from '../../framework/output/output.ts';
@@ -28,7 +28,6 @@ import {
   logDirsOption,
   parseIds,
   parseItems,
-  parseThrottle,
   readInputs,
   zonePolicyOption,
 } from './inputs.ts';
@@ -72,7 +71,7 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       'the most copies; drains and repairs count, but are never left out',
       parseCount,
     )
-    .option('--copy-budget-bytes <size>', 'the same in bytes; needs --log-dirs', parseSize)
+    .option('--copy-budget-bytes <size>', 'the same in bytes; needs --log-dirs', parseAnySize)
     .option('--include <topic,…>', 'change only these topics; * stands for any text', parseItems)
     .option('--exclude <topic,…>', 'do not change these topics', parseItems)
     .option('--replication-factor <n>', 'give each partition this number of replicas', parsePositive)
@@ -92,12 +91,12 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     .option(
       '--max-bytes-per-broker <size>',
       `the most that a broker sends and receives in one batch, with --log-dirs (${DEFAULT_BYTES_PER_BROKER / 1e9}GB)`,
-      parseSize,
+      parseAnySize,
     )
     .option(
       '--throttle <size>',
       `what a broker may spend on copies in a second (${DEFAULT_THROTTLE_BYTES / 1e6}MB)`,
-      parseThrottle,
+      parseSize,
     )
     .option('--out <dir>', 'write the reassignment files and their scripts to this directory')
     .option(
@@ -149,7 +148,7 @@ function percentUpTo(max: number): (text: string) => number {
   };
 }
 
-function parseSize(text: string): number {
+function parseAnySize(text: string): number {
   const bytes = parseBytes(text);
   if (bytes !== null) return bytes;
   throw new InvalidArgumentError('It must be a size like 500GB. A plain number means bytes.');

@@ -11,13 +11,12 @@ import {
   type Steps,
 } from '../../../kafka/index.ts';
 import { exactDuration, parseDurationMs } from '../../../platform/text/durations.ts';
-import { parseDuration } from '../../framework/arguments.ts';
+import { parseDuration, parseSize } from '../../framework/arguments.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption, type View } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
 import { ProgressLine } from '../../framework/output/progress.ts';
-import { parseThrottle } from './inputs.ts';
 import { cancelText, eventText, resultText } from './run-text.ts';
 import { addToolOptions, toolFlagsOf, type ToolFlags } from './tools.ts';
 
@@ -44,7 +43,7 @@ export function defineRun(command: CliCommand, environment: CliEnvironment): voi
     .option(
       '--throttle <size>',
       'what a broker may spend on copies in a second (THROTTLE, or that of the plan)',
-      parseThrottle,
+      parseSize,
     )
     .option('--rollback', 'put back the replicas from before the plan')
     .addOption(
@@ -129,7 +128,7 @@ function withVariables(options: Options, { env }: CliEnvironment): Options {
   };
   return {
     ...options,
-    ...read('throttle', 'THROTTLE', parseThrottle),
+    ...read('throttle', 'THROTTLE', parseSize),
     ...read('poll', 'POLL_SECONDS', parsePause),
   };
 }
