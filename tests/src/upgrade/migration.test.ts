@@ -156,9 +156,12 @@ test.each(['n1', 'b1'])(
 describe('data of a newer release are refused as newer', () => {
   const newer = expect.objectContaining({ code: 'newer_format' });
 
-  test.each(['n1', 'b1'])('the directory of %s, which stays as it is', async (id) => {
+  test.each([
+    ['n1', 3],
+    ['b1', 4],
+  ])('the directory of %s, which stays as it is', async (id, formatVersion) => {
     const disk = await inMemory('0.1.0', 'snapshot', id);
-    disk.files.set(identityName(id), Buffer.from('{"formatVersion":3,"other":"fields"}'));
+    disk.files.set(identityName(id), Buffer.from(JSON.stringify({ formatVersion, other: 'fields' })));
     const before = contentOf(disk);
     await expect(open(disk, id)).rejects.toEqual(newer);
     expect(contentOf(disk)).toEqual(before);
