@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { allCommands, runCli } from '../support/worlds/cli.ts';
@@ -306,6 +307,7 @@ describe('an invalid command', () => {
       expect(run.note, said).toMatch(/^error: /);
       expect(run.note, said).not.toMatch(/\n\s+at |\(internal\)/);
       expect(run.note.length, said).toBeLessThan(1_000);
+      expect(existsSync('good.json'), `${said} has made a directory`).toBe(false);
     }
   });
 

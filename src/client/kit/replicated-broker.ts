@@ -62,6 +62,7 @@ export class ReplicatedBroker {
    */
   async start(): Promise<{ readonly address: string }> {
     const { storage, listen, dataApi } = this.#options;
+    await this.#port.checkKeys();
     const store = await openStore(storage, this.#options, (error) => this.#fail(error));
     let listener: Listener;
     try {

@@ -32,6 +32,12 @@ export class BrokerPort {
     this.#refusals = new RefusalLog('broker', { clock: options.clock, logger: options.log });
   }
 
+  /** Throws what `listen` would about the keys. Opening a large storage first could take minutes. */
+  async checkKeys(): Promise<void> {
+    const { tlsDir } = this.#options;
+    if (tlsDir !== undefined) (await openKeys(tlsDir, this.#options)).stop();
+  }
+
   /** Loads the keys, and follows their files until the listener is closed. Call it before `netTo`. */
   listen(address: string, routes: ListenOptions['routes']): Promise<Listener> {
     const { net, tlsDir } = this.#options;
