@@ -25,7 +25,8 @@ describe('evenkeel dev', () => {
     for (const directory of directories.splice(0)) rmSync(directory, { recursive: true, force: true });
   });
   const dev = (...args: string[]): Process => {
-    const one = new Process(['dev', ...args]);
+    // Under npx it would suggest `npx evenkeel`, which builds this checkout again beside the other tests.
+    const one = new Process(['dev', ...args], { npm_command: '' });
     started.push(one);
     return one;
   };

@@ -1,6 +1,10 @@
-import { expect, test } from 'vitest';
-import { BROKERS, NODES, readFixture } from '../../support/fixtures.ts';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { BROKERS, NODES, readFixture, unpack } from '../../support/fixtures.ts';
 import { agreed, startBrokers, worldOf } from './fixture-world.ts';
+import { runCli } from '../../support/worlds/cli.ts';
 
 const SHARD = 'stream:orders/0';
 const fixture = readFixture('unreleased', 'trimmed');
@@ -21,4 +25,12 @@ test('directories of format 3 open with their records at their offsets', async (
   const { start, records } = await world.outcome(leader!.read(SHARD));
   const found = records.map(({ payload, ...rest }) => ({ ...rest, value: Buffer.from(payload).toString() }));
   expect([start, found]).toEqual([40, fixture.records[SHARD]]);
+});
+
+test('doctor counts only the records that a trimmed copy still has', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'evenkeel-test-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  unpack(fixture, directory);
+  expect((await runCli(['doctor', join(directory, 'b1')])).out).toContain('dropped copies: 1, records: 20');
+  expect((await runCli(['doctor', join(directory, 'b2')])).out).toContain('shards: 1, records: 20');
 });

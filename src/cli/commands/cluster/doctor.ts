@@ -107,7 +107,9 @@ function brokerLines({ shards, records, dropped }: BrokerContent): string[] {
   const asideLines = (label: string, logs: BrokerContent['dropped']): string[] =>
     logs.length === 0
       ? []
-      : [`${label}: ${logs.length}, records: ${logs.reduce((sum, { end }) => sum + end, 0)}`];
+      : [
+          `${label}: ${logs.length}, records: ${logs.reduce((sum, { start = 0, end }) => sum + end - start, 0)}`,
+        ];
   return [
     `shards: ${shards}, records: ${records}`,
     ...asideLines(

@@ -186,7 +186,11 @@ const DURABLE_CHECKS: Checks = {
     const [a, b] = [A, B].map((id) => trial.found.find(({ shard }) => shard === id.shard));
     // A storage that deletes whole files may still have earlier records.
     const start = Math.min(a?.start ?? 0, 25);
-    deepStrictEqual([a?.start ?? 0, a?.end, b?.start, b?.end], [start, 32, 5_000, 5_003]);
+    deepStrictEqual(
+      [a?.start ?? 0, a?.end, b?.start, b?.end],
+      [start, 32, 5_000, 5_003],
+      'open must return the start and the end of each trimmed log, as offsets',
+    );
     if (a) await expectRecords(a.log, start, [...some(30, 1).slice(start), ...some(2, 2)]);
     if (b) await expectRecords(b.log, 5_000, some(3, 1));
   },

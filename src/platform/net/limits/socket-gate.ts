@@ -25,7 +25,7 @@ export type Restriction = ListenerRefusal & { readonly kind: RefusalKind };
 const NEEDS_TLS: Restriction = {
   kind: 'plain',
   status: 426,
-  reason: 'this port needs TLS: use https, give a client --ca, or give a node --tls-dir',
+  reason: 'this port needs TLS: use https, give a client --ca, or give a node or broker --tls-dir',
 };
 
 /** One TCP connection. */
