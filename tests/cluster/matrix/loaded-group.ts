@@ -129,13 +129,17 @@ export class LoadedGroup {
     expect(verdict.ok ? '' : verdict.report).toBe('');
     await this.cluster.sameHash();
     const nodes = [...this.cluster.nodes.keys()];
-    // A member may apply what a quorum has synced before its own write has ended. A clean stop waits for that write.
-    await Promise.all(nodes.map((node) => this.cluster.killNode(node, 'SIGTERM')));
-    for (const node of nodes) {
-      const log = await memberLog(this.cluster, `n${node + 1}`);
-      const values = new Map(log.map((entry) => [entry.index, valueOf(entry)]));
-      const missing = this.load.acknowledged.filter(({ revision, value }) => values.get(revision) !== value);
-      expect(missing, `acknowledged writes that n${node + 1} misses`).toEqual([]);
-    }
+    // A member may apply what a quorum has synced before its own writes have ended.
+    for (const node of nodes)
+      await until(`the writes of n${node + 1}`, async () => (await this.#missedBy(node)).length === 0);
+    await Promise.all(nodes.map((node) => this.cluster.killNode(node)));
+    for (const node of nodes)
+      expect(await this.#missedBy(node), `acknowledged writes that n${node + 1} misses`).toEqual([]);
+  }
+
+  async #missedBy(node: number) {
+    const log = await memberLog(this.cluster, `n${node + 1}`);
+    const values = new Map(log.map((entry) => [entry.index, valueOf(entry)]));
+    return this.load.acknowledged.filter(({ revision, value }) => values.get(revision) !== value);
   }
 }

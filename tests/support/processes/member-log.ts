@@ -1,4 +1,4 @@
-import { cp } from 'node:fs/promises';
+import { cp, mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Entry, StoredState } from '../../../raft/index.ts';
 import { createLevelDisk } from '../../../src/platform/disk/leveldb-disk.ts';
@@ -16,9 +16,9 @@ export async function memberLog(cluster: Cluster, member: string): Promise<reado
   return entries;
 }
 
-/** Reads what a stopped member has on its disk. */
+/** Reads what a member has on its disk. That can fail while it writes. */
 export async function memberDisk(cluster: Cluster, member: string): Promise<StoredState> {
-  const directory = join(cluster.directory, `${member}-copy`);
+  const directory = await mkdtemp(join(cluster.directory, `${member}-copy-`));
   await cp(join(cluster.directory, member), directory, { recursive: true });
   const opened = await openDataDirectory({
     disk: createLevelDisk(),
