@@ -39,7 +39,7 @@ async function play(site: StreamSite, producers: readonly Producers[], random: S
   await admin.call('resource.create', { name: 'busy', shards: producers.length, replicationFactor: 3 });
   while (site.rows.length < producers.length) await world.pause(200);
   for (const each of producers) each.start();
-  await world.pause(random.between(2_000, 6_000));
+  await world.pause(random.pick([2_000, 6_000, 20_000]));
 
   await admin.call('broker.drain', { id: anyHolder() });
   await expectCatchUp(site, producers);

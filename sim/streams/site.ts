@@ -8,6 +8,9 @@ import type { SimRandom } from '../world/random.ts';
 import type { SimWorld } from '../world/world.ts';
 
 export const BROKERS = ['b1', 'b2', 'b3', 'b4'];
+/** While it is out of sync, the others acknowledge several writes during each of its round trips. */
+const FAR_BROKER = 'b4';
+const FAR_MS = 30;
 const ENDPOINTS = ['n1:7401'];
 
 /** The hardware is slow, so that a few thousand records a second saturate it. */
@@ -65,10 +68,16 @@ export class StreamSite {
     this.admin = new AdminClient({ clock, net, endpoints: ENDPOINTS });
     this.nodes = new Nodes(this.machines, ['n1'], this.admin);
     const disk = { syncMinMs: syncMs / 2, syncMaxMs: syncMs, bytesPerMs: diskBytesPerMs };
-    const link = { delayMinMs: delayMs / 2, delayMaxMs: delayMs, bytesPerMs: linkBytesPerMs };
     for (const id of BROKERS) {
       Object.assign(this.machines.disk(id).faults, disk);
-      for (const to of BROKERS) Object.assign(this.machines.network.link(id, to), link);
+      for (const to of BROKERS) {
+        const delayMaxMs = delayMs + (id === FAR_BROKER || to === FAR_BROKER ? FAR_MS : 0);
+        Object.assign(this.machines.network.link(id, to), {
+          delayMinMs: delayMaxMs / 2,
+          delayMaxMs,
+          bytesPerMs: linkBytesPerMs,
+        });
+      }
     }
   }
 
