@@ -429,7 +429,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       {
         file: 'src/client/kit/led-shard.ts',
         find: 'if (this.#tooFew() !== null) {',
-        replace: 'if (this.#waiters.length < 0 && this.#tooFew() !== null) {',
+        replace: 'if (false) {',
       },
     ],
   },
@@ -693,8 +693,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     name: 'revived-with-old-rows',
     fault: 'a worker that returns gets a lease before it has seen which shards it has lost',
     target: 'server',
-    seeds: 30,
-    only: 'workers,brokerStall',
+    seeds: 20,
+    only: 'serviceTroubles',
     edits: [
       {
         file: 'src/control/brokers/session-service.ts',

@@ -6,6 +6,7 @@ import { SHARDS, type Fleet, type Pod, type Release } from './fleet.ts';
 const READY_MS = 300_000;
 /** When an operator rolls a stuck rollout back, ms. */
 const ROLL_BACK_MS = 15_000;
+const CONGESTED_BYTES_PER_MS = 50;
 const PODS = { least: 4, most: 9 };
 
 export interface Stage {
@@ -71,6 +72,11 @@ export const TROUBLES = {
       }
       if (isCut) await machines.world.pause(8_000);
     }
+    // On a congested link, the answer to a heartbeat arrives well before the rows that the worker has missed.
+    const links = nodes.map((node) => machines.network.link(node, id));
+    for (const link of links) link.bytesPerMs = CONGESTED_BYTES_PER_MS;
+    await machines.world.pause(5_000);
+    for (const link of links) link.bytesPerMs = 0;
   },
   async autoscale({ fleet, random, current, machines }) {
     const own = fleet.pods.filter(({ release, isStopping }) => release === current && !isStopping);

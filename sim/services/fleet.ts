@@ -1,7 +1,9 @@
 import { joinCluster, type Worker } from '../../src/client/index.ts';
 import { sleep } from '../../src/platform/waits.ts';
+import { OwnerChecks } from '../checks/owners.ts';
 import type { Machines } from '../mistakes/machines.ts';
 import type { SimRandom } from '../world/random.ts';
+import { guarded } from '../world/world.ts';
 
 export const RESOURCE = 'jobs';
 export const SHARDS = 24;
@@ -38,6 +40,7 @@ export class Fleet {
   readonly #random: SimRandom;
   readonly #endpoints: readonly string[];
   readonly #keepsIds: boolean;
+  readonly #loads = new OwnerChecks();
   #ids = 0;
 
   constructor(machines: Machines, nodes: readonly string[], random: SimRandom) {
@@ -96,6 +99,8 @@ export class Fleet {
       resources: { [RESOURCE]: { shards: SHARDS } },
       onError: () => {},
       onActivate: async ({ shard, epoch }): Promise<undefined> => {
+        // A wrong ownership may be too short for the periodic checks.
+        guarded(world, () => this.#loads.look([{ owner: pod.id, shard, epoch }]));
         const isRetry = epochs.get(shard) === epoch;
         epochs.set(shard, epoch);
         if (pod.worker?.state === 'closing' && !isRetry)
