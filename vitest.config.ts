@@ -11,6 +11,12 @@ const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.
 const QUICK_CLUSTER = ['tests/cluster/level.test.ts'];
 /** These build a release before the last one. */
 const OLDER_RELEASES = ['tests/cluster/rolling/from-0.{1,2,3}.0.test.ts'];
+/** Slow ones, most of whose faults the simulator plays too. `test:commit` leaves them to `test:long`. */
+const SLOW_CLUSTER = [
+  'tests/cluster/{bad-methods,bench-service,broker-check,chaos,layout,linearizable,live-plan,live-plan-random}.test.ts',
+  'tests/cluster/{maintenance,moves,pause,size,stopping,wedge}.test.ts',
+  'tests/cluster/{console/demo,matrix/*,rolling/copy-tls,services/frameworks}.test.ts',
+];
 /** It keeps both cores busy, which would starve the others. */
 const SATURATING = ['tests/cluster/bench-streams.test.ts'];
 const SIM = ['tests/sim/seeds.test.ts'];
@@ -118,7 +124,11 @@ const COMMIT_PROJECTS = inTurn([
     // With few seeds the simulator needs only one core, so it runs beside the others.
     exclude: [],
   },
-  { name: 'processes', ...PROCESSES, exclude: [...QUICK_CLUSTER, ...OLDER_RELEASES, ...SATURATING] },
+  {
+    name: 'processes',
+    ...PROCESSES,
+    exclude: [...QUICK_CLUSTER, ...OLDER_RELEASES, ...SLOW_CLUSTER, ...SATURATING],
+  },
 ]);
 
 /** All that the quick suite leaves out. */
