@@ -17,6 +17,12 @@ export function mayHaveBegun(error: unknown): boolean {
   return thrownByWork.has(error) || fieldOf(fieldOf(error, 'data'), 'outcome') === 'unknown';
 }
 
+/** Returns the error of work that has returned after its shard had stopped waiting for it. */
+export function tooLate(): EvenkeelError {
+  const message = 'the shard left before the work had returned, so its changes may be lost';
+  return new EvenkeelError('outcome_unknown', message, { outcome: 'unknown', reason: 'shard_left' });
+}
+
 function outcomeUnknown(cause: unknown): EvenkeelError {
   const message = `the work had begun when it failed: ${describeThrown(cause)}`;
   return Object.assign(new EvenkeelError('outcome_unknown', message, { outcome: 'unknown' }), { cause });

@@ -52,7 +52,7 @@ export type { Closed, CloseOptions } from './session/shutdown.ts';
 export type { ConnectionOptions } from './connecting/connection-options.ts';
 export { shardOf } from './keys.ts';
 export { ownerHeaders, type Owner } from './owner.ts';
-export { joinCluster, type Worker } from './worker/worker.ts';
+export { joinCluster, type JoinedWorker, type Worker } from './worker/worker.ts';
 export type { WorkerEvent, WorkerMetric, WorkerState } from './worker/monitor.ts';
 export type {
   ActiveShard,
@@ -65,7 +65,16 @@ export type {
   Work,
   WorkerOptions,
 } from './worker/options.ts';
-export type { HandleOptions, UpgradeOptions } from './http/options.ts';
+export type { ExitOptions } from './worker/exit.ts';
+export { stateByKey, type KeyedState, type KeyShard, type StateByKeyOptions } from './worker/state-by-key.ts';
+export type {
+  HandleOptions,
+  RequestKey,
+  RequestRoute,
+  RequestShard,
+  ServeOptions,
+  UpgradeOptions,
+} from './http/options.ts';
 export { connectRouter, type Router, type RouterOptions } from './router/router.ts';
 export type { Target } from './router/routes.ts';
 export type { Attempt, SendOptions } from './router/send.ts';

@@ -35,4 +35,4 @@ export { pauseProblem, stopsProblem } from './stops.ts';
 export { ADOPTED, adoptionProblem } from './adoption.ts';
 export { firstOf } from '../platform/text/lists.ts';
 export * from './restore.ts';
-export { isForWorkers } from './worker-resources.ts';
+export { isForWorkers, SHARD_COUNT_ADVICE } from './worker-resources.ts';

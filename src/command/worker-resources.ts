@@ -3,6 +3,9 @@ import { resourceKey, type Resource } from '../../placement/model/index.ts';
 
 type Constrained = Pick<Resource, 'constraints'>;
 
+export const SHARD_COUNT_ADVICE =
+  'For another number, stop all its workers first, or keys get two owners (docs/guides/services.md#change-the-number-of-shards)';
+
 export function isForWorkers({ constraints }: Constrained): boolean {
   return hasWorkerLabel(constraints?.brokers);
 }
@@ -17,7 +20,7 @@ export function workerResourceProblem(before: Resource | null, after: Resource):
   const key = resourceKey(after);
   if (before !== null && !was) return `${key} was not created for workers: create another with --workers`;
   if (before !== null && before.shards !== after.shards)
-    return `${key} is for workers, so its ${before.shards} shards cannot change: create another resource`;
+    return `${key} is for workers, so its ${before.shards} shards cannot change in place. ${SHARD_COUNT_ADVICE}`;
   if (after.durable || after.replicationFactor > 1)
     return `${key} is for workers, which keep no copies: it needs durable: false and replicationFactor: 1`;
   const [named, other] = namedResources(after.constraints?.brokers);

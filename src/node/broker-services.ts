@@ -85,6 +85,7 @@ export interface RegisterAnswer {
   readonly marginMs: number;
   readonly lifecycle: Lifecycle;
   readonly revision: number;
+  readonly sharesAddressWith?: string;
   /** For the node that has the connection. It is not sent to the broker. */
   readonly session: SessionRef;
 }

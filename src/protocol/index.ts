@@ -1,3 +1,4 @@
 export { shardOfKey } from './jump-hash.ts';
 export * from './messages.ts';
 export * from './admin.ts';
+export { shareAddress } from './shared-address.ts';

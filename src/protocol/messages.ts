@@ -225,6 +225,8 @@ export interface BrokerAnswers {
     readonly marginMs: number;
     readonly lifecycle: Lifecycle;
     readonly revision: number;
+    /** A connected worker of the same resource that has the same address `service`. */
+    readonly sharesAddressWith?: string;
   };
   readonly lastStart: { readonly starts: number };
   /** `keep`: the copies that come too late to be compared. The broker sets them aside, and never deletes them. */

@@ -56,7 +56,7 @@ export function createTestWorker<Name extends string, State>(
     net,
     clock: workerClock,
     endpoints,
-    onDeactivate: (shard) => (isKilled ? undefined : options.onDeactivate?.(shard)),
+    onDeactivate: options.onDeactivate && ((shard) => (isKilled ? undefined : options.onDeactivate?.(shard))),
     onError(error) {
       // Without `onError`, a worker that the test has cut off would fill the output with what the test wanted.
       if (isKilled || (net.isCut && options.onError === undefined)) return;

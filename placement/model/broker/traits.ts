@@ -8,7 +8,7 @@ const LABELS = {
   prepareMs: 'evenkeel/prepare-ms',
 } as const;
 
-/** The longest time that a worker may state, ms. */
+/** The longest time that a worker may take to prepare, to finish its requests, or to save, ms. */
 export const MAX_TRAIT_MS = 60_000;
 /** How much longer than its `handOverMs` a fence waits for a worker's report, ms. */
 const REPORT_MS = 2_000;
@@ -17,7 +17,7 @@ const REPORT_MS = 2_000;
 export interface Traits {
   /** Which version it runs. Only equality counts. */
   readonly release?: string | undefined;
-  /** How long it may take to give a shard up, ms. */
+  /** How long it may take to give a shard up, with its save, ms. */
   readonly handOverMs?: number | undefined;
   /** How long it may take to prepare for a shard while the old owner still serves, ms. */
   readonly prepareMs?: number | undefined;
@@ -40,16 +40,16 @@ export function releaseOf(worker: Labelled): string {
 
 /** How long a hand-over to this broker waits for it to prepare, ms; 0 if it does not prepare. */
 export function prepareMsOf(broker: Labelled): number {
-  return timeOf(broker, LABELS.prepareMs);
+  return timeOf(broker, LABELS.prepareMs, MAX_TRAIT_MS);
 }
 
 /** How long this broker may take to drain a fenced shard, ms. */
 export function fenceTimeoutOf(broker: Labelled, { fenceTimeoutMs }: Pick<Policy, 'fenceTimeoutMs'>): number {
-  const handOverMs = timeOf(broker, LABELS.handOverMs);
+  const handOverMs = timeOf(broker, LABELS.handOverMs, 2 * MAX_TRAIT_MS);
   return handOverMs === 0 ? fenceTimeoutMs : Math.max(fenceTimeoutMs, handOverMs + REPORT_MS);
 }
 
-function timeOf(broker: Labelled, label: string): number {
+function timeOf(broker: Labelled, label: string, maxMs: number): number {
   const ms = Number(broker?.labels?.[label]);
-  return ms > 0 ? Math.min(Math.ceil(ms), MAX_TRAIT_MS) : 0;
+  return ms > 0 ? Math.min(Math.ceil(ms), maxMs) : 0;
 }

@@ -34,8 +34,7 @@ export const NO_BODY: Body = {
  */
 export function bodyOf(request: IncomingMessage, parsed: unknown, maxKeptBytes: number): Body {
   const { headers } = request;
-  if (headers['transfer-encoding'] === undefined && Number(headers['content-length'] ?? 0) === 0)
-    return NO_BODY;
+  if (!hasBody(request)) return NO_BODY;
   if (!request.readableDidRead) return new StreamedBody(request, maxKeptBytes);
   const encode = encoderOf(parsed === undefined ? fieldOf(request, 'body') : parsed, headers);
   const isBytes = ArrayBuffer.isView(parsed ?? fieldOf(request, 'body'));
@@ -55,6 +54,13 @@ export function bodyOf(request: IncomingMessage, parsed: unknown, maxKeptBytes: 
     },
     sendTo: (owner) => owner.end(bytes),
   };
+}
+
+function hasBody(request: IncomingMessage): boolean {
+  const { 'transfer-encoding': encoding, 'content-length': length } = request.headers;
+  if (request.httpVersionMajor === 2 && length === undefined)
+    return fieldOf(fieldOf(request, 'stream'), 'endAfterHeaders') === false;
+  return encoding !== undefined || Number(length ?? 0) > 0;
 }
 
 /** A body that is read at the owner's pace. Its beginning is kept for another attempt. */

@@ -24,7 +24,8 @@ export function callerOfRequest(request: IncomingMessage, response: ServerRespon
     mayHaveBegun: false,
     // Middleware that wraps `writeHead` may drop the headers if the message is not a text.
     writeHead(status, headers, message = STATUS_CODES[status] ?? '') {
-      response.writeHead(status, message, headers);
+      if (request.httpVersionMajor === 2) response.writeHead(status, headers);
+      else response.writeHead(status, message, headers);
       // An answer of unknown length may take long to send its first byte.
       if (headers['content-length'] === undefined) response.flushHeaders();
     },
@@ -55,6 +56,11 @@ export function hasLeft({ stream, request }: Caller): boolean {
   return stream.destroyed || request.socket.destroyed;
 }
 
+/** Tells the caller that the answer is not whole. A stream of HTTP/2 would end as if it were, unless it gets an error. */
+export function breakOff({ stream, request }: Caller): void {
+  stream.destroy(request.httpVersionMajor === 2 ? new Error('the answer is not whole') : undefined);
+}
+
 /** By connection: what waits for its end. A caller may pipeline any number of requests. */
 const awaitingClose = new WeakMap<Duplex, Set<() => void>>();
 
@@ -74,6 +80,14 @@ export function onEnd(caller: Caller, callback: () => void): () => void {
     caller.stream.off('close', callback);
   };
 }
+
+/** The bodies of a worker's own answers. The caller may be a stranger, so they name no worker and no address. */
+export const ANSWERS = {
+  notBegun: { code: 'unavailable', message: 'the request has not been processed; send it again' },
+  unknown: { code: 'outcome_unknown', message: 'the request may have been processed, but has no answer' },
+  notOwner: { code: 'unavailable', message: 'this worker does not own the key' },
+  noKey: { code: 'invalid_argument', message: 'the key of the request cannot be read' },
+} as const;
 
 /** Sends an answer in place of the service. */
 export function answer(

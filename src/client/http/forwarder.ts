@@ -41,7 +41,7 @@ export class Forwarder {
   readonly #hops = new Map<Hop, { readonly resource: string; readonly target: Target }>();
   /** By the object that routes keep for each registration. */
   readonly #origins = new WeakMap<Target['addresses'], Origin>();
-  #closesTunnels = false;
+  #isStopped = false;
 
   constructor(options: ForwarderOptions) {
     this.#isSelf = ({ leader, address }) => leader === options.id && address === options.address;
@@ -72,7 +72,13 @@ export class Forwarder {
     const { resource, key, timeoutMs, idempotent, isOwned } = forwarding;
     const { clock } = this.#host;
     const endMs = clock.now() + timeoutMs;
-    const sending = new Sending(this.#host, resource, key, { timeoutMs, idempotent, awaitsAttempts: true });
+    const sending = new Sending(this.#host, resource, key, {
+      timeoutMs,
+      idempotent,
+      awaitsAttempts: true,
+      // The last worker would wait in vain for a successor that starts only after it has ended.
+      needsWorker: () => this.#isStopped,
+    });
     return sending.run(async (target) => {
       if (hasLeft(caller)) return true;
       // A body that has been read from reaches the work only in a new request, also on this worker.
@@ -83,7 +89,7 @@ export class Forwarder {
       const agent = forwarding.agent ?? this.#agents[origin.protocol];
       const hop = new Hop(caller, { origin, agent, clock, waitMs: endMs - clock.now() });
       this.#hops.set(hop, { resource, target });
-      if (this.#closesTunnels) hop.closeTunnel();
+      if (this.#isStopped) hop.endIfEndless();
       try {
         await hop.run();
         return true;
@@ -97,10 +103,10 @@ export class Forwarder {
     });
   }
 
-  /** Also those that are still to open. */
-  closeTunnels(): void {
-    this.#closesTunnels = true;
-    for (const hop of this.#hops.keys()) hop.closeTunnel();
+  /** Ends the tunnels and event streams, also those that are still to open. They would keep the process from ending. */
+  workerStopped(): void {
+    this.#isStopped = true;
+    for (const hop of this.#hops.keys()) hop.endIfEndless();
   }
 
   close(): void {

@@ -5,94 +5,113 @@ import { EvenkeelError } from '../../errors.ts';
 import { createSystemRandom } from '../../platform/random.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
-import { checkOptions } from '../connecting/option-checks.ts';
 import { resourceOf } from '../keys.ts';
 import { ownerHeaders } from '../owner.ts';
-import { checkWork, type ServedShard, type Work } from '../worker/options.ts';
+import type { ServedShard, Work } from '../worker/options.ts';
+import type { ScopedWork } from '../worker/ownership.ts';
 import type { WorkerSession } from '../worker/session.ts';
+import { timesOf } from '../worker/times.ts';
 import { bodyOf } from './body.ts';
-import { answer, callerOfRequest, callerOfUpgrade, hasLeft, type Caller } from './caller.ts';
+import { answer, ANSWERS, callerOfRequest, callerOfUpgrade, hasLeft, type Caller } from './caller.ts';
+import { Exchange } from './exchange.ts';
 import { Forwarder } from './forwarder.ts';
 import { HOP_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
-import {
-  DEFAULT_KEPT_BODY_BYTES,
-  DEFAULT_WAIT_MS,
-  HANDLE_RULES,
-  UPGRADE_RULES,
-  type HandleOptions,
-  type UpgradeOptions,
-} from './options.ts';
+import { DEFAULT_KEPT_BODY_BYTES, DEFAULT_WAIT_MS, type HandleOptions } from './options.ts';
 import { originOf } from './origin.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
 
-/** The caller may be a stranger, so these name no worker and no address. */
-const NOT_BEGUN = { code: 'unavailable', message: 'the request has not been processed; send it again' };
-const UNKNOWN = {
-  code: 'outcome_unknown',
-  message: 'the request may have been processed, but has no answer',
-};
-const NOT_OWNER = { code: 'unavailable', message: 'this worker does not own the key' };
 /** Many requests fail for one cause. */
 const REPORT_EVERY_MS = 10_000;
 const RETRY_SOON = { 'retry-after': '1' };
 
-interface Call<Name extends string, State, T> {
+/** A request as the program hands it in. */
+interface Given<Name extends string, State, T> {
   readonly resource: Name;
   readonly key: string;
-  readonly caller: Caller;
   readonly work: Work<Name, State, T>;
-  readonly options: UpgradeOptions;
+  readonly options: HandleOptions;
+}
+
+interface Call<Name extends string, State, T> extends Omit<Given<Name, State, T>, 'work'> {
+  readonly caller: Caller;
+  readonly work: ScopedWork<Name, State, T>;
 }
 
 /** Takes a worker's HTTP requests and upgrades. It runs each here, passes it to the owner, or answers that it cannot. */
 export class Gateway<Name extends string, State> {
   readonly #session: WorkerSession<Name, State>;
-  /** From the first request on. Once the worker has stopped, only while a request is being passed on. */
+  readonly #handOverMs: number;
+  /** Once the worker has stopped, it is open only while a request is being passed on. */
   #forwarder: Forwarder | null = null;
   #forwarding = 0;
-  #quietUntilMs = -Infinity;
+  /** By the kind of failure. */
+  readonly #quietUntilMs = new Map<string, number>();
 
   /** @throws {EvenkeelError} `invalid_argument` if other workers could not reach this one */
   constructor(session: WorkerSession<Name, State>) {
     this.#session = session;
+    this.#handOverMs = timesOf(session.options).handOverMs;
     if (originOf(session.options.address ?? '') === null) {
-      const message = 'handle: give joinCluster the address of this server, such as http://10.0.0.7:8080';
+      const message =
+        'to take HTTP requests, give joinCluster the address of this server, such as http://10.0.0.7:8080';
       throw new EvenkeelError('invalid_argument', message);
     }
     // The routes must be there before an outage of the nodes.
     this.#openForwarder();
     unawaited(
       session.stopped.then(() => {
-        this.#forwarder?.closeTunnels();
+        this.#forwarder?.workerStopped();
         this.#closeIfDone();
       }),
     );
   }
 
+  /** @param via with `serve`, the work only begins the request, and the call lasts until the response ends */
   handle<T>(
-    call: Omit<Call<Name, State, T>, 'caller'> & { readonly options: HandleOptions },
+    { resource, key, work, options }: Given<Name, State, T>,
     request: IncomingMessage,
     response: ServerResponse,
+    via: 'handle' | 'serve',
   ): Promise<T | undefined> {
-    checkWork('handle', call.work);
-    checkOptions('handle', call.options, HANDLE_RULES);
-    const { body, maxKeptBytes = DEFAULT_KEPT_BODY_BYTES } = call.options;
+    const { connecting, monitor, keepsState } = this.#session;
+    const { body, maxKeptBytes = DEFAULT_KEPT_BODY_BYTES } = options;
     const caller = callerOfRequest(request, response, bodyOf(request, body, maxKeptBytes));
-    return this.#take(Object.assign(call, { caller }));
+    const isHop = HOP_HEADER in request.headers;
+    const respond: ScopedWork<Name, State, T> = (shard, scope) => {
+      const exchange = new Exchange(caller, response, {
+        clock: connecting.clock,
+        shard,
+        scope,
+        isHop,
+        abandonedMs: this.#handOverMs,
+        mustEndInTime: via === 'serve' || keepsState,
+        trustsWork: via === 'handle',
+        onCut: () => monitor.requestGivenUp(),
+      });
+      const result = exchange.run(() => work(shard));
+      return via === 'serve' ? result.then((value) => exchange.ended(value)) : result;
+    };
+    return this.#take({ resource, key, options, caller, work: respond });
   }
 
   async handleUpgrade<T>(
-    call: Omit<Call<Name, State, T>, 'caller'>,
+    call: Given<Name, State, T>,
     request: IncomingMessage,
     socket: Duplex,
     head: Buffer,
   ): Promise<T | undefined> {
-    checkWork('handleUpgrade', call.work);
-    checkOptions('handleUpgrade', call.options, UPGRADE_RULES);
     const caller = callerOfUpgrade(request, socket, head);
     // A new tunnel would keep the process from ending.
     if (this.#session.state === 'stopped') return this.#giveUp(caller);
     return this.#take({ ...call, caller, work: (shard) => this.#accept(shard, caller, socket, call.work) });
+  }
+
+  /** The caller's answer names no cause, so the operator must get it. */
+  report(what: string, { code, message, data }: EvenkeelError): void {
+    const { connecting, monitor } = this.#session;
+    if (connecting.clock.now() < (this.#quietUntilMs.get(what) ?? -Infinity)) return;
+    this.#quietUntilMs.set(what, connecting.clock.now() + REPORT_EVERY_MS);
+    monitor.report(new EvenkeelError(code, `${what}: ${message}`, data));
   }
 
   async #take<T>(call: Call<Name, State, T>): Promise<T | undefined> {
@@ -111,7 +130,7 @@ export class Gateway<Name extends string, State> {
       if (mark !== undefined) {
         this.#session.monitor.requestRefused();
         const owner = ownerHeaders(this.#session.ownerOf(resource, key));
-        answer(caller, 421, NOT_OWNER, { ...owner, [REFUSED_HEADER]: mark });
+        answer(caller, 421, ANSWERS.notOwner, { ...owner, [REFUSED_HEADER]: mark });
         return undefined;
       }
       if (await this.#passOn(call, endMs)) return undefined;
@@ -126,10 +145,10 @@ export class Gateway<Name extends string, State> {
   ): Promise<{ value: T | undefined } | 'busy' | null> {
     const { clock } = this.#session.connecting;
     const call = { isWanted: true, hasBegun: false };
-    const begin: Work<Name, State, T | undefined> = (shard) => {
+    const begin: ScopedWork<Name, State, T | undefined> = (shard, scope) => {
       if (!call.isWanted || hasLeft(caller)) return undefined;
       call.hasBegun = true;
-      return work(shard);
+      return work(shard, scope);
     };
     const running = this.#session.tryRun(resource, key, begin, options);
     if (running === null || call.hasBegun) return running;
@@ -163,7 +182,7 @@ export class Gateway<Name extends string, State> {
       if (!isAnswered) return false;
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
-      if (!hasLeft(caller)) this.#report(error);
+      if (!hasLeft(caller)) this.report('a request could not be passed to its owner', error);
       this.#giveUp(caller, error.data['shardCause']);
     } finally {
       caller.body.discard();
@@ -173,19 +192,11 @@ export class Gateway<Name extends string, State> {
     return true;
   }
 
-  /** The caller's answer names no cause, so the operator must get it. */
-  #report({ code, message, data }: EvenkeelError): void {
-    const { connecting, monitor } = this.#session;
-    if (connecting.clock.now() < this.#quietUntilMs) return;
-    this.#quietUntilMs = connecting.clock.now() + REPORT_EVERY_MS;
-    monitor.report(new EvenkeelError(code, `a request could not be passed to its owner: ${message}`, data));
-  }
-
   #giveUp(caller: Caller, shardCause?: unknown): undefined {
     if (hasLeft(caller)) return;
     this.#session.monitor.requestGivenUp();
-    if (caller.mayHaveBegun) answer(caller, 502, UNKNOWN);
-    else answer(caller, 503, { ...NOT_BEGUN, shardCause }, RETRY_SOON);
+    if (caller.mayHaveBegun) answer(caller, 502, ANSWERS.unknown);
+    else answer(caller, 503, { ...ANSWERS.notBegun, shardCause }, RETRY_SOON);
   }
 
   /**
@@ -221,14 +232,17 @@ export class Gateway<Name extends string, State> {
 
   #openForwarder(): Forwarder {
     const { connecting, options, monitor } = this.#session;
-    return (this.#forwarder ??= new Forwarder({
+    if (this.#forwarder !== null) return this.#forwarder;
+    this.#forwarder = new Forwarder({
       ...connecting,
       id: options.id,
       address: options.address,
       random: options.random ?? createSystemRandom(),
       resources: Object.keys(options.resources).map((resource) => resourceOf(resource).key),
       onError: (error) => monitor.report(error),
-    }));
+    });
+    if (this.#session.state === 'stopped') this.#forwarder.workerStopped();
+    return this.#forwarder;
   }
 
   #closeIfDone(): void {

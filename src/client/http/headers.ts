@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { isIPv6 } from 'node:net';
+import { fieldOf } from '../../platform/thrown.ts';
 
 /** Marks a request that a worker has passed on. Its value is `<random text>;wait=<ms>`. The mark grants nothing. */
 export const HOP_HEADER = 'evenkeel-hop';
@@ -19,12 +20,13 @@ const HOP_BY_HOP: ReadonlySet<string> = new Set([
   'upgrade',
 ]);
 
-/** Returns the headers that a proxy passes on. */
+/** Returns the headers that a proxy passes on. The pseudo-headers of HTTP/2 are not among them. */
 export function endToEnd(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
   const named = headers.connection?.split(',').map((name) => name.trim().toLowerCase());
   const kept: OutgoingHttpHeaders = {};
   for (const name in headers) {
-    if (!HOP_BY_HOP.has(name) && named?.includes(name) !== true) kept[name] = headers[name];
+    if (!HOP_BY_HOP.has(name) && !name.startsWith(':') && named?.includes(name) !== true)
+      kept[name] = headers[name];
   }
   return kept;
 }
@@ -36,8 +38,10 @@ export function forwardedHeaders({ headers, socket, httpVersion }: IncomingMessa
     kept[name] = kept[name] === undefined ? value : `${String(kept[name])}, ${value}`;
   };
   const { remoteAddress: from = 'unknown' } = socket;
-  const host = headers.host === undefined ? '' : `;host="${headers.host.replaceAll(/["\\]/g, '\\$&')}"`;
-  const proto = 'encrypted' in socket ? 'https' : 'http';
+  const authority = headers.host ?? headers[':authority']?.toString();
+  if (headers.host === undefined && authority !== undefined) kept['host'] = authority;
+  const host = authority === undefined ? '' : `;host="${authority.replaceAll(/["\\]/g, '\\$&')}"`;
+  const proto = fieldOf(socket, 'encrypted') === true ? 'https' : 'http';
   append('forwarded', `for=${isIPv6(from) ? `"[${from}]"` : from}${host};proto=${proto}`);
   append('x-forwarded-for', from);
   append('via', `${httpVersion} evenkeel`);
@@ -50,4 +54,9 @@ export function forwardedHeaders({ headers, socket, httpVersion }: IncomingMessa
 /** Returns how long the sender of a mark still waits for the work to begin, ms. */
 export function waitOf(mark: string): number {
   return Number(/;wait=(\d{1,9})$/.exec(mark)?.[1] ?? Infinity);
+}
+
+/** Whether a `Content-Type` is that of server-sent events. */
+export function isEventStream(type: unknown): boolean {
+  return typeof type === 'string' && /^text\/event-stream/i.test(type);
 }

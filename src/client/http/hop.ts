@@ -7,8 +7,8 @@ import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { fieldOf } from '../../platform/thrown.ts';
 import { OWNER_HEADER, parseOwner } from '../owner.ts';
-import { hasLeft, onEnd, type Caller } from './caller.ts';
-import { endToEnd, forwardedHeaders, HOP_HEADER, REFUSED_HEADER } from './headers.ts';
+import { breakOff, hasLeft, onEnd, type Caller } from './caller.ts';
+import { endToEnd, forwardedHeaders, HOP_HEADER, isEventStream, REFUSED_HEADER } from './headers.ts';
 import type { Origin } from './origin.ts';
 import { closeForRestart, FrameEnds, isWebSocket } from './web-socket.ts';
 
@@ -32,8 +32,9 @@ export class Hop {
   readonly #owner: ClientRequest;
   readonly #silence: ResettableTimer;
   #isSent = false;
-  #mayTunnel = true;
-  #closeTunnel: (() => void) | null = null;
+  #mayLast = true;
+  /** Set once the hop is a tunnel or an event stream, which would not end by itself. */
+  #endStream: (() => void) | null = null;
 
   constructor(caller: Caller, options: HopOptions) {
     const { origin, agent, clock, waitMs } = options;
@@ -97,16 +98,16 @@ export class Hop {
     const bytesRead = (): number => this.#owner.socket?.bytesRead ?? 0;
     const before = bytesRead();
     this.#silence.set(() => {
-      if (this.#closeTunnel !== null) this.#closeTunnel();
+      if (this.#endStream !== null) this.#endStream();
       else if (bytesRead() > before || this.#caller.stream.writableNeedDrain) this.superseded();
       else this.#owner.destroy(new Error('it has lost the shard, and is silent'));
     }, SILENCE_MS);
   }
 
-  /** Ends the tunnel, now or as soon as it opens. */
-  closeTunnel(): void {
-    this.#mayTunnel = false;
-    this.#closeTunnel?.();
+  /** Ends a tunnel or an event stream, now or as soon as it opens. */
+  endIfEndless(): void {
+    this.#mayLast = false;
+    this.#endStream?.();
   }
 
   #send(): Promise<{ answer: IncomingMessage; upgraded: Caller['upgrade'] }> {
@@ -147,10 +148,17 @@ export class Hop {
   #relay(answer: IncomingMessage): void {
     const { stream } = this.#caller;
     // Only a broken connection tells the caller that the answer is not whole.
-    answer.on('error', () => stream.destroy());
+    answer.on('error', () => stream.writableEnded || breakOff(this.#caller));
     if (hasLeft(this.#caller)) return;
     this.#caller.writeHead(answer.statusCode ?? 502, endToEnd(answer.headers), answer.statusMessage);
     answer.pipe(stream);
+    if (this.#caller.request.method !== 'GET' || !isEventStream(answer.headers['content-type'])) return;
+    // A client drops an event that is not whole, and connects again.
+    this.#endStream = () => {
+      answer.unpipe();
+      stream.end();
+    };
+    if (!this.#mayLast) this.#endStream();
   }
 
   #tunnel(answer: IncomingMessage, owner: Duplex, ownersHead: Buffer): void {
@@ -172,14 +180,14 @@ export class Hop {
       owner.unpipe().destroy();
       closeForRestart(socket, mayTakeFrame, this.#options.clock);
     };
-    this.#closeTunnel = () => close(isWebSocket(request) && frames.isBetweenFrames);
+    this.#endStream = () => close(isWebSocket(request) && frames.isBetweenFrames);
     owner.on('error', () => close(false));
     // What the owner has sent last may still wait for a slow caller.
     socket.once('finish', () => close(false));
     socket.once('close', () => owner.destroy());
     owner.pipe(socket).pipe(owner);
     if (isWebSocket(request)) owner.on('data', (chunk: Buffer) => frames.read(chunk));
-    if (!this.#mayTunnel) this.#closeTunnel();
+    if (!this.#mayLast) this.#endStream();
   }
 }
 

@@ -1,6 +1,15 @@
-import type { Agent } from 'node:http';
-import { DURATION, FLAG, OBJECT, wholeNumber, type Rules } from '../connecting/option-checks.ts';
-import { RUN_RULES, type RunOptions } from '../worker/options.ts';
+import type { Agent, IncomingMessage } from 'node:http';
+import {
+  DURATION,
+  FLAG,
+  FUNCTION,
+  OBJECT,
+  required,
+  TEXT,
+  wholeNumber,
+  type Rules,
+} from '../connecting/option-checks.ts';
+import { RUN_RULES, type RunOptions, type ServedShard } from '../worker/options.ts';
 
 export const DEFAULT_WAIT_MS = 15_000;
 export const DEFAULT_KEPT_BODY_BYTES = 1024 * 1024;
@@ -23,6 +32,36 @@ export interface HandleOptions extends UpgradeOptions {
   readonly maxKeptBytes?: number | undefined;
 }
 
+/** A key with settings that replace those of `serve` for one request. */
+export interface RequestRoute<Name extends string = string> extends Omit<HandleOptions, 'body'> {
+  readonly key: string | null | undefined;
+  readonly resource?: Name | undefined;
+}
+
+/** Where a request belongs. `null` and `undefined` mean that any worker may answer it, without a shard. */
+export type RequestKey<Name extends string = string> = string | null | undefined | RequestRoute<Name>;
+
+/** What `serve` takes. */
+export interface ServeOptions<Name extends string = string> extends Omit<HandleOptions, 'body'> {
+  readonly resource: Name;
+  /**
+   * Returns the key of a request or an upgrade, from its URL and headers. It must not read the body, and must give the same
+   * result on every worker. If it throws, the caller gets 400.
+   */
+  readonly key: (
+    request: IncomingMessage & { readonly url: string },
+  ) => RequestKey<Name> | Promise<RequestKey<Name>>;
+}
+
+/** The shard of a request that `serve` has let through. */
+export interface RequestShard<Name extends string = string, State = undefined> extends ServedShard<
+  Name,
+  State
+> {
+  /** What the option `key` has returned for the request. */
+  readonly key: string;
+}
+
 export const UPGRADE_RULES: Rules<UpgradeOptions> = {
   ...RUN_RULES,
   timeoutMs: DURATION,
@@ -34,4 +73,17 @@ export const HANDLE_RULES: Rules<HandleOptions> = {
   ...UPGRADE_RULES,
   body: { expected: 'a body', accepts: () => true },
   maxKeptBytes: wholeNumber(0),
+};
+
+export const ROUTE_RULES: Rules<RequestRoute> = {
+  ...UPGRADE_RULES,
+  maxKeptBytes: HANDLE_RULES.maxKeptBytes,
+  resource: TEXT,
+  key: { expected: 'a string or null', accepts: (value) => typeof value === 'string' || value === null },
+};
+
+export const SERVE_RULES: Rules<ServeOptions> = {
+  ...ROUTE_RULES,
+  resource: required(TEXT),
+  key: required(FUNCTION),
 };

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { EvenkeelError } from '../../errors.ts';
 
 /** Where a worker's server listens, as `node:http` takes it. */
 export interface Origin {
@@ -17,4 +18,25 @@ export function originOf(address: string): Origin | null {
   if (protocol !== 'http:' && protocol !== 'https:') return null;
   const hostname = host.replace(/^\[(.*)\]$/, '$1');
   return { protocol, hostname, port, servername: isIP(hostname) === 0 ? hostname : '' };
+}
+
+/**
+ * Routers take an address of any form, so this refuses only one that begins as a URL for HTTP and is none.
+ *
+ * @throws {EvenkeelError} `invalid_argument`
+ */
+export function checkAddress(address = ''): void {
+  if (!/^(?:http|ws)s?:\/\//i.test(address) || originOf(address) !== null) return;
+  const advice = /\/\/[\da-f]*:[\da-f]*:/i.test(address)
+    ? 'put an IPv6 address in brackets, as in http://[fd00::7]:8080'
+    : 'it needs a host and a valid port, as in http://10.0.0.7:8080';
+  throw new EvenkeelError('invalid_argument', `joinCluster: address is not a valid URL: ${advice}`);
+}
+
+/** Returns the error for an address that another worker has registered too. */
+export function sharedAddress(other: string): EvenkeelError {
+  const message =
+    `worker ${other} has the same address, so requests cannot find the owner of their key: give each process an address ` +
+    'of its own, not a shared port or that of the balancer (docs/guides/workers.md#several-workers-on-one-machine)';
+  return new EvenkeelError('conflict', message, { reason: 'shared_address', broker: other });
 }

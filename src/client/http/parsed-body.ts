@@ -21,7 +21,7 @@ export function encoderOf(body: unknown, headers: IncomingHttpHeaders): () => Ui
   }
   if (isJson && body !== undefined && typeof body !== 'string')
     return () => Buffer.from(JSON.stringify(body));
-  if (FORM_TYPE.test(type) && isFlatForm(body)) return () => Buffer.from(stringify(body));
+  if (FORM_TYPE.test(type) && isFlatForm(body)) return () => Buffer.from(formText(body));
   const problem =
     body === undefined
       ? 'pass what was read as the option body'
@@ -32,8 +32,15 @@ export function encoderOf(body: unknown, headers: IncomingHttpHeaders): () => Ui
 
 function isFlatForm(body: unknown): body is ParsedUrlQueryInput {
   if (typeof body !== 'object' || body === null) return false;
-  // A list of one would arrive as a text.
   const isList = (value: unknown): boolean =>
-    Array.isArray(value) && value.length > 1 && value.every((each) => typeof each === 'string');
+    Array.isArray(value) && value.length > 0 && value.every((each) => typeof each === 'string');
   return Object.values(body).every((value) => typeof value === 'string' || isList(value));
+}
+
+/** Only a parser that knows brackets makes a list of one, and without them it would arrive as a text. */
+function formText(form: ParsedUrlQueryInput): string {
+  const fields = Object.entries(form).map(([name, value]) =>
+    stringify({ [Array.isArray(value) && value.length === 1 ? `${name}[]` : name]: value }),
+  );
+  return fields.join('&');
 }

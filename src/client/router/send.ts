@@ -40,6 +40,8 @@ export interface SendOptions {
 interface SendingOptions extends SendOptions {
   /** Each attempt ends by itself, and is never given up. `timeoutMs` then says when the last one may begin. */
   readonly awaitsAttempts?: boolean;
+  /** While this holds, the call fails at once if the resource has no workers. */
+  readonly needsWorker?: () => boolean;
 }
 
 /** Makes one request to a target. The signal aborts if the router gives the attempt up. */
@@ -100,8 +102,7 @@ export class Sending {
       if (isClosed()) throw new EvenkeelError('refused', 'the router is closed');
       if (watch.covers(this.#resource) && !watch.routes.has(this.#resource)) throw noResource(this.#resource);
       let target = this.#target();
-      if (target === null && watch.routes.causeOf(this.#resource, this.#key) === 'parked')
-        throw this.#parked(failure);
+      if (target === null) this.#checkWorthWaiting(failure);
       if (target !== null) {
         const outcome = await this.#try(attempt, target);
         if ('value' in outcome) return outcome.value;
@@ -178,12 +179,18 @@ export class Sending {
     return this.#host.watch.routes.find(this.#resource, this.#key);
   }
 
-  #parked({ isUncertain }: Failure): EvenkeelError {
-    const message = `the shard of this key of ${this.#resource} is parked: see evenkeel cluster health`;
-    return new EvenkeelError('unavailable', message, {
-      ...(isUncertain && { outcome: 'unknown' }),
-      shardCause: 'parked',
-    });
+  #checkWorthWaiting({ isUncertain }: Failure): void {
+    const shardCause = this.#host.watch.routes.causeOf(this.#resource, this.#key);
+    const data = { ...(isUncertain && { outcome: 'unknown' }), shardCause };
+    if (shardCause === 'parked') {
+      const message = `the shard of this key of ${this.#resource} is parked: see evenkeel cluster health`;
+      throw new EvenkeelError('unavailable', message, data);
+    }
+    if (
+      (shardCause === 'scaled_to_zero' || shardCause === 'no_worker') &&
+      this.#options.needsWorker?.() === true
+    )
+      throw new EvenkeelError('unavailable', `no worker of ${this.#resource} runs`, data);
   }
 
   #late({ why, isUncertain, cause }: Failure): EvenkeelError {

@@ -58,6 +58,8 @@ export interface BrokerClientHandlers {
    * shards, and must not serve any from a view older than `revision`.
    */
   onRegistered?: (incarnation: number, resumed: boolean, revision: number) => void;
+  /** A connected worker of the same resource has registered the same address. */
+  onSharedAddress?: (worker: string) => void;
   /** The view has changed. */
   onView?: (update: ViewUpdate) => void;
   /** A heartbeat was accepted. */

@@ -77,10 +77,11 @@ export class BrokerClient {
       lease: this.#lease,
       view: this.view,
       isCurrent: (connection) => this.#link.current === connection,
-      onRegistered: ({ incarnation, revision, lifecycle, heartbeatMs }, resumed) => {
+      onRegistered: ({ incarnation, revision, lifecycle, heartbeatMs, sharesAddressWith }, resumed) => {
         this.#lifecycle = lifecycle;
         this.#heartbeatMs = heartbeatMs;
         handlers.onRegistered?.(incarnation, resumed, revision);
+        if (sharesAddressWith !== undefined) handlers.onSharedAddress?.(sharesAddressWith);
       },
       onReplaced: () => {
         this.stop();

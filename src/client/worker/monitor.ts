@@ -41,7 +41,8 @@ const HELP = {
   shards_acquired_total: 'Times that the worker began to own a shard',
   shards_released_total: 'Times that the worker was done with a shard',
   handler_failures_total: 'Errors thrown by onPrepare, onActivate, onShard or onDeactivate',
-  hand_over_timeouts_total: 'Times that a shard stopped waiting for its work after handOverMs',
+  hand_over_timeouts_total:
+    'Times that a shard stopped waiting for its work after handOverMs, or for its save',
   leases_lost_total: 'Times that the worker lost its lease',
   requests_forwarded_total: 'Requests and upgrades that were passed on, or waited for an owner',
   requests_given_up_total: 'Requests and upgrades that the worker answered with 502 or 503',
@@ -80,6 +81,7 @@ export class WorkerMonitor<Name extends string> {
     requests_given_up_total: 0,
   };
   #state: WorkerState = 'joining';
+  #hasReportedLoss = false;
   /** The last time that `onDeactivate` threw, or did not return in time. */
   lastFailedSave: EvenkeelError | null = null;
 
@@ -116,6 +118,7 @@ export class WorkerMonitor<Name extends string> {
 
   acquired({ resource, shard, epoch }: ShardAt<Name>): void {
     this.#counts.shards_acquired_total++;
+    this.#hasReportedLoss = false;
     this.#emit({ type: 'acquired', resource, shard, epoch });
   }
 
@@ -163,9 +166,25 @@ export class WorkerMonitor<Name extends string> {
     return error;
   }
 
-  handOverTimedOut(error: EvenkeelError): void {
+  drainTimedOut({ resource, shard }: ShardAt<Name>, afterMs: number): void {
+    const message =
+      `a handler or request of ${resource}/${shard} has not returned ${afterMs} ms after its signal aborted; ` +
+      'the shard no longer waits for it';
     this.#counts.hand_over_timeouts_total++;
-    this.report(error);
+    this.report(new EvenkeelError('deadline_exceeded', message, { resource, shard }));
+  }
+
+  saveTimedOut(shard: ShardAt<Name>, afterMs: number): void {
+    this.#counts.hand_over_timeouts_total++;
+    this.report(this.#unsaved(shard, `within ${afterMs} ms (handOverMs and saveMs), so state may be lost`));
+  }
+
+  /** The end of a lease hits all shards at once, so only the first is reported. */
+  lostBeforeSave(shard: ShardAt<Name>): void {
+    const when = 'before the worker lost the shard, so state may be lost, also of its other shards';
+    const error = this.#unsaved(shard, when);
+    if (!this.#hasReportedLoss) this.report(error);
+    this.#hasReportedLoss = true;
   }
 
   report(error: EvenkeelError): void {
@@ -175,6 +194,12 @@ export class WorkerMonitor<Name extends string> {
       process.stderr.write(`evenkeel: worker ${id}: ${error.message}\n${stack}`);
     };
     queueMicrotask(() => (onError ?? print)(error));
+  }
+
+  #unsaved({ resource, shard }: ShardAt<Name>, when: string): EvenkeelError {
+    const message = `onDeactivate of ${resource}/${shard} has not finished ${when}`;
+    const data = { resource, shard, reason: 'not_saved' };
+    return (this.lastFailedSave = new EvenkeelError('deadline_exceeded', message, data));
   }
 
   #emit(event: WorkerEvent<Name>): void {

@@ -3,6 +3,7 @@ import { resourceSettings } from '../../../placement/model/resource/resource.ts'
 import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
 import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
+import { checkAddress } from '../http/origin.ts';
 import { resourceOf } from '../keys.ts';
 import {
   checkOptions,
@@ -137,16 +138,18 @@ export interface WorkerOptions<
    */
   readonly onShard?: ((shard: ActiveShard<NoInfer<Name>, NoInfer<State>>) => unknown) | undefined;
   /**
-   * Called last for each activated shard, once `onShard` and the requests have returned. A hand-over waits for it. Its
-   * `signal` aborts when another worker may own the shard: then free the state, but do not save it.
+   * Called once for each activated shard, when `onShard` and the requests have returned or have had `handOverMs`. A hand-over
+   * waits for it. Its `signal` aborts when another worker may own the shard: then free the state, but do not save it.
    */
   readonly onDeactivate?: ((shard: ActiveShard<NoInfer<Name>, NoInfer<State>>) => unknown) | undefined;
   /** Gets each change of the worker's state, and of the shards that it owns. */
   readonly onEvent?: ((event: WorkerEvent<NoInfer<Name>>) => void) | undefined;
   /** Gets failed handlers, refusals and lost leases. By default they are written to standard error. */
   readonly onError?: ((error: EvenkeelError) => void) | undefined;
-  /** How long a hand-over waits for the handlers and requests of a shard, ms; 5,000 by default, at most 60,000. */
+  /** How long a hand-over waits for `onShard` and the requests of a shard, ms; 5,000 by default, at most 60,000. */
   readonly handOverMs?: number | undefined;
+  /** How long `onDeactivate` may take beyond `handOverMs`, ms; 5,000 by default, at most 60,000. */
+  readonly saveMs?: number | undefined;
   /** How long joining may take, ms; 10,000 by default. */
   readonly timeoutMs?: number | undefined;
   /** The worker's rack or zone. */
@@ -169,7 +172,7 @@ export type ShardHandlers<Name extends string, State> = Pick<
 const RULES: Rules<WorkerOptions> = {
   id: required(TEXT),
   address: TEXT,
-  resources: required({ ...OBJECT, expected: 'an object such as { jobs: { shards: 64 } }' }),
+  resources: required({ ...OBJECT, expected: 'an object such as { jobs: { shards: 256 } }' }),
   release: TEXT,
   onPrepare: FUNCTION,
   prepareMs: wholeNumber(1, MAX_TRAIT_MS),
@@ -180,6 +183,7 @@ const RULES: Rules<WorkerOptions> = {
   onEvent: FUNCTION,
   onError: FUNCTION,
   handOverMs: wholeNumber(0, MAX_TRAIT_MS),
+  saveMs: wholeNumber(0, MAX_TRAIT_MS),
   timeoutMs: DURATION,
   zone: TEXT,
   weight: wholeNumber(1, 1_000),
@@ -201,6 +205,7 @@ export function checkedResources<Name extends string, State>(
   options: WorkerOptions<Name, State>,
 ): WorkerResource<Name>[] {
   checkOptions('joinCluster', options, RULES);
+  checkAddress(options.address);
   const { min, max } = resourceSettings.shards;
   const resources = (Object.keys(options.resources) as Name[]).map((given) => {
     const settings = options.resources[given];

@@ -1,17 +1,19 @@
 import { setMaxListeners } from 'node:events';
-import { EvenkeelError } from '../../errors.ts';
+import type { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { isError } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { afterBeginning } from '../begun.ts';
 import { KeyQueues } from './key-queues.ts';
+import { LazySignal } from './lazy-signal.ts';
 import type { WorkerMonitor } from './monitor.ts';
-import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers, Work } from './options.ts';
+import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers } from './options.ts';
 
 export interface OwnershipHost<Name extends string, State> {
   readonly clock: Clock;
   readonly handOverMs: number;
+  readonly saveMs: number;
   readonly activateMs: number;
   readonly handlers: ShardHandlers<Name, State>;
   readonly monitor: WorkerMonitor<Name>;
@@ -29,39 +31,64 @@ interface OwnershipEvents {
   readonly onEnded: () => void;
 }
 
+/** What the work of a request has returned. */
+export interface Outcome<T> {
+  readonly value: T;
+  /** The shard had stopped waiting for it, so its changes may be in no save. */
+  readonly isLate: boolean;
+}
+
+/** What a request needs that goes on after its work has returned, as one of HTTP does. */
+export interface RequestScope {
+  /** Keeps the request open until the returned function is called, once. */
+  hold(): () => void;
+  /** Reads the clock, and aborts the signals if the lease is over. Timers run late after a pause of the process. */
+  checkLease(): void;
+}
+
+export type ScopedWork<Name extends string, State, T> = (
+  shard: ServedShard<Name, State>,
+  scope: RequestScope,
+) => T | Promise<T>;
+
 /**
  * - `activating`: `onActivate` runs, and requests wait for it.
  * - `active`: `onShard` and requests run.
- * - `ending`: the shard's signal has aborted. The handlers and the requests under way finish, and then `onDeactivate` runs.
- * - `ended`: all of that is done, or has had `handOverMs`. Only now may the shard get its next owner.
+ * - `draining`: the shard's signal has aborted. The handlers and the requests under way have `handOverMs` to finish.
+ * - `saving`: `onDeactivate` runs. It has `saveMs`, and what draining has left over.
+ * - `ended`: only now may the shard get its next owner.
  *
- * Invariants: the phase only advances; a request begins only in `active`, with the right to serve; the limit is set only in `activating` and `ending`.
+ * Invariants: the phase only advances; a request begins only in `active`, with the right to serve; the signal of the
+ * requests aborts before `saving`, and no request succeeds after that.
  */
-type Phase = 'activating' | 'active' | 'ending' | 'ended';
+type Phase = 'activating' | 'active' | 'draining' | 'saving' | 'ended';
 
 /** One unbroken time in which this worker owns a shard, with the handlers and requests that belong to it. */
-export class Ownership<Name extends string, State> {
+export class Ownership<Name extends string, State> implements RequestScope {
   /** What `owns` returns. It gets its `state` from `onActivate`. */
   readonly shard: OwnedShard<Name>;
   readonly #host: OwnershipHost<Name, State>;
   readonly #events: OwnershipEvents;
-  /** Aborts when the phase becomes `ending`. */
+  /** Aborts when the phase becomes `draining`. */
   readonly #owning = new AbortController();
-  /**
-   * Aborts when the worker's right to the shard ends. Requests and `onDeactivate` get it, so that a hand-over lets them
-   * finish. It is made for the first of them, because a signal is slow to make and to abort.
-   */
-  #working: AbortController | null = null;
-  #mayWork = true;
+  /** Aborts when the shard no longer waits for its requests. */
+  readonly #serving = new LazySignal();
+  /** Aborts when another worker may own the shard. */
+  readonly #saving = new LazySignal();
+  /** The time limit of the phase. */
   readonly #limit: ResettableTimer;
+  /** An earlier limit for the requests, while the lease is ending. */
+  readonly #hurry: ResettableTimer;
   /** Requests that wait for the end of `activating`. */
   readonly #waiting: (() => void)[] = [];
   #queues: KeyQueues | null = null;
   #phase: Phase = 'activating';
-  /** The handlers and requests that have not returned. */
-  #tasks = 0;
-  #needsDeactivation = false;
-  #endingAtMs = 0;
+  /** Whether `onActivate` or `onShard` has not returned. */
+  #isInHandler = false;
+  #requests = 0;
+  #awaitsRequests = true;
+  #isActivated = false;
+  #drainingAtMs = 0;
 
   constructor(
     { resource, shard, epoch }: Pick<OwnedShard<Name>, 'resource' | 'shard' | 'epoch'>,
@@ -72,6 +99,9 @@ export class Ownership<Name extends string, State> {
     this.#host = host;
     this.#events = events;
     this.#limit = new ResettableTimer(host.clock);
+    this.#hurry = new ResettableTimer(host.clock);
+    // Any number of requests may listen.
+    setMaxListeners(0, this.#owning.signal);
   }
 
   get isOwned(): boolean {
@@ -84,24 +114,26 @@ export class Ownership<Name extends string, State> {
 
   /** @param prepared what `onPrepare` has returned */
   start(prepared: unknown): void {
-    this.#tasks++;
+    this.#isInHandler = true;
     unawaited(this.#runHandlers(prepared === undefined ? this.shard : { ...this.shard, prepared }));
   }
 
   /** Runs a request once the shard is active. Returns `null`, without a call of `work`, if the ownership ends first. */
-  async run<T>(work: Work<Name, State, T>): Promise<{ value: T } | null> {
+  async run<T>(work: ScopedWork<Name, State, T>): Promise<Outcome<T> | null> {
     if (this.#phase === 'activating') await new Promise<void>((resolve) => this.#waiting.push(resolve));
     if (!this.isActive || !this.#host.confirmRight()) return null;
     const { monitor } = this.#host;
-    this.#tasks++;
+    const release = this.hold();
     monitor.requestBegan();
     try {
-      return { value: await work(this.#forRequest()) };
+      const value = await work(this.#forRequest(), this);
+      this.checkLease();
+      return { value, isLate: this.#serving.isAborted };
     } catch (thrown) {
       throw afterBeginning(thrown);
     } finally {
       monitor.requestEnded();
-      this.#taskEnded();
+      release();
     }
   }
 
@@ -109,8 +141,8 @@ export class Ownership<Name extends string, State> {
   async runInOrder<T>(
     key: string,
     maxQueued: number,
-    work: Work<Name, State, T>,
-  ): Promise<{ value: T } | null> {
+    work: ScopedWork<Name, State, T>,
+  ): Promise<Outcome<T> | null> {
     const queues = (this.#queues ??= new KeyQueues());
     const turn = queues.enter(key, maxQueued);
     if (turn !== null) await turn;
@@ -121,50 +153,71 @@ export class Ownership<Name extends string, State> {
     }
   }
 
+  hold(): () => void {
+    this.#requests++;
+    return () => {
+      this.#requests--;
+      this.#saveIfDrained();
+    };
+  }
+
+  checkLease(): void {
+    if (this.#phase !== 'ended') this.#host.confirmRight();
+  }
+
   /** Ends the ownership in order: `owns` and `run` refuse the shard from now on, and the work under way may finish. */
   end(): void {
     if (!this.isOwned) return;
-    this.#enter('ending');
+    this.#enter('draining');
     this.#queues?.dissolve();
-    this.#endingAtMs = this.#host.clock.now();
-    this.#limit.set(() => this.#stopWaiting(), this.#host.handOverMs);
+    this.#drainingAtMs = this.#host.clock.now();
+    this.#limit.set(() => this.#drainTimedOut(), this.#host.handOverMs);
     // The listeners of the signal come before `onDeactivate`.
-    this.#tasks++;
+    const release = this.hold();
     this.#owning.abort();
-    this.#taskEnded();
+    release();
+  }
+
+  /** The lease is ending. The save waits only this long for the requests. */
+  hurry(requestsMs: number): void {
+    if (this.#phase !== 'draining' || this.#hurry.isSet || this.#host.handlers.onDeactivate === undefined)
+      return;
+    this.#hurry.set(() => {
+      this.#serving.abort();
+      this.#awaitsRequests = false;
+      this.#saveIfDrained();
+    }, requestsMs);
   }
 
   /** Ends the ownership, and tells the work under way that another worker may own the shard at any moment. */
   interrupt(): void {
-    // A listener of either signal must find that the shard is not owned.
-    this.#tasks++;
+    // A listener of any signal must find that the shard is not owned.
+    const release = this.hold();
     this.end();
-    this.#stopWork();
-    this.#taskEnded();
+    if (this.#needsSave && !this.#saving.isAborted) this.#host.monitor.lostBeforeSave(this.shard);
+    this.#saving.abort();
+    this.#serving.abort();
+    release();
   }
 
   get #active(): ActiveShard<Name, State> {
     return this.shard as ActiveShard<Name, State>;
   }
 
-  #forWork(): ActiveShard<Name, State> {
-    if (this.#working === null) {
-      this.#working = new AbortController();
-      // Any number of requests may listen.
-      setMaxListeners(0, this.#working.signal, this.#owning.signal);
-      if (!this.#mayWork) this.#working.abort();
-    }
-    return withSure({ ...this.#active, signal: this.#working.signal }, this.#host.isSure);
+  get #needsSave(): boolean {
+    return this.#isActivated && this.#host.handlers.onDeactivate !== undefined;
+  }
+
+  #with({ signal }: LazySignal): ActiveShard<Name, State> {
+    return withSure({ ...this.#active, signal }, this.#host.isSure);
   }
 
   #forRequest(): ServedShard<Name, State> {
     // The runner begins the next ownership, since the worker is still meant to serve the shard.
-    return Object.assign(this.#forWork(), { leaving: this.#owning.signal, reload: () => this.end() });
-  }
-
-  #stopWork(): void {
-    this.#mayWork = false;
-    this.#working?.abort();
+    return Object.assign(this.#with(this.#serving), {
+      leaving: this.#owning.signal,
+      reload: () => this.end(),
+    });
   }
 
   #enter(phase: Phase): void {
@@ -180,8 +233,10 @@ export class Ownership<Name extends string, State> {
         this.#limit.set(() => this.#stuck(), this.#host.activateMs);
         Object.assign(this.shard, { state: await handlers.onActivate(shard) });
       }
-      this.#needsDeactivation = true;
-      if (this.isOwned && confirmRight()) {
+      this.#isActivated = true;
+      // The shard has left without it, but the state must still be freed.
+      if (this.#phase === 'ended') await this.#deactivate();
+      else if (this.isOwned && confirmRight()) {
         this.#limit.clear();
         this.#enter('active');
         monitor.activated(this.shard, clock.now() - startedAtMs);
@@ -191,9 +246,10 @@ export class Ownership<Name extends string, State> {
       if (this.isOwned) {
         this.end();
         this.#events.onFailed(cause, clock.now() - startedAtMs);
-      } else this.#failedWhileEnding(cause);
+      } else this.#failedWhileEnding(cause, 'failed while it stopped');
     }
-    this.#taskEnded();
+    this.#isInHandler = false;
+    this.#saveIfDrained();
   }
 
   #stuck(): void {
@@ -201,50 +257,54 @@ export class Ownership<Name extends string, State> {
     this.#events.onStuck();
   }
 
-  #taskEnded(): void {
-    if (--this.#tasks > 0 || this.isOwned) return;
-    if (this.#needsDeactivation && this.#host.handlers.onDeactivate !== undefined)
-      unawaited(this.#deactivate());
-    else this.#finish();
+  #saveIfDrained(): void {
+    if (this.#phase === 'draining' && !this.#isInHandler && (this.#requests === 0 || !this.#awaitsRequests))
+      this.#save();
+  }
+
+  #drainTimedOut(): void {
+    this.#host.monitor.drainTimedOut(this.shard, this.#host.handOverMs);
+    this.#save();
+  }
+
+  #save(): void {
+    const { clock, handOverMs, saveMs, monitor } = this.#host;
+    this.#enter('saving');
+    this.#hurry.clear();
+    this.#serving.abort();
+    if (!this.#needsSave) return this.#finish();
+    const limitMs = saveMs + Math.max(0, this.#drainingAtMs + handOverMs - clock.now());
+    this.#limit.set(() => {
+      monitor.saveTimedOut(this.shard, Math.round(limitMs));
+      this.#finish();
+    }, limitMs);
+    unawaited(this.#deactivate());
   }
 
   async #deactivate(): Promise<void> {
-    this.#needsDeactivation = false;
-    this.#tasks++;
-    // After a pause of the process, the timer that notices the end of the lease may not have run yet.
-    this.#host.confirmRight();
+    const { handlers, monitor } = this.#host;
+    this.checkLease();
     try {
-      await this.#host.handlers.onDeactivate?.(this.#forWork());
+      await handlers.onDeactivate?.(this.#with(this.#saving));
     } catch (cause) {
-      const { monitor } = this.#host;
-      monitor.lastFailedSave = this.#failedWhileEnding(cause) ?? monitor.lastFailedSave;
+      const error = this.#failedWhileEnding(cause, 'failed while it stopped, so state may be lost');
+      monitor.lastFailedSave = error ?? monitor.lastFailedSave;
     }
-    this.#taskEnded();
-  }
-
-  #failedWhileEnding(cause: unknown): EvenkeelError | null {
-    if (isError(cause) && cause.name === 'AbortError') return null;
-    return this.#host.monitor.handlerFailed(this.shard, 'failed while it stopped', cause);
-  }
-
-  #stopWaiting(): void {
-    const { handOverMs, monitor } = this.#host;
-    const { resource, shard } = this.shard;
-    const message =
-      `a handler or request of ${resource}/${shard} has not returned ${handOverMs} ms after its signal aborted; ` +
-      'the shard no longer waits for it';
-    const error = new EvenkeelError('deadline_exceeded', message, { resource, shard });
-    monitor.handOverTimedOut(error);
-    if (this.#host.handlers.onDeactivate !== undefined) monitor.lastFailedSave = error;
+    this.checkLease();
     this.#finish();
+  }
+
+  #failedWhileEnding(cause: unknown, what: string): EvenkeelError | null {
+    if (isError(cause) && cause.name === 'AbortError') return null;
+    return this.#host.monitor.handlerFailed(this.shard, what, cause);
   }
 
   #finish(): void {
     if (this.#phase === 'ended') return;
     this.#enter('ended');
     this.#limit.clear();
-    this.#stopWork();
-    this.#host.monitor.released(this.shard, this.#host.clock.now() - this.#endingAtMs);
+    this.#saving.abort();
+    this.#host.monitor.released(this.shard, this.#host.clock.now() - this.#drainingAtMs);
     this.#events.onEnded();
   }
 }

@@ -6,9 +6,11 @@ import { counted } from '../../platform/text/counted.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
 import { SERVICE_ADDRESS, type Registration } from '../../protocol/index.ts';
+import { tooLate } from '../begun.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import { connectingOf, type Connecting } from '../connecting/connection-options.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
+import { sharedAddress } from '../http/origin.ts';
 import type { Owner } from '../owner.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
 import { statesNonExclusive } from './exclusivity.ts';
@@ -24,16 +26,12 @@ import {
   type WorkerOptions,
   type WorkerResource,
 } from './options.ts';
+import type { Outcome, ScopedWork } from './ownership.ts';
 import { createResource } from './resources.ts';
 import { WorkerShards, type Standing } from './shards.ts';
+import { timesOf } from './times.ts';
 
 const DEFAULT_JOIN_MS = 10_000;
-/** Half of the default `fenceTimeoutMs`. */
-const DEFAULT_HAND_OVER_MS = 5_000;
-const DEFAULT_PREPARE_MS = 10_000;
-const DEFAULT_ACTIVATE_MS = 60_000;
-/** How long the hand-overs of `close` may take by default: the least, and what it allows beyond `prepareMs` and `handOverMs`, ms. */
-const CLOSE_MS = { least: 20_000, spare: 5_000 };
 /** Shards begin to end in order when the first of these parts of the lease is left. At the second, all signals abort. */
 const LEASE_RESERVE = { inOrder: 1 / 8, atOnce: 1 / 64 };
 /** A timer that is this late shows that the process did not run, ms. */
@@ -68,6 +66,8 @@ export class WorkerSession<Name extends string, State> {
   readonly #client: BrokerClient;
   readonly #shards: WorkerShards<Name, State>;
   readonly monitor: WorkerMonitor<Name>;
+  /** Set if a running worker of the same resource had this one's address when it registered. */
+  addressConflict: EvenkeelError | null = null;
   readonly #loads: LoadReporter;
   /** A worker that measures nothing must not report that its shards are idle. */
   #measuresLoad = false;
@@ -107,6 +107,7 @@ export class WorkerSession<Name extends string, State> {
           this.#shards.reconnected();
           this.#update([]);
         },
+        onSharedAddress: (other) => this.monitor.report((this.addressConflict = sharedAddress(other))),
         onView: (update) => this.#update(update.kind === 'all' ? 'all' : update.shards),
         onHeartbeat: ({ leaseMs, loadReportMs }) => {
           this.#renewed(leaseMs);
@@ -129,9 +130,7 @@ export class WorkerSession<Name extends string, State> {
       resources: this.#resources,
       client: this.#client,
       clock: this.connecting.clock,
-      handOverMs: options.handOverMs ?? DEFAULT_HAND_OVER_MS,
-      prepareMs: options.prepareMs ?? DEFAULT_PREPARE_MS,
-      activateMs: options.activateMs ?? DEFAULT_ACTIVATE_MS,
+      ...timesOf(options),
       handlers: options,
       monitor: this.monitor,
       onLeaseOver: () => this.#update('all'),
@@ -157,6 +156,11 @@ export class WorkerSession<Name extends string, State> {
   get isReady(): boolean {
     const isRefused = this.#trouble?.retriable === false && this.state === 'withoutLease';
     return this.#phase.name === 'member' && !isRefused && this.#shards.areSound;
+  }
+
+  /** Whether shards are loaded or saved, so that a change after a hand-over would be lost. */
+  get keepsState(): boolean {
+    return this.options.onActivate !== undefined || this.options.onDeactivate !== undefined;
   }
 
   /** Whether the worker is a member, with a lease and an open connection. */
@@ -193,9 +197,9 @@ export class WorkerSession<Name extends string, State> {
   tryRun<T>(
     resource: Name,
     key: string,
-    work: Work<Name, State, T>,
+    work: ScopedWork<Name, State, T>,
     { ordered = false, maxQueued = DEFAULT_MAX_QUEUED }: RunOptions,
-  ): Promise<{ value: T } | null> | null {
+  ): Promise<Outcome<T> | null> | null {
     const ownership = this.#shards.ownershipOf(resource, key);
     return ownership && (ordered ? ownership.runInOrder(key, maxQueued, work) : ownership.run(work));
   }
@@ -203,7 +207,8 @@ export class WorkerSession<Name extends string, State> {
   async run<T>(resource: Name, key: string, work: Work<Name, State, T>, options?: RunOptions): Promise<T> {
     checkWork('run', work);
     if (options !== undefined) checkOptions('run', options, RUN_RULES);
-    const outcome = await this.tryRun(resource, key, work, options ?? {});
+    const outcome = await this.tryRun(resource, key, (shard) => work(shard), options ?? {});
+    if (outcome?.isLate === true && this.keepsState) throw tooLate();
     if (outcome) return outcome.value;
     this.monitor.requestRefused();
     const message = `worker ${this.options.id} does not own this key of ${resource} now: send the request to its owner`;
@@ -252,9 +257,8 @@ export class WorkerSession<Name extends string, State> {
 
   async #leave(givenMs: number | undefined): Promise<void> {
     const { clock } = this.connecting;
-    const { handOverMs = DEFAULT_HAND_OVER_MS, prepareMs = DEFAULT_PREPARE_MS, onPrepare } = this.options;
-    const timeoutMs =
-      givenMs ?? Math.max(CLOSE_MS.least, (onPrepare ? prepareMs : 0) + handOverMs + CLOSE_MS.spare);
+    const { releaseMs, closeMs } = timesOf(this.options);
+    const timeoutMs = givenMs ?? closeMs;
     const endMs = clock.now() + timeoutMs;
     const earlierFailure = this.monitor.lastFailedSave;
     const quiesce = (): boolean => {
@@ -269,7 +273,7 @@ export class WorkerSession<Name extends string, State> {
     this.#enter('closing');
     try {
       // Each shard ends the wait for its work itself, and reports it.
-      await this.#client.leave(false, { timeoutMs, quiesce, quiesceMs: handOverMs + 100 });
+      await this.#client.leave(false, { timeoutMs, quiesce, quiesceMs: releaseMs + 100 });
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
       this.monitor.report(error);
@@ -382,8 +386,10 @@ function registrationOf<Name extends string, State>(
   options: WorkerOptions<Name, State>,
   resources: readonly WorkerResource[],
 ): Registration {
-  const { id, address, zone, weight, labels, release, handOverMs, onPrepare } = options;
-  const prepareMs = onPrepare && (options.prepareMs ?? DEFAULT_PREPARE_MS);
+  const { id, address, zone, weight, labels, release, onPrepare, onDeactivate } = options;
+  const times = timesOf(options);
+  const prepareMs = onPrepare && times.prepareMs;
+  const handOverMs = onDeactivate ? times.releaseMs : options.handOverMs;
   const named = resources.flatMap(({ key, shards }) => Object.entries(workerLabel(key, shards)));
   return {
     id,

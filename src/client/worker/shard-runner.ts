@@ -123,6 +123,12 @@ export class ShardRunner<Name extends string, State> {
     this.#queueIfDue();
   }
 
+  /** Ends the shard in order while the lease runs out. Its requests get only this long. */
+  hurry(requestsMs: number): void {
+    this.serve(null);
+    this.#ownership?.hurry(requestsMs);
+  }
+
   /** Stops at once, because another worker may own the shard at any moment. */
   interrupt(): void {
     this.#turnTo(null);

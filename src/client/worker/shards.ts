@@ -17,6 +17,9 @@ import { ResourceRecord } from './resource-record.ts';
 import { ShardRunner } from './shard-runner.ts';
 import { StartQueue } from './start-queue.ts';
 
+/** The part of an ending lease that requests may use. The rest is for the save. */
+const REQUESTS_PART = 1 / 8;
+
 interface ShardsOptions<Name extends string, State> extends Omit<
   OwnershipHost<Name, State>,
   'confirmRight' | 'isSure'
@@ -213,11 +216,10 @@ export class WorkerShards<Name extends string, State> {
       (!this.#isClosing || (row !== undefined && runner?.hasServed(row.epoch) === true));
     if (row === undefined || table === undefined || !this.#stands(table)) {
       // No other worker can have a shard that is parked, or for which the lease still lasts.
-      const hasTime =
-        row === undefined
-          ? seen?.parked !== undefined && this.#standing === 'serving'
-          : this.#options.isLeaseEnding();
-      if (hasTime) runner?.serve(null);
+      if (row === undefined && seen?.parked !== undefined && this.#standing === 'serving')
+        runner?.serve(null);
+      else if (row !== undefined && this.#options.isLeaseEnding())
+        runner?.hurry(this.#options.client.leaseLeftMs * REQUESTS_PART);
       else runner?.interrupt();
     } else if (row.state === 'active' && mayStart) this.#runnerOf(row, table).serve(row.epoch);
     else runner?.serve(null);
@@ -296,12 +298,13 @@ export class WorkerShards<Name extends string, State> {
   ): ShardRunner<Name, State> {
     const { number } = splitShard(name);
     if (name !== id) this.#ids.set(name, id);
-    const { clock, handOverMs, activateMs, handlers, monitor } = this.#options;
+    const { clock, handOverMs, saveMs, activateMs, handlers, monitor } = this.#options;
     const runner =
       this.#runners.get(id) ??
       new ShardRunner(table.given, number, {
         clock,
         handOverMs,
+        saveMs,
         activateMs,
         handlers,
         monitor,

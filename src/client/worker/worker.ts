@@ -1,16 +1,25 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Server } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { MAX_STOPPING_MS } from '../../../placement/model/broker/shutdown.ts';
 import type { EvenkeelError } from '../../errors.ts';
 import { checkOptions, wholeNumber } from '../connecting/option-checks.ts';
-import { Gateway } from '../http/gateway.ts';
-import type { HandleOptions, UpgradeOptions } from '../http/options.ts';
+import {
+  HANDLE_RULES,
+  UPGRADE_RULES,
+  type HandleOptions,
+  type RequestShard,
+  type ServeOptions,
+  type UpgradeOptions,
+} from '../http/options.ts';
+import { Servers } from '../http/servers.ts';
 import type { Owner } from '../owner.ts';
+import { exitOnSignal, type ExitOptions } from './exit.ts';
 import type { WorkerMetric, WorkerState } from './monitor.ts';
-import type { OwnedShard, RunOptions, Work, WorkerOptions } from './options.ts';
+import { checkWork, type OwnedShard, type RunOptions, type Work, type WorkerOptions } from './options.ts';
 import { WorkerSession } from './session.ts';
 
-/** A process that owns some shards of its resources. `joinCluster` returns it. */
+/** A process that owns some shards of its resources. {@link JoinedWorker} has all its calls. */
 export interface Worker<Name extends string = string, State = undefined> {
   readonly id: string;
   /** What the worker is doing at this moment. */
@@ -30,17 +39,20 @@ export interface Worker<Name extends string = string, State = undefined> {
    * `onActivate`, and a hand-over waits for the call. Calls run concurrently, unless they are `ordered` and have one key.
    *
    * @param work gets the shard with its `state` and `epoch`. Its `signal` does not abort when a hand-over begins, but only
-   *   when another worker may own the shard: the lease is ending, or `handOverMs` has passed.
+   *   when the shard no longer waits for the call: the lease is ending, or `handOverMs` has passed.
    * @throws {EvenkeelError} `unavailable` with `data.reason === 'not_owner'`, without a call of `work`, if the worker does not
    *   own the shard. `data.owner` is what `ownerOf` returns, if anything. Answer such a request with status 421.
    *   `overloaded` if the key's queue is full. What `work` throws is passed on, but `unavailable` becomes `outcome_unknown`.
+   *   `outcome_unknown` also if the worker has `onActivate` or `onDeactivate`, and `work` returns after its signal has aborted.
    * @example
    * const count = await worker.run('counters', key, ({ state }) => state.get(key));
    */
   run<T>(resource: Name, key: string, work: Work<Name, State, T>, options?: RunOptions): Promise<T>;
   /**
-   * Takes an HTTP request on any worker. If this one owns the key, it runs `work` as `run` does, and the work answers the
-   * request. Otherwise it passes the request to the owner's `address`, and the answer back. It answers 503 if no owner takes
+   * The low-level form of `serve`, for a key that only the framework knows. Middleware before it runs on two workers.
+   *
+   * If this worker owns the key, it runs `work` as `run` does, and a hand-over also waits for the end of the
+   * response. Otherwise it passes the request to the owner's `address`, and the answer back. It answers 503 if no owner takes
    * the request in time, and 502 if the owner fails after it may have begun.
    *
    * @returns what `work` returns; or `undefined`, once the request has been answered without it.
@@ -100,10 +112,36 @@ export interface Worker<Name extends string = string, State = undefined> {
    * Hands the shards over to the other workers, waits for the handlers and requests, and leaves the cluster. Keep answering requests
    * until it resolves, which it does even if the cluster is out of reach.
    *
-   * @param options `timeoutMs`: how long the hand-overs may take. By default 20,000 ms, or 5,000 more than `prepareMs` and
-   *   `handOverMs` together.
+   * @param options `timeoutMs`: how long the hand-overs may take. By default 20,000 ms, or 5,000 more than `prepareMs`,
+   *   `handOverMs` and `saveMs` together.
    */
   close(options?: { readonly timeoutMs?: number | undefined }): Promise<void>;
+}
+
+/** What `joinCluster` returns: a worker that can also take over a server, and end its process. */
+export interface JoinedWorker<Name extends string = string, State = undefined> extends Worker<Name, State> {
+  /**
+   * Routes the requests and upgrades of a server by key, before its listeners see them. Only the owner's listeners get a
+   * request, so middleware runs once. A hand-over waits until the response ends, and cuts it off after `handOverMs`.
+   *
+   * @param server of `node:http` or `node:https`
+   * @throws {EvenkeelError} `invalid_argument`; `conflict` if another worker has the same `address`
+   * @example
+   * worker.serve(app.listen(8080), { resource: 'carts', key: ({ url }) => /^\/carts\/(\w+)/.exec(url)?.[1] });
+   */
+  serve(server: Server, options: ServeOptions<Name>): void;
+  /**
+   * Returns the key, shard and state of a request that `serve` has routed.
+   *
+   * @param request of `node:http`, Express or Fastify
+   * @throws {EvenkeelError} `invalid_argument` if the request has no key
+   */
+  shardFor(request: IncomingMessage | { readonly raw: IncomingMessage }): RequestShard<Name, State>;
+  /**
+   * On SIGTERM or SIGINT: hands the shards over, finishes the requests, closes the servers and ends the process, within 40 s by
+   * default. It does the same once the worker has stopped for another reason. The exit code is 1 if `stopped` has an error.
+   */
+  exitOnSignal(options?: ExitOptions): void;
 }
 
 /**
@@ -115,16 +153,16 @@ export interface Worker<Name extends string = string, State = undefined> {
  * @example
  * const worker = await joinCluster({
  *   id: 'w1',
- *   resources: { jobs: { shards: 64 } },
+ *   resources: { jobs: { shards: 256 } },
  *   async onShard({ shard, signal }) {
  *     while (!signal.aborted) await runNextJob(shard, signal);
  *   },
  * });
- * process.once('SIGTERM', () => worker.close());
+ * worker.exitOnSignal();
  */
 export async function joinCluster<Name extends string, State = undefined, Prepared = unknown>(
   options: WorkerOptions<Name, State, Prepared>,
-): Promise<Worker<Name, State>> {
+): Promise<JoinedWorker<Name, State>> {
   const session = new WorkerSession(options as WorkerOptions<Name, State>);
   await session.join();
   return workerOf(options.id, session);
@@ -134,9 +172,10 @@ export async function joinCluster<Name extends string, State = undefined, Prepar
 export function workerOf<Name extends string, State>(
   id: string,
   session: WorkerSession<Name, State>,
-): Worker<Name, State> {
+): JoinedWorker<Name, State> {
   let closing: Promise<void> | undefined;
-  let gateway: Gateway<Name, State> | undefined;
+  const close = (timeoutMs?: number): Promise<void> => (closing ??= session.close(timeoutMs));
+  const servers = new Servers(session);
   return {
     id,
     get state() {
@@ -147,15 +186,19 @@ export function workerOf<Name extends string, State>(
     },
     stopped: session.stopped,
     run: (resource, key, work, options) => session.run(resource, key, work, options),
-    handle: async (resource, key, request, response, work, options = {}) =>
-      (gateway ??= new Gateway(session)).handle({ resource, key, work, options }, request, response),
-    handleUpgrade: async (resource, key, request, socket, head, work, options = {}) =>
-      (gateway ??= new Gateway(session)).handleUpgrade(
-        { resource, key, work, options },
-        request,
-        socket,
-        head,
-      ),
+    serve: (server, options) => servers.serve(server, options),
+    shardFor: (request) => servers.shardFor(request),
+    exitOnSignal: (options = {}) => exitOnSignal({ session, servers, close }, options),
+    async handle(resource, key, request, response, work, options = {}) {
+      checkWork('handle', work);
+      checkOptions('handle', options, HANDLE_RULES);
+      return servers.gateway.handle({ resource, key, work, options }, request, response, 'handle');
+    },
+    async handleUpgrade(resource, key, request, socket, head, work, options = {}) {
+      checkWork('handleUpgrade', work);
+      checkOptions('handleUpgrade', options, UPGRADE_RULES);
+      return servers.gateway.handleUpgrade({ resource, key, work, options }, request, socket, head);
+    },
     owns: (resource, key) => session.owns(resource, key),
     ownerOf: (resource, key) => session.ownerOf(resource, key),
     addLoad: (resource, key, amount = 1) => session.addLoad(resource, key, amount),
@@ -163,7 +206,7 @@ export function workerOf<Name extends string, State>(
     metrics: () => session.metrics(),
     async close(how = {}) {
       checkOptions('close', how, { timeoutMs: wholeNumber(0, MAX_STOPPING_MS) });
-      await (closing ??= session.close(how.timeoutMs));
+      await close(how.timeoutMs);
     },
   };
 }

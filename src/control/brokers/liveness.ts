@@ -114,6 +114,11 @@ export class Liveness {
     return this.#livesAt(row, this.#awakeNowMs());
   }
 
+  /** Like `sessionLives`, but only if this leader has heard it. */
+  isConnected(row: BrokerRow): boolean {
+    return this.sessionLives(row) && this.#contact(row.id, row.incarnation).session !== null;
+  }
+
   #livesAt(row: BrokerRow, awakeMs: number): boolean {
     if (row.imported || row.lifecycle === 'down' || row.lifecycle === 'left') return false;
     const contact = this.#contact(row.id, row.incarnation);

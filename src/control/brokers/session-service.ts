@@ -17,6 +17,7 @@ import { riseAboveKnown } from './known-epochs.ts';
 import { restoreWaitMs } from './long-leases.ts';
 import type { BrokerTimings } from './timings.ts';
 import { awaitedBrokers, evictionProblem, keepsRecords, knowsDisks } from '../../command/index.ts';
+import { shareAddress } from '../../protocol/index.ts';
 
 /** `error.data` for a connection that a newer one of the same registration has replaced. */
 const REPLACED = { replaced: true } as const;
@@ -104,7 +105,20 @@ export async function register(
   if (row.incarnation !== (value as { incarnation: number }).incarnation)
     throw new EvenkeelError('unavailable', `another process has just registered as ${broker.id}; retry`);
   leaderTerm.leaving.delete(broker.id);
-  return openSession(leaderTerm, { row, params }, timings, { revision, origin: state.origin });
+  const answer = openSession(leaderTerm, { row, params }, timings, { revision, origin: state.origin });
+  return { ...answer, ...addressConflict(leaderTerm, state, row) };
+}
+
+/** This refuses nobody: the cluster cannot know whether anything calls that address. */
+function addressConflict(
+  { liveness }: LeaderTerm,
+  state: StateView,
+  row: BrokerRow,
+): Pick<RegisterAnswer, 'sharesAddressWith'> {
+  for (const other of state.brokers.values())
+    if (shareAddress(row, other) && other.shutdown === undefined && liveness.isConnected(other))
+      return { sharesAddressWith: other.id };
+  return {};
 }
 
 function isRevival(state: StateView, { broker, incarnation, revivable }: RegisterParams): boolean {

@@ -1,6 +1,6 @@
 import { hasWorkerLabel, namedResources } from '../../../placement/model/broker/workers.ts';
 import { delaysShutdown, versionOf, type BrokerRegistration } from '../../../placement/model/index.ts';
-import { parseResource, quote, versionRefusal } from '../../command/index.ts';
+import { parseResource, quote, SHARD_COUNT_ADVICE, versionRefusal } from '../../command/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { ControlNode } from '../../node/index.ts';
 import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
@@ -31,7 +31,7 @@ export async function checkWorker(node: ControlNode, { labels }: BrokerRegistrat
     else if (!hasWorkerLabel(row.constraints?.brokers))
       throw new EvenkeelError('conflict', `${key} exists, but not for workers: choose another name`);
     else if (String(row.shards) !== shards) {
-      const advice = 'the number cannot change, so name that number or another resource';
+      const advice = `name that number. ${SHARD_COUNT_ADVICE}`;
       throw new EvenkeelError('conflict', `${key} has ${row.shards} shards, not ${shards}: ${advice}`);
     }
   }

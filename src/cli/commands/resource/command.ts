@@ -61,7 +61,13 @@ function addReads(noun: CliCommand, environment: CliEnvironment): void {
   const show = addVerb(noun, 'show <resource>', 'orders').description(`show one ${noun.name()}`);
   viewCommand(show, environment, async ({ client }, { kind }: TargetOptions, [name = '']) => {
     const data = await client.call('resource.show', resourceArgument(name, kind));
-    return viewOf(data, [data.resource]);
+    const { resource, workers = 0 } = data;
+    const view = viewOf(data, [resource]);
+    if (resource.shards === 1 || workers <= resource.shards) return view;
+    const note =
+      `${workers} workers share ${resource.shards} shards, so some have none ` +
+      '(docs/guides/services.md#change-the-number-of-shards)';
+    return { ...view, text: (wide) => `${view.text(wide)}\n\n${note}` };
   });
 }
 

@@ -39,6 +39,7 @@ export const FACTS = {
   broker_over_cap: ['broker', 'copies', 'maxShards'],
   broker_overloaded: ['broker', 'times'],
   worker_failing: ['broker', 'error'],
+  address_shared: ['broker', 'address'],
   deploy: ['resource', 'release', 'arrived', 'replaced', 'leftMs'],
   release_untried: ['release', 'workers', 'damped'],
   moves_failing: ['shard', 'shards'],

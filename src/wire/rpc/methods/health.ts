@@ -7,6 +7,7 @@ import { conditionsNow } from '../leader-hint.ts';
 import { askMembers, MEMBER_TIMEOUT_MS } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health/shards.ts';
 import { certificateChecks } from '../health/certificates.ts';
+import { addressChecks } from '../health/addresses.ts';
 import { clockChecks } from '../health/clocks.ts';
 import { cpuChecks } from '../health/cpu.ts';
 import { historyChecks } from '../health/history.ts';
@@ -79,6 +80,7 @@ async function stateChecks(
 ): Promise<Finding[]> {
   return [
     ...(await shardChecks(conditions, clock, concerns)),
+    ...addressChecks(conditions),
     ...zoneChecks(await findZoneBreaches(state, clock)),
     ...rulesChecks(await countRules(state, clock)),
     ...loadChecks(await sumShardLoad(state, clock)),

@@ -1,6 +1,12 @@
 import * as z from 'zod';
-import { compareStrings, resourceKey, resourceRow } from '../../../../placement/model/index.ts';
-import { selects, type Selection } from '../../../command/index.ts';
+import {
+  compareStrings,
+  isServing,
+  resourceKey,
+  resourceRow,
+  worksOn,
+} from '../../../../placement/model/index.ts';
+import { isForWorkers, selects, type Selection } from '../../../command/index.ts';
 import { notFound, EvenkeelError } from '../../../errors.ts';
 import type { ResourceRow } from '../../../state/index.ts';
 import { dryRunParams, previewSchema } from '../preview.ts';
@@ -57,12 +63,20 @@ const show = defineRead({
   name: 'resource.show',
   summary: 'Returns one stream or cache',
   params: byName,
-  answer: { resource: resourceItem.describe('the stream or cache') },
+  answer: {
+    resource: resourceItem.describe('the stream or cache'),
+    workers: z.int().min(0).optional().describe('how many workers run it, if it is for workers'),
+  },
   http: { verb: 'GET', path: '/resources/{kind}/{name}' },
   handler({ node: { state } }, { kind, name }) {
     const row = state.resources.get(resourceKey({ kind, name }));
     if (row === undefined) throw notFound(kind, name);
-    return { resource: resourceView(row) };
+    const resource = resourceView(row);
+    if (!isForWorkers(row)) return { resource };
+    const running = [...state.brokers.values()].filter(
+      (each) => isServing(each) && worksOn(each.labels, resourceKey(row)),
+    );
+    return { resource, workers: running.length };
   },
 });
 

@@ -49,6 +49,7 @@ it.each([
   ['text/plain', 'é', 'é'],
   ['image/png', 'png', Buffer.from('png')],
   [FORM, 'a=1&b=x%20y&b=z', { a: '1', b: ['x y', 'z'] }],
+  [FORM, 'a%5B%5D=1', { a: ['1'] }],
 ])('a parsed body of %s becomes %s again', (type, sent, parsed) => {
   const encode = encoderOf(parsed, {
     'content-type': type,
@@ -62,7 +63,7 @@ it.each([
   ['application/json', '123'],
   ['multipart/form-data; boundary=x', { a: '1' }],
   [FORM, { a: { b: '1' } }],
-  [FORM, { a: ['1'] }],
+  [FORM, { a: [] }],
 ])('a body of %s that was read as %j is refused', (type, parsed) => {
   expect(() => encoderOf(parsed, { 'content-type': type })).toThrow('call handle before the parser');
 });

@@ -52,14 +52,15 @@ describe('run', () => {
     expect(await w2.run('jobs', 'a', ({ state }) => state)).toBe('w2');
   });
 
-  it('is told, and no longer waited for, after handOverMs', async () => {
-    const { world, log, w1, gate, signal } = await pair(300);
+  it('is told, and no longer waited for, after handOverMs; the shard is saved without it', async () => {
+    const { world, log, w1, gate, signal, request } = await pair(300);
     await world.outcome(w1.close());
     await world.until('the new owner', () => log.includes('w2 activates'));
     expect([signal.aborted, metric(w1, 'hand_over_timeouts_total')]).toEqual([true, 1]);
     gate.release();
     await world.advance(1);
-    expect(log.slice(2)).toEqual(['request ends', 'w1 drops']);
+    expect(log.slice(1)).toEqual(['w1 saves', 'w2 activates', 'request ends']);
+    expect([request.now, await w1.stopped]).toMatchObject([{ code: 'outcome_unknown' }, null]);
   });
 
   it('is told before the lease ends, also in the middle of a hand-over', async () => {

@@ -202,7 +202,7 @@ describe('joining', () => {
   it.each([
     [{ onshard() {} }, 'onshard is not an option; did you mean onShard?'],
     [{ id: undefined }, 'id is missing'],
-    [{ resources: ['jobs'] }, 'resources must be an object such as { jobs: { shards: 64 } }'],
+    [{ resources: ['jobs'] }, 'resources must be an object such as { jobs: { shards: 256 } }'],
     [{ resources: {} }, 'resources is empty'],
     [
       { resources: { jobs: { shards: 0 } } },

@@ -1,0 +1,163 @@
+import type { ServerResponse } from 'node:http';
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import type { ServedShard } from '../worker/options.ts';
+import type { RequestScope } from '../worker/ownership.ts';
+import { NO_BODY } from './body.ts';
+import { answer, ANSWERS, breakOff, callerOfUpgrade, hasLeft, onEnd, type Caller } from './caller.ts';
+import { isEventStream } from './headers.ts';
+import { ResponseHead } from './response-head.ts';
+
+/** How often a response is looked at while its shard is leaving or its caller has left. It has no events for all that, ms. */
+const REVIEW_MS = 20;
+
+export interface ExchangeOptions {
+  readonly clock: Clock;
+  readonly shard: Pick<ServedShard, 'signal' | 'leaving'>;
+  readonly scope: RequestScope;
+  /** How long a route is waited for after its caller has left, ms. */
+  readonly abandonedMs: number;
+  /** Another worker has passed the request on. */
+  readonly isHop: boolean;
+  /** An answer after the hand-over could acknowledge a change that is lost. */
+  readonly mustEndInTime: boolean;
+  /** The work says when it is done with the state, so a GET of unknown length may then go on as a download. */
+  readonly trustsWork: boolean;
+  /** The caller has got a failure in place of the route's answer. */
+  readonly onCut: () => void;
+}
+
+/**
+ * A request and its response, on the owner. It keeps the shard until the response ends. When the shard leaves, an event
+ * stream is ended and a download goes on without it. Any other response that misses the hand-over is cut off.
+ */
+export class Exchange {
+  readonly #caller: Caller;
+  readonly #response: ServerResponse;
+  readonly #options: ExchangeOptions;
+  readonly #head: ResponseHead;
+  readonly #timer: ResettableTimer;
+  /** What to do at the end; `null` after it. */
+  #atEnd: (() => void)[] | null;
+  #isWorking = true;
+  #leftAtMs: number | null = null;
+
+  constructor(caller: Caller, response: ServerResponse, options: ExchangeOptions) {
+    this.#caller = caller;
+    this.#response = response;
+    this.#options = options;
+    this.#head = new ResponseHead(response, () => this.#beforeAnswer());
+    this.#timer = new ResettableTimer(options.clock);
+    this.#atEnd = [options.scope.hold()];
+  }
+
+  /** Calls the work, and returns its result. The exchange may last longer. */
+  async run<T>(work: () => T | Promise<T>): Promise<T> {
+    try {
+      return await this.#begin(work);
+    } finally {
+      this.#isWorking = false;
+    }
+  }
+
+  /** Returns the result once the request no longer keeps its shard. */
+  ended<T>(result: T): T | Promise<T> {
+    const atEnd = this.#atEnd;
+    return atEnd === null ? result : new Promise((resolve) => atEnd.push(() => resolve(result)));
+  }
+
+  #begin<T>(work: () => T): T {
+    try {
+      return work();
+    } finally {
+      this.#review();
+      if (this.#atEnd !== null) this.#atEnd.push(this.#listen());
+    }
+  }
+
+  /** Returns a function that stops listening. */
+  #listen(): () => void {
+    const { signal, leaving } = this.#options.shard;
+    signal.addEventListener('abort', this.#review);
+    // The route may listen too, and send a last event.
+    leaving.addEventListener('abort', this.#reviewSoon);
+    this.#response.once('prefinish', this.#review);
+    const stop = onEnd(this.#caller, this.#review);
+    return () => {
+      signal.removeEventListener('abort', this.#review);
+      leaving.removeEventListener('abort', this.#reviewSoon);
+      stop();
+    };
+  }
+
+  readonly #reviewSoon = (): void => this.#timer.set(this.#review, REVIEW_MS);
+
+  readonly #review = (): void => {
+    const { shard, mustEndInTime } = this.#options;
+    if (this.#atEnd === null) return;
+    if (this.#response.writableEnded) return this.#end();
+    if (hasLeft(this.#caller)) return this.#mayStillWork() ? this.#reviewSoon() : this.#end();
+    if (!shard.leaving.aborted) return;
+    const kind = this.#kind();
+    if (kind === 'download') return this.#end();
+    if (kind === 'events' && (!this.#isWorking || shard.signal.aborted)) this.#endEvents();
+    else if (!shard.signal.aborted) return this.#reviewSoon();
+    else if (mustEndInTime) this.#cut();
+    this.#end();
+  };
+
+  /** A route that has the whole request does not stop because its caller has left, and may still write to the store. */
+  #mayStillWork(): boolean {
+    const { clock, shard, abandonedMs } = this.#options;
+    this.#leftAtMs ??= clock.now();
+    const isUnanswered = this.#caller.request.complete && !this.#response.headersSent;
+    return isUnanswered && !shard.signal.aborted && clock.now() - this.#leftAtMs < abandonedMs;
+  }
+
+  #kind(): 'events' | 'download' | 'other' {
+    if (this.#caller.request.method !== 'GET' || !this.#response.headersSent) return 'other';
+    if (isEventStream(this.#head.get('content-type'))) return 'events';
+    const isDone = this.#options.trustsWork && !this.#isWorking;
+    return isDone || this.#head.get('content-length') !== undefined ? 'download' : 'other';
+  }
+
+  #endEvents(): void {
+    // The route may write once more, and that error would end the process.
+    this.#response.on('error', () => {}).end();
+  }
+
+  /** To the route this looks like a caller that has left. An answer through the response would make the route's own throw. */
+  #cut(): void {
+    const { request } = this.#caller;
+    const { socket, headersSent } = this.#response;
+    // Without an answer, a balancer might send the request again. A worker that has passed it on answers by itself.
+    if (socket !== null && !headersSent && !this.#options.isHop && request.httpVersionMajor === 1)
+      answer(callerOfUpgrade(request, socket, Buffer.alloc(0)), 502, ANSWERS.unknown);
+    breakOff(this.#caller);
+    this.#options.onCut();
+  }
+
+  #beforeAnswer(): void {
+    const { request } = this.#caller;
+    const { scope, shard, isHop } = this.#options;
+    scope.checkLease();
+    if (shard.signal.aborted) this.#review();
+    if (
+      !isHop ||
+      request.complete ||
+      this.#caller.body === NO_BODY ||
+      this.#head.get('connection') !== 'close'
+    )
+      return;
+    // A close would reset the connection before the other worker has read the answer (RFC 9112, 9.6). That worker closes it.
+    this.#head.replace('connection', 'keep-alive');
+    this.#response.once('finish', () => request.unpipe().resume());
+  }
+
+  #end(): void {
+    const atEnd = this.#atEnd ?? [];
+    this.#atEnd = null;
+    this.#timer.clear();
+    for (const callback of atEnd) callback();
+  }
+}

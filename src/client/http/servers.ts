@@ -1,0 +1,134 @@
+import type { IncomingMessage } from 'node:http';
+import { EvenkeelError } from '../../errors.ts';
+import { describeThrown, fieldOf } from '../../platform/thrown.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import { checkOptions } from '../connecting/option-checks.ts';
+import type { ServedShard } from '../worker/options.ts';
+import type { WorkerSession } from '../worker/session.ts';
+import { NO_BODY } from './body.ts';
+import { answer, ANSWERS, callerOfRequest, callerOfUpgrade } from './caller.ts';
+import { Gateway } from './gateway.ts';
+import {
+  ROUTE_RULES,
+  SERVE_RULES,
+  type RequestKey,
+  type RequestRoute,
+  type RequestShard,
+  type ServeOptions,
+} from './options.ts';
+import { originOf } from './origin.ts';
+import { ServerFront, type Arrival } from './server-front.ts';
+
+/** The HTTP servers of a worker. It routes their requests by key, before any framework sees them. */
+export class Servers<Name extends string, State> {
+  readonly #session: WorkerSession<Name, State>;
+  /** By server. */
+  readonly #fronts = new Map<unknown, ServerFront>();
+  /** The property under which a request has its shard. */
+  readonly #shard = Symbol('evenkeel shard');
+  #gateway: Gateway<Name, State> | null = null;
+
+  constructor(session: WorkerSession<Name, State>) {
+    this.#session = session;
+  }
+
+  /** It is made on first use, because it watches the routes. */
+  get gateway(): Gateway<Name, State> {
+    return (this.#gateway ??= new Gateway(this.#session));
+  }
+
+  get fronts(): ServerFront[] {
+    return [...this.#fronts.values()];
+  }
+
+  /** @param owner what has got the server, for the message of an error */
+  add(owner: string, server: unknown): ServerFront {
+    const front = this.#fronts.get(server) ?? new ServerFront(owner, server, this.#session.connecting.clock);
+    this.#fronts.set(server, front);
+    return front;
+  }
+
+  serve(server: unknown, options: ServeOptions<Name>): void {
+    checkOptions('serve', options, SERVE_RULES);
+    this.#checkResource(options.resource);
+    this.#checkAddress();
+    const front = this.add('serve', server);
+    if (front.route !== null) {
+      const message =
+        'serve: this server is served already: for a second resource, let key return { resource, key }';
+      throw new EvenkeelError('invalid_argument', message);
+    }
+    const { gateway } = this;
+    front.route = (arrival) => unawaited(this.#route(gateway, options, arrival));
+  }
+
+  shardFor(request: unknown): RequestShard<Name, State> {
+    const shard: unknown = Reflect.get(Object(fieldOf(request, 'raw') ?? request), this.#shard);
+    if (shard !== undefined) return shard as RequestShard<Name, State>;
+    const message =
+      'shardFor: this request has no shard: key has returned none for it, its server was not given to serve, or it is not ' +
+      'a request of node:http (in Hono, pass c.env.incoming)';
+    throw new EvenkeelError('invalid_argument', message);
+  }
+
+  /** Rejects only with what a listener of the server throws, which ends the process as it would without a worker. */
+  async #route(gateway: Gateway<Name, State>, served: ServeOptions<Name>, arrival: Arrival): Promise<void> {
+    const { request, deliver } = arrival;
+    // The server has handed the socket over without a listener, and an error would end the process.
+    if ('socket' in arrival) arrival.socket.on('error', () => {});
+    let route: RequestRoute<Name>;
+    try {
+      const found = served.key(request as IncomingMessage & { url: string });
+      route = this.#checked(typeof found === 'object' && found !== null ? await found : found);
+    } catch (thrown) {
+      return refuse(gateway, arrival, thrown);
+    }
+    const { key, resource = served.resource } = route;
+    if (key === null || key === undefined) return deliver();
+    const work = (shard: ServedShard<Name, State>): void => {
+      Reflect.set(request, this.#shard, Object.assign(shard, { key }));
+      deliver();
+    };
+    const call = { resource, key, work, options: { ...served, ...route } };
+    await ('response' in arrival
+      ? gateway.handle(call, request, arrival.response, 'serve')
+      : gateway.handleUpgrade(call, request, arrival.socket, arrival.head));
+  }
+
+  #checked(found: RequestKey<Name>): RequestRoute<Name> {
+    if (typeof found === 'string' || found === null || found === undefined) return { key: found };
+    if (typeof found !== 'object' || !('key' in found))
+      throw new EvenkeelError(
+        'invalid_argument',
+        'it must return a string, null, or an object with the property key',
+      );
+    checkOptions('its result', found, ROUTE_RULES);
+    if (found.resource !== undefined) this.#checkResource(found.resource);
+    return found;
+  }
+
+  #checkResource(resource: Name): void {
+    this.#session.owns(resource, '');
+  }
+
+  #checkAddress(): void {
+    const { options, addressConflict } = this.#session;
+    if (addressConflict !== null) throw addressConflict;
+    const origin = originOf(options.address ?? '');
+    if (origin?.port !== '0' && origin?.hostname !== 'undefined') return;
+    const message = `serve: nobody can reach the address ${origin.hostname}:${origin.port}: give joinCluster the host and port of this server`;
+    throw new EvenkeelError('invalid_argument', message);
+  }
+}
+
+function refuse(gateway: Pick<Gateway<string, unknown>, 'report'>, arrival: Arrival, thrown: unknown): void {
+  const caller =
+    'response' in arrival
+      ? callerOfRequest(arrival.request, arrival.response, NO_BODY)
+      : callerOfUpgrade(arrival.request, arrival.socket, arrival.head);
+  answer(caller, 400, ANSWERS.noKey);
+  gateway.report(
+    'the function key of serve has failed',
+    new EvenkeelError('invalid_argument', describeThrown(thrown)),
+  );
+}

@@ -1,0 +1,23 @@
+import type { WorkerOptions } from './options.ts';
+
+/** How long the hand-overs of `close` may take by default: the least, and what it allows beyond the handlers' times, ms. */
+const CLOSE_MS = { least: 20_000, spare: 5_000 };
+
+/** The time limits of a worker, ms. */
+export interface WorkerTimes {
+  readonly prepareMs: number;
+  readonly activateMs: number;
+  readonly handOverMs: number;
+  readonly saveMs: number;
+  /** From the start of a hand-over until the worker has given the shard up. */
+  readonly releaseMs: number;
+  /** The default of `close`. */
+  readonly closeMs: number;
+}
+
+export function timesOf<Name extends string, State>(options: WorkerOptions<Name, State>): WorkerTimes {
+  const { prepareMs = 10_000, activateMs = 60_000, handOverMs = 5_000, saveMs = 5_000 } = options;
+  const releaseMs = handOverMs + (options.onDeactivate ? saveMs : 0);
+  const closeMs = Math.max(CLOSE_MS.least, (options.onPrepare ? prepareMs : 0) + releaseMs + CLOSE_MS.spare);
+  return { prepareMs, activateMs, handOverMs, saveMs, releaseMs, closeMs };
+}
