@@ -819,6 +819,34 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'late-request-acknowledged',
+    fault: 'a request that has missed the save of its shard succeeds',
+    target: 'server',
+    seeds: 10,
+    only: 'serviceTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/ownership.ts',
+        find: 'isLate: this.#serving.isAborted',
+        replace: 'isLate: false',
+      },
+    ],
+  },
+  {
+    name: 'request-uses-up-save',
+    fault: 'a slow request leaves its shard no time to be saved',
+    target: 'server',
+    seeds: 10,
+    only: 'serviceTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/ownership.ts',
+        find: 'const limitMs = saveMs +',
+        replace: 'const limitMs =',
+      },
+    ],
+  },
+  {
     name: 'bulk-work-first',
     fault: 'a node that lacks CPU writes plans and fills watches as fast as ever',
     target: 'server',

@@ -24,7 +24,7 @@ export interface Pod {
   /** The id of its present worker, which is also its host. */
   id: string;
   /** `null` while no process has joined. */
-  worker: Worker | null;
+  worker: Worker<string, Set<string>> | null;
   isStopping: boolean;
 }
 
@@ -34,6 +34,10 @@ export class Fleet {
   readonly pods: Pod[] = [];
   /** The shards that end each process that runs them. */
   readonly poison = new Set<number>();
+  /** By shard: the changes that its last save had. */
+  readonly store = new Map<number, ReadonlySet<string>>();
+  /** Returns how long a save takes, ms. By default it fits into the end of a lease. */
+  saveMs = (): number => SAVE_MS;
   isDatabaseAway = false;
   poisonCrashes = 0;
   readonly #machines: Machines;
@@ -98,7 +102,7 @@ export class Fleet {
       timeoutMs: 30_000,
       resources: { [RESOURCE]: { shards: SHARDS } },
       onError: () => {},
-      onActivate: async ({ shard, epoch }): Promise<undefined> => {
+      onActivate: async ({ shard, epoch }): Promise<Set<string>> => {
         // A wrong ownership may be too short for the periodic checks.
         guarded(world, () => this.#loads.look([{ owner: pod.id, shard, epoch }]));
         const isRetry = epochs.get(shard) === epoch;
@@ -110,6 +114,7 @@ export class Fleet {
         if (fault === 'crashes') this.crash(pod);
         if (fault !== undefined) await new Promise(() => {});
         query();
+        return new Set(this.store.get(shard));
       },
       onShard: async ({ shard, signal }) => {
         for (await sleep(clock, POLL_MS); !signal.aborted; await sleep(clock, POLL_MS)) {
@@ -119,9 +124,11 @@ export class Fleet {
           this.crash(pod);
         }
       },
-      onDeactivate: async ({ signal }) => {
-        await sleep(clock, SAVE_MS);
+      onDeactivate: async ({ shard, state, signal }) => {
+        const changes = new Set(state);
+        await sleep(clock, this.saveMs());
         if (signal.aborted) world.fail(new Error(`unsafe: ${pod.id} had no time to save a shard`));
+        this.store.set(shard, changes);
       },
     });
     pod.worker = worker;

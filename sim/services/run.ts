@@ -8,6 +8,7 @@ import { guarded, type SimWorld } from '../world/world.ts';
 import { FleetChecks } from './checks.ts';
 import { DEPLOYS, TROUBLES, type Stage } from './events.ts';
 import { Fleet, RESOURCE, SHARDS } from './fleet.ts';
+import { playCleanStops } from './requests.ts';
 
 const DRAWN_ROUNDS = 3;
 /** Only an outage without other events shows whom it counts against, and few seeds draw one. */
@@ -87,6 +88,8 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
     fleet.poisonCrashes = 0;
     if (round < DRAWN_ROUNDS) await world.pause(REST_MS);
   }
+  taken.push('clean stops under requests');
+  await playCleanStops(stage);
 }
 
 function drawEvents(random: SimRandom): [string, (stage: Stage) => Promise<void>][] {
