@@ -17,8 +17,8 @@ const SLOW_CLUSTER = [
   'tests/cluster/{maintenance,moves,pause,size,stopping,wedge}.test.ts',
   'tests/cluster/{console/demo,matrix/*,rolling/copy-tls,services/frameworks}.test.ts',
 ];
-/** It keeps both cores busy, which would starve the others. */
-const SATURATING = ['tests/cluster/bench-streams.test.ts'];
+/** Each keeps both cores busy, which would starve the others. */
+const SATURATING = ['tests/cluster/bench-streams.test.ts', 'tests/cluster/services/apps.test.ts'];
 const SIM = ['tests/sim/seeds.test.ts'];
 /** These check the deployment files with programs that npm does not install. */
 const DEPLOY = ['tests/deploy/**/*.test.ts'];
@@ -135,7 +135,7 @@ const COMMIT_PROJECTS = inTurn([
 const LONG_PROJECTS = inTurn([
   { name: 'long-unit', ...LONG, ...IN_PROCESS, include: [...RANDOM, ...MEDIUM, ...SLOW], maxWorkers: '100%' },
   { name: 'long-cluster', ...PROCESSES, exclude: [...QUICK_CLUSTER, ...SATURATING] },
-  { name: 'long-busy', ...LONG, include: SATURATING },
+  { name: 'long-busy', ...LONG, include: SATURATING, fileParallelism: false },
   // This file uses all cores itself.
   { name: 'long-sim', ...LONG, include: SIM },
 ]);

@@ -23,6 +23,6 @@ jobs:
           node-version: 24
           cache: npm
       # Tests that need these programs are skipped without them.
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish prometheus python3-websockets
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish nginx prometheus python3-websockets
       - run: npm ci
       - run: npm run test:nightly
