@@ -6,10 +6,10 @@
  *     const { worker, next } = await startCounters('w1', database);
  *     await next('invoices'); // 1, 2, 3, …
  *
- * The order matters: claim the shard, then load it, and make each write depend on the claim. If a worker loaded first, a
- * write of the old owner could still land between that load and the new owner's first write.
+ * One statement claims a key and loads it, and each write depends on that claim. No statement names a shard, so the number
+ * of shards can change.
  */
-import { joinCluster, type Worker } from 'evenkeel/client';
+import { joinCluster, stateByKey, type KeyedState, type Worker } from 'evenkeel/client';
 
 /** A `Pool` of the package `pg` fits. */
 export interface Database {
@@ -18,29 +18,22 @@ export interface Database {
 
 export async function createTables(database: Database): Promise<void> {
   await database.query(
-    'CREATE TABLE IF NOT EXISTS owners (shard int PRIMARY KEY, epoch bigint, claim bigint)',
+    'CREATE TABLE IF NOT EXISTS counters (key text PRIMARY KEY, epoch bigint, claim bigint, count bigint)',
   );
-  await database.query('CREATE TABLE IF NOT EXISTS counters (key text PRIMARY KEY, shard int, count bigint)');
 }
 
-/**
- * Returns no row if a later owner has been here. Each claim gets a number of its own, because a worker that has lost its
- * lease for a moment activates the shard again at the same epoch.
- */
+/** Returns no row if a later owner has been here. Each claim gets a number, because a key can be loaded twice at one epoch. */
 const CLAIM = `
-  INSERT INTO owners VALUES ($1, $2, 1)
-  ON CONFLICT (shard) DO UPDATE SET epoch = $2, claim = owners.claim + 1 WHERE owners.epoch <= $2
-  RETURNING claim`;
+  INSERT INTO counters VALUES ($1, $2, 1, 0)
+  ON CONFLICT (key) DO UPDATE SET epoch = $2, claim = counters.claim + 1 WHERE counters.epoch <= $2
+  RETURNING claim, count`;
 
-/** Returns no row if the claim is no longer the newest. FOR SHARE makes a new claim wait until this write has committed. */
-const WRITE = `
-  INSERT INTO counters SELECT $1, shard, $2 FROM owners WHERE shard = $3 AND claim = $4 FOR SHARE
-  ON CONFLICT (key) DO UPDATE SET count = greatest(counters.count, excluded.count)
-  RETURNING key`;
+/** Returns no row if the claim is no longer the newest. */
+const WRITE = 'UPDATE counters SET count = greatest(count, $3) WHERE key = $1 AND claim = $2 RETURNING count';
 
-interface Counters {
+interface Counter {
   readonly claim: unknown;
-  readonly counts: Map<unknown, number>;
+  count: number;
 }
 
 /** @param join a test passes the `join` of its cluster. */
@@ -48,32 +41,38 @@ export async function startCounters(
   id: string,
   database: Database,
   join = joinCluster,
-): Promise<{ worker: Worker<'numbers', Counters>; next: (key: string) => Promise<number> }> {
+): Promise<{ worker: Worker<'numbers', KeyedState<Counter>>; next: (key: string) => Promise<number> }> {
+  async function fenced(sql: string, values: unknown[]): Promise<Record<string, unknown>> {
+    const [row] = (await database.query(sql, values)).rows;
+    if (row === undefined) throw new Error('the key has a new owner');
+    return row;
+  }
+
   const worker = await join({
     id,
-    resources: { numbers: { shards: 4 } },
-    async onActivate({ shard, epoch }): Promise<Counters> {
-      const [owner] = (await database.query(CLAIM, [shard, epoch])).rows;
-      if (owner === undefined) throw new Error(`shard ${shard} has an owner with an epoch above ${epoch}`);
-      const { rows } = await database.query('SELECT key, count FROM counters WHERE shard = $1', [shard]);
-      return { claim: owner['claim'], counts: new Map(rows.map(({ key, count }) => [key, Number(count)])) };
-    },
+    resources: { numbers: { shards: 256 } },
+    ...stateByKey({
+      async load(key, { epoch }): Promise<Counter> {
+        const { claim, count } = await fenced(CLAIM, [key, epoch]);
+        return { claim, count: Number(count) };
+      },
+    }),
   });
 
   const next = (key: string): Promise<number> =>
-    worker.run('numbers', key, async ({ shard, state: { claim, counts }, reload }) => {
-      const count = (counts.get(key) ?? 0) + 1;
-      counts.set(key, count);
-      try {
-        const { rows } = await database.query(WRITE, [key, count, shard, claim]);
-        if (rows.length === 0) throw new Error(`shard ${shard} has a new owner`);
-        return count;
-      } catch (error) {
-        // Only the database knows what it has now. The new claim also stops this write, if it is still on its way.
-        reload();
-        throw error;
-      }
-    });
+    worker.run('numbers', key, ({ state, reload }) =>
+      state.use(key, async (counter) => {
+        const count = ++counter.count;
+        try {
+          await fenced(WRITE, [key, counter.claim, count]);
+          return count;
+        } catch (error) {
+          // Only the database knows what it has now. The next claim also stops this write, if it is still on its way.
+          reload();
+          throw error;
+        }
+      }),
+    );
 
   return { worker, next };
 }

@@ -42,6 +42,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
             - name: RELEASE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['pod-template-hash']" } }
+            # With IPv6 pods: 'http://[$(POD_IP)]:8080'
             - { name: WORKER_ADDRESS, value: 'http://$(POD_IP):8080' }
             - { name: EVENKEEL_ENDPOINTS, value: 'evenkeel.$(NAMESPACE).svc:7401' }
             - { name: EVENKEEL_CA, value: /etc/evenkeel/ca.crt }

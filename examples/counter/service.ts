@@ -7,16 +7,17 @@
  * Files cannot refuse the late write of a paused worker: ../fenced-counter.ts shows how a database does.
  */
 import { once } from 'node:events';
-import { appendFileSync, mkdirSync, readFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { EvenkeelError, joinCluster, ownerHeaders } from 'evenkeel/client';
+import { EvenkeelError, joinCluster, ownerHeaders, stateByKey } from 'evenkeel/client';
 
 const [id = 'w1', directory = join(tmpdir(), 'evenkeel-counters')] = process.argv.slice(2);
 mkdirSync(directory, { recursive: true });
-const fileOf = (shard: number): string => join(directory, `${shard}.log`);
+/** The file of a key has one byte for each count. */
+const fileOf = (key: string): string => join(directory, `${encodeURIComponent(key)}.count`);
 
 const server = createServer().listen(0, '127.0.0.1');
 await once(server, 'listening');
@@ -24,27 +25,23 @@ await once(server, 'listening');
 const worker = await joinCluster({
   id,
   address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-  resources: { counters: { shards: 16 } },
-  // What this returns is the shard's state.
-  onActivate({ shard, epoch }) {
-    const counters = new Map<string, number>();
-    const keys = readFileSync(fileOf(shard), { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1);
-    for (const key of keys) counters.set(key, (counters.get(key) ?? 0) + 1);
-    console.log(`${id} owns shard ${shard} at epoch ${epoch}`);
-    return counters;
+  resources: { counters: { shards: 256 } },
+  ...stateByKey({ load: (key) => ({ count: statSync(fileOf(key), { throwIfNoEntry: false })?.size ?? 0 }) }),
+  onEvent(event) {
+    if (event.type === 'activated') console.log(`${id} owns shard ${event.shard} at epoch ${event.epoch}`);
   },
-  onDeactivate: ({ shard }) => console.log(`${id} gave up shard ${shard}`),
 });
+worker.exitOnSignal({ servers: [server] });
 console.log(`${id} has joined`);
 
 function count(key: string, isIncrement: boolean): Promise<number> {
-  return worker.run('counters', key, ({ shard, state: counters }) => {
-    if (isIncrement) {
-      appendFileSync(fileOf(shard), `${key}\n`);
-      counters.set(key, (counters.get(key) ?? 0) + 1);
-    }
-    return counters.get(key) ?? 0;
-  });
+  return worker.run('counters', key, ({ state }) =>
+    state.use(key, (counter) => {
+      if (!isIncrement) return counter.count;
+      appendFileSync(fileOf(key), '.');
+      return ++counter.count;
+    }),
+  );
 }
 
 server.on('request', (request, response) => {
@@ -59,9 +56,3 @@ server.on('request', (request, response) => {
     },
   );
 });
-
-// Keep answering until the shards are handed over.
-const stop = (): void => void worker.close();
-process.once('SIGINT', stop).once('SIGTERM', stop);
-if ((await worker.stopped) !== null) process.exitCode = 1;
-server.close();

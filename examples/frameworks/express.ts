@@ -3,28 +3,29 @@
  *
  *     npx tsx examples/frameworks/express.ts 8001
  */
-import { joinCluster } from 'evenkeel/client';
+import { joinCluster, stateByKey } from 'evenkeel/client';
 import express from 'express';
 import { Journal } from '../journal.ts';
 
 const port = Number(process.argv[2] ?? 8001);
 const app = express().use(express.json());
 
+function answer(list: Journal<unknown>, method: string, body: unknown): unknown {
+  return method === 'POST' ? { length: list.append(body) } : list.items;
+}
+
 const worker = await joinCluster({
   id: `express-${port}`,
   address: `http://127.0.0.1:${port}`,
-  resources: { lists: { shards: 16 } },
-  onActivate: (shard) => new Journal(shard),
+  resources: { lists: { shards: 256 } },
+  ...stateByKey({ load: (key) => new Journal('lists', key) }),
 });
 
-app.all('/lists/:key', (request, response) =>
-  worker.handle('lists', request.params.key, request, response, ({ state }) => {
-    const { key } = request.params;
-    response.json(request.method === 'POST' ? { length: state.append(key, request.body) } : state.read(key));
-  }),
-);
+app.all('/lists/:key', (request, response) => {
+  const { key, state } = worker.shardFor(request);
+  return state.use(key, (list) => response.json(answer(list, request.method, request.body)));
+});
 
 const server = app.listen(port, '127.0.0.1');
-
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void worker.close());
-await worker.stopped.then(() => server.close());
+worker.serve(server, { resource: 'lists', key: ({ url }) => /^\/lists\/([^/?]+)/.exec(url)?.[1] });
+worker.exitOnSignal();

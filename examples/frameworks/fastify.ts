@@ -3,30 +3,29 @@
  *
  *     npx tsx examples/frameworks/fastify.ts 8001
  */
-import { joinCluster } from 'evenkeel/client';
+import { joinCluster, stateByKey } from 'evenkeel/client';
 import Fastify from 'fastify';
 import { Journal } from '../journal.ts';
 
 const port = Number(process.argv[2] ?? 8001);
-// Other workers may still pass a request on while this one closes.
-const app = Fastify({ return503OnClosing: false });
+const app = Fastify();
 
-function serve(lists: Journal<unknown>, method: string, key: string, body: unknown): unknown {
-  return method === 'POST' ? { length: lists.append(key, body) } : lists.read(key);
+function answer(list: Journal<unknown>, method: string, body: unknown): unknown {
+  return method === 'POST' ? { length: list.append(body) } : list.items;
 }
 
 const worker = await joinCluster({
   id: `fastify-${port}`,
   address: `http://127.0.0.1:${port}`,
-  resources: { lists: { shards: 16 } },
-  onActivate: (shard) => new Journal(shard),
+  resources: { lists: { shards: 256 } },
+  ...stateByKey({ load: (key) => new Journal('lists', key) }),
 });
 
-app.all<{ Params: { key: string } }>('/lists/:key', ({ raw, method, params: { key }, body }, reply) =>
-  worker.handle('lists', key, raw, reply.raw, ({ state }) => serve(state, method, key, body), { body }),
-);
+app.all('/lists/:key', (request) => {
+  const { key, state } = worker.shardFor(request);
+  return state.use(key, (list) => answer(list, request.method, request.body));
+});
 
+worker.serve(app.server, { resource: 'lists', key: ({ url }) => /^\/lists\/([^/?]+)/.exec(url)?.[1] });
+worker.exitOnSignal();
 await app.listen({ port, host: '127.0.0.1' });
-
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void worker.close());
-await worker.stopped.then(() => app.close());

@@ -7,31 +7,34 @@ interface Message {
   readonly text: string;
 }
 
-/** The rooms of one shard. Nothing here knows of other workers. */
-export class Rooms {
+/** One room. Nothing here knows of other workers. */
+export class Room {
   readonly #messages: Journal<Message>;
-  readonly #members = new Map<WebSocket, string>();
+  readonly #members = new Set<WebSocket>();
 
   constructor(messages: Journal<Message>) {
     this.#messages = messages;
   }
 
-  join(room: string, member: WebSocket, greeting: object): void {
-    this.#members.set(member, room);
-    member.send(JSON.stringify({ ...greeting, messages: this.#messages.read(room) }));
+  /** Resolves when the member has left, so that the room stays loaded until then. */
+  async host(member: WebSocket, greeting: object): Promise<void> {
+    if (member.readyState !== member.OPEN) return;
+    this.#members.add(member);
+    member.send(JSON.stringify({ ...greeting, messages: this.#messages.items }));
     member.on('message', (data: Buffer) => {
       const message = parseMessage(data.toString());
       if (message === null) member.close(1007, 'not a message');
-      else this.#post(room, message);
+      else this.#post(message);
     });
-    member.on('error', () => member.terminate()).on('close', () => this.#members.delete(member));
+    await new Promise((resolve) => member.once('close', resolve));
+    this.#members.delete(member);
   }
 
-  #post(room: string, message: Message): void {
-    if (this.#messages.read(room).some(({ id }) => id === message.id)) return;
-    this.#messages.append(room, message);
+  #post(message: Message): void {
+    if (this.#messages.items.some(({ id }) => id === message.id)) return;
+    this.#messages.append(message);
     const news = JSON.stringify({ messages: [message] });
-    for (const [member, itsRoom] of this.#members) if (itsRoom === room) member.send(news);
+    for (const member of this.#members) member.send(news);
   }
 }
 

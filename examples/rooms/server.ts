@@ -5,15 +5,14 @@
  */
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { joinCluster } from 'evenkeel/client';
+import { joinCluster, stateByKey } from 'evenkeel/client';
 import { WebSocketServer } from 'ws';
 import { Journal } from '../journal.ts';
-import { Rooms } from './rooms.ts';
+import { Room } from './rooms.ts';
 
 const port = Number(process.argv[2] ?? 8001);
 const id = `rooms-${port}`;
 const page = readFileSync(new URL('page.html', import.meta.url));
-const webSockets = new WebSocketServer({ noServer: true, maxPayload: 4096 });
 const server = createServer((_, response) =>
   response.setHeader('content-type', 'text/html; charset=utf-8').end(page),
 );
@@ -21,23 +20,25 @@ const server = createServer((_, response) =>
 const worker = await joinCluster({
   id,
   address: `http://127.0.0.1:${port}`,
-  resources: { rooms: { shards: 16 } },
-  onActivate: (shard) => new Rooms(new Journal(shard)),
+  resources: { rooms: { shards: 256 } },
+  ...stateByKey({ load: (name) => new Room(new Journal('rooms', name)) }),
 });
 
-server.on('upgrade', (request, socket, head) => {
-  const room = request.url ?? '/';
-  // Only for the page, which shows the way that its socket takes.
-  const entry = (request.headers['x-entry'] ??= id);
-  const accept = ({ state: rooms }: { state: Rooms }): void =>
-    webSockets.handleUpgrade(request, socket, head, (member) =>
-      rooms.join(room, member, { entry, owner: id }),
-    );
-  worker.handleUpgrade('rooms', room, request, socket, head, accept).catch(() => socket.destroy());
+worker.serve(server, {
+  resource: 'rooms',
+  key({ url, headers }) {
+    // Only for the page, which shows the way that its socket takes.
+    headers['x-entry'] ??= id;
+    return headers.upgrade === undefined ? null : url;
+  },
+});
+worker.exitOnSignal();
+
+new WebSocketServer({ server, maxPayload: 4096 }).on('connection', (member, request) => {
+  const { key, state } = worker.shardFor(request);
+  const greeting = { entry: request.headers['x-entry'], owner: id };
+  member.on('error', () => member.terminate());
+  state.use(key, (room) => room.host(member, greeting)).catch(() => member.close(1011));
 });
 
 server.listen(port, '127.0.0.1', () => console.log(`${id} listens on http://127.0.0.1:${port}`));
-
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void worker.close());
-await worker.stopped;
-server.close();

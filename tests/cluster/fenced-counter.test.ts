@@ -13,13 +13,13 @@ beforeAll(async () => {
   await createTables(postgres);
 }, 300_000);
 afterAll(() => postgres.close());
-beforeEach(() => postgres.exec('TRUNCATE owners, counters'));
+beforeEach(() => postgres.exec('TRUNCATE counters'));
 afterEach(() => cluster.close());
 
 /** PostgreSQL behind a network on which the writes of counts wait for something. */
 const withSlowWrites = (wait: () => Promise<unknown>): Database => ({
   async query(sql, values) {
-    if (sql.includes('INTO counters')) await wait();
+    if (sql.startsWith('UPDATE')) await wait();
     return postgres.query(sql, values);
   },
 });
@@ -52,7 +52,7 @@ it('the fenced counter gives out no number twice through ten hand-overs with slo
   expect(rows).toEqual([{ count: Math.max(...numbers) }]);
 });
 
-it('the fenced counter refuses an old write that lands before the first write of the new owner', async () => {
+it('the fenced counter refuses an old write that lands between the load and the first write of the new owner', async () => {
   cluster = await startTestCluster({ leaseMs: 3_000, timeoutMs: 60_000 });
   const network = new Latch();
   const old = await startCounters(
@@ -64,10 +64,30 @@ it('the fenced counter refuses an old write that lands before the first write of
   expect(await old.next('a')).toBe(1);
   network.block();
   const late = old.next('a');
+  await sleep(0);
   cluster.kill('w1');
   const successor = await startCounters('w2', postgres, cluster.join);
   await cluster.settled();
+  await successor.worker.run('numbers', 'a', ({ state }) => state.use('a', () => {}));
   network.release();
   await expect(late).rejects.toThrow('has a new owner');
   expect(await successor.next('a')).toBe(2);
+});
+
+it('the fenced counter counts on, at higher epochs, when the number of shards changes', async () => {
+  cluster = await startTestCluster({ leaseMs: 60_000, timeoutMs: 60_000 });
+  const keys = Array.from({ length: 30 }, (_, n) => `key-${n}`);
+  let highest = 0;
+  for (const [round, shards] of [4, 256, 16].entries()) {
+    const { worker, next } = await startCounters(`w${shards}`, postgres, (options) =>
+      cluster.join({ ...options, resources: { numbers: { shards } } as never }),
+    );
+    await cluster.settled();
+    expect(await Promise.all(keys.map(next))).toEqual(keys.map(() => round + 1));
+    const epochs = worker.shards().map(({ epoch }) => epoch);
+    expect(Math.min(...epochs)).toBeGreaterThan(highest);
+    highest = Math.max(...epochs);
+    await worker.close();
+    await cluster.admin.call('resource.delete', { name: 'numbers' });
+  }
 });

@@ -4,7 +4,13 @@
  */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { Agent, createServer, request as httpRequest, type RequestListener } from 'node:http';
+import {
+  Agent,
+  createServer,
+  request as httpRequest,
+  type RequestListener,
+  type Server as HttpServer,
+} from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { joinCluster } from 'evenkeel/client';
@@ -32,17 +38,20 @@ function plainProxy(port: number): RequestListener {
   };
 }
 
-async function worker(id: string, endpoints: string, port: number): Promise<RequestListener> {
+async function worker(id: string, endpoints: string, server: HttpServer): Promise<RequestListener> {
+  const { port } = server.address() as AddressInfo;
   const member = await joinCluster({
     id,
     endpoints,
     address: `127.0.0.1:${port}`,
     resources: { one: { shards: 1 } },
   });
+  member.serve(server, { resource: 'one', key: () => 'a' });
   return (request, response) => {
-    member
-      .handle('one', 'a', request, response, async () => response.end(await text(request)))
-      .catch(() => response.destroy());
+    text(request).then(
+      (body) => response.end(body),
+      () => response.destroy(),
+    );
   };
 }
 
@@ -50,7 +59,7 @@ async function serve([role = '', target = '']: string[]): Promise<void> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  server.on('request', role === 'proxy' ? plainProxy(Number(target)) : await worker(role, target, port));
+  server.on('request', role === 'proxy' ? plainProxy(Number(target)) : await worker(role, target, server));
   process.on('disconnect', () => process.exit()).send?.(port);
 }
 
