@@ -22,7 +22,9 @@ async function answer(request, response) {
       return withList((list) => list.add(item));
     },
   );
-  const transport = new StreamableHTTPServerTransport({ sessionIdGenerator: undefined });
+  // Some lists answer as JSON, and the others in an event stream.
+  const enableJsonResponse = key.startsWith('key-1');
+  const transport = new StreamableHTTPServerTransport({ sessionIdGenerator: undefined, enableJsonResponse });
   response.on('close', () => mcp.close());
   await mcp.connect(transport);
   await transport.handleRequest(request, response);

@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { ServedShard } from '../worker/options.ts';
-import type { RequestScope } from '../worker/ownership.ts';
+import type { RequestScope } from '../worker/scopes.ts';
 import { NO_BODY } from './body.ts';
 import { answer, ANSWERS, breakOff, callerOfUpgrade, hasLeft, onEnd, type Caller } from './caller.ts';
 import { isEventStream } from './headers.ts';
@@ -21,8 +21,10 @@ export interface ExchangeOptions {
   readonly isHop: boolean;
   /** An answer after the hand-over could acknowledge a change that is lost. */
   readonly mustEndInTime: boolean;
-  /** The work says when it is done with the state, so a GET of unknown length may then go on as a download. */
+  /** The work says when it is done with the state, so an answer of unknown length may then go on as a download. */
   readonly trustsWork: boolean;
+  /** The worker has `onDeactivate`, so only a GET may go on like that. */
+  readonly isSaved: boolean;
   /** The caller has got a failure in place of the route's answer. */
   readonly onCut: () => void;
 }
@@ -110,14 +112,16 @@ export class Exchange {
   #mayStillWork(): boolean {
     const { clock, shard, abandonedMs } = this.#options;
     this.#leftAtMs ??= clock.now();
-    const isUnanswered = this.#caller.request.complete && !this.#response.headersSent;
+    const { complete, method } = this.#caller.request;
+    const isUnanswered = complete && (method !== 'GET' || !this.#response.headersSent);
     return isUnanswered && !shard.signal.aborted && clock.now() - this.#leftAtMs < abandonedMs;
   }
 
   #kind(): 'events' | 'download' | 'other' {
-    if (this.#caller.request.method !== 'GET' || !this.#response.headersSent) return 'other';
-    if (isEventStream(this.#head.get('content-type'))) return 'events';
+    if (!this.#response.headersSent) return 'other';
     const isDone = this.#options.trustsWork && !this.#isWorking;
+    if (this.#caller.request.method !== 'GET') return isDone && !this.#options.isSaved ? 'download' : 'other';
+    if (isEventStream(this.#head.get('content-type'))) return 'events';
     return isDone || this.#head.get('content-length') !== undefined ? 'download' : 'other';
   }
 

@@ -3,16 +3,25 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { EvenkeelError } from '../../errors.ts';
 import { createSystemRandom } from '../../platform/random.ts';
+import { describeThrown } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
 import { resourceOf } from '../keys.ts';
 import { ownerHeaders } from '../owner.ts';
 import type { ServedShard, Work } from '../worker/options.ts';
-import type { ScopedWork } from '../worker/ownership.ts';
+import type { ScopedWork } from '../worker/scopes.ts';
 import type { WorkerSession } from '../worker/session.ts';
 import { timesOf } from '../worker/times.ts';
 import { bodyOf } from './body.ts';
-import { answer, ANSWERS, callerOfRequest, callerOfUpgrade, hasLeft, type Caller } from './caller.ts';
+import {
+  answer,
+  ANSWERS,
+  breakOff,
+  callerOfRequest,
+  callerOfUpgrade,
+  hasLeft,
+  type Caller,
+} from './caller.ts';
 import { Exchange } from './exchange.ts';
 import { Forwarder } from './forwarder.ts';
 import { HOP_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
@@ -22,6 +31,8 @@ import { closeForRestart, isWebSocket } from './web-socket.ts';
 
 /** Many requests fail for one cause. */
 const REPORT_EVERY_MS = 10_000;
+/** How long a route keeps the turn of its key after its caller has left. Some routes never end their response then, ms. */
+const ABANDONED_TURN_MS = 60_000;
 const RETRY_SOON = { 'retry-after': '1' };
 
 /** A request as the program hands it in. */
@@ -83,7 +94,8 @@ export class Gateway<Name extends string, State> {
         shard,
         scope,
         isHop,
-        abandonedMs: this.#handOverMs,
+        abandonedMs: via === 'serve' && options.ordered ? ABANDONED_TURN_MS : this.#handOverMs,
+        isSaved: this.#session.options.onDeactivate !== undefined,
         mustEndInTime: via === 'serve' || keepsState,
         trustsWork: via === 'handle',
         onCut: () => monitor.requestGivenUp(),
@@ -176,14 +188,18 @@ export class Gateway<Name extends string, State> {
         agent: options.agent,
         resource: resourceOf(resource).key,
         key,
-        timeoutMs: endMs - session.connecting.clock.now(),
+        timeoutMs: Math.ceil(endMs - session.connecting.clock.now()),
         isOwned: () => session.owns(resource, key) !== null,
       });
       if (!isAnswered) return false;
-    } catch (error) {
-      if (!(error instanceof EvenkeelError)) throw error;
-      if (!hasLeft(caller)) this.report('a request could not be passed to its owner', error);
-      this.#giveUp(caller, error.data['shardCause']);
+    } catch (thrown) {
+      const error =
+        thrown instanceof EvenkeelError ? thrown : new EvenkeelError('internal', describeThrown(thrown));
+      const what = error.code === 'outcome_unknown' ? 'got no answer from' : 'could not be passed to';
+      if (!hasLeft(caller)) this.report(`a request ${what} its owner`, error);
+      // Node may refuse to send a header that it has read. That must not end the process, but leaves the response unusable.
+      if (error === thrown) this.#giveUp(caller, error.data['shardCause']);
+      else breakOff(caller);
     } finally {
       caller.body.discard();
       this.#forwarding--;

@@ -150,7 +150,10 @@ export class Hop {
     // Only a broken connection tells the caller that the answer is not whole.
     answer.on('error', () => stream.writableEnded || breakOff(this.#caller));
     if (hasLeft(this.#caller)) return;
-    this.#caller.writeHead(answer.statusCode ?? 502, endToEnd(answer.headers), answer.statusMessage);
+    // Node refuses a `Content-Disposition` beyond ASCII once it has seen the length.
+    const { 'content-length': length, ...headers } = endToEnd(answer.headers);
+    if (length !== undefined) headers['content-length'] = length;
+    this.#caller.writeHead(answer.statusCode ?? 502, headers, answer.statusMessage);
     answer.pipe(stream);
     if (this.#caller.request.method !== 'GET' || !isEventStream(answer.headers['content-type'])) return;
     // A client drops an event that is not whole, and connects again.

@@ -1,6 +1,7 @@
 import type { EventEmitter } from 'node:events';
 import { Server, type IncomingMessage, type ServerResponse } from 'node:http';
 import { Server as TlsServer } from 'node:https';
+import { Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -53,7 +54,8 @@ export class ServerFront {
   async close(limitMs: number): Promise<number> {
     const endMs = this.#clock.now() + limitMs;
     await this.#acceptQueued();
-    this.#server.close();
+    // The `close` of HTTP would also cut answers that have ended, and still wait for their readers.
+    NetServer.prototype.close.call(this.#server);
     for (const [socket, arrival] of this.#last)
       if ('head' in arrival) closeForRestart(socket, isWebSocket(arrival.request), this.#clock);
     // A connection that has just opened may not have brought its request yet.

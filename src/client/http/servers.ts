@@ -104,7 +104,11 @@ export class Servers<Name extends string, State> {
       );
     checkOptions('its result', found, ROUTE_RULES);
     if (found.resource !== undefined) this.#checkResource(found.resource);
-    return found;
+    // An option that is undefined must not replace that of `serve`.
+    return {
+      key: found.key,
+      ...Object.fromEntries(Object.entries(found).filter(([, value]) => value !== undefined)),
+    };
   }
 
   #checkResource(resource: Name): void {

@@ -80,6 +80,12 @@ export class Routes {
     return table?.shards ? causeIn(table, resource, shardOf(key, table.shards)) : null;
   }
 
+  hasWorkers(resource: string): boolean {
+    return [...this.#brokers.values()].some(
+      ({ current }) => current?.presence === 'up' && current.resources?.has(resource),
+    );
+  }
+
   /** Routes a shard to the owner that its target has named, if that owner is newer and known. Returns whether it does. */
   redirect(resource: string, { shard, epoch }: Target, owner: Owner): boolean {
     const table = this.#tables.get(resource);

@@ -180,16 +180,14 @@ export class Sending {
   }
 
   #checkWorthWaiting({ isUncertain }: Failure): void {
-    const shardCause = this.#host.watch.routes.causeOf(this.#resource, this.#key);
+    const { routes } = this.#host.watch;
+    const shardCause = routes.causeOf(this.#resource, this.#key);
     const data = { ...(isUncertain && { outcome: 'unknown' }), shardCause };
     if (shardCause === 'parked') {
       const message = `the shard of this key of ${this.#resource} is parked: see evenkeel cluster health`;
       throw new EvenkeelError('unavailable', message, data);
     }
-    if (
-      (shardCause === 'scaled_to_zero' || shardCause === 'no_worker') &&
-      this.#options.needsWorker?.() === true
-    )
+    if (shardCause !== null && this.#options.needsWorker?.() === true && !routes.hasWorkers(this.#resource))
       throw new EvenkeelError('unavailable', `no worker of ${this.#resource} runs`, data);
   }
 

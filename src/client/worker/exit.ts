@@ -25,6 +25,8 @@ export interface ExitOptions {
 }
 
 const MAX_WAIT_MS = 3_600_000;
+/** npm and other parents pass on a Ctrl-C that the process has got too. A signal that follows this soon is the same one, ms. */
+const ECHO_MS = 100;
 const ON_EXIT_MS = 4_000;
 /** How long the process gets to end by itself, with its output flushed, before timers and sockets no longer keep it, ms. */
 const FLUSH_MS = 500;
@@ -64,8 +66,11 @@ export function exitOnSignal<Name extends string, State>(
   awaited.add(session);
   let ending: Promise<void> | null = null;
   const begin = (): void => unawaited((ending ??= endProcess(host, options)));
-  // npm and other parents pass a Ctrl-C on, so a second signal does not mean that somebody is in a hurry.
+  const { clock } = session.connecting;
+  let quietUntilMs = -Infinity;
   const onSignal = (): void => {
+    if (clock.now() < quietUntilMs) return;
+    quietUntilMs = clock.now() + ECHO_MS;
     if (ending === null) return begin();
     const news = session.state === 'stopped' ? 'finishing its requests' : 'handing its shards over';
     process.stderr.write(

@@ -1,17 +1,20 @@
 import { setMaxListeners } from 'node:events';
-import type { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { isError } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { afterBeginning } from '../begun.ts';
+import { shardOf } from '../keys.ts';
 import { KeyQueues } from './key-queues.ts';
 import { LazySignal } from './lazy-signal.ts';
 import type { WorkerMonitor } from './monitor.ts';
 import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers } from './options.ts';
+import { setScope, type Outcome, type RequestScope, type ScopedWork, type ShardScope } from './scopes.ts';
 
 export interface OwnershipHost<Name extends string, State> {
   readonly clock: Clock;
+  /** How many the resource has. */
+  readonly shards: number;
   readonly handOverMs: number;
   readonly saveMs: number;
   readonly activateMs: number;
@@ -31,26 +34,6 @@ interface OwnershipEvents {
   readonly onEnded: () => void;
 }
 
-/** What the work of a request has returned. */
-export interface Outcome<T> {
-  readonly value: T;
-  /** The shard had stopped waiting for it, so its changes may be in no save. */
-  readonly isLate: boolean;
-}
-
-/** What a request needs that goes on after its work has returned, as one of HTTP does. */
-export interface RequestScope {
-  /** Keeps the request open until the returned function is called, once. */
-  hold(): () => void;
-  /** Reads the clock, and aborts the signals if the lease is over. Timers run late after a pause of the process. */
-  checkLease(): void;
-}
-
-export type ScopedWork<Name extends string, State, T> = (
-  shard: ServedShard<Name, State>,
-  scope: RequestScope,
-) => T | Promise<T>;
-
 /**
  * - `activating`: `onActivate` runs, and requests wait for it.
  * - `active`: `onShard` and requests run.
@@ -64,7 +47,7 @@ export type ScopedWork<Name extends string, State, T> = (
 type Phase = 'activating' | 'active' | 'draining' | 'saving' | 'ended';
 
 /** One unbroken time in which this worker owns a shard, with the handlers and requests that belong to it. */
-export class Ownership<Name extends string, State> implements RequestScope {
+export class Ownership<Name extends string, State> implements RequestScope, ShardScope {
   /** What `owns` returns. It gets its `state` from `onActivate`. */
   readonly shard: OwnedShard<Name>;
   readonly #host: OwnershipHost<Name, State>;
@@ -102,6 +85,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
     this.#hurry = new ResettableTimer(host.clock);
     // Any number of requests may listen.
     setMaxListeners(0, this.#owning.signal);
+    setScope(this.shard, this);
   }
 
   get isOwned(): boolean {
@@ -163,6 +147,15 @@ export class Ownership<Name extends string, State> implements RequestScope {
 
   checkLease(): void {
     if (this.#phase !== 'ended') this.#host.confirmRight();
+  }
+
+  saveSignal(): AbortSignal {
+    this.checkLease();
+    return this.#saving.signal;
+  }
+
+  hasKey(key: string): boolean {
+    return shardOf(key, this.#host.shards) === this.shard.shard;
   }
 
   /** Ends the ownership in order: `owns` and `run` refuse the shard from now on, and the work under way may finish. */
@@ -246,7 +239,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
       if (this.isOwned) {
         this.end();
         this.#events.onFailed(cause, clock.now() - startedAtMs);
-      } else this.#failedWhileEnding(cause, 'failed while it stopped');
+      } else if (!isAbort(cause)) monitor.handlerFailed(this.shard, 'failed while it stopped', cause);
     }
     this.#isInHandler = false;
     this.#saveIfDrained();
@@ -287,16 +280,15 @@ export class Ownership<Name extends string, State> implements RequestScope {
     try {
       await handlers.onDeactivate?.(this.#with(this.#saving));
     } catch (cause) {
-      const error = this.#failedWhileEnding(cause, 'failed while it stopped, so state may be lost');
-      monitor.lastFailedSave = error ?? monitor.lastFailedSave;
+      if (!isAbort(cause) || !this.#saving.isAborted)
+        monitor.lastFailedSave = monitor.handlerFailed(
+          this.shard,
+          'failed while it stopped, so state may be lost',
+          cause,
+        );
     }
     this.checkLease();
     this.#finish();
-  }
-
-  #failedWhileEnding(cause: unknown, what: string): EvenkeelError | null {
-    if (isError(cause) && cause.name === 'AbortError') return null;
-    return this.#host.monitor.handlerFailed(this.shard, what, cause);
   }
 
   #finish(): void {
@@ -307,6 +299,10 @@ export class Ownership<Name extends string, State> implements RequestScope {
     this.#host.monitor.released(this.shard, this.#host.clock.now() - this.#drainingAtMs);
     this.#events.onEnded();
   }
+}
+
+function isAbort(thrown: unknown): boolean {
+  return isError(thrown) && thrown.name === 'AbortError';
 }
 
 function withSure<Shard extends object>(

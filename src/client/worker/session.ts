@@ -26,7 +26,7 @@ import {
   type WorkerOptions,
   type WorkerResource,
 } from './options.ts';
-import type { Outcome, ScopedWork } from './ownership.ts';
+import type { Outcome, ScopedWork } from './scopes.ts';
 import { createResource } from './resources.ts';
 import { WorkerShards, type Standing } from './shards.ts';
 import { timesOf } from './times.ts';
@@ -34,6 +34,8 @@ import { timesOf } from './times.ts';
 const DEFAULT_JOIN_MS = 10_000;
 /** Shards begin to end in order when the first of these parts of the lease is left. At the second, all signals abort. */
 const LEASE_RESERVE = { inOrder: 1 / 8, atOnce: 1 / 64 };
+/** How long a closing worker waits for a connection before it ends its shards by itself, ms. */
+const RECONNECT_MS = 500;
 /** A timer that is this late shows that the process did not run, ms. */
 const BLOCKED_MS = 250;
 /** Refusals that may pass while a worker joins: the process before it has just ended, or the cluster has just started. */
@@ -271,6 +273,10 @@ export class WorkerSession<Name extends string, State> {
     };
     this.#shards.close();
     this.#enter('closing');
+    // Without a node no shard can move, and the saves need what is left of the lease.
+    const alone = clock.setTimeout(() => {
+      if (!this.#client.isReady && this.options.onDeactivate !== undefined) quiesce();
+    }, RECONNECT_MS);
     try {
       // Each shard ends the wait for its work itself, and reports it.
       await this.#client.leave(false, { timeoutMs, quiesce, quiesceMs: releaseMs + 100 });
@@ -278,6 +284,7 @@ export class WorkerSession<Name extends string, State> {
       if (!(error instanceof EvenkeelError)) throw error;
       this.monitor.report(error);
     } finally {
+      clock.clearTimeout(alone);
       const { lastFailedSave } = this.monitor;
       this.stop(lastFailedSave === earlierFailure ? null : lastFailedSave);
     }

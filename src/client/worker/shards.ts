@@ -22,7 +22,7 @@ const REQUESTS_PART = 1 / 8;
 
 interface ShardsOptions<Name extends string, State> extends Omit<
   OwnershipHost<Name, State>,
-  'confirmRight' | 'isSure'
+  'confirmRight' | 'isSure' | 'shards'
 > {
   readonly id: string;
   readonly resources: readonly WorkerResource<Name>[];
@@ -305,6 +305,7 @@ export class WorkerShards<Name extends string, State> {
         clock,
         handOverMs,
         saveMs,
+        shards: table.shards,
         activateMs,
         handlers,
         monitor,

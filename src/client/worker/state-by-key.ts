@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events';
 import { EvenkeelError } from '../../errors.ts';
 import { createSystemClock, type Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
@@ -13,6 +12,7 @@ import {
   type Rules,
 } from '../connecting/option-checks.ts';
 import { checkWork, type ActiveShard, type OwnedShard } from './options.ts';
+import { scopeOf, type ShardScope } from './scopes.ts';
 
 /** The shard of a key, as `load` and `unload` get it. Its `signal` aborts when the worker is done with it, or has lost it. */
 export type KeyShard = Pick<OwnedShard, 'resource' | 'shard' | 'epoch' | 'signal'>;
@@ -22,8 +22,8 @@ export interface StateByKeyOptions<Value> {
   /** Loads a key at its first use. Claim it with the `epoch`, so that the store can refuse the writes of earlier owners. */
   readonly load: (key: string, shard: KeyShard) => Value | Promise<Value>;
   /**
-   * Saves or frees a value that is idle, or whose shard leaves. If it throws for an idle value, that stays loaded. Without a
-   * fence it should not save once the `signal` has aborted.
+   * Saves or frees a value that is idle, or whose shard leaves. If it throws for an idle value, that stays loaded. It is not
+   * called once the worker has lost the shard, because it could overwrite what the next owner has saved.
    */
   readonly unload?: ((key: string, value: NoInfer<Value>, shard: KeyShard) => unknown) | undefined;
   /** How long a value stays loaded after its last use, ms; 60,000 by default. */
@@ -41,7 +41,8 @@ export interface KeyedState<Value> {
   /**
    * Calls `work` with the value of a key, which stays loaded until the work has returned. Calls run concurrently.
    *
-   * @throws what `load` or `work` throws; `overloaded` if `maxKeys` values are in use; `unavailable` if the shard has left
+   * @throws what `load` or `work` throws; `overloaded` if `maxKeys` values are in use; `unavailable` if the shard has left;
+   *   `invalid_argument` for a key of another shard
    */
   use<T>(key: string, work: (value: Value) => T | Promise<T>): Promise<T>;
 }
@@ -56,7 +57,7 @@ const RULES: Rules<StateByKeyOptions<unknown>> = {
 };
 
 /**
- * Returns `onActivate` and `onDeactivate` for a service that loads each key at its first use.
+ * Returns the handlers for a service that loads each key at its first use: `onActivate`, and with `unload` also `onDeactivate`.
  *
  * @example
  * const worker = await joinCluster({ id, resources, ...stateByKey({ load: (key, { epoch }) => claimCart(key, epoch) }) });
@@ -64,20 +65,19 @@ const RULES: Rules<StateByKeyOptions<unknown>> = {
  */
 export function stateByKey<Value>(options: StateByKeyOptions<Value>): {
   readonly onActivate: (shard: OwnedShard) => KeyedState<Value>;
-  readonly onDeactivate: (shard: ActiveShard<string, KeyedState<Value>>) => Promise<void>;
+  readonly onDeactivate?: (shard: ActiveShard<string, KeyedState<Value>>) => Promise<void>;
 } {
   checkOptions('stateByKey', options, RULES);
   const values = new Values(options);
   return {
     onActivate: (shard) => values.open(shard),
-    onDeactivate: ({ state, signal }) => values.close(state as Shard<Value>, signal),
+    ...(options.unload && { onDeactivate: ({ state }) => values.close(state as Shard<Value>) }),
   };
 }
 
 interface Shard<Value> extends KeyedState<Value> {
+  readonly scope: ShardScope;
   readonly given: KeyShard;
-  readonly done: AbortController;
-  readonly leaving: AbortSignal;
   readonly entries: Map<string, Entry<Value>>;
   isClosed: boolean;
 }
@@ -107,42 +107,54 @@ class Values<Value> {
     this.#timer = new ResettableTimer(this.#clock);
   }
 
-  open({ resource, shard: number, epoch, signal: leaving }: OwnedShard): Shard<Value> {
-    const done = new AbortController();
-    setMaxListeners(0, done.signal);
+  open(owned: OwnedShard): Shard<Value> {
+    const scope = scopeOf(owned);
     const shard: Shard<Value> = {
-      given: { resource, shard: number, epoch, signal: done.signal },
-      done,
-      leaving,
+      scope,
+      given: {
+        resource: owned.resource,
+        shard: owned.shard,
+        epoch: owned.epoch,
+        get signal() {
+          return scope.saveSignal();
+        },
+      },
       entries: new Map(),
       isClosed: false,
       use: (key, work) => this.#use(shard, key, work),
     };
-    leaving.addEventListener('abort', () => {
-      for (const entry of shard.entries.values()) this.#idle.delete(entry);
-      if (this.#idle.size === 0) this.#timer.clear();
-    });
+    shard.given.signal.addEventListener('abort', () => this.#retire(shard));
     return shard;
   }
 
   /** One key that fails keeps no other from being saved. A value that is still loading has no changes, and is dropped. */
-  async close(shard: Shard<Value>, signal: AbortSignal): Promise<void> {
-    const entries = [...shard.entries.values()];
-    shard.isClosed = true;
-    for (const entry of entries) this.#forget(entry);
-    if (signal.aborted) shard.done.abort();
-    else signal.addEventListener('abort', () => shard.done.abort());
-    const unloads = entries
+  async close(shard: Shard<Value>): Promise<void> {
+    this.#retire(shard);
+    const unloads = [...shard.entries.values()]
       .filter(({ isLoaded }) => isLoaded)
       .map(async (entry) => (await this.#evictions.get(entry)) === true || this.#unload(entry));
     for (const result of await Promise.allSettled(unloads))
       if (result.status === 'rejected') throw result.reason;
   }
 
+  /** Ends the use of a shard. Its values no longer count, and are left to `close`. */
+  #retire(shard: Shard<Value>): void {
+    if (shard.isClosed) return;
+    shard.isClosed = true;
+    this.#count -= shard.entries.size;
+    for (const entry of shard.entries.values()) this.#idle.delete(entry);
+    if (this.#idle.size === 0) this.#timer.clear();
+  }
+
   async #use<T>(shard: Shard<Value>, key: string, work: (value: Value) => T | Promise<T>): Promise<T> {
     if (typeof key !== 'string')
       throw new EvenkeelError('invalid_argument', `use: the key must be a string, not ${typeof key}`);
     checkWork('use', work);
+    if (!shard.entries.has(key) && !shard.scope.hasKey(key))
+      throw new EvenkeelError(
+        'invalid_argument',
+        'use: this key belongs to another shard: pass the key of the request',
+      );
     for (let wait = this.#waitFor(shard, key); wait !== undefined; wait = this.#waitFor(shard, key))
       await wait;
     const entry = shard.entries.get(key) ?? this.#load(shard, key);
@@ -180,22 +192,23 @@ class Values<Value> {
     const value = Promise.resolve(this.#options.load(key, shard.given));
     const entry = { key, shard, value, isLoaded: false, users: 0 };
     shard.entries.set(key, entry);
-    this.#count++;
+    if (!shard.isClosed) this.#count++;
     return entry;
   }
 
   async #unload({ key, value, shard }: Entry<Value>): Promise<void> {
-    await this.#options.unload?.(key, await value, shard.given);
+    const loaded = await value;
+    if (!shard.given.signal.aborted) await this.#options.unload?.(key, loaded, shard.given);
   }
 
   #forget(entry: Entry<Value>): void {
-    const { entries } = entry.shard;
-    if (entries.get(entry.key) === entry && entries.delete(entry.key)) this.#count--;
+    const { entries, isClosed } = entry.shard;
+    if (entries.get(entry.key) === entry && entries.delete(entry.key) && !isClosed) this.#count--;
   }
 
   #markIdle(entry: Entry<Value>): void {
     const { idleMs = 60_000 } = this.#options;
-    if (entry.shard.leaving.aborted) return;
+    if (entry.shard.isClosed) return;
     this.#idle.set(entry, this.#clock.now() + idleMs);
     if (!this.#timer.isSet) this.#timer.set(() => this.#evictDue(), idleMs);
   }

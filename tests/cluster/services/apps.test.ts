@@ -1,4 +1,4 @@
-// The apps of tests/apps, with default timings behind nginx. Their libraries are installed into a temporary directory.
+// The apps of tests/apps, behind nginx. Their libraries are installed into a temporary directory.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,10 +11,12 @@ import { NGINX, startNginx } from '../../support/processes/nginx.ts';
 const ROOT = join(import.meta.dirname, '../../..');
 const APPS = ['express', 'fastify', 'hono', 'socket-io', 'mcp'];
 const KEYS = Array.from({ length: 16 }, (_, n) => `key-${n}`);
+/** A busy machine must not cost a lease. */
+const LONG_LEASE = ['--lease-ms', '11000', '--expiry-ms', '12000'];
 let installed: string;
 
 async function startApp(app: string, saves = 'before each answer') {
-  const cluster = await Cluster.start({ nodes: 1 });
+  const cluster = await Cluster.start({ nodes: 1, flags: LONG_LEASE });
   onTestFinished(() => cluster.stop());
   const [front, ...ports] = await freePorts(7);
   startNginx(cluster.directory, front!, ports);

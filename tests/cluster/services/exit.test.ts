@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { appendFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { Cluster, freePorts, until } from '../../support/processes/cluster.ts';
 
@@ -79,7 +80,7 @@ it('a process saves in spite of a second Ctrl-C, finishes its request, and ends 
   const answer = fetch(`http://127.0.0.1:${port}`);
   await Promise.all([says(/loaded/), says(/working/)]);
   child.kill('SIGINT');
-  await says(/saving/);
+  await says(/saving/).then(() => sleep(200));
   child.kill('SIGINT');
   await says(/still handing its shards over/);
   child.stdin.write('save');

@@ -301,3 +301,12 @@ describe('100 MB', () => {
     expect(await digestOf(answer)).toBe(download.digest());
   });
 });
+
+it('a streamed answer whose work has returned keeps no shard that has nothing to save', async () => {
+  const { cluster, service, w1 } = await startHttpService({ onActivate: () => undefined, handOverMs: 100 });
+  service.work = async ({ response }) => {
+    response.write('a');
+    void cluster.move('one', 0, 'w3').then(() => response.end('b'));
+  };
+  expect((await w1.ask()).body).toBe('ab');
+});

@@ -105,6 +105,15 @@ describe.each(['serve', 'handle'])('behind %s', (via) => {
     ]);
   });
 
+  it('a file name beyond ASCII reaches the caller through another worker', async () => {
+    const head =
+      'HTTP/1.1 200 OK\r\ncontent-length: 2\r\ncontent-disposition: attachment; filename="résumé.pdf"';
+    const { w2 } = await pair(via, ({ socket }) => socket.end(`${head}\r\n\r\nok`, 'latin1'), {
+      handOverMs: 100,
+    });
+    expect(await w2.ask()).toBe('200 ok');
+  });
+
   it('an early refusal of an upload reaches the caller through another worker', async () => {
     const { w2 } = await pair(via, (_, response) => response.writeHead(413, { Connection: 'close' }).end());
     const body = Buffer.alloc(20_000_000);
@@ -151,14 +160,18 @@ describe('serve', () => {
 
   it('lets ordered requests take turns until their routes answer, even if a caller has left', async () => {
     const ends: (() => void)[] = [];
-    const { w1, w2, log, begun } = await pair('serve', (_, response) => ends.push(() => response.end()), {
-      key: ({ url }) => ({ key: url, ordered: true }),
-    });
-    const first = httpRequest(w1.address)
+    const { w1, w2, log, begun } = await pair(
+      'serve',
+      (_, response) => ends.push(() => response.end()) && response.flushHeaders(),
+      {
+        key: ({ url }) => ({ key: url, ordered: true }),
+      },
+    );
+    const first = httpRequest(w1.address, { method: 'POST' })
       .on('error', () => {})
       .end();
     await begun(1);
-    const second = w2.ask();
+    const second = w2.ask('/', { method: 'POST' });
     first.destroy();
     await sleep(300);
     expect(log).toHaveLength(1);
@@ -178,6 +191,16 @@ describe('serve', () => {
     expect(String(await once(client, 'message').then(([data]) => data))).toBe('w1');
     const [[code]] = await Promise.all([once(client, 'close'), move()]);
     expect(code).toBe(1012);
+  });
+
+  it('lets no request wait once the last worker has stopped', async () => {
+    const { w1, w2, errors } = await pair('serve', () => {});
+    await w2.worker.close();
+    await w1.worker.close();
+    expect([await w1.ask(), errors]).toEqual([
+      expect.stringMatching(/^503/),
+      [expect.stringContaining('no worker of')],
+    ]);
   });
 
   it('names the mistake in its arguments', async () => {

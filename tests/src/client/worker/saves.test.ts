@@ -65,3 +65,17 @@ it('late work succeeds on a worker that neither loads nor saves', async () => {
   await move();
   expect(await world.outcome(late)).toBe(true);
 });
+
+it('a save that its own time limit aborts is reported', async () => {
+  const aborted = Object.assign(new Error('too slow'), { name: 'AbortError' });
+  const { world, w1, losses } = await pair(0, { onDeactivate: () => Promise.reject(aborted) });
+  await world.outcome(w1.close());
+  expect([losses(), (await w1.stopped)?.cause]).toEqual([1, aborted]);
+});
+
+it('a worker that closes without the nodes saves while its lease lasts', async () => {
+  const { world, log, w1, losses } = await pair(1_500);
+  for (const { process } of world.nodes) process.kill();
+  await world.outcome(w1.close());
+  expect([log, losses()]).toEqual([['saved'], 0]);
+});

@@ -31,10 +31,10 @@ async function counters(more: Partial<StateByKeyOptions<{ count: number }>> = {}
         store.most = Math.max(store.most, ++store.loaded);
         return { count };
       },
-      async unload(key, { count }, { signal }) {
+      async unload(key, { count }) {
         await query(key);
         store.loaded--;
-        if (!signal.aborted) store.counts.set(key, count);
+        store.counts.set(key, count);
       },
       onError: ({ message }) => errors.push(message),
       ...more,
@@ -96,4 +96,39 @@ it('loses no count while keys of several shards compete for room, expire and are
   await world.outcome(worker.close());
   expect([store.counts, store.loaded, store.most]).toEqual([acknowledged, 0, 5]);
   expect(refusals).toEqual(new Set(['overloaded', 'unavailable']));
+});
+
+it.each([true, false])(
+  'does not save an idle key after a pause beyond the lease (with unload: %s)',
+  async (hasUnload) => {
+    const { world, worker, store, add } = await counters({
+      idleMs: 8_000,
+      ...(!hasUnload && { unload: undefined }),
+    });
+    await world.outcome(add('a'));
+    // The timers of the values run first.
+    worker.process.stall();
+    await world.advance(9_000);
+    worker.process.resume(true);
+    await world.advance(100);
+    expect([store.counts.size, worker.errors.some(({ message }) => message.includes('may be lost'))]).toEqual(
+      [0, hasUnload],
+    );
+  },
+);
+
+it('makes room with the idle keys of a shard that waits for a slow request', async () => {
+  const { world, clock, worker, add } = await counters({ maxKeys: 1 }, 8);
+  const other = ['b', 'c', 'd'].find((key) => worker.owns('jobs', key) !== worker.owns('jobs', 'a'))!;
+  await world.outcome(add('a'));
+  void worker.run('jobs', 'a', ({ reload }) => (reload(), sleep(clock, 3_000)));
+  expect(await world.outcome(add(other))).toBe(1);
+});
+
+it('refuses a key of another shard', async () => {
+  const { worker } = await counters({}, 8);
+  const other = ['b', 'c', 'd'].find((key) => worker.owns('jobs', key) !== worker.owns('jobs', 'a'))!;
+  await expect(worker.run('jobs', 'a', ({ state }) => state.use(other, () => 1))).rejects.toThrow(
+    'another shard',
+  );
 });

@@ -1,0 +1,41 @@
+// What the library's own parts get of an ownership, beyond what a program's handlers and work get.
+import type { OwnedShard, ServedShard } from './options.ts';
+
+/** What the work of a request has returned. */
+export interface Outcome<T> {
+  readonly value: T;
+  /** The shard had stopped waiting for it, so its changes may be in no save. */
+  readonly isLate: boolean;
+}
+
+/** What a request needs that goes on after its work has returned, as one of HTTP does. */
+export interface RequestScope {
+  /** Keeps the request open until the returned function is called, once. */
+  hold(): () => void;
+  /** Reads the clock, and aborts the signals if the lease is over. Timers run late after a pause of the process. */
+  checkLease(): void;
+}
+
+export type ScopedWork<Name extends string, State, T> = (
+  shard: ServedShard<Name, State>,
+  scope: RequestScope,
+) => T | Promise<T>;
+
+/** What `stateByKey` needs of a shard. */
+export interface ShardScope {
+  /** Checks the lease by the clock, and returns the signal that `onDeactivate` will get. */
+  saveSignal(): AbortSignal;
+  hasKey(key: string): boolean;
+}
+
+/** By the signal of a shard, which survives any copy of the shard that a program makes. */
+const scopes = new WeakMap<AbortSignal, ShardScope>();
+
+export function setScope({ signal }: OwnedShard, scope: ShardScope): void {
+  scopes.set(signal, scope);
+}
+
+/** A shard that a program's test has made up has every key. */
+export function scopeOf({ signal }: OwnedShard): ShardScope {
+  return scopes.get(signal) ?? { saveSignal: () => signal, hasKey: () => true };
+}
