@@ -10,13 +10,17 @@ import { ResponseHead } from './response-head.ts';
 
 /** How often a response is looked at while its shard is leaving or its caller has left. It has no events for all that, ms. */
 const REVIEW_MS = 20;
+/** How long a route that has not begun to answer keeps the turn of its key after its caller has left, ms. */
+const ABANDONED_TURN_MS = 60_000;
 
 export interface ExchangeOptions {
   readonly clock: Clock;
   readonly shard: Pick<ServedShard, 'signal' | 'leaving'>;
   readonly scope: RequestScope;
   /** How long a route is waited for after its caller has left, ms. */
-  readonly abandonedMs: number;
+  readonly handOverMs: number;
+  /** The next request of the key waits for this one. */
+  readonly keepsTurn: boolean;
   /** Another worker has passed the request on. */
   readonly isHop: boolean;
   /** An answer after the hand-over could acknowledge a change that is lost. */
@@ -110,7 +114,9 @@ export class Exchange {
 
   /** A route that has the whole request does not stop because its caller has left, and may still write to the store. */
   #mayStillWork(): boolean {
-    const { clock, shard, abandonedMs } = this.#options;
+    const { clock, shard, handOverMs, keepsTurn } = this.#options;
+    // A stream that is piped into the response never ends it once the caller has left.
+    const abandonedMs = keepsTurn && !this.#response.headersSent ? ABANDONED_TURN_MS : handOverMs;
     this.#leftAtMs ??= clock.now();
     const { complete, method } = this.#caller.request;
     const isUnanswered = complete && (method !== 'GET' || !this.#response.headersSent);

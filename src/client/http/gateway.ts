@@ -31,8 +31,6 @@ import { closeForRestart, isWebSocket } from './web-socket.ts';
 
 /** Many requests fail for one cause. */
 const REPORT_EVERY_MS = 10_000;
-/** How long a route keeps the turn of its key after its caller has left. Some routes never end their response then, ms. */
-const ABANDONED_TURN_MS = 60_000;
 const RETRY_SOON = { 'retry-after': '1' };
 
 /** A request as the program hands it in. */
@@ -94,7 +92,8 @@ export class Gateway<Name extends string, State> {
         shard,
         scope,
         isHop,
-        abandonedMs: via === 'serve' && options.ordered ? ABANDONED_TURN_MS : this.#handOverMs,
+        handOverMs: this.#handOverMs,
+        keepsTurn: via === 'serve' && options.ordered === true,
         isSaved: this.#session.options.onDeactivate !== undefined,
         mustEndInTime: via === 'serve' || keepsState,
         trustsWork: via === 'handle',

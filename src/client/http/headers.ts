@@ -60,3 +60,10 @@ export function waitOf(mark: string): number {
 export function isEventStream(type: unknown): boolean {
   return typeof type === 'string' && /^text\/event-stream/i.test(type);
 }
+
+/** Once Node has seen the length, it changes or refuses a `Content-Disposition` beyond ASCII. */
+export function lengthLast(headers: OutgoingHttpHeaders): OutgoingHttpHeaders {
+  if (headers['content-disposition'] === undefined) return headers;
+  const { 'content-length': length, ...others } = headers;
+  return length === undefined ? others : { ...others, 'content-length': length };
+}

@@ -8,7 +8,14 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { fieldOf } from '../../platform/thrown.ts';
 import { OWNER_HEADER, parseOwner } from '../owner.ts';
 import { breakOff, hasLeft, onEnd, type Caller } from './caller.ts';
-import { endToEnd, forwardedHeaders, HOP_HEADER, isEventStream, REFUSED_HEADER } from './headers.ts';
+import {
+  endToEnd,
+  forwardedHeaders,
+  HOP_HEADER,
+  isEventStream,
+  lengthLast,
+  REFUSED_HEADER,
+} from './headers.ts';
 import type { Origin } from './origin.ts';
 import { closeForRestart, FrameEnds, isWebSocket } from './web-socket.ts';
 
@@ -60,7 +67,7 @@ export class Hop {
       agent,
       method: request.method,
       path,
-      headers,
+      headers: lengthLast(headers),
     });
   }
 
@@ -150,10 +157,11 @@ export class Hop {
     // Only a broken connection tells the caller that the answer is not whole.
     answer.on('error', () => stream.writableEnded || breakOff(this.#caller));
     if (hasLeft(this.#caller)) return;
-    // Node refuses a `Content-Disposition` beyond ASCII once it has seen the length.
-    const { 'content-length': length, ...headers } = endToEnd(answer.headers);
-    if (length !== undefined) headers['content-length'] = length;
-    this.#caller.writeHead(answer.statusCode ?? 502, headers, answer.statusMessage);
+    this.#caller.writeHead(
+      answer.statusCode ?? 502,
+      lengthLast(endToEnd(answer.headers)),
+      answer.statusMessage,
+    );
     answer.pipe(stream);
     if (this.#caller.request.method !== 'GET' || !isEventStream(answer.headers['content-type'])) return;
     // A client drops an event that is not whole, and connects again.

@@ -146,11 +146,11 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
   }
 
   checkLease(): void {
-    if (this.#phase !== 'ended') this.#host.confirmRight();
+    // Without a lease, each question would make the host interrupt all shards again.
+    if (!this.#saving.isAborted) this.#host.confirmRight();
   }
 
-  saveSignal(): AbortSignal {
-    this.checkLease();
+  get saveSignal(): AbortSignal {
     return this.#saving.signal;
   }
 

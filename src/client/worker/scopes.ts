@@ -22,9 +22,9 @@ export type ScopedWork<Name extends string, State, T> = (
 ) => T | Promise<T>;
 
 /** What `stateByKey` needs of a shard. */
-export interface ShardScope {
-  /** Checks the lease by the clock, and returns the signal that `onDeactivate` will get. */
-  saveSignal(): AbortSignal;
+export interface ShardScope extends Pick<RequestScope, 'checkLease'> {
+  /** The signal that `onDeactivate` will get. */
+  readonly saveSignal: AbortSignal;
   hasKey(key: string): boolean;
 }
 
@@ -35,7 +35,7 @@ export function setScope({ signal }: OwnedShard, scope: ShardScope): void {
   scopes.set(signal, scope);
 }
 
-/** A shard that a program's test has made up has every key. */
-export function scopeOf({ signal }: OwnedShard): ShardScope {
-  return scopes.get(signal) ?? { saveSignal: () => signal, hasKey: () => true };
+/** Returns `undefined` for a shard that a program has made up, as in a test. */
+export function scopeOf({ signal }: OwnedShard): ShardScope | undefined {
+  return scopes.get(signal);
 }

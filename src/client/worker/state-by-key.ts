@@ -11,10 +11,11 @@ import {
   wholeNumber,
   type Rules,
 } from '../connecting/option-checks.ts';
+import { LazySignal } from './lazy-signal.ts';
 import { checkWork, type ActiveShard, type OwnedShard } from './options.ts';
 import { scopeOf, type ShardScope } from './scopes.ts';
 
-/** The shard of a key, as `load` and `unload` get it. Its `signal` aborts when the worker is done with it, or has lost it. */
+/** The shard of a key, as `load` and `unload` get it. Its `signal` aborts when the value is unloaded, or the shard is lost. */
 export type KeyShard = Pick<OwnedShard, 'resource' | 'shard' | 'epoch' | 'signal'>;
 
 /** What `stateByKey` takes. */
@@ -71,13 +72,15 @@ export function stateByKey<Value>(options: StateByKeyOptions<Value>): {
   const values = new Values(options);
   return {
     onActivate: (shard) => values.open(shard),
-    ...(options.unload && { onDeactivate: ({ state }) => values.close(state as Shard<Value>) }),
+    ...(options.unload && {
+      onDeactivate: ({ state, signal }) => values.close(state as Shard<Value>, signal),
+    }),
   };
 }
 
 interface Shard<Value> extends KeyedState<Value> {
-  readonly scope: ShardScope;
-  readonly given: KeyShard;
+  readonly scope: ShardScope | undefined;
+  readonly owned: OwnedShard;
   readonly entries: Map<string, Entry<Value>>;
   isClosed: boolean;
 }
@@ -86,6 +89,7 @@ interface Entry<Value> {
   readonly key: string;
   readonly shard: Shard<Value>;
   readonly value: Promise<Value>;
+  readonly done: LazySignal;
   isLoaded: boolean;
   users: number;
 }
@@ -111,24 +115,19 @@ class Values<Value> {
     const scope = scopeOf(owned);
     const shard: Shard<Value> = {
       scope,
-      given: {
-        resource: owned.resource,
-        shard: owned.shard,
-        epoch: owned.epoch,
-        get signal() {
-          return scope.saveSignal();
-        },
-      },
+      owned,
       entries: new Map(),
       isClosed: false,
       use: (key, work) => this.#use(shard, key, work),
     };
-    shard.given.signal.addEventListener('abort', () => this.#retire(shard));
+    scope?.saveSignal.addEventListener('abort', () => this.#drop(shard));
     return shard;
   }
 
   /** One key that fails keeps no other from being saved. A value that is still loading has no changes, and is dropped. */
-  async close(shard: Shard<Value>): Promise<void> {
+  async close(shard: Shard<Value>, signal: AbortSignal): Promise<void> {
+    if (signal.aborted) return this.#drop(shard);
+    signal.addEventListener('abort', () => this.#drop(shard));
     this.#retire(shard);
     const unloads = [...shard.entries.values()]
       .filter(({ isLoaded }) => isLoaded)
@@ -146,11 +145,17 @@ class Values<Value> {
     if (this.#idle.size === 0) this.#timer.clear();
   }
 
+  /** Another worker may own the shard. */
+  #drop(shard: Shard<Value>): void {
+    this.#retire(shard);
+    for (const entry of shard.entries.values()) this.#forget(entry);
+  }
+
   async #use<T>(shard: Shard<Value>, key: string, work: (value: Value) => T | Promise<T>): Promise<T> {
     if (typeof key !== 'string')
       throw new EvenkeelError('invalid_argument', `use: the key must be a string, not ${typeof key}`);
     checkWork('use', work);
-    if (!shard.entries.has(key) && !shard.scope.hasKey(key))
+    if (!shard.entries.has(key) && shard.scope?.hasKey(key) === false)
       throw new EvenkeelError(
         'invalid_argument',
         'use: this key belongs to another shard: pass the key of the request',
@@ -189,21 +194,24 @@ class Values<Value> {
   }
 
   #load(shard: Shard<Value>, key: string): Entry<Value> {
-    const value = Promise.resolve(this.#options.load(key, shard.given));
-    const entry = { key, shard, value, isLoaded: false, users: 0 };
+    const done = new LazySignal();
+    const value = Promise.resolve().then(() => this.#options.load(key, keyShard(shard, done)));
+    const entry = { key, shard, value, done, isLoaded: false, users: 0 };
     shard.entries.set(key, entry);
-    if (!shard.isClosed) this.#count++;
+    this.#count++;
     return entry;
   }
 
-  async #unload({ key, value, shard }: Entry<Value>): Promise<void> {
+  async #unload({ key, value, shard, done }: Entry<Value>): Promise<void> {
     const loaded = await value;
-    if (!shard.given.signal.aborted) await this.#options.unload?.(key, loaded, shard.given);
+    shard.scope?.checkLease();
+    if (!done.isAborted) await this.#options.unload?.(key, loaded, keyShard(shard, done));
   }
 
   #forget(entry: Entry<Value>): void {
     const { entries, isClosed } = entry.shard;
     if (entries.get(entry.key) === entry && entries.delete(entry.key) && !isClosed) this.#count--;
+    entry.done.abort();
   }
 
   #markIdle(entry: Entry<Value>): void {
@@ -235,7 +243,7 @@ class Values<Value> {
       this.#forget(entry);
       return true;
     } catch (cause) {
-      const { resource, shard } = entry.shard.given;
+      const { resource, shard } = entry.shard.owned;
       const message = `unload has failed for a key of ${resource}/${shard}, which stays loaded: ${describeThrown(cause)}`;
       queueMicrotask(() =>
         onError(Object.assign(new EvenkeelError('internal', message, { resource, shard }), { cause })),
@@ -248,7 +256,18 @@ class Values<Value> {
   }
 }
 
-function checkOpen({ isClosed, given: { resource, shard } }: Shard<unknown>): void {
+function keyShard({ owned: { resource, shard, epoch } }: Shard<unknown>, done: LazySignal): KeyShard {
+  return {
+    resource,
+    shard,
+    epoch,
+    get signal() {
+      return done.signal;
+    },
+  };
+}
+
+function checkOpen({ isClosed, owned: { resource, shard } }: Shard<unknown>): void {
   if (isClosed)
     throw new EvenkeelError('unavailable', `${resource}/${shard} has left this worker`, {
       reason: 'shard_left',

@@ -79,3 +79,17 @@ it('a worker that closes without the nodes saves while its lease lasts', async (
   await world.outcome(w1.close());
   expect([log, losses()]).toEqual([['saved'], 0]);
 });
+
+it('a lost lease ends the shards one after another, and not each inside the last', async () => {
+  const world = await ServiceWorld.start();
+  const order: number[] = [];
+  const [w1] = await world.workers(['w1'], {
+    onShard: ({ shard, signal }) => signal.addEventListener('abort', () => order.push(shard)),
+    onDeactivate: ({ shard }) => order.push(shard),
+  });
+  w1.process.stall();
+  await world.advance(5_000);
+  w1.process.resume(true);
+  await world.advance(1);
+  expect([order.length, order]).toEqual([16, [...new Set(order)].flatMap((shard) => [shard, shard])]);
+});

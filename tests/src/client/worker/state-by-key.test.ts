@@ -132,3 +132,20 @@ it('refuses a key of another shard', async () => {
     'another shard',
   );
 });
+
+it("aborts a value's signal when it is unloaded, and saves for a program that has replaced the shard's signal", async () => {
+  const log: string[] = [];
+  const { onActivate, onDeactivate } = stateByKey({
+    maxKeys: 1,
+    load: (key, { signal }) => signal.addEventListener('abort', () => log.push(`frees ${key}`)),
+    unload: (key) => log.push(`saves ${key}`),
+  });
+  const [leaving, saving] = [new AbortController(), new AbortController()];
+  const shard = { resource: 'jobs', shard: 0, epoch: 1, sure: true };
+  const state = onActivate({ ...shard, signal: leaving.signal });
+  for (const key of ['a', 'b']) await state.use(key, () => {});
+  leaving.abort();
+  await onDeactivate!({ ...shard, state, signal: saving.signal });
+  saving.abort();
+  expect(log).toEqual(['saves a', 'frees a', 'saves b', 'frees b']);
+});
