@@ -54,7 +54,10 @@ export class Exchange {
     this.#options = options;
     this.#head = new ResponseHead(response, () => this.#beforeAnswer());
     this.#timer = new ResettableTimer(options.clock);
-    this.#atEnd = [options.scope.hold()];
+    // When the shard begins to leave, the route gets a moment to send a last event.
+    this.#atEnd = [
+      options.scope.hold(() => (options.shard.signal.aborted ? this.#review() : this.#reviewSoon())),
+    ];
   }
 
   /** Calls the work, and returns its result. The exchange may last longer. */
@@ -77,26 +80,14 @@ export class Exchange {
       return work();
     } finally {
       this.#review();
-      if (this.#atEnd !== null) this.#atEnd.push(this.#listen());
+      this.#response.on('prefinish', this.#review);
+      this.#atEnd?.push(onEnd(this.#caller, this.#review));
     }
   }
 
-  /** Returns a function that stops listening. */
-  #listen(): () => void {
-    const { signal, leaving } = this.#options.shard;
-    signal.addEventListener('abort', this.#review);
-    // The route may listen too, and send a last event.
-    leaving.addEventListener('abort', this.#reviewSoon);
-    this.#response.once('prefinish', this.#review);
-    const stop = onEnd(this.#caller, this.#review);
-    return () => {
-      signal.removeEventListener('abort', this.#review);
-      leaving.removeEventListener('abort', this.#reviewSoon);
-      stop();
-    };
+  #reviewSoon(): void {
+    this.#timer.set(this.#review, REVIEW_MS);
   }
-
-  readonly #reviewSoon = (): void => this.#timer.set(this.#review, REVIEW_MS);
 
   readonly #review = (): void => {
     const { shard, mustEndInTime } = this.#options;

@@ -64,6 +64,7 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
   readonly #hurry: ResettableTimer;
   /** Requests that wait for the end of `activating`. */
   readonly #waiting: (() => void)[] = [];
+  readonly #onAbort = new Set<() => void>();
   #queues: KeyQueues | null = null;
   #phase: Phase = 'activating';
   /** Whether `onActivate` or `onShard` has not returned. */
@@ -137,9 +138,11 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     }
   }
 
-  hold(): () => void {
+  hold(onAbort?: () => void): () => void {
     this.#requests++;
+    if (onAbort) this.#onAbort.add(onAbort);
     return () => {
+      if (onAbort) this.#onAbort.delete(onAbort);
       this.#requests--;
       this.#saveIfDrained();
     };
@@ -167,7 +170,7 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     this.#limit.set(() => this.#drainTimedOut(), this.#host.handOverMs);
     // The listeners of the signal come before `onDeactivate`.
     const release = this.hold();
-    this.#owning.abort();
+    this.#abort(this.#owning);
     release();
   }
 
@@ -176,7 +179,7 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     if (this.#phase !== 'draining' || this.#hurry.isSet || this.#host.handlers.onDeactivate === undefined)
       return;
     this.#hurry.set(() => {
-      this.#serving.abort();
+      this.#abort(this.#serving);
       this.#awaitsRequests = false;
       this.#saveIfDrained();
     }, requestsMs);
@@ -189,7 +192,7 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     this.end();
     if (this.#needsSave && !this.#saving.isAborted) this.#host.monitor.lostBeforeSave(this.shard);
     this.#saving.abort();
-    this.#serving.abort();
+    this.#abort(this.#serving);
     release();
   }
 
@@ -201,16 +204,19 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     return this.#isActivated && this.#host.handlers.onDeactivate !== undefined;
   }
 
-  #with({ signal }: LazySignal): ActiveShard<Name, State> {
-    return withSure({ ...this.#active, signal }, this.#host.isSure);
+  #forRequest(): ServedShard<Name, State> {
+    const { resource, shard, epoch, state, signal: leaving } = this.#active;
+    // The runner begins the next ownership, since the worker is still meant to serve the shard.
+    const reload = (): void => this.end();
+    return withSure(
+      { resource, shard, epoch, state, signal: this.#serving.signal, leaving, reload },
+      this.#host.isSure,
+    );
   }
 
-  #forRequest(): ServedShard<Name, State> {
-    // The runner begins the next ownership, since the worker is still meant to serve the shard.
-    return Object.assign(this.#with(this.#serving), {
-      leaving: this.#owning.signal,
-      reload: () => this.end(),
-    });
+  #abort(controller: AbortController | LazySignal): void {
+    controller.abort();
+    for (const callback of this.#onAbort) callback();
   }
 
   #enter(phase: Phase): void {
@@ -264,7 +270,7 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     const { clock, handOverMs, saveMs, monitor } = this.#host;
     this.#enter('saving');
     this.#hurry.clear();
-    this.#serving.abort();
+    this.#abort(this.#serving);
     if (!this.#needsSave) return this.#finish();
     const limitMs = saveMs + Math.max(0, this.#drainingAtMs + handOverMs - clock.now());
     this.#limit.set(() => {
@@ -278,7 +284,9 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     const { handlers, monitor } = this.#host;
     this.checkLease();
     try {
-      await handlers.onDeactivate?.(this.#with(this.#saving));
+      await handlers.onDeactivate?.(
+        withSure({ ...this.#active, signal: this.saveSignal }, this.#host.isSure),
+      );
     } catch (cause) {
       if (!isAbort(cause) || !this.#saving.isAborted)
         monitor.lastFailedSave = monitor.handlerFailed(

@@ -10,8 +10,12 @@ export interface Outcome<T> {
 
 /** What a request needs that goes on after its work has returned, as one of HTTP does. */
 export interface RequestScope {
-  /** Keeps the request open until the returned function is called, once. */
-  hold(): () => void;
+  /**
+   * Keeps the request open until the returned function is called, once.
+   *
+   * @param onAbort is called when either of the request's signals has aborted. That is cheaper than two listeners.
+   */
+  hold(onAbort?: () => void): () => void;
   /** Reads the clock, and aborts the signals if the lease is over. Timers run late after a pause of the process. */
   checkLease(): void;
 }
