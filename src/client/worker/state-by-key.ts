@@ -65,7 +65,9 @@ const RULES: Rules<StateByKeyOptions<unknown>> = {
  * await worker.run('carts', key, ({ state }) => state.use(key, (cart) => cart.add(item)));
  */
 export function stateByKey<Value>(options: StateByKeyOptions<Value>): {
+  /** Gives a shard its state, in which no key is loaded yet. */
   readonly onActivate: (shard: OwnedShard) => KeyedState<Value>;
+  /** Unloads the keys of a shard that leaves. */
   readonly onDeactivate?: (shard: ActiveShard<string, KeyedState<Value>>) => Promise<void>;
 } {
   checkOptions('stateByKey', options, RULES);
