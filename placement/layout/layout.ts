@@ -1,11 +1,4 @@
-import {
-  objectiveList,
-  type Cost,
-  type Findings,
-  type LayoutHeader,
-  type Objective,
-  type PlacementSnapshot,
-} from '../model/index.ts';
+import type { Cost, Findings, LayoutHeader, Objective, PlacementSnapshot } from '../model/index.ts';
 import { levelDisks, sizeConflicts } from './disks/stage.ts';
 import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
 import type { Places } from './input/sets.ts';
@@ -23,10 +16,10 @@ import { admit, type AdmissionResult } from './rules/admission.ts';
 import { fitsInTheEnd, misplacedAboveCaps } from './rules/caps.ts';
 import { touchedShards } from './rules/classes.ts';
 import { fitLeaders } from './rules/hand-overs.ts';
-import { compareObjectives, objectiveOf } from './rules/objective.ts';
+import { improves, objectiveOf } from './rules/objective.ts';
 import { evenPairs, spreadNewShards } from './rules/pairs.ts';
-import { search } from './rules/search.ts';
-import { memoized, targetsOf } from './rules/targets.ts';
+import { search, shouldRegain } from './rules/search.ts';
+import { memoized, regaining, targetsOf } from './rules/targets.ts';
 import { wholeSets } from './rules/whole-sets.ts';
 import type { Stage, Staged } from './stage.ts';
 
@@ -74,15 +67,19 @@ export function layout(
 }
 
 /** `null` if the reserved shards do not fit after all. They must not take capacity from shards that exist. */
-function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
-  const targets = targetsOf(admitted);
+function layoutOf(
+  { admitted, waits }: AdmissionResult,
+  targets = targetsOf(admitted),
+): ComputedLayout | null {
   const before = objectiveOf(admitted, targets, admitted);
   let start = withAbsence(admitted, targets);
   // An absence must not stall a join, which a second layout detects. Nobody is absent in that one, so it needs no third.
   const allPresent = snapshotWithoutAbsence(start, before);
   if (allPresent !== null && makesCopies(start, layout(allPresent).aims))
     start = start.with({ skipBalancingCopies: undefined });
-  const { cluster, places, proofs } = search(start, targets);
+  const found = search(start, targets);
+  if (shouldRegain(found, targets)) return layoutOf({ admitted, waits }, regaining(admitted, targets));
+  const { cluster, places, proofs } = found;
   if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, places)) return null;
   spreadNewShards(cluster, targets, places);
   const whole = { leader: places.leader, copies: wholeSets(cluster, targets, places) };
@@ -93,7 +90,7 @@ function layoutOf({ admitted, waits }: AdmissionResult): ComputedLayout | null {
     ([s, b]) => whole.leader[s] === b && cluster.leader[s] !== b,
   );
   // Nothing else moves for the sake of a tie-break.
-  const isWorthIt = returns || compareObjectives(objectiveList(measured(whole)), objectiveList(before)) < 0;
+  const isWorthIt = returns || improves(targets, measured(whole), before);
   const counted: Staged = isWorthIt
     ? { places: whole, proofs }
     : { places: cluster, proofs: { ...proofs, leadersFit: true } };

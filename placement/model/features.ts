@@ -156,6 +156,11 @@ export const FEATURES = {
     enables: 'findings about the records of a replaced process',
     changes: 'the entry that adds the kept copies of a replaced process to `stranded`',
   },
+  balancedTotals: {
+    since: 6,
+    enables: 'balanced totals of copies in uneven zones',
+    changes: '`balanceTotals` of the policy, which the rise of a cluster in use sets to `false`',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -1,4 +1,4 @@
-import { versionOf } from './features.ts';
+import { hasFeature, versionOf, type Versioned } from './features.ts';
 import { zoneList } from './resource/constraints.ts';
 import { defaultsOf, MAX_COUNTER, type FieldTable, type RowOf } from './fields/field.ts';
 import { inOrder } from './fields/order.ts';
@@ -21,6 +21,7 @@ const amount = { type: 'integer', min: 0, max: 2_147_483_647 } as const;
 
 /** The defaults of the keys that a policy has only once they are set. */
 const UNSET_POLICY = {
+  balanceTotals: true,
   dampAfterDowns: 1,
   dampWindowMs: 1_800_000,
   dampForMs: 120_000,
@@ -60,7 +61,15 @@ export const policyFields = {
     type: 'oneOf',
     of: ZONE_POLICIES,
     default: 'broker',
-    meaning: 'how copies spread over zones, for resources without a policy of their own',
+    meaning:
+      'how copies spread over zones, for resources without a policy of their own. `broker` balances the brokers, even if some shards then span fewer zones; `zone` spreads each shard over as many zones as possible; `majority` keeps fewer than half of its copies in each zone',
+  },
+  balanceTotals: {
+    type: 'boolean',
+    ...unset('balanceTotals'),
+    since: versionOf('balancedTotals'),
+    meaning:
+      "whether the zone policy `broker` also gives up zones to balance the brokers' totals of copies, and wins back those that balance does not need. `false`, as after an upgrade: it gives up zones only to balance a single resource",
   },
   restoreAfterMs: {
     ...amount,
@@ -225,4 +234,9 @@ export function policyInForce(policy: Policy): Policy & typeof UNSET_POLICY {
 export function policyOfLog(policy: Policy): ReturnType<typeof policyInForce> {
   // The history lists what differs. A default that follows `settleMs` would show there, but not on earlier releases.
   return policyInForce({ dampAfterDowns: 0, ephemeralSettleMs: UNSET_POLICY.ephemeralSettleMs, ...policy });
+}
+
+/** Whether `balanceTotals` is in force. */
+export function balancesTotals(cluster: Versioned & { readonly policy: Policy }): boolean {
+  return hasFeature(cluster, 'balancedTotals') && cluster.policy.balanceTotals !== false;
 }

@@ -20,6 +20,8 @@ interface Event {
   /** The shards of each stream, repeated until the cluster is full. */
   readonly sizes: readonly number[];
   readonly isService?: true;
+  /** The zones of the brokers, in turn. Default: three of equal size. */
+  readonly zones?: string;
   readonly happen: (level: PlacementSnapshot) => PlacementSnapshot;
 }
 
@@ -37,16 +39,21 @@ interface Cost {
 export type Way = 'pass' | 'file';
 
 const joining =
-  (count: number): Event['happen'] =>
+  (count: number, zones?: string): Event['happen'] =>
   (level) => ({
     ...level,
-    brokers: brokersFor(level.brokers.length + count, level.brokers[0]!.zone === null),
+    brokers: [
+      ...level.brokers,
+      ...brokersFor(level.brokers.length + count, level.brokers[0]!.zone === null, zones).slice(-count),
+    ],
   });
 const draining: Event['happen'] = (level) => withBroker(level, 'b5', { drain: true, lifecycle: 'draining' });
 const creating: Event['happen'] = (level) => ({
   ...level,
   resources: [...level.resources, { ...level.resources[0]!, name: 'new', shards: 12 }],
 });
+
+const UNEVEN = { brokers: 100, sizes: [100], zones: 'abcab' };
 
 const EVENTS: readonly Event[] = [
   { name: 'a stream of 12 is created', brokers: 99, sizes: [100], happen: creating },
@@ -56,14 +63,21 @@ const EVENTS: readonly Event[] = [
   { name: 'a broker joins 99, streams of 10', brokers: 99, sizes: [10], happen: joining(1) },
   { name: 'a broker leaves 99, streams of 10', brokers: 99, sizes: [10], happen: draining },
   { name: '21 brokers join 177', brokers: 177, sizes: [6, 12, 24], happen: joining(21) },
+  { name: 'uneven zones: a stream of 12 is created', ...UNEVEN, happen: creating },
+  { name: 'uneven zones: a broker joins a large one', ...UNEVEN, happen: joining(1, 'a') },
+  { name: 'uneven zones: a broker joins the small one', ...UNEVEN, happen: joining(1, 'c') },
+  { name: 'uneven zones: a broker leaves', ...UNEVEN, happen: draining },
 ];
 
-function brokersFor(count: number, areWorkers: boolean): PlacementSnapshot['brokers'] {
-  return brokersOf(count).map((row) => (areWorkers ? { ...row, zone: null } : row));
+function brokersFor(count: number, areWorkers: boolean, zones?: string): PlacementSnapshot['brokers'] {
+  return brokersOf(count).map((row, b) => ({
+    ...row,
+    zone: areWorkers ? null : (zones?.[b % zones.length] ?? row.zone),
+  }));
 }
 
 async function levelCluster(
-  { brokers, sizes, isService }: Event,
+  { brokers, sizes, isService, zones }: Event,
   shards: number,
 ): Promise<PlacementSnapshot> {
   const { plan } = await built<typeof Placement>('placement/index.js');
@@ -77,7 +91,11 @@ async function levelCluster(
     };
     resources.push({ ...stream!, ...own, ...(isService && { durable: false, replicationFactor: 1 }) });
   }
-  const empty = { ...emptyCluster(shape), brokers: brokersFor(brokers, isService === true), resources };
+  const empty = {
+    ...emptyCluster(shape),
+    brokers: brokersFor(brokers, isService === true, zones),
+    resources,
+  };
   return { ...empty, assignments: placedBy(plan(empty, NO_REPORTS)) };
 }
 

@@ -42,7 +42,7 @@ export interface FlowProblem {
   readonly totals: Shares;
   /** Every `cellStep` is a multiple of this. */
   readonly cellUnit: number;
-  /** Every `totalStep` is a multiple of this, and the minor cost of a path stays below half of it. */
+  /** Every `totalStep` is near a multiple of this, and the minor cost of a path stays below half of it. */
   readonly totalUnit: number;
   /** A hash of shard and broker, unsigned. The higher one wins where costs are equal. */
   readonly score: (s: number, b: number) => number;

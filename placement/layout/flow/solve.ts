@@ -107,7 +107,9 @@ class Balancer {
     }
     this.#startAtCosts();
     for (const members of levels.values()) {
-      const mean = unit * Math.trunc(members.reduce((sum, b) => sum + lane[b]! / unit, 0) / members.length);
+      const steps = Math.trunc(members.reduce((sum, b) => sum + lane[b]! / unit, 0) / members.length);
+      // One step is what the next position costs a broker that has exactly its share. Nobody should give that one.
+      const mean = alone === NONE && steps === 1 ? 0 : unit * steps;
       for (const b of members) lane[b] = Math.max(lane[b]!, mean);
     }
   }

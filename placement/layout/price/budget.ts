@@ -108,8 +108,9 @@ function spend(draft: Draft, moves: readonly CopyMove[], budget: Cost): void {
     // Near the end the totals gain nothing, so the leeway also allows each broker some copies.
     const some = (LEEWAY * batch.length) / cluster.brokers.open.length;
     for (const { move, rank } of batch) {
-      const totals = rank.at(-1)!;
-      const enough = rank.with(rank.length - 1, totals + LEEWAY * Math.abs(totals) + some / weightOf(move));
+      const at = rank.length - (targets.tradesZones ? 2 : 1);
+      const totals = rank[at]!;
+      const enough = rank.with(at, totals + LEEWAY * Math.abs(totals) + some / weightOf(move));
       if (isAffordable(move) && fits(move) && compareObjectives(rankOf(move), enough) <= 0)
         draft.move(move.position, move.to);
     }

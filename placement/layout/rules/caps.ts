@@ -64,7 +64,14 @@ export function capsAlone(targets: Targets): Targets {
   return {
     ...targets,
     copies: { shares: shares.map(() => unbounded), totals: unbounded },
-    zones: targets.zones.map((rule) => ({ ...rule, span: 0, limit: rule.limit.map(() => rule.factor) })),
+    zones: targets.zones.map((rule) => ({
+      ...rule,
+      span: 0,
+      limit: rule.limit.map(() => rule.factor),
+      tradesZones: false,
+    })),
+    tradesZones: false,
+    regainsZones: false,
     mayDouble: targets.mayDouble.slice().fill(0xff),
   };
 }

@@ -15,8 +15,10 @@ export interface Classes {
   readonly classOf: Int32Array;
   /** The shards without a class, ascending. */
   readonly classless: readonly number[];
-  /** By shard: how many copies may double up in a zone before it spans fewer zones than today. */
+  /** By shard: how many copies may double up in a zone before it has lost a zone. */
   readonly mayDouble: Uint8Array;
+  /** Today's `zonesLost` of the shards that have a class. */
+  readonly zonesLostInClasses: number;
 }
 
 /** Larger numbers are slow as keys. A shard that needs one spans many zones, and few others are like it. */
@@ -28,11 +30,14 @@ interface Family {
   readonly digits: Int32Array;
   readonly base: number;
   /** By the number that the position of a shard's leader and the digits of its brokers make. */
-  readonly classes: Map<number, { readonly id: number; readonly mayDouble: number }>;
+  readonly classes: Map<
+    number,
+    { readonly id: number; readonly mayDouble: number; readonly zonesLost: number }
+  >;
 }
 
 /** @param zones By resource. Resources with the same pool and rule share one object. */
-export function classesOf(cluster: LayoutInput, zones: readonly ZoneLimits[]): Classes {
+export function classesOf(cluster: LayoutInput, zones: readonly ZoneLimits[], regainsZones = false): Classes {
   const { brokers, shards, copies, pools, marked, state, leader } = cluster;
   const { first, end, broker } = copies;
   const classOf = new Int32Array(shards.count).fill(NONE);
@@ -41,8 +46,12 @@ export function classesOf(cluster: LayoutInput, zones: readonly ZoneLimits[]): C
   const families = [new Map<ZoneLimits, Family>(), new Map<ZoneLimits, Family>()];
   const spread = new Spread(cluster);
   let count = 0;
-  const doublingOf = (s: number, r: number): number =>
-    Math.max(0, zones[r]!.factor - Math.min(spanOf(brokers, copies, s), pools[r]!.zones.length));
+  let zonesLostInClasses = 0;
+  const doublingOf = (s: number, r: number): number => {
+    const { factor, tradesZones } = zones[r]!;
+    const span = tradesZones && (regainsZones || cluster.isNew(s)) ? factor : spanOf(brokers, copies, s);
+    return Math.max(0, factor - Math.min(span, pools[r]!.zones.length));
+  };
   for (let r = 0; r < zones.length; r++) {
     const { durable, replicationFactor } = shards.resources[r]!;
     const known = families[Number(durable)]!;
@@ -63,14 +72,17 @@ export function classesOf(cluster: LayoutInput, zones: readonly ZoneLimits[]): C
       let own = key > 0 ? classes.get(key) : null;
       if (own === undefined) {
         const id = spread.read(copies, s).violations(zones[r]!) === 0 ? count++ : NONE;
-        classes.set(key, (own = { id, mayDouble: doublingOf(s, r) }));
+        const doubling = doublingOf(s, r);
+        const zonesLost = id === NONE ? 0 : spread.zonesLost(zones[r]!, doubling);
+        classes.set(key, (own = { id, mayDouble: doubling, zonesLost }));
       }
       mayDouble[s] = own === null ? doublingOf(s, r) : own.mayDouble;
+      if (own !== null) zonesLostInClasses += own.zonesLost;
       if (own === null || own.id === NONE) classless.push(s);
       else classOf[s] = own.id;
     }
   }
-  return { classOf, classless, mayDouble };
+  return { classOf, classless, mayDouble, zonesLostInClasses };
 }
 
 function familyOf({ takes, groupOf, rank }: BrokerTable): Family {

@@ -9,6 +9,8 @@ import type { Attempts, Beginning } from './attempts.ts';
 import { chooseLeaders } from './leaders.ts';
 import { copiesMade, copyParts, leadersHaveCopies, objectiveOf } from './objective.ts';
 import { defersBalance } from './whole-sets.ts';
+import { isSmall } from './costs.ts';
+import { wastesZones } from './regain.ts';
 
 /** How often the flows alternate while some leader lacks one of the fewest copies, and how often in a row in vain. */
 const ROUNDS = { most: 6, misses: 2 };
@@ -39,8 +41,7 @@ export function replaceCopiesByHandOvers(attempts: Attempts): void {
     if (!leadersHaveCopies(cluster, { ...best, copies: today })) attempts.attempt({ planned: today });
     return;
   }
-  const isLevel = copyParts(targets, objectiveOf(cluster, targets, best)).every((part) => part === 0);
-  if (isLevel && copiesMade(cluster, targets, best) === 0) return;
+  if (copiesMade(cluster, targets, best) === 0 && hasLevelCopies(attempts)) return;
   let { leader } = best;
   for (let rounds = 0, misses = 0; rounds < ROUNDS.most && misses < ROUNDS.misses; rounds++) {
     const copies = (attempts.fewestCopies = fewestCopies(attempts, leader));
@@ -53,6 +54,14 @@ export function replaceCopiesByHandOvers(attempts: Attempts): void {
   }
   // The fewest copies allow no level leaders. Today's may still be as good as any that do.
   attempts.attempt({ planned: today });
+}
+
+/** A large cluster does not search for a zone that only the rounding of shares could win. */
+function hasLevelCopies({ cluster, targets, best }: Attempts): boolean {
+  const parts = copyParts(targets, objectiveOf(cluster, targets, best));
+  const losesNoMoreThanNeeded =
+    targets.tradesZones && !isSmall(cluster) && !wastesZones(cluster, targets.zones, best.copies);
+  return (losesNoMoreThanNeeded ? parts.slice(0, -1) : parts).every((part) => part === 0);
 }
 
 /** The most level copies, and of those the fewest. They include the given leaders where that costs nothing. */

@@ -2,7 +2,7 @@
 // Example: b1, b2 and b3 have 4 copies each, and b4 joins. Each passes one on to b4, but never that of a leader.
 import { VACANT, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
-import type { FlowProblem, ShardCosts } from '../flow/problem.ts';
+import { isLess, type FlowProblem, type ShardCosts } from '../flow/problem.ts';
 import { solve } from '../flow/solve.ts';
 import { NONE, Sets } from '../input/sets.ts';
 import { squaredStep, type Shares } from '../input/shares.ts';
@@ -19,6 +19,7 @@ import {
   type Minor,
 } from './costs.ts';
 import { Spread, type ZoneLimits } from './zones.ts';
+import { zonePrices } from './zone-prices.ts';
 
 /** The terms of a choice of copies. */
 export interface CopyTerms {
@@ -104,24 +105,38 @@ export function rememberedCopies(cluster: LayoutInput): ChooseCopies {
 export function balanceCopies(
   cluster: LayoutInput,
   targets: Targets,
-  terms: Omit<CostTerms, 'minor'> & Pick<FlowProblem, 'pinned'>,
+  terms: Omit<CostTerms, 'minor' | 'prices'> & Pick<FlowProblem, 'pinned'>,
 ): void {
   const { positions, pinned, preferred, classOf } = terms;
   const minor = minorOf(cluster, targets, terms);
-  const costs = new CopyCosts(cluster, targets, { ...terms, minor });
+  const prices = zonePrices(cluster, targets, minor);
+  const costs = new CopyCosts(cluster, targets, { ...terms, minor, prices });
+  if (targets.regainsZones) dissolveClasses(classOf, costs);
   const common = commonProblem(cluster, { ...targets, ...targets.copies }, minor);
   const knowsMore =
     terms.fewest === true && !leadersHaveCopies(cluster, { leader: preferred, copies: cluster.copies });
   const known = knowsMore ? cluster.copies.union(Sets.ofOne(preferred)) : cluster.copies;
-  solve({ ...common, known, positions, pinned, classOf, costs, cellStep });
+  const totalStep = (b: number, count: number): number =>
+    common.totalStep(b, count) + prices[common.groupOf[b]!]!;
+  solve({ ...common, known, positions, pinned, classOf, costs, cellStep, totalStep });
 }
 
-function minorOf(cluster: LayoutInput, { zones }: Targets, { fewest }: CopyTerms): Minor {
+/** The flow takes the shards of a class to be at their cheapest. So it must read those that prefer other zones one by one. */
+function dissolveClasses(classOf: Int32Array, costs: CopyCosts): void {
+  const dissolves: (boolean | undefined)[] = [];
+  classOf.forEach((own, s) => {
+    if (own === NONE) return;
+    if (dissolves[own] === undefined) costs.select(s);
+    if ((dissolves[own] ??= costs.prefersOtherZones())) classOf[s] = NONE;
+  });
+}
+
+function minorOf(cluster: LayoutInput, { zones, tradesZones }: Targets, { fewest }: CopyTerms): Minor {
   const positions = zones.reduce(
     (sum, { factor }, r) => sum + factor * cluster.shards.resources[r]!.shards,
     0,
   );
-  return minorFor(cluster, positions, fewest === true ? 'copiesFirst' : 'movesFirst');
+  return minorFor(cluster, positions, fewest === true ? 'copiesFirst' : 'movesFirst', tradesZones);
 }
 
 function cellStep(shares: Shares, b: number, count: number): number {
@@ -135,6 +150,8 @@ const INSISTED_COPIES = 8;
 
 interface CostTerms extends CopyTerms, Pick<FlowProblem, 'positions' | 'classOf'> {
   readonly minor: Minor;
+  /** By group. See `zonePrices`. */
+  readonly prices: readonly number[];
   /** By shard: its leader if that is loose, else NONE. */
   readonly preferred: Int32Array;
 }
@@ -146,6 +163,7 @@ class CopyCosts implements ShardCosts {
   readonly #terms: CostTerms;
   readonly #positions: Sets;
   readonly #minor: Minor;
+  readonly #prices: readonly number[];
   readonly #spread: Spread;
   /** By shard: its vacant positions at the start. No shard gives a copy up for another's sake. */
   readonly #mostVacant: Uint8Array;
@@ -165,6 +183,7 @@ class CopyCosts implements ShardCosts {
     this.#terms = terms;
     this.#positions = terms.positions;
     this.#minor = terms.minor;
+    this.#prices = terms.prices;
     this.#bonus =
       terms.insists === true ? (INSISTED_COPIES * terms.minor.copy) / terms.minor.preference : PREFER.leader;
     this.#spread = new Spread(cluster);
@@ -189,11 +208,26 @@ class CopyCosts implements ShardCosts {
   isCheapest(): boolean {
     const { doubled, inGroup } = this.#spread;
     if (doubled > 0 || inGroup[VACANT]! > 0) return false;
+    if (this.#targets.regainsZones && this.prefersOtherZones()) return false;
     if (this.#preferred !== NONE && !(this.#terms.fewest === true && this.#hasCheapestLeader())) return false;
     return (
       this.#isNew ||
       (this.#mostVacant[this.#s] === 0 && this.#cluster.copies.beyond(this.#s, this.#positions) === 0)
     );
+  }
+
+  /** False only if the shard gains nothing by moving a copy to another zone. */
+  prefersOtherZones(): boolean {
+    const { groupOf, openGroups } = this.#pool;
+    const { first, end, broker } = this.#positions;
+    for (let position = first[this.#s]!; position < end[this.#s]!; position++) {
+      const from = groupOf[broker[position]!]!;
+      for (let to = 0; to < openGroups.length; to++) {
+        if (openGroups[to]!.length > 0 && isLess(this.shift(from, to), this.shiftMinor(from, to), 0, 0))
+          return true;
+      }
+    }
+    return false;
   }
 
   at(b: number): number {
@@ -228,7 +262,15 @@ class CopyCosts implements ShardCosts {
   }
 
   shiftMinor(from: number, to: number): number {
-    return from === to ? 0 : this.#doubling(from, to) * PREFER.ownZone * this.#minor.preference;
+    if (from === to) return 0;
+    const change = this.#doubling(from, to);
+    const { tradedZone = 0, preference } = this.#minor;
+    const isTraded =
+      this.#rule.tradesZones &&
+      this.#spread.doubled + Math.min(0, change) >= this.#targets.mayDouble[this.#s]!;
+    return (
+      change * (isTraded ? tradedZone : PREFER.ownZone * preference) + this.#prices[from]! - this.#prices[to]!
+    );
   }
 
   /** Whether the preferred leader has a position, or could get one only by one more copy. */
@@ -253,11 +295,11 @@ class CopyCosts implements ShardCosts {
 
   /** The cost of one more doubled copy, which is one zone fewer. */
   #doublingStep(doubled: number): number {
-    const { factor, span, policy } = this.#rule;
+    const { factor, span, policy, tradesZones } = this.#rule;
     const lost = policy === 'broker' ? MAJOR.zoneLost : MAJOR.zoneLostStrictly;
     return (
       (doubled >= factor - span ? MAJOR.zoneViolation : 0) +
-      (doubled >= this.#targets.mayDouble[this.#s]! ? lost : 0)
+      (!tradesZones && doubled >= this.#targets.mayDouble[this.#s]! ? lost : 0)
     );
   }
 

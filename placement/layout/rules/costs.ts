@@ -18,12 +18,15 @@ export const MAJOR = {
   zoneLostStrictly: 2 ** 25,
   /** Times a step of a squared distance, which is below 2^18. */
   resourceShare: 2 ** 6,
+  /** Under the policy `broker`, unless the resource trades zones. */
   zoneLost: 1,
 } as const;
 
 /** The lower levels. */
 export interface Minor {
   readonly totalShare: number;
+  /** For a lost zone of a resource that trades zones. Only their flows of copies have this level. */
+  readonly tradedZone?: number;
   readonly leaderMove: number;
   readonly copy: number;
   /** For a shard that is not durable, in place of `copy`. */
@@ -55,6 +58,23 @@ const LEVELS = {
     large: minor({ totalShare: 30, copy: 23, emptyCopy: 16, leaderMove: 9, redirect: 5, preference: 0 }, 0),
   },
 };
+/** The same with a level for traded zones. A flow of copies moves no leader, which leaves bits for it. */
+const TRADING_LEVELS: typeof LEVELS = {
+  movesFirst: {
+    small: { ...LEVELS.movesFirst.small, tradedZone: 2 ** 34 },
+    large: { ...LEVELS.movesFirst.large, tradedZone: 2 ** 22 },
+  },
+  copiesFirst: {
+    small: {
+      ...LEVELS.copiesFirst.small,
+      tradedZone: 2 ** 34,
+      copy: 2 ** 28,
+      emptyCopy: 2 ** 22,
+      preference: 2 ** 13,
+    },
+    large: { ...LEVELS.copiesFirst.large, tradedZone: 2 ** 23, copy: 2 ** 16, emptyCopy: 2 ** 9 },
+  },
+};
 const MOST_SCORED = { positions: 1_024, arcs: 32_768 };
 
 function minor(powers: Omit<Minor, 'scoreBits'>, scoreBits: number): Minor {
@@ -67,8 +87,13 @@ export function isSmall({ brokers, shards, asLarge }: LayoutInput, positions = s
   return !asLarge && positions <= MOST_SCORED.positions && positions * brokers.nowhere <= MOST_SCORED.arcs;
 }
 
-export function minorFor(cluster: LayoutInput, positions: number, order: Order = 'movesFirst'): Minor {
-  return LEVELS[order][isSmall(cluster, positions) ? 'small' : 'large'];
+export function minorFor(
+  cluster: LayoutInput,
+  positions: number,
+  order: Order = 'movesFirst',
+  tradesZones = false,
+): Minor {
+  return (tradesZones ? TRADING_LEVELS : LEVELS)[order][isSmall(cluster, positions) ? 'small' : 'large'];
 }
 
 /** The classes of a flow, as its own array. Scores set every shard apart. */

@@ -1,6 +1,6 @@
 // Measures leaders and copies against the targets (`docs/concepts/placement.md`).
 // Example: three brokers lead 4, 1 and 1 shards of a resource. Each should lead 2, so `leadersPerResource` is 2 + 1 + 1.
-import type { Objective } from '../../model/index.ts';
+import { objectiveList, type Objective } from '../../model/index.ts';
 import { EMPTY, IDLE, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places, type Sets } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
@@ -12,7 +12,13 @@ export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Plac
   const { brokers, shards, state } = cluster;
   const { leader, copies } = places;
   const spread = new Spread(cluster);
-  const sum = { unmet: 0, leadersPerResource: 0, zoneViolations: 0, copiesPerResource: 0, zonesLost: 0 };
+  const sum = {
+    unmet: 0,
+    leadersPerResource: 0,
+    zoneViolations: 0,
+    copiesPerResource: 0,
+    zonesLost: targets.zonesLostInClasses,
+  };
   for (const s of touchedShards(cluster, targets, places)) {
     const b = leader[s]!;
     const rule = targets.zones[shards.resourceOf[s]!]!;
@@ -24,6 +30,8 @@ export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Plac
     if (state[s] === IDLE) continue;
     sum.zoneViolations += spread.violations(rule);
     sum.zonesLost += spread.zonesLost(rule, targets.mayDouble[s]!);
+    if (targets.zonesLostInClasses > 0 && targets.classOf[s] !== NONE)
+      sum.zonesLost -= spread.read(cluster.copies, s).zonesLost(rule, targets.mayDouble[s]!);
   }
   const [led, copied, allLed, allCopied, misplaced] = [
     brokers.counts(),
@@ -92,10 +100,21 @@ export function leaderParts({ unmet, leadersPerResource, leaderTotals }: Objecti
 }
 
 /** The parts that the choice of copies decides, in the order of the zone policies. */
-export function copyParts({ keepsZones }: Targets, objective: Omit<Objective, 'unmet'>): number[] {
+export function copyParts(
+  { keepsZones, tradesZones }: Targets,
+  objective: Omit<Objective, 'unmet'>,
+): number[] {
   const { zoneViolations, copiesPerResource, zonesLost, copyTotals } = objective;
+  if (tradesZones) return [zoneViolations, copiesPerResource, copyTotals, zonesLost];
   const perResource = keepsZones ? [zonesLost, copiesPerResource] : [copiesPerResource, zonesLost];
   return [zoneViolations, ...perResource, copyTotals];
+}
+
+/** Whether a layout with the first objective is worth moving for. */
+export function improves(targets: Targets, after: Objective, before: Objective): boolean {
+  const partsOf = (own: Objective): number[] =>
+    targets.tradesZones ? [...leaderParts(own), ...copyParts(targets, own)] : objectiveList(own);
+  return compareObjectives(partsOf(after), partsOf(before)) < 0;
 }
 
 /** Whether every leader on a live broker has one of the copies. */

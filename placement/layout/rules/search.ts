@@ -8,10 +8,11 @@ import { Attempts } from './attempts.ts';
 import { fitsToday, misplacedAboveCaps, placeToday } from './caps.ts';
 import { beginWithCopies, replaceCopiesByHandOvers } from './copies-first.ts';
 import { isSmall } from './costs.ts';
-import { compareObjectives, copyParts, objectiveOf } from './objective.ts';
+import { compareObjectives, copiesMade, copyParts, objectiveOf } from './objective.ts';
 import { balanceCopies, completeSets, saveCopies } from './steering.ts';
 import type { Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';
+import { wastesZones } from './regain.ts';
 
 /** Leaders and copies on live brokers, and the input that they start from: new shards may have been placed in it. */
 interface Found extends Staged {
@@ -32,6 +33,17 @@ export function search(input: LayoutInput, targets: Targets, taken = input.broke
   const stuck = misplacedAboveCaps(cluster, wholeSets(cluster, targets, places));
   const needed = stuck.map((count, b) => Math.max(count, taken[b]!));
   return needed.every((count, b) => count === taken[b]) ? found : search(cluster, targets, needed);
+}
+
+/**
+ * Whether a search that only kept today's zones must run again and win zones back. Otherwise the next layout would. A small
+ * cluster that copies anyway has the time to find the very fewest.
+ */
+export function shouldRegain({ cluster, places }: Found, targets: Targets): boolean {
+  if (!targets.tradesZones || targets.regainsZones || defersBalance(cluster)) return false;
+  const copiesAnyway =
+    isSmall(cluster) && !cluster.shards.rows.includes(undefined) && copiesMade(cluster, targets, places) > 0;
+  return copiesAnyway || wastesZones(cluster, targets.zones, places.copies);
 }
 
 function searchOnce(input: LayoutInput, targets: Targets): Found {

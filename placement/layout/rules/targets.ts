@@ -1,11 +1,12 @@
 // Computes what each broker should have: a floor and a ceiling, for each resource and in total.
 // Example: weights 1, 1 and 2 share 10 leaderships as 2.5, 2.5 and 5: 2 or 3 for the first two, and 5 for the third.
-import type { Policy, Resource } from '../../model/index.ts';
+import { balancesTotals, type PlacementSnapshot, type Resource } from '../../model/index.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { beside, EPSILON, NO_CAP, rounded, waterFill, type Shares } from '../input/shares.ts';
 import { classesOf, type Classes } from './classes.ts';
 import { copyParts, zoneLimits, zoneRule, type ZoneLimits, type ZoneRule } from './zones.ts';
+import { wastesZones } from './regain.ts';
 
 /** The shares of leaderships, or of copies. */
 export interface RoleShares {
@@ -22,6 +23,10 @@ export interface Targets extends Classes {
   readonly zones: readonly ZoneLimits[];
   /** Whether every resource's policy puts `zonesLost` before `copiesPerResource`. */
   readonly keepsZones: boolean;
+  /** Whether some resource trades zones, which puts `zonesLost` after `copyTotals`. */
+  readonly tradesZones: boolean;
+  /** Whether every zone that a shard of these resources lacks counts as lost, and not only one that it has today. */
+  readonly regainsZones: boolean;
   /** By broker: its cap, less the copies of idle shards. */
   readonly cap: Int32Array;
   /** By broker: `cap`, or its present copies if they are more. No layout passes it. */
@@ -48,7 +53,7 @@ export interface Counted {
 /** What shares depend on, besides the counts of each resource. */
 interface Sharing extends Pick<LayoutInput, 'brokers' | 'pools' | 'pins' | 'factor'> {
   readonly shards: { readonly resources: readonly Resource[] };
-  readonly snapshot: { readonly policy: Policy };
+  readonly snapshot: Pick<PlacementSnapshot, 'policy' | 'clusterVersion'>;
 }
 
 /** Computes the targets. Shares depend on no position that may move, so a move never changes them. */
@@ -71,13 +76,21 @@ export function targetsOf(cluster: LayoutInput): Targets {
   const all = copies.tally(brokers.counts());
   const cap = brokers.cap.map((most, b) => Math.max(0, most - idle[b]!));
   const shares = sharesFor(cluster, counted, cap);
+  const regainsZones = wastesZones(cluster, shares.zones, copies) && !cluster.awaited.includes(1);
   return {
     ...shares,
+    regainsZones,
     keepsZones: shares.zones.every(({ policy }) => policy !== 'broker'),
-    ...classesOf(cluster, shares.zones),
+    tradesZones: shares.zones.some((rule) => rule.tradesZones),
+    ...classesOf(cluster, shares.zones, regainsZones),
     cap,
     hardCap: cap.map((most, b) => Math.max(most, all[b]! - idle[b]!)),
   };
+}
+
+/** The same targets, for a layout that wins back every zone that balance does not need. */
+export function regaining(cluster: LayoutInput, targets: Targets): Targets {
+  return { ...targets, regainsZones: true, ...classesOf(cluster, targets.zones, true) };
 }
 
 /** Computes the part of the targets that follows from counts alone. `cap` is by broker. */
@@ -101,7 +114,9 @@ export function sharesFor(
   // Vacant positions are paid for by their shards, not as an imbalance.
   for (const target of [leaders, copied])
     for (const { ceiling } of new Set(target.shares).add(target.totals)) ceiling[brokers.nowhere] = NO_CAP;
-  const limitsOf = memoized(({ rule, parts }: Kind) => zoneLimits(brokers, rule, parts));
+  const limitsOf = memoized(({ pool, rule, parts }: Kind) =>
+    zoneLimits(pool, rule, parts, balancesTotals(snapshot)),
+  );
   return { leaders, copies: copied, zones: kinds.map((kind) => limitsOf(kind)) };
 }
 

@@ -70,11 +70,23 @@ export function copyParts(brokers: BrokerTable, rule: ZoneRule, capacity?: Float
 export interface ZoneLimits extends ZoneRule {
   /** By group: the most copies of one shard, which is the zone's part rounded up. */
   readonly limit: readonly number[];
+  /** By group: the copies of one shard that it should have on average. */
+  readonly part: readonly number[];
+  /** Whether balance needs some shards on fewer zones than others, and the totals count too (`balanceTotals`). */
+  readonly tradesZones: boolean;
 }
 
-export function zoneLimits(brokers: BrokerTable, rule: ZoneRule, parts: Float64Array): ZoneLimits {
-  const sums = brokers.groups.map((group) => group.reduce((sum, b) => sum + parts[b]!, 0));
-  return { ...rule, limit: sums.map((sum) => Math.max(1, Math.min(rule.most, Math.ceil(sum - EPSILON)))) };
+export function zoneLimits(
+  brokers: BrokerTable,
+  rule: ZoneRule,
+  parts: Float64Array,
+  balancesTotals = false,
+): ZoneLimits {
+  const part = brokers.groups.map((group) => group.reduce((sum, b) => sum + parts[b]!, 0));
+  const limit = part.map((sum) => Math.max(1, Math.min(rule.most, Math.ceil(sum - EPSILON))));
+  const hasChoice =
+    brokers.zones.length > rule.span && limit.some((most, group) => group > VACANT && most > 1);
+  return { ...rule, limit, part, tradesZones: balancesTotals && rule.policy === 'broker' && hasChoice };
 }
 
 /** How the copies of one shard on live brokers lie in zones. One object serves shard after shard. */

@@ -157,6 +157,7 @@ export function resourceEvent(before: Resource | undefined, after: Resource): Ca
 export function policyEvent(before: Policy, after: Policy): Cause | null {
   const counts = differs(before, after, [
     'zonePolicy',
+    'balanceTotals',
     'copyTolerance',
     'restoreAfterMs',
     'approval',

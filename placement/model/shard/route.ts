@@ -1,5 +1,5 @@
 import type { Aim, Assignment, MoveRole, Reason } from './assignment.ts';
-import { isLive, isServing, zoneOf, type Broker } from '../broker/broker.ts';
+import { isLive, isServing, zoneOf, zonesOf, type Broker } from '../broker/broker.ts';
 import { mayHold, type Ruled } from '../resource/constraints.ts';
 import { whyLeadsNothing } from '../broker/eligibility.ts';
 
@@ -74,10 +74,20 @@ export function routeOf(row: Assignment, brokers: BrokerTable, rules: Ruled): Le
   if (copy !== undefined && isOptional(reason) && !isOptional(copy.reason)) return [...legs, handOver];
   // Load makes no copy of its own.
   if (copy !== undefined && reason === 'load' && aim.replicas.includes(leader)) return [...legs, handOver];
+  // Only the balance of copies may cost a zone, and the move says so.
+  if (copy !== undefined && isOptional(reason) && costsZone(copy, today.replicas, brokers)) {
+    const others = legs.filter((leg) => leg !== copy);
+    return copy.drops === leader ? [{ ...copy, role: 'leader' }, ...others] : [copy, handOver, ...others];
+  }
   // The extra copy of a failed attempt replaces another only at the cut-over.
   const joined = copy ?? legs.find(({ from, to }) => to === null && (from === leader || row.failedMoves > 0));
   const first = { ...handOver, drops: joined?.drops ?? null, adds: copy !== undefined };
   return [first, ...legs.filter((leg) => leg !== joined)];
+}
+
+function costsZone({ to, drops }: Leg, replicas: readonly string[], brokers: BrokerTable): boolean {
+  if (to === null || drops === null || zoneOf(to, brokers) === zoneOf(drops, brokers)) return false;
+  return zonesOf([to, ...replicas.filter((id) => id !== drops)], brokers) < zonesOf(replicas, brokers);
 }
 
 function copyReason(aim: Aim, from: Broker | undefined, rules: Ruled): Reason {

@@ -127,7 +127,7 @@ it.each<[Partial<Resource>, Event | null]>([
 it('a change of the policy is an event only if a layout depends on the setting', () => {
   const counts = (key: string) => policyEvent(DEFAULT_POLICY, { ...DEFAULT_POLICY, [key]: 'other' }) !== null;
   expect(Object.keys(policyFields).filter(counts).join(' ')).toBe(
-    'zonePolicy restoreAfterMs approval copyTolerance leaderZones loadTolerance sizeTolerance copyBudget copyBudgetBytes',
+    'zonePolicy balanceTotals restoreAfterMs approval copyTolerance leaderZones loadTolerance sizeTolerance copyBudget copyBudgetBytes',
   );
 });
 

@@ -1,0 +1,27 @@
+// Shifts the cost of doubled copies from the shards to the brokers of the zones that must have some. No layout costs more or
+// less by that, but a balanced cluster starts the flow at its optimum.
+// Example: zones of 2, 2 and 1 brokers. Without prices, each of the 40 % of shards that lack the small zone would first take it,
+// and the flow would have to send them all back. With them, a second copy in a large zone costs a shard as much as the first in
+// the small one.
+import { VACANT } from '../input/brokers.ts';
+import type { LayoutInput } from '../input/input.ts';
+import { EPSILON } from '../input/shares.ts';
+import type { Minor } from './costs.ts';
+import type { Targets } from './targets.ts';
+
+/** By group: what a broker pays for each copy, and the shard gets back. Zones with more copies than shards have a price. */
+export function zonePrices(
+  { brokers, shards }: LayoutInput,
+  { zones, regainsZones }: Targets,
+  { tradedZone = 0 }: Minor,
+): number[] {
+  const surplusOf = (group: number): number =>
+    zones.reduce(
+      (sum, { part }, r) =>
+        part[group] === 0 ? sum : sum + (part[group]! - 1) * shards.resources[r]!.shards,
+      0,
+    );
+  return brokers.groups.map((_, group) =>
+    regainsZones && group > VACANT && surplusOf(group) > EPSILON ? tradedZone : 0,
+  );
+}
