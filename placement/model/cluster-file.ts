@@ -14,7 +14,8 @@ import { stopRow, type Stop } from './layout/stop.ts';
  * A whole cluster as one JSON document, with every field present and in a fixed order (docs/reference/cluster-file.md).
  */
 export interface ClusterFile {
-  readonly version: 1;
+  /** 2 if the policy has `balanceTotals`. */
+  readonly version: 1 | 2;
   /** Cluster time of the export, ms. The times in its rows refer to it. Default: 0. */
   readonly timeMs?: number;
   readonly brokers: readonly Broker[];
@@ -39,7 +40,7 @@ export function clusterFile(rows: {
 }): ClusterFile {
   const { timeMs, layout, stops = [] } = rows;
   return {
-    version: 1,
+    version: rows.policy.balanceTotals === undefined ? 1 : 2,
     ...(timeMs === undefined ? {} : { timeMs }),
     brokers: [...rows.brokers].sort((a, b) => compareStrings(a.id, b.id)).map(brokerRow),
     resources: [...rows.resources]
@@ -52,6 +53,17 @@ export function clusterFile(rows: {
     ...(stops.length > 0 && { stops: stops.map(stopRow) }),
     policy: policyRow(rows.policy),
   };
+}
+
+/** The parameters with which `export` loses nothing. Version 1 serves wherever it can, since every release knows it. */
+export function exportParams({ balanceTotals }: Policy): { readonly version?: 2 } {
+  return balanceTotals === false ? { version: 2 } : {};
+}
+
+/** Returns the file as version 1, which lacks `balanceTotals`. */
+export function asFirstVersion(file: ClusterFile): ClusterFile {
+  const { balanceTotals: _later, ...policy } = file.policy;
+  return { ...file, version: 1, policy };
 }
 
 /** The layout for a cluster's file: none if it is finished, or if an event is about to replace it. */

@@ -159,7 +159,8 @@ export const FEATURES = {
   balancedTotals: {
     since: 6,
     enables: 'balanced totals of copies in uneven zones',
-    changes: '`balanceTotals` of the policy, which the rise of a cluster in use sets to `false`',
+    changes:
+      '`balanceTotals` of the policy, which the rise of a cluster with zones and shards sets to `false`',
   },
 } as const satisfies Record<string, FeatureRow>;
 

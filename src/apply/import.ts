@@ -17,6 +17,7 @@ import {
   hasFeature,
   modeChangeFields,
   modesOf,
+  policyRow,
   resourceKey,
   splitShard,
   withAim,
@@ -94,7 +95,9 @@ export function* importCommit(state: ClusterState, command: CommandOf<'importCom
   putBrokers(state, rows, times);
   yield* putResources(state, rows);
   yield* putAssignments(state, rows, { times, kept, isRecovery: recovers !== undefined });
-  state.setPolicy(command.policy);
+  // A file of an earlier release cannot have this key, and must not turn it on.
+  const keepsOff = state.policy.balanceTotals === false && command.policy.balanceTotals === undefined;
+  state.setPolicy(keepsOff ? policyRow({ ...command.policy, balanceTotals: false }) : command.policy);
   // One event stands for all that the rows have caused.
   state.answerEvents(state.appliedIndex);
   state.noteEvent({ event: 'imported' });

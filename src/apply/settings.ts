@@ -3,9 +3,11 @@ import { changedPolicy, type CommandOf } from '../command/index.ts';
 import { hasNarrowEpochs, type ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome } from './outcome.ts';
 import {
+  policyRow,
   tooManyStops,
   withCancellation,
   withPause,
+  type Policy,
   type Scope,
   type Stop,
 } from '../../placement/model/index.ts';
@@ -23,11 +25,20 @@ export function raiseVersion(state: ClusterState, { to }: CommandOf<'raiseVersio
   if (!hasReached(state, to)) {
     if (hasNarrowEpochs(state) && hasFeature({ clusterVersion: to }, 'epochControl'))
       state.noteOrigin({ countsEpochs: true });
+    const policy = policyAfterRise(state, to);
     state.setClusterVersion(to);
+    if (policy !== state.policy) state.setPolicy(policy, { keepsLayout: true });
     // The history of a new cluster does not begin with this.
     if (state.history.size > 0) state.markRevision();
   }
   return done({ version: state.clusterVersion });
+}
+
+/** An upgrade alone must give up no zone. So a cluster that has zones and shards takes `balanceTotals` only when asked. */
+export function policyAfterRise(state: ClusterState, to: number): Policy {
+  const brings = hasFeature({ clusterVersion: to }, 'balancedTotals') && !hasFeature(state, 'balancedTotals');
+  const isInUse = state.assignments.size > 0 && [...state.brokers.values()].some(({ zone }) => zone !== null);
+  return brings && isInUse ? policyRow({ ...state.policy, balanceTotals: false }) : state.policy;
 }
 
 export function allowLongLeases(state: ClusterState, { untilMs }: CommandOf<'allowLongLeases'>): Outcome {

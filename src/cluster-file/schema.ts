@@ -109,12 +109,14 @@ export const policyPatchSchema = z
 
 const counter = z.int().min(0).max(MAX_COUNTER);
 
-/** The format of the file (docs/reference/formats.md). */
-export const FILE_VERSION = 1;
-const NO_VERSION = `is missing (${FILE_VERSION}). An export in YAML ends with it, so the file may be cut off`;
+/** The newest format of the file (docs/reference/formats.md). */
+export const FILE_VERSION = 2;
+const NO_VERSION = 'is missing (1). An export in YAML ends with it, so the file may be cut off';
 
 export const clusterFileSchema = z.strictObject({
-  version: z.literal(FILE_VERSION, { error: ({ input }) => (input === undefined ? NO_VERSION : undefined) }),
+  version: z.literal([1, FILE_VERSION], {
+    error: ({ input }) => (input === undefined ? NO_VERSION : undefined),
+  }),
   timeMs: counter.optional(),
   brokers: z.array(brokerSchema).max(MAX_BROKERS),
   resources: z.array(resourceSchema).max(MAX_RESOURCES),

@@ -306,8 +306,9 @@ export class ClusterState implements StateView {
     this.#changed({ kind: 'removed', shard, previous, ...(renamedTo && { renamedTo }) });
   }
 
-  setPolicy(policy: Policy): void {
-    this.#changed({ kind: 'policy', policy, previous: this.policy });
+  /** With `keepsLayout`, the change is no event for the planner. */
+  setPolicy(policy: Policy, { keepsLayout = false } = {}): void {
+    this.#changed({ kind: 'policy', policy, previous: this.policy }, keepsLayout);
     this.#header.policy = policy;
     this.#header.policyRevision = this.appliedIndex;
   }
@@ -400,8 +401,8 @@ export class ClusterState implements StateView {
     this.#assignments.release();
   }
 
-  #changed(change: Change): void {
-    this.noteEvent(layoutEventOf(change));
+  #changed(change: Change, keepsLayout = false): void {
+    if (!keepsLayout) this.noteEvent(layoutEventOf(change));
     this.#changes.push(change);
     this.markRevision();
   }

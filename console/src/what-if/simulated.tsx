@@ -47,7 +47,7 @@ export function Simulated({ events }: Pick<Question, 'events'>): JSX.Element {
 }
 
 async function ask(events: Question['events'], signal: AbortSignal): Promise<Answer> {
-  const { cluster } = await call('export', { consistency: 'local' });
+  const { cluster } = await call('export', { consistency: 'local', version: 2 });
   signal.throwIfAborted();
   const worker = new Worker(new URL('./worker.ts', import.meta.url), { type: 'module' });
   signal.addEventListener('abort', () => worker.terminate());

@@ -11,6 +11,7 @@ import {
 } from '../../state/index.ts';
 import { CLUSTER_VERSIONS } from '../../version.ts';
 import { holdUnplaced, waitingRow } from './waiting.ts';
+import { policyAfterRise } from '../settings.ts';
 
 /** The least jump. It covers what a cluster counts while two clocks that agree differ. */
 const LEAST_JUMP = 1e5;
@@ -52,6 +53,7 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
   state.loadHeader({
     ...header,
     clusterVersion: CLUSTER_VERSIONS.max,
+    policy: policyAfterRise(old, CLUSTER_VERSIONS.max),
     appliedIndex: floor - 1,
     maxGeneration: floor,
     incarnationFloor: floor,

@@ -20,8 +20,11 @@ export function isAboveBaseline({ header }: Captured): boolean {
 export function atBaseline(rows: Captured): Captured {
   const known = withoutLaterFields(rows);
   const { policy, origin, longLeasesUntilMs, timeMs } = rows.header;
+  // Those releases plan as `balanceTotals: false` does, and the next upgrade sets it again.
+  const isKept = ([key, value]: [string, unknown]): boolean =>
+    key in known.header.policy || (key === 'balanceTotals' && value === false);
   const isEnough =
-    known.header.policy === policy &&
+    Object.entries(policy).every(isKept) &&
     origin.stranded === undefined &&
     longLeasesUntilMs <= timeMs &&
     known.resources.every((row, i) => row === rows.resources[i]) &&

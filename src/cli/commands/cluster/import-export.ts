@@ -16,6 +16,7 @@ import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
 import { suggestLocal } from '../backup/sources.ts';
 import { durationText } from '../../../views/duration.ts';
 import { cutOffCautions, finalQuestions } from '../resource/questions.ts';
+import { exportParams } from '../../../../placement/model/cluster-file.ts';
 
 /** The most bytes that the brackets and keys of a part take. */
 const PART_OVERHEAD_BYTES = 64;
@@ -209,9 +210,10 @@ export async function exportCluster(
   client: AdminClient,
   { local = false, timeout: deadlineMs = MAX_TIMEOUT_MS }: ExportOptions = {},
 ): Promise<ClusterFile> {
-  // A small read comes first, so that a missing quorum is reported within the usual time.
-  if (!local) await client.call('placement.policy.get');
-  const { cluster } = await client.call('export', { deadlineMs, ...(local && { consistency: 'local' }) });
+  const how = local ? ({ consistency: 'local' } as const) : {};
+  // This small read also reports a missing quorum within the usual time.
+  const { policy } = await client.call('placement.policy.get', how);
+  const { cluster } = await client.call('export', { deadlineMs, ...how, ...exportParams(policy) });
   return cluster;
 }
 

@@ -18,6 +18,7 @@ import { importedAssignmentSchema, importedPolicySchema } from '../schemas/depre
 import { inTurns } from '../../../platform/slices.ts';
 import { openSession } from './session.ts';
 import { defineRead, defineWrite } from '../method.ts';
+import { asFirstVersion } from '../../../../placement/model/index.ts';
 
 /** The most bytes in one part of an import, as JSON. */
 const MAX_IMPORT_PART_BYTES = 256 * 1024;
@@ -31,11 +32,17 @@ const exported = defineRead({
   role: 'view',
   name: 'export',
   summary: 'Returns the whole cluster as a cluster file',
-  params: {},
+  params: {
+    version: z
+      .int()
+      .min(1)
+      .default(1)
+      .describe("the newest format that the caller reads; 1 lacks the policy's `balanceTotals`"),
+  },
   answer: {
     cluster: z
       .strictObject({
-        version: z.literal(1).describe('the version of the format'),
+        version: z.literal([1, 2]).describe('the version of the format'),
         timeMs: counterSchema.exactOptional().describe('the cluster time of the export'),
         brokers: z.array(brokerRowSchema).describe('every broker'),
         resources: z.array(resourceRowSchema).describe('every stream and cache'),
@@ -46,14 +53,15 @@ const exported = defineRead({
       .describe('the cluster file'),
   },
   http: { verb: 'GET', path: '/export' },
-  async handler(context) {
+  async handler(context, { version }) {
     const { node, clock } = context;
     // Only the leader's clock advances cluster time. Without a leader this node's last value is used.
     const nowMs = await context.askLeader('cluster.time', {}).catch(() => node.clusterTimeMs());
     await context.admitLarge();
     const { revision } = node.state;
     const steps = exportCluster(node.state, z.int().parse(nowMs));
-    return { revision, cluster: await inTurns(steps, clock) };
+    const cluster = await inTurns(steps, clock);
+    return { revision, cluster: version === 1 ? asFirstVersion(cluster) : cluster };
   },
 });
 
