@@ -6,6 +6,13 @@ export { loadText } from './load/texts.ts';
 export { limitOf, LoadCount, loadLevels, type LoadLevels } from './load/levels.ts';
 export { Balance, levelsOf } from './report/levels.ts';
 export { PLACED, reasons, type Reasons } from './report/reasons.ts';
-export { SHARE_ROLES, ShareTable, type ShareRole, type ShareRow } from './report/share-table.ts';
+export {
+  SHARE_ROLES,
+  ShareTable,
+  type ShareRole,
+  type ShareRow,
+  type ZoneFigures,
+} from './report/share-table.ts';
 export { NO_CAP, shares, type Shares } from './input/shares.ts';
 export type { ShardAim } from './report/aims.ts';
+export { zoneTradeOf } from './report/zone-trade.ts';

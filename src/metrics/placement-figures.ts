@@ -1,5 +1,5 @@
 import type { Clock } from '../platform/clock.ts';
-import type { Spreads } from '../../placement/model/index.ts';
+import type { AboveShare, Spreads, ZoneLoss } from '../../placement/model/index.ts';
 import type { StateView } from '../state/index.ts';
 import {
   countBelowMinInSync,
@@ -23,6 +23,8 @@ export interface PlacementFigures {
   readonly leaderSpreadTotal: number;
   readonly copySpreadTotal: number;
   readonly actual: Spreads;
+  readonly zoneLosses: readonly ZoneLoss[];
+  readonly aboveShare: readonly AboveShare[];
   readonly underReplicated: number;
   readonly lackingCopies: number;
   readonly belowMinInSync: number;
@@ -62,6 +64,8 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
     leaderSpreadTotal: spreads.leaderSpreadTotal,
     copySpreadTotal: spreads.copySpreadTotal,
     actual: spreads.actual,
+    zoneLosses: spreads.zoneLosses ?? [],
+    aboveShare: spreads.zoneTrade?.aboveShare ?? [],
     underReplicated: short,
     lackingCopies: sumReplication(lackingCopies(state, replication)).short,
     belowMinInSync: (await countBelowMinInSync(state, clock)).count,

@@ -20,6 +20,7 @@ export { completeFrom, filterHistory, type HistoryFilter } from './history.ts';
 export { countRules, type RulesRow } from './rules.ts';
 export { sumShardLoad, type LoadedShard, type LoadFigures } from './shard-load.ts';
 export { worded } from './history-text.ts';
-export { rankShares } from './shares.ts';
+export { countZoneFigures, rankShares } from './shares.ts';
 export { STOP_HARMS, stopObstacles } from './stop-cost.ts';
 export { findZoneBreaches, type ZoneBreach } from './zones.ts';
+export { CLUSTER_WORDS, dryRunCommand, tradeSentences, type ZoneWords } from './zone-text.ts';

@@ -1,4 +1,4 @@
-import { ShareTable, type ShareRole } from '../../placement/layout/index.ts';
+import { ShareTable, type ShareRole, type ZoneFigures } from '../../placement/layout/index.ts';
 import { compareStrings } from '../../placement/model/index.ts';
 import type { Clock } from '../platform/clock.ts';
 import { inSlices, mapInSlices } from '../platform/slices.ts';
@@ -17,11 +17,18 @@ export const countShares = perRevisionInSlices(async (state, clock): Promise<Sha
     brokers: [...state.brokers.values()],
     resources: [...state.resources.values()],
     policy: state.policy,
+    clusterVersion: state.clusterVersion,
   });
   // Rows are immutable, so this list shows the state as it is now.
   await inSlices(state.assignments.list(), clock, (row) => table.add(row));
   return table;
 });
+
+/** Says what the zones cost. A cluster without any is not counted. */
+export async function countZoneFigures(state: StateView, clock: Clock): Promise<ZoneFigures> {
+  const hasZones = [...state.brokers.values()].some(({ zone }) => zone !== null);
+  return hasZones ? (await countShares(state, clock)).zoneFigures : {};
+}
 
 function ranked(role: ShareRole): (state: StateView, clock: Clock) => Promise<RankedShares> {
   return perRevisionInSlices(async (state, clock) => {

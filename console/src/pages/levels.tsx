@@ -4,6 +4,7 @@ import { hrefWith, replaceSettings, type Route } from '../data/route.ts';
 import { useStore } from '../data/store.ts';
 import { CountMap, countsRead } from '../heat/count-map.tsx';
 import { LoadMap } from '../heat/load-map.tsx';
+import { ZonesCard } from '../heat/zones.tsx';
 import { Choice, Page, Search } from '../ui/parts.tsx';
 
 const MODES = [
@@ -46,6 +47,7 @@ export function Levels({ query }: Route): JSX.Element {
       ) : (
         <CountMap key={mode.by} role={mode.by} search={search.trim()} />
       )}
+      <ZonesCard />
     </Page>
   );
 }

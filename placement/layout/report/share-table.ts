@@ -1,6 +1,7 @@
 import {
   resourceKey,
   SharedShards,
+  ZoneLosses,
   type Assignment,
   type Broker,
   type Levels,
@@ -9,6 +10,7 @@ import {
 import { BrokerTable, RANK } from '../input/brokers.ts';
 import { NO_CAP, type Shares } from '../input/shares.ts';
 import { sharesFor, type Counted, type RoleShares } from '../rules/targets.ts';
+import { zoneTradeOf } from './zone-trade.ts';
 
 export const SHARE_ROLES = ['leaders', 'copies'] as const;
 export type ShareRole = (typeof SHARE_ROLES)[number];
@@ -23,7 +25,8 @@ export interface ShareRow {
   readonly distance: number;
 }
 
-type Rows = Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy'>;
+type Rows = Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy' | 'clusterVersion'>;
+export type ZoneFigures = Pick<Levels, 'zoneLosses' | 'zoneTrade'>;
 
 /** Counts leaderships and copies by resource and broker, and sets them against the shares that a layout aims at. */
 export class ShareTable {
@@ -35,6 +38,12 @@ export class ShareTable {
   #shares: Record<ShareRole, RoleShares> | undefined;
   readonly #pairs: SharedShards<string>;
   #minZones = Infinity;
+  readonly #losses = new ZoneLosses();
+  /** By resource: the brokers that may have its copies. */
+  readonly #pools: (BrokerTable | undefined)[] = [];
+  #onFewerZones = 0;
+  #isMoving = false;
+  #zoneFigures: ZoneFigures | undefined;
   #bytes: Float64Array | null = null;
 
   constructor(rows: Rows) {
@@ -57,12 +66,18 @@ export class ShareTable {
   }
 
   /** What one failure of a zone, or of two brokers, would cost. Without shards they span 0 zones. */
-  get exposure(): Pick<Levels, 'minZonesPerShard' | 'worstPair'> {
+  get exposure(): Pick<Levels, 'minZonesPerShard' | 'worstPair'> & ZoneFigures {
     const worstPair = this.#pairs.worst();
     return {
       minZonesPerShard: this.#minZones === Infinity ? 0 : this.#minZones,
       ...(worstPair && { worstPair }),
+      ...this.zoneFigures,
     };
+  }
+
+  /** What the loss of each zone would cost, and what the zone policy does. */
+  get zoneFigures(): ZoneFigures {
+    return (this.#zoneFigures ??= this.#computeZoneFigures());
   }
 
   /** By broker: the known sizes of its copies. `null` if no shard has a size. */
@@ -71,7 +86,8 @@ export class ShareTable {
   }
 
   /** Counts one shard. All must be counted before anything is read. An unknown broker or resource has no count. */
-  add({ shard, leader, replicas, sizeBytes }: Assignment): void {
+  add(row: Assignment): void {
+    const { shard, leader, replicas, sizeBytes } = row;
     const r = this.#numbers.get(shard.slice(0, shard.lastIndexOf('/')));
     const width = this.brokers.length;
     const totals = this.#numbers.size * width;
@@ -93,6 +109,7 @@ export class ShareTable {
     }
     this.#pairs.add(holders);
     this.#minZones = Math.min(this.#minZones, zones.length);
+    if (r !== undefined) this.#countZones(r, row, zones.length);
   }
 
   /** The leaderships and the copies of each broker: of the resource with this key, or with `null` in total. */
@@ -131,6 +148,32 @@ export class ShareTable {
     return Math.max(above, below);
   }
 
+  /** @param span The number of zones that have a copy of the shard. */
+  #countZones(r: number, { replicas, inSync, aim, move }: Assignment, span: number): void {
+    const { durable, minInSync, replicationFactor } = this.rows.resources[r]!;
+    this.#isMoving ||= aim !== undefined || move !== null;
+    if (span < Math.min(replicas.length, replicationFactor) && span < this.#poolOf(r).zones.length)
+      this.#onFewerZones++;
+    if (durable) this.#losses.add(inSync.map(this.#zoneOf), minInSync);
+  }
+
+  readonly #zoneOf = (id: string): string | null => this.brokers[this.#brokers.find(id) ?? -1]?.zone ?? null;
+
+  #poolOf(r: number): BrokerTable {
+    return (this.#pools[r] ??= this.#brokers.poolOf(this.rows.resources[r]!, this.rows.policy));
+  }
+
+  #computeZoneFigures(): ZoneFigures {
+    const zoneLosses = this.#losses.list();
+    const [, copies] = this.counts(null);
+    const zoneTrade = zoneTradeOf(this.rows, {
+      copiesOn: (id) => copies[this.#brokers.indexOf(id)]!,
+      onFewerZones: this.#onFewerZones,
+      isMoving: this.#isMoving,
+    });
+    return { ...(zoneLosses.length > 0 && { zoneLosses }), ...(zoneTrade && { zoneTrade }) };
+  }
+
   #numberOf(resource: string | null): number {
     const r = resource === null ? this.#numbers.size : this.#numbers.get(resource);
     if (r === undefined) throw new Error(`no resource has the key ${resource}`);
@@ -150,7 +193,7 @@ export class ShareTable {
   #computeShares(): Record<ShareRole, RoleShares> {
     const { resources, policy } = this.rows;
     const brokers = this.#brokers;
-    const pools = resources.map((resource) => brokers.poolOf(resource, policy));
+    const pools = resources.map((_, r) => this.#poolOf(r));
     const counted = pools.map(({ closed, rank, serving }, r): Counted => {
       const led = this.#countsOf('leaders', r);
       const copies = this.#countsOf('copies', r);

@@ -3,6 +3,7 @@ import type { DecidedLayout, LayoutHeader } from './layout.ts';
 import type { Step } from '../shard/step.ts';
 import type { WorstPair } from './pairs.ts';
 import type { StoppedMoves } from './stop.ts';
+import type { ZoneLoss, ZoneTrade } from './zone-losses.ts';
 
 /** What a move of the layout may wait for. The codes are stable. */
 export const WAITS = {
@@ -119,6 +120,10 @@ export interface Levels extends Spreads {
   readonly minZonesPerShard: number;
   /** Absent if no shard has two copies. */
   readonly worstPair?: WorstPair;
+  /** What the loss of each zone would cost the durable shards. Absent if none has a copy in a zone. */
+  readonly zoneLosses?: readonly ZoneLoss[];
+  /** Absent unless uneven zones cost balance or zones. */
+  readonly zoneTrade?: ZoneTrade;
 }
 
 /** What the layout cannot reach. */

@@ -112,6 +112,22 @@ export const PLACEMENT_METRICS = [
     'Most copies minus fewest among all brokers that are not down, gone or drained',
     ({ placement }) => placement.actual.copySpreadTotal,
   ),
+  gauge(
+    'zone_loss_shards',
+    'Durable shards that the loss of a zone would leave with one copy in sync, without appends, or without a copy',
+    ({ placement }) =>
+      placement.zoneLosses.flatMap(({ zone, withOneCopy, withoutAppends, withoutCopy }) => [
+        [{ zone, effect: 'one_copy' }, withOneCopy],
+        [{ zone, effect: 'no_appends' }, withoutAppends],
+        [{ zone, effect: 'no_copy' }, withoutCopy],
+      ]),
+    { zone: [], effect: ['one_copy', 'no_appends', 'no_copy'] },
+  ),
+  gauge(
+    'zone_policy_copies_above_share',
+    'Copies that the zone policy keeps on brokers beyond their share. The policy broker with balanceTotals keeps the fewest',
+    ({ placement }) => placement.aboveShare.reduce((sum, { copies, share }) => sum + copies - share, 0),
+  ),
 ];
 
 function protectedResources({ placement }: Scrape): number {

@@ -13,6 +13,7 @@ import { planText } from './plan-text.ts';
 import { addPolicy } from './policy.ts';
 import { withPause } from './paused.ts';
 import { addPause } from './stop.ts';
+import { zoneLines } from './zone-text.ts';
 
 export function definePlacement(noun: CliCommand, environment: CliEnvironment): void {
   viewCommand(
@@ -73,9 +74,13 @@ export function levelsTable(levels: Levels): string {
     { name: 'LEADERS', cell: ([name]) => name },
     ...brokers.map((id) => ({ name: id, cell: ([, counts]: Row) => counts[id] ?? 0 })),
   ];
-  return [table(columns, rows), '', ...spreadLines(levels), ...pairLines(levels.worstPair, 'shards')].join(
-    '\n',
-  );
+  return [
+    table(columns, rows),
+    '',
+    ...spreadLines(levels),
+    ...pairLines(levels.worstPair, 'shards'),
+    ...zoneLines(levels),
+  ].join('\n');
 }
 
 /** The reasons for which a broker is part of no spread. */

@@ -1,7 +1,9 @@
-import type { RulesRow, ZoneBreach } from '../../../views/index.ts';
+import { tradeSentences, type RulesRow, type ZoneBreach } from '../../../views/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
+import type { ZoneFigures } from '../../../../placement/layout/index.ts';
+import { counted } from '../../../platform/text/counted.ts';
 
 const MAX_NAMED = 3;
 
@@ -34,11 +36,24 @@ function problemsOf({ resource, brokersLacking, misplaced }: RulesRow): string[]
 }
 
 /** Returns the check of the zone policies `majority` and `zone`; none if no resource has one. */
-export function zoneChecks(breaches: readonly ZoneBreach[] | null): Finding[] {
-  if (breaches === null) return [];
+export function zoneChecks(breaches: readonly ZoneBreach[] | null, figures: ZoneFigures = {}): Finding[] {
+  const note = tradeNote(figures);
+  if (breaches === null && note === '') return [];
+  if (breaches === null || breaches.length === 0)
+    return [{ name: 'zones', ok: true, detail: `every shard keeps its zone policy${note}`, facts: [] }];
   const detail = breaches.map(breachText).sort().join('; ');
   const facts = breaches.map((breach) => fact('zone_policy_broken', { ...breach, ...breach.first }));
-  return [{ name: 'zones', ok: detail === '', detail: detail || 'every shard keeps its zone policy', facts }];
+  return [{ name: 'zones', ok: false, detail, facts }];
+}
+
+/** A risk that the policy has chosen fails nothing. */
+function tradeNote({ zoneTrade, zoneLosses = [] }: ZoneFigures): string {
+  if (zoneTrade === undefined) return '';
+  const [worst] = zoneLosses.toSorted((a, b) => b.withoutAppends - a.withoutAppends);
+  const loss = worst?.withoutAppends
+    ? `; the loss of zone ${worst.zone} would stop the appends of ${counted(worst.withoutAppends, 'shard')}`
+    : '';
+  return `. Note: ${tradeSentences(zoneTrade)[0]}${loss}; see evenkeel placement levels`;
 }
 
 function breachText({ policy, shards, first: { shard, zone, inZone, copies } }: ZoneBreach): string {

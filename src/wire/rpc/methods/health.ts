@@ -2,7 +2,13 @@ import * as z from 'zod';
 import type { Concerns, ControlNode } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { WITHOUT_QUORUM } from '../../../views/condition-text.ts';
-import { countRules, findZoneBreaches, sumShardLoad, type Conditions } from '../../../views/index.ts';
+import {
+  countRules,
+  countZoneFigures,
+  findZoneBreaches,
+  sumShardLoad,
+  type Conditions,
+} from '../../../views/index.ts';
 import { conditionsNow } from '../leader-hint.ts';
 import { askMembers, MEMBER_TIMEOUT_MS } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health/shards.ts';
@@ -81,7 +87,7 @@ async function stateChecks(
   return [
     ...(await shardChecks(conditions, clock, concerns)),
     ...addressChecks(conditions),
-    ...zoneChecks(await findZoneBreaches(state, clock)),
+    ...zoneChecks(await findZoneBreaches(state, clock), await countZoneFigures(state, clock)),
     ...rulesChecks(await countRules(state, clock)),
     ...loadChecks(await sumShardLoad(state, clock)),
   ];

@@ -45,6 +45,7 @@ import { mapInSlices, inSlices } from '../../../platform/slices.ts';
 import { LAYOUT_METHODS } from './layout.ts';
 import { SHARE_METHODS } from './shares.ts';
 import { STOP_METHODS } from './stop.ts';
+import { zoneFields } from '../schemas/zones.ts';
 
 const COUNTS_PER_SLICE = 20_000;
 
@@ -102,6 +103,7 @@ const levelsAnswer = {
     })
     .exactOptional()
     .describe('the two brokers that have the most shards in common; absent if no shard has two copies'),
+  ...zoneFields,
 };
 
 const levels = defineRead({

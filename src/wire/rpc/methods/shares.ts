@@ -3,6 +3,7 @@ import { SHARE_ROLES } from '../../../../placement/layout/index.ts';
 import { rankShares } from '../../../views/index.ts';
 import { defineRead } from '../method.ts';
 import { counterSchema, resourceKeySchema } from '../schemas/common.ts';
+import { zoneFields } from '../schemas/zones.ts';
 
 const MAX_PAGE_ROWS = 200;
 const MAX_SEARCH_CHARS = 512;
@@ -41,6 +42,7 @@ const shares = defineRead({
       .describe('sorted by `distance`, the largest first'),
     matches: counterSchema.describe('how many resources the search finds'),
     outOfLevel: counterSchema.describe('how many of them have a `distance`'),
+    ...zoneFields,
   },
   http: { verb: 'GET', path: '/placement/shares' },
   async handler({ node: { state }, clock, admitLarge }, { by, search = '', resource: only, offset, limit }) {
@@ -61,6 +63,7 @@ const shares = defineRead({
       })),
       matches: found.length,
       outOfLevel: found.filter(({ distance }) => distance > 0).length,
+      ...table.zoneFigures,
     };
   },
 });

@@ -1,0 +1,46 @@
+import * as z from 'zod';
+import { ZONE_POLICIES } from '../../../../placement/model/index.ts';
+import { counterSchema } from './common.ts';
+
+const onFewerZones = counterSchema.describe('the shards on fewer zones than they could be on');
+
+const zoneLoss = z.object({
+  zone: z.string().describe('its name'),
+  shards: counterSchema.describe('the durable shards that have an in-sync copy in it'),
+  withOneCopy: counterSchema.describe('those that would be left with one copy in sync'),
+  withoutAppends: counterSchema.describe('those that would have fewer than `minInSync`, and take no appends'),
+  withoutCopy: counterSchema.describe('those that would have no copy in sync'),
+});
+
+const aboveShare = z.object({
+  broker: z.string().describe('its id'),
+  copies: counterSchema.describe('what it has'),
+  share: counterSchema.describe('what it would have without zones'),
+});
+
+const alternative = z.object({
+  zonePolicy: z.enum(ZONE_POLICIES).exactOptional().describe('present if the zone policy must change'),
+  balanceTotals: z.literal(true).exactOptional().describe('present if this key must be turned on'),
+  mostCopies: counterSchema.describe('the copies on the fullest broker'),
+  onFewerZones,
+});
+
+/** What zones cost, as fields of an answer. */
+export const zoneFields = {
+  zoneLosses: z
+    .array(zoneLoss)
+    .readonly()
+    .exactOptional()
+    .describe('what the loss of each zone would cost; absent without zones'),
+  zoneTrade: z
+    .object({
+      zonePolicy: z.enum(ZONE_POLICIES).describe('the policy that has this cost'),
+      aboveShare: z.array(aboveShare).readonly().describe('the brokers that it keeps above their share'),
+      onFewerZones,
+      other: alternative
+        .nullable()
+        .describe('another setting, with an estimate that ignores caps; `null` if none differs'),
+    })
+    .exactOptional()
+    .describe('what the zone policy costs; absent unless uneven zones cost balance or zones'),
+};
