@@ -58,6 +58,8 @@ export interface Reports {
   readonly mayLeave?: ReadonlySet<string>;
   /** By shard key: those that have been in several crashes of workers. Default: none. */
   readonly suspects?: ReadonlyMap<string, Suspicion>;
+  /** By broker: the disk space that new copies may take; `null` until its first heartbeat. Default: no limit. */
+  readonly freeBytes?: ReadonlyMap<string, number | null>;
 }
 
 /** What the leader of one shard last reported. */

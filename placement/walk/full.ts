@@ -2,6 +2,7 @@ import { compareStrings, whyNoNewLeaders, zonesOf } from '../model/index.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import type { QueuedMove, MoveQueue } from './queue.ts';
+import { lackOfSpace } from './space.ts';
 
 /**
  * Handles moves to full brokers when nothing else moves. If they wait for each other in a ring, one shard goes by
@@ -28,7 +29,9 @@ export function resolveFull(pass: Pass, blocked: readonly QueuedMove[]): void {
     const stays = (id: string): number => Number(aimed.includes(id));
     const [via] = free
       .filter((id) => !row.replicas.includes(id) && !pass.failures(row).some(({ to }) => to === id))
-      .filter((id) => pass.mayHold(row, id) && zones(id) >= fewestZones)
+      .filter(
+        (id) => pass.mayHold(row, id) && zones(id) >= fewestZones && lackOfSpace(pass, row, id) === null,
+      )
       .filter((to) => pass.stopped.by({ ...entry, to }) === undefined)
       .sort((a, b) => stays(b) - stays(a) || zones(b) - zones(a) || compareStrings(a, b));
     if (via === undefined) continue;

@@ -18,6 +18,7 @@ import { including, startMove } from './moves.ts';
 import { byRule, Pass } from './pass.ts';
 import { leasedUntilMs } from './promote.ts';
 import { dropAtCutOver } from './replica-to-remove.ts';
+import { lackOfSpace } from './space.ts';
 
 /** A move that an operator asks for. */
 export interface MoveRequest {
@@ -110,6 +111,8 @@ function moveRefusal(pass: Pass, row: Assignment, { role, from, to }: MoveReques
   const bar = whyNoNewCopies(cluster.brokers.get(to));
   if (bar !== null) return `${to} takes nothing new (${bar}): choose another broker`;
   if (!hasCopy && !pass.hasCapacity(to)) return `${to} is at maxShards ${cluster.brokers.get(to)?.maxShards}`;
+  const lack = hasCopy ? null : lackOfSpace(pass, row, to);
+  if (lack !== null) return lack;
   const broken = pass.brokenConstraint(row, to);
   if (broken !== null) return `${to} ${broken}, against the resource's constraints`;
   if (role === 'leader') {

@@ -47,6 +47,7 @@ export class Pass {
   readonly ephemeralSlots: EphemeralSlots;
   nextDeadlineMs: number | null = null;
   readonly #added = new Map<string, number>();
+  readonly #bytesComing = new Map<string, number>();
   /** By resource, or `null` for all, and then by broker: the leaderships that the steps give it, less those that they take. */
   readonly #gained = new Map<string | null, Map<string, number>>();
   readonly #services = new Map<string, Service>();
@@ -59,7 +60,10 @@ export class Pass {
     this.policy = cluster.facts.policy;
     this.stopped = new Stopped(cluster.facts.stops);
     this.ephemeralSlots = new EphemeralSlots(cluster);
-    for (const { shard, move } of cluster.moving) this.#countMove(shard, move, 1);
+    for (const row of cluster.moving) {
+      this.#countMove(row.shard, row.move, 1);
+      this.#countBytes(row, row.move);
+    }
   }
 
   service(resource: string): Service {
@@ -113,6 +117,11 @@ export class Pass {
   freeCapacity(id: string): number {
     const cap = this.cluster.brokers.get(id)?.maxShards ?? Infinity;
     return cap - this.cluster.copiesOn(id) - (this.#added.get(id) ?? 0);
+  }
+
+  /** The whole sizes of the copies to a broker that are in flight, or that this pass begins or ends. */
+  bytesComingTo(id: string): number {
+    return this.#bytesComing.get(id) ?? 0;
   }
 
   /** Whether a copy may be dropped: another in-sync copy is on a broker that was heard. */
@@ -184,6 +193,7 @@ export class Pass {
     };
     this.#countMove(shard, row.move, -1);
     this.#countMove(shard, move, 1);
+    if (move?.to !== row.move?.to) this.#countBytes(row, move);
     this.#count(row.replicas, -1);
     this.add(step);
     const written = writeStep(row, step, { maxGeneration: 0 });
@@ -222,6 +232,10 @@ export class Pass {
     if (this.cluster.hasOwnPace(shard)) this.ephemeralSlots.count(shard, move, by);
     else if (by === 1) this.slots.add(move);
     else this.slots.remove(move);
+  }
+
+  #countBytes({ sizeBytes = 0 }: Assignment, move: Move | null): void {
+    if (move?.copied === true) this.#bytesComing.set(move.to, this.bytesComingTo(move.to) + sizeBytes);
   }
 
   #count(brokers: readonly string[], by: 1 | -1): void {

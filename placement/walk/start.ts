@@ -3,6 +3,7 @@ import {
   isOptional,
   whyLeadsNothing,
   whyNoNewCopies,
+  type Assignment,
   type Broker,
   type Hold,
   type WaitReason,
@@ -15,6 +16,7 @@ import { isLeased } from './promote.ts';
 import type { QueuedMove, MoveQueue } from './queue.ts';
 import { stopWait } from './stopped.ts';
 import { watchedUntilMs } from './suspects.ts';
+import { lackOfSpace } from './space.ts';
 
 /**
  * Starts the moves that slots and capacity allow, in the order of the queue.
@@ -128,10 +130,26 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
     return 'settling';
   }
   if (!pass.isHeard(to)) return unheard(pass);
-  if (adds) return pass.hasCapacity(to) ? null : 'no_room';
+  if (adds) return pass.hasCapacity(to) ? waitForSpace(pass, row, to) : 'no_room';
   if (copied || !durable || row.inSync.includes(to)) return null;
   pass.wait(row, 'out_of_sync', `${to} is to lead it, but its copy is not in sync`);
   return 'out_of_sync';
+}
+
+/** No row changes when a disk gets space, so the walk has to look. */
+function waitForSpace(pass: Pass, row: Assignment, to: string): WaitReason | null {
+  if (pass.reports.freeBytes?.get(to) === null && (row.sizeBytes ?? 0) > 0) return unheard(pass);
+  const lack = lackOfSpace(pass, row, to);
+  if (lack === null) return null;
+  // Part of a copy in flight is on the disk already, and counts twice until it ends.
+  if (pass.bytesComingTo(to) === 0)
+    pass.wait(
+      row,
+      'no_space',
+      `${lack}: free some, or send the copies elsewhere with evenkeel broker cordon ${to}`,
+    );
+  pass.wakeAt(pass.nowMs + pass.policy.passIntervalMs);
+  return 'no_space';
 }
 
 function hasSlot(pass: Pass, { resource, isDurable, copied, from }: QueuedMove, to: string): boolean {

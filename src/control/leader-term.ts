@@ -27,6 +27,7 @@ import { LostConnections } from './brokers/lost-connections.ts';
 import { Recovery } from './brokers/recovery.ts';
 import { RefusedBrokers } from './brokers/refused-brokers.ts';
 import { Unresponsive } from './brokers/unresponsive.ts';
+import { FreeSpace } from './brokers/free-space.ts';
 
 /** Pause before `proposalsResolved` tries again, ms. */
 const RESOLVE_RETRY_MS = 1_000;
@@ -64,6 +65,7 @@ export class LeaderTerm {
   readonly pendingRegistrations = new PendingRegistrations();
   readonly refusedBrokers: RefusedBrokers;
   readonly ownerReports = new OwnerReports();
+  readonly freeSpace = new FreeSpace();
   readonly returns = new Returns();
   readonly containment: Containment;
   readonly #batcher: Batcher;
@@ -298,6 +300,7 @@ export class LeaderTerm {
       unconfirmed,
       patience: this.liveness.patience,
       late: this.unresponsive.late(unconfirmed.keys(), nowMs),
+      freeBytes: this.freeSpace.view(state.brokers.values()),
       ...this.containment.reports,
     });
   }
@@ -338,6 +341,7 @@ export class LeaderTerm {
       const row = change.assignment;
       if (change.previous !== null) this.unresponsive.changed(change.previous, row, this.nowMs());
       this.reports.catchUps.changed(row);
+      this.freeSpace.changed(row, change.previous);
       this.unserved.note(row, { restarted: this.#restartLoops.has(row.shard) });
     } else if (change.kind === 'removed') {
       this.unserved.forget(change.shard);
@@ -346,6 +350,7 @@ export class LeaderTerm {
     } else if (change.kind === 'brokerRemoved') {
       this.liveness.forget(change.id);
       this.ownerReports.forget(change.id);
+      this.freeSpace.forget(change.id);
       this.leaving.delete(change.id);
     }
   }

@@ -32,6 +32,7 @@ import { silenceUntilFreeMs, type BrokerTimings } from './brokers/timings.ts';
 const BLOCKING: ReadonlySet<string> = new Set([
   'no_destination',
   'no_room',
+  'no_space',
   'destination_failed',
   'leader_unconfirmed',
 ]);

@@ -100,6 +100,7 @@ export interface SessionParams {
 export interface HeartbeatParams extends SessionParams {
   readonly unserved?: readonly UnservedMessage[];
   readonly moreUnserved?: true;
+  readonly freeBytes?: number;
 }
 
 export interface HeartbeatAnswer {
@@ -158,7 +159,7 @@ export interface BrokerServices {
   'broker.heartbeat': (params: HeartbeatParams) => Promise<HeartbeatAnswer>;
   /** An answer for each session, in order; `null` if `broker.heartbeat` would refuse it. */
   'broker.heartbeats': (params: {
-    readonly sessions: readonly SessionParams[];
+    readonly sessions: readonly HeartbeatParams[];
   }) => Promise<readonly (HeartbeatAnswer | null)[]>;
   'broker.report': (params: ReportParams) => Promise<ShardResults & { readonly keep?: readonly string[] }>;
   'broker.confirm': (params: ConfirmParams) => Promise<ShardResults>;

@@ -21,6 +21,7 @@ export const WAITS = {
   leased: 'the broker that left may still serve on its lease',
   unheard: 'a broker that the move needs was not heard within its lease',
   no_room: 'the destination is at maxShards',
+  no_space: 'the disk of the destination lacks the space',
   out_of_sync: 'a copy that is to lead or to stay is not in sync',
 } as const;
 /** What one move waits for. */

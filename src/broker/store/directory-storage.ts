@@ -26,6 +26,8 @@ export interface DirectoryStorageOptions extends StoreOwner {
   readonly keepDroppedMs?: number | undefined;
   /** Deletes the copies that it has at its start because a restored cluster could not take them. It names the other kept copies. */
   readonly deleteKept?: boolean | undefined;
+  /** The disk space that new copies must leave free. None by default. */
+  readonly keepFreeBytes?: number | undefined;
   readonly clock: Clock;
   readonly log: BrokerLog;
 }
@@ -39,6 +41,7 @@ export class DirectoryStorage implements BrokerStorage {
   #opened: BrokerDirectory | null = null;
   /** The kept copies that the operator has asked to delete. */
   #released: DroppedLog[] = [];
+  #freeBytes: number | null = null;
 
   constructor(options: DirectoryStorageOptions) {
     this.#options = options;
@@ -54,6 +57,7 @@ export class DirectoryStorage implements BrokerStorage {
     records.wallNow = () => clock.wallNow();
     records.onFailure = fail;
     if (this.#options.deleteKept === true) this.#release(records.dropped.filter(({ kept }) => kept));
+    this.#freeBytes = await disk.freeBytes(dataDir);
     return records.found;
   }
 
@@ -95,13 +99,18 @@ export class DirectoryStorage implements BrokerStorage {
   }
 
   async upkeep(): Promise<void> {
-    const { clock, log, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
+    const { disk, dataDir, clock, log, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
     const { records } = this.#directory;
     const released = this.#released.splice(0);
     for (const { shard, start = 0, end } of released)
       log.warn({ shard, records: end - start }, 'deleting a kept copy, as asked');
     await records.deleteDropped(released);
     await records.purge(clock.wallNow() - keepDroppedMs);
+    this.#freeBytes = await disk.freeBytes(dataDir);
+  }
+
+  freeBytes(): number | null {
+    return this.#freeBytes === null ? null : this.#freeBytes - (this.#options.keepFreeBytes ?? 0);
   }
 
   health(): DiskHealth {

@@ -45,6 +45,13 @@ export function parseSize(text: string): number {
   );
 }
 
+/** Like `parseSize`, and down to 0. */
+export function parseAnySize(text: string): number {
+  const bytes = parseBytes(text);
+  if (bytes !== null) return bytes;
+  throw new InvalidArgumentError('It must be a size like 500GB. A plain number means bytes.');
+}
+
 export function parsePositive(text: string): number {
   const value = parseCount(text);
   if (value === 0) throw new InvalidArgumentError('It must be 1 or more.');

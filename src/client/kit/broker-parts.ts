@@ -131,6 +131,7 @@ export class BrokerParts {
       clusterId,
       nonExclusive: true,
       unserved: () => stalledAmong(this.keeper.led),
+      freeBytes: () => this.#options.storage.freeBytes?.() ?? null,
       registration: registrationOf(this.#options, address),
       store: storeCountOf(store, {
         inventory: () => {

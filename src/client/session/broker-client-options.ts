@@ -27,6 +27,8 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly trials?: boolean | undefined;
   /** Called before each heartbeat. Returns the shards that the broker leads and does not serve. */
   readonly unserved?: (() => Iterable<UnservedShard>) | undefined;
+  /** Called before each heartbeat. Returns the disk space that new copies may take, or `null` if that is unknown. */
+  readonly freeBytes?: (() => number | null) | undefined;
   /** `false`: `view.brokers` has only this broker. That suits a worker, which copies from no other. Default: `true`. */
   readonly otherBrokers?: boolean;
   readonly encoding?: 'json' | 'msgpack';
@@ -44,6 +46,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   revivable: FLAG,
   trials: FLAG,
   unserved: FUNCTION,
+  freeBytes: FUNCTION,
   otherBrokers: { expected: 'true or false', accepts: (value) => typeof value === 'boolean' },
   encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },
   marginMs: DURATION,

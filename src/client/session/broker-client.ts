@@ -27,7 +27,7 @@ import { Lease } from './lease.ts';
 import { ReconnectingConnection, type ConnectionFailure } from './reconnecting-connection.ts';
 import { Registrar } from './registrar.ts';
 import { Shutdown, type Closed, type CloseOptions } from './shutdown.ts';
-import { unservedFields, type UnservedShard } from './unserved-report.ts';
+import { unservedFields } from './unserved-report.ts';
 
 /**
  * A broker's connection to the cluster, through any node. It registers the broker or resumes its registration, sends the
@@ -40,7 +40,7 @@ export class BrokerClient {
   readonly #isRevivable: boolean;
   readonly #clock: Clock;
   readonly #handlers: BrokerClientHandlers;
-  readonly #unserved: () => Iterable<UnservedShard>;
+  readonly #heartbeatFields: () => object;
   readonly #lease: Lease;
   readonly #link: ReconnectingConnection;
   readonly #registrar: Registrar;
@@ -59,7 +59,10 @@ export class BrokerClient {
     this.#isRevivable = given.revivable === true;
     this.#clock = connecting.clock;
     this.#handlers = handlers;
-    this.#unserved = given.unserved ?? (() => []);
+    this.#heartbeatFields = () => ({
+      ...unservedFields(given.unserved?.() ?? []),
+      ...spaceFields(given.freeBytes?.()),
+    });
     this.view = new BrokerView(this.#id);
     this.#lease = new Lease(this.#clock);
     this.#link = new ReconnectingConnection(
@@ -317,7 +320,7 @@ export class BrokerClient {
       lease: this.#lease,
       registered,
       registerMs: this.#clock.now() - askedAtMs,
-      fields: () => unservedFields(this.#unserved()),
+      fields: this.#heartbeatFields,
       lags: (revision) => this.#isRevivable && this.view.revision < revision,
       onAnswer: (answer) => {
         this.#lifecycle = answer.lifecycle;
@@ -358,4 +361,10 @@ export class BrokerClient {
       kind === 'dial' ? error.code === 'unauthenticated' || 'handshake' in error.data : !error.retriable;
     this.#handlers[isRefused ? 'onRefused' : 'onRetry']?.(error);
   }
+}
+
+/** A node refuses a heartbeat with any other number, and that would cost the lease. */
+function spaceFields(bytes: number | null | undefined): { freeBytes?: number } {
+  const freeBytes = Math.max(0, Math.floor(bytes ?? NaN));
+  return Number.isSafeInteger(freeBytes) ? { freeBytes } : {};
 }

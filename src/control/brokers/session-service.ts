@@ -270,7 +270,7 @@ export async function heartbeats(
   leaderTerm: LeaderTerm,
   state: StateView,
   timings: BrokerTimings,
-  sessions: readonly SessionParams[],
+  sessions: readonly HeartbeatParams[],
 ): Promise<(HeartbeatAnswer | null)[]> {
   const noted = sessions.map((params) => unlessRefused(() => noteHeartbeat(leaderTerm, state, params)));
   await leaderTerm.rounds.join();
@@ -291,6 +291,7 @@ function unlessRefused<T>(step: () => T): T | null {
 
 function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: HeartbeatParams): void {
   recordContact(leaderTerm, state, params);
+  leaderTerm.freeSpace.note(params);
   leaderTerm.ownerReports.note(params, leaderTerm.nowMs());
 }
 

@@ -1,6 +1,6 @@
 import { CONDITIONS, SHARD_CAUSE_CODES } from '../../../placement/model/index.ts';
 import { sumConditions } from '../../views/index.ts';
-import { gauge } from '../metric.ts';
+import { gauge, type Reading } from '../metric.ts';
 import type { Scrape } from '../sources.ts';
 
 const URGENCIES = ['needed', 'optional'] as const;
@@ -115,12 +115,7 @@ export const PLACEMENT_METRICS = [
   gauge(
     'zone_loss_shards',
     'Durable shards that the loss of a zone would leave with one copy in sync, without appends, or without a copy',
-    ({ placement }) =>
-      placement.zoneLosses.flatMap(({ zone, withOneCopy, withoutAppends, withoutCopy }) => [
-        [{ zone, effect: 'one_copy' }, withOneCopy],
-        [{ zone, effect: 'no_appends' }, withoutAppends],
-        [{ zone, effect: 'no_copy' }, withoutCopy],
-      ]),
+    zoneLosses,
     { zone: [], effect: ['one_copy', 'no_appends', 'no_copy'] },
   ),
   gauge(
@@ -132,4 +127,17 @@ export const PLACEMENT_METRICS = [
 
 function protectedResources({ placement }: Scrape): number {
   return placement.protectedResources;
+}
+
+/** A zone without copies has zeros. */
+function zoneLosses({ node, placement }: Scrape): Reading {
+  const zones = new Set([...node.state.brokers.values()].flatMap(({ zone }) => zone ?? []));
+  return [...zones].flatMap((zone) => {
+    const loss = placement.zoneLosses.find((row) => row.zone === zone);
+    return [
+      [{ zone, effect: 'one_copy' }, loss?.withOneCopy ?? 0],
+      [{ zone, effect: 'no_appends' }, loss?.withoutAppends ?? 0],
+      [{ zone, effect: 'no_copy' }, loss?.withoutCopy ?? 0],
+    ];
+  });
 }

@@ -94,6 +94,7 @@ export const PLANNER_METRICS = [
     'leased',
     'no_destination',
     'no_room',
+    'no_space',
     'no_worker',
     'out_of_sync',
     'settling',

@@ -1,6 +1,6 @@
 import { hasFeature } from '../../../placement/model/features.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { ControlNode, HeartbeatAnswer, SessionParams } from '../../node/index.ts';
+import type { ControlNode, HeartbeatAnswer, HeartbeatParams } from '../../node/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
@@ -12,7 +12,7 @@ const MAX_GATHERED = 1_000;
 
 /** The heartbeat of a broker that has nothing else to say. */
 export interface PlainHeartbeat {
-  readonly params: SessionParams;
+  readonly params: HeartbeatParams;
   readonly heartbeatMs: number;
   /** The leader must not hear a session after it was told of its end. */
   readonly isConnected: () => boolean;

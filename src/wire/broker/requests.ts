@@ -122,8 +122,15 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
       return readInventory(f);
     case 'replaced':
       return readReplaced(f);
-    case 'heartbeat':
-      return { type, incarnation: integer(f, 'incarnation'), ...readUnserved(f) };
+    case 'heartbeat': {
+      const freeBytes = optional(f, 'freeBytes', integer);
+      return {
+        type,
+        incarnation: integer(f, 'incarnation'),
+        ...readUnserved(f),
+        ...(freeBytes !== null && { freeBytes }),
+      };
+    }
     case 'watch': {
       const filter = optional(f, 'filter', map);
       return {

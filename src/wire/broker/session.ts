@@ -234,11 +234,10 @@ export class BrokerSession {
 
   /** A broker's first heartbeat waits for no other, because the broker may have no lease until it is answered. */
   #heartbeat({ type: _type, ...fields }: Request<'heartbeat'>): Promise<BrokerAnswers['heartbeat']> {
-    const params = this.#signed(fields.incarnation);
+    const params = { ...fields, ...this.#signed(fields.incarnation) };
     const isFirst = !this.#hasBeaten;
     this.#hasBeaten = true;
-    if (fields.unserved) return this.#ask('broker.heartbeat', { ...fields, ...params });
-    if (isFirst) return this.#ask('broker.heartbeat', params);
+    if (isFirst || fields.unserved) return this.#ask('broker.heartbeat', params);
     return this.#host.heartbeats.send({
       params,
       heartbeatMs: this.#heartbeatMs,

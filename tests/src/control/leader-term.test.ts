@@ -70,6 +70,7 @@ describe('a leader term', () => {
       leasedUntilMs: new Map([['b3', beganAtMs + 6_500]]),
       leaderLeasedUntilMs: new Map(),
       patience: 1,
+      freeBytes: new Map(['b1', 'b2', 'b3'].map((id) => [id, null])),
       nonExclusive: new Set(),
       unheard: new Set(['b2']),
       unconfirmed: new Map([[S0, 'before']]),

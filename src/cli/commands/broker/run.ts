@@ -6,6 +6,7 @@ import { isDialable, parseAddress } from '../../../platform/net/address.ts';
 import {
   collectLabels,
   parseCount,
+  parseAnySize,
   parseDuration,
   parsePositive,
   parseSize,
@@ -35,6 +36,7 @@ interface RunOptions extends Partial<BrokerSettings> {
   readonly maxShardSize?: number;
   readonly seedRecords: number;
   readonly keepDropped?: number;
+  readonly keepFree?: number;
   readonly deleteKept?: boolean;
   readonly shutdownTimeout?: number;
   readonly logLevel: LogLevel;
@@ -87,6 +89,7 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
       parseSize,
     )
     .option('--seed-records <n>', 'records to append to a shard that opens empty', parseCount, 0)
+    .option('--keep-free <size>', 'disk space that new copies must leave free (0)', parseAnySize)
     .option(
       '--keep-dropped <duration>',
       'how long a copy that the cluster took away stays on disk (24h)',
@@ -170,6 +173,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     maxShardBytes: options.maxShardSize,
     seedRecords,
     keepDroppedMs: options.keepDropped,
+    keepFreeBytes: options.keepFree,
     deleteKept: options.deleteKept,
     random: createSystemRandom(),
     disk: createLevelDisk(),

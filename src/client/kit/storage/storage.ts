@@ -105,4 +105,6 @@ export interface BrokerStorage {
   upkeep?(): Awaitable<unknown>;
   /** Called with each heartbeat. The cluster moves leaderships away from a disk that is not `ok`. */
   health?(): DiskHealth;
+  /** Called before each heartbeat: the disk space that new copies may take, as `upkeep` has last measured it. `null`: unknown. */
+  freeBytes?(): number | null;
 }

@@ -50,6 +50,7 @@ const WAITING = 'waiting since the restore: see the check restore';
 const BLOCKED: Readonly<Record<string, string>> = {
   no_destination: 'with nowhere to go',
   no_room: 'without room',
+  no_space: 'whose destination lacks disk space',
   no_live_broker: 'without a live broker',
   only_copy_unavailable: 'whose only copy is down',
   brokers_unheard: 'whose brokers are not heard',

@@ -68,7 +68,7 @@ export const CHECKS = {
   paused: { severity: 'planned', guide: 'rebalancing', command: PLACEMENT },
   stops: { severity: 'planned', guide: 'rebalancing', command: PLACEMENT },
   placement: { severity: 'risk', guide: 'troubleshooting', command: PLACEMENT },
-  zones: { severity: 'risk', guide: 'troubleshooting', command: PLAN },
+  zones: { severity: 'risk', guide: 'zones', command: PLAN },
   constraints: { severity: 'risk', guide: 'resources', command: PLAN },
 } as const satisfies Readonly<Record<string, CheckRow>>;
 
