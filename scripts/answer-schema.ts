@@ -3,6 +3,7 @@ import { buildProgram, type CliCommand, type CliEnvironment } from '../src/cli/i
 import { ERRORS } from '../src/errors.ts';
 import { SchemaBook } from '../src/wire/describe/schema-book.ts';
 import { findMethod } from '../src/wire/index.ts';
+import { zoneFields } from '../src/wire/rpc/schemas/zones.ts';
 
 const count = z.int().min(0);
 const nextOffset = count.nullable().describe('the offset to read on from; `null`: no record is left');
@@ -43,6 +44,7 @@ const kafkaNotes = z
   .array(z.object({ code: z.string(), detail: z.string(), names: z.array(z.string()) }))
   .describe('what the operator should know; each code is stable');
 const kafkaRow = z.looseObject({});
+const kafkaRacks = { rackLosses: zoneFields.zoneLosses, rackTrade: zoneFields.zoneTrade };
 const kafkaSpreads = { leaderSpread: count, copySpread: count, leaderSpreadAfterFailure: count };
 const kafkaFigures = z.object({
   ...kafkaSpreads,
@@ -112,7 +114,16 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   ],
   import: [answerOf('import.commit'), answerOf('import.list'), answerOf('import.abort')],
   'kafka assign': [
-    z.object({ replicaAssignment: z.string(), replicas: z.array(z.array(count)), notes: kafkaNotes }),
+    z.object({
+      replicaAssignment: z.string(),
+      replicas: z.array(z.array(count)),
+      existing: count.describe('how many of the partitions exist already'),
+      brokers: z.array(kafkaRow).describe('what each has afterwards'),
+      ...kafkaRacks,
+      kafkaCommand: z.array(z.string()).optional().describe('with --topic: the program and its arguments'),
+      executed: z.boolean().optional(),
+      notes: kafkaNotes,
+    }),
   ],
   'kafka levels': [
     z.object({
@@ -125,6 +136,7 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
         .optional()
         .describe('the two brokers that have the most partitions in common'),
       loadRatio: z.number().optional().describe('with --load'),
+      ...kafkaRacks,
       notes: kafkaNotes,
     }),
   ],
@@ -151,6 +163,8 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
       deferred: kafkaCopies.nullable().describe('what the budget leaves for the next plan'),
       zonePolicy: z.string(),
       prices: z.array(kafkaRow).describe('of the zone policies, if the racks differ in size'),
+      rackLossesBefore: zoneFields.zoneLosses,
+      ...kafkaRacks,
       notes: kafkaNotes,
       files: z.array(z.string()).describe('the names of the files in --out'),
     }),

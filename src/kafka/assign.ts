@@ -1,54 +1,186 @@
 import { EvenkeelError } from '../errors.ts';
 import { counted } from '../platform/text/counted.ts';
-import { brokersToPlanOn, type BrokerOptions } from './brokers.ts';
-import { MAX_PARTITIONS, type Listing, type Note, type RackPolicy, type Replicas } from './model.ts';
+import { brokersToPlanOn, type BrokerOptions, type Brokers } from './brokers.ts';
+import { levelsOf, type Levels } from './levels.ts';
+import {
+  groupBy,
+  MAX_PARTITIONS,
+  type Listing,
+  type Note,
+  type Partition,
+  type RackPolicy,
+  type Replicas,
+  type Topic,
+} from './model.ts';
 import { fixedRows } from './plan/arrange.ts';
 import { orderFollowers } from './plan/followers.ts';
 import { place } from './plan/planner.ts';
+import { rackLossesOf, rackTradeOf, type RackFigures, type RackOptions } from './racks.ts';
 import { brokersText, invalid } from './words.ts';
 
-export interface AssignOptions extends BrokerOptions {
+/** Stands for a topic without a name. No topic has this one. */
+const UNNAMED = '(new)';
+/** Kafka finds groups and transactions by the number of these topics' partitions. */
+const INTERNAL_TOPICS = ['__consumer_offsets', '__transaction_state', '__share_group_state'];
+
+export interface AssignOptions extends BrokerOptions, RackOptions {
+  /** If the listing has this topic, it grows. */
+  readonly topic?: string | undefined;
+  /** In all, with those that the topic has. */
   readonly partitions: number;
-  readonly replicationFactor: number;
+  /** A topic that grows keeps its own. */
+  readonly replicationFactor?: number | undefined;
   /** Default: `zone`. */
   readonly zonePolicy?: RackPolicy | undefined;
 }
 
-/** The places of a new topic. */
-export interface NewTopic {
-  /** The value of `kafka-topics --create --replica-assignment`: `1:2:3,2:3:1`. */
+/** What a broker has afterwards. */
+export interface AssignedBroker {
+  readonly id: number;
+  readonly rack: string | null;
+  /** Of the topic. */
+  readonly leaders: number;
+  readonly copies: number;
+  /** Of all topics. */
+  readonly allLeaders: number;
+  readonly allCopies: number;
+}
+
+/** The places of a topic's partitions. `rackLosses` is about this topic, and `rackTrade` about all. */
+export interface NewTopic extends RackFigures {
+  /** The value of `kafka-topics --replica-assignment`: `1:2:3,2:3:1`. It includes the partitions that exist. */
   readonly replicaAssignment: string;
   /** The same, by partition. */
   readonly replicas: readonly Replicas[];
+  /** How many of the partitions exist already. */
+  readonly existing: number;
+  readonly brokers: readonly AssignedBroker[];
   readonly notes: readonly Note[];
 }
 
 /**
- * Places a new topic so that it is level by itself. What does not divide evenly goes to the brokers that have least.
+ * Places new partitions so that their topic is level by itself. What does not divide evenly goes to the brokers that have
+ * least. No partition that exists moves.
  * @throws EvenkeelError `invalid_argument` or `limit_exceeded`
  */
 export function assignTopic(listing: Listing, options: AssignOptions): NewTopic {
-  const { partitions, replicationFactor: factor, zonePolicy = 'zone' } = options;
+  const { topic = UNNAMED, partitions, zonePolicy = 'zone' } = options;
   if (partitions > MAX_PARTITIONS)
     throw new EvenkeelError('limit_exceeded', `a topic may have at most ${MAX_PARTITIONS} partitions`);
   const brokers = brokersToPlanOn(listing, options);
-  const sound = brokers.targets.length - brokers.broken.size;
-  if (factor > sound) {
-    const but =
-      brokers.broken.size === 0 ? '' : `, not counting the broken ${brokersText([...brokers.broken.keys()])}`;
-    throw invalid(`${factor} replicas do not fit on ${counted(sound, 'live broker')}${but}`);
-  }
-  const existing = listing.topics.flatMap((topic) => topic.partitions);
-  const fresh = Array.from({ length: partitions }, () => ({ group: 'new', factor, replicas: [] }));
-  const placed = place([...fresh, ...fixedRows(existing, brokers)], brokers, zonePolicy);
-  const replicas = placed.replicas.slice(0, partitions).map((list) => [...list]);
+  const found = listing.topics.find(({ name }) => name === topic);
+  const factor = found === undefined ? options.replicationFactor : factorToGrow(found, options);
+  if (factor === undefined)
+    throw invalid(`there is no topic ${topic} to grow: give --replication-factor to create it`);
+  checkFactor(factor, brokers);
+  const old = found?.partitions ?? [];
+  const existing = listing.topics.flatMap((each) => each.partitions);
+  const fresh = Array.from({ length: partitions - old.length }, () => ({
+    group: found?.name ?? 'new',
+    factor,
+    replicas: [],
+  }));
+  const placed = place([...fresh, ...fixedRows(existing, brokers, new Set([topic]))], brokers, zonePolicy);
+  const lists = placed.replicas.slice(0, fresh.length).map((list) => [...list]);
   orderFollowers(
-    replicas,
+    lists,
     existing.map((partition) => partition.replicas),
   );
-  return {
-    replicaAssignment: replicas.map((list) => list.join(':')).join(','),
+  const added = lists.map((replicas, i): Partition => ({
+    topic,
+    partition: old.length + i,
     replicas,
-    notes: brokers.notes,
+    state: null,
+  }));
+  const [own, all] = [old.concat(added), existing.concat(added)];
+  const levels = levelsOf(all, brokers);
+  return {
+    replicaAssignment: own.map(({ replicas }) => replicas.join(':')).join(','),
+    replicas: own.map(({ replicas }) => replicas),
+    existing: old.length,
+    brokers: brokersAfter(levels, topic),
+    ...rackLossesOf(own, {
+      listing,
+      brokers,
+      minInsyncReplicas: options.minInsyncReplicas ?? commonMinimum(listing),
+    }),
+    ...rackTradeOf(all, levels, brokers, zonePolicy),
+    notes: [
+      ...brokers.notes,
+      ...(existing.length === 0 ? [] : unevenNotes(levels, topic, brokers, zonePolicy)),
+      ...(found === undefined ? [] : [keysMove(found, partitions)]),
+    ],
   };
+}
+
+function factorToGrow(
+  { name, partitions: old, leftAlone }: Topic,
+  { partitions, replicationFactor }: AssignOptions,
+): number {
+  const factor = old[0]!.replicas.length;
+  if (INTERNAL_TOPICS.includes(name))
+    throw invalid(`${name} must not grow: Kafka would no longer find the state that it has stored there`);
+  if (leftAlone !== null) throw invalid(`${name} ${leftAlone}, so let Kafka place its partitions`);
+  if (partitions <= old.length)
+    throw invalid(
+      `${name} exists, and has ${counted(old.length, 'partition')}. To grow it, give --partitions a larger total`,
+    );
+  const mend = `evenkeel kafka plan --include ${name} --replication-factor ${replicationFactor ?? factor}`;
+  if (old.some(({ replicas }) => replicas.length !== factor))
+    throw invalid(
+      `the partitions of ${name} differ in their number of replicas. Mend that first, with ${mend}`,
+    );
+  if (replicationFactor !== undefined && replicationFactor !== factor)
+    throw invalid(
+      `${name} has ${counted(factor, 'replica')}, and so must its new partitions. To change that, use ${mend}`,
+    );
+  return factor;
+}
+
+function checkFactor(factor: number, { targets, broken }: Brokers): void {
+  const sound = targets.length - broken.size;
+  if (factor <= sound) return;
+  const but = broken.size === 0 ? '' : `, not counting the broken ${brokersText([...broken.keys()])}`;
+  throw invalid(`${factor} replicas do not fit on ${counted(sound, 'live broker')}${but}`);
+}
+
+/** A `min.insync.replicas` of the brokers shows in every topic, so the most frequent one is likely theirs. */
+function commonMinimum({ topics }: Listing): number | undefined {
+  const groups = groupBy(topics, ({ minInSync }) => minInSync);
+  return groups.has(null)
+    ? undefined
+    : ([...groups].sort(([, a], [, b]) => b.length - a.length)[0]?.[0] ?? undefined);
+}
+
+function brokersAfter({ topics, brokers }: Levels, topic: string): AssignedBroker[] {
+  const own = topics.find((row) => row.topic === topic)!;
+  return brokers.map(({ id, rack, leaders, copies }) => ({
+    id,
+    rack,
+    leaders: own.leaders.get(id) ?? 0,
+    copies: own.copies.get(id) ?? 0,
+    allLeaders: leaders,
+    allCopies: copies,
+  }));
+}
+
+/** Copies are compared within each rack, unless the policy balances them across racks too. */
+function unevenNotes(levels: Levels, topic: string, { targets, racks }: Brokers, policy: RackPolicy): Note[] {
+  const rows = brokersAfter(levels, topic).filter(({ id }) => targets.includes(id));
+  const isAcross = policy === 'broker' && levels.rackViolations?.length !== 0;
+  const peers = [...groupBy(rows, ({ id }) => (isAcross ? null : racks.get(id))).values()];
+  const differ = (among: readonly AssignedBroker[], key: Exclude<keyof AssignedBroker, 'rack'>): boolean =>
+    Math.max(...among.map((row) => row[key])) - Math.min(...among.map((row) => row[key])) > 1;
+  const isUneven =
+    differ(rows, 'leaders') ||
+    differ(rows, 'allLeaders') ||
+    peers.some((own) => differ(own, 'copies') || differ(own, 'allCopies'));
+  const detail =
+    'new partitions alone cannot balance these brokers. evenkeel kafka plan shows what moving the others would gain';
+  return isUneven ? [{ code: 'uneven', detail, names: [] }] : [];
+}
+
+function keysMove({ name, partitions: old }: Topic, partitions: number): Note {
+  const detail = `with ${partitions} partitions in place of ${old.length}, many keys of ${name} move to another partition. Their old records stay, so consumers may see a key out of order. Kafka cannot remove partitions again`;
+  return { code: 'keys_move', detail, names: [name] };
 }

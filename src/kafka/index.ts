@@ -1,4 +1,4 @@
-export { assignTopic } from './assign.ts';
+export { assignTopic, type AssignedBroker, type NewTopic } from './assign.ts';
 export { type BrokerOptions } from './brokers.ts';
 export { readBrokers } from './input/brokers.ts';
 export { readLoads } from './input/loads.ts';
@@ -9,6 +9,7 @@ export {
   MAX_BROKER_ID,
   nameOf,
   RACK_POLICIES,
+  TOPIC_NAME,
   type Listing,
   type Loads,
   type Note,
@@ -29,7 +30,10 @@ export type { RunEvent, RunOptions } from './run/context.ts';
 export { askCluster, TOOL_INPUTS, type ToolInput } from './run/inputs.ts';
 export { DEFAULT_STALL_TIMEOUT_MS, Run } from './run/run.ts';
 export { readStoredPlan } from './run/stored-plan.ts';
-export { findTools } from './run/tools.ts';
+export { findTools, type ToolOptions } from './run/tools.ts';
 export type { RunResult } from './run/verdict.ts';
 export { openWorkspace } from './run/workspace.ts';
 export { DEFAULT_THROTTLE_BYTES, rollbackOf, type Step, type Steps } from './steps.ts';
+export type { Capacities } from './plan/capacity.ts';
+export type { RackFigures } from './racks.ts';
+export { runTopicCommand, topicArguments } from './run/topic-command.ts';

@@ -48,6 +48,8 @@ export interface Note {
     | 'hot_partition'
     | 'load_uneven'
     | 'size_uneven'
+    | 'disks_grow'
+    | 'keys_move'
     | 'maybe_partial'
     | 'broker_broken'
     | 'no_match'

@@ -4,6 +4,7 @@ import { levelsOf, spreadOf, type BrokerLevels, type Levels, type TopicLevels } 
 import { add, nameOf, type Listing, type Loads, type Note, type Partition } from './model.ts';
 import { checkLoads, loadOf, type Measured } from './plan/load.ts';
 import { noteOn } from './words.ts';
+import { rackLossesOf, rackTradeOf, type RackFigures, type RackOptions } from './racks.ts';
 
 export interface TopicReport extends TopicLevels {
   /** The spread of the partitions that the brokers lead at this moment; `null` if the listing does not tell. */
@@ -17,7 +18,7 @@ export interface BrokerReport extends BrokerLevels {
 }
 
 /** How level a cluster is, and what else its listing shows that needs attention. */
-export interface Report extends Levels {
+export interface Report extends Levels, RackFigures {
   readonly topics: readonly TopicReport[];
   readonly brokers: readonly BrokerReport[];
   /** With loads: that of the busiest preferred leader, divided by its bound. */
@@ -30,7 +31,7 @@ export interface Report extends Levels {
 }
 
 /** @throws EvenkeelError `invalid_argument` */
-export function reportOn(listing: Listing, options: BrokerOptions & Measured): Report {
+export function reportOn(listing: Listing, options: BrokerOptions & Measured & RackOptions): Report {
   const { sizes, loads } = options;
   const brokers = brokersOf(listing, options);
   const partitions = listing.topics.flatMap((topic) => topic.partitions);
@@ -60,6 +61,10 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured): R
       ...(load && { load: load.byBroker.get(row.id) ?? 0, loadNow: loadNow && (loadNow.get(row.id) ?? 0) }),
     })),
     ...(worstPair && { worstPair }),
+    ...rackLossesOf(partitions, { ...options, listing, brokers }),
+    // Kafka stores no policy. A broker above its share shows that racks were kept apart.
+    ...rackTradeOf(partitions, levels, brokers, 'broker'),
+    ...rackTradeOf(partitions, levels, brokers, 'zone'),
     ...(load && { loadRatio: load.ratio }),
     notes: [
       ...listing.notes,

@@ -23,6 +23,13 @@ export function copiesOf({ partition, to }: Change): number {
   return count;
 }
 
+/** The partition once the change is made. A new replica is in sync by then. */
+export function afterChange({ partition, to }: Change): Partition {
+  const { replicas, state } = partition;
+  const isr = to.filter((id) => state?.isr.includes(id) === true || !replicas.includes(id));
+  return { ...partition, replicas: to, state: state && { ...state, isr } };
+}
+
 export function changesLeader({ partition, to }: Change): boolean {
   return to[0] !== partition.replicas[0];
 }

@@ -17,11 +17,14 @@ import { orderFollowers } from './followers.ts';
 import { checkLoads, type Measured } from './load.ts';
 import { policyOf, type Spending } from './planner.ts';
 import { scopeOf, type Scope, type ScopeOptions } from './scope.ts';
+import { checkCapacityOptions, checkedDiskUse, type CapacityOptions, type DiskUse } from './capacity.ts';
+import type { RackOptions } from '../racks.ts';
 
 /** A larger cluster is not planned a second time for the price of the other zone policy. */
 const MOST_PARTITIONS_TO_COMPARE = 50_000;
 
-export interface PlanOptions extends BrokerOptions, ScopeOptions, Measured, BatchLimits, Spending {
+export interface PlanOptions
+  extends BrokerOptions, ScopeOptions, Measured, BatchLimits, Spending, CapacityOptions, RackOptions {
   /** Default: `zone`. */
   readonly zonePolicy?: RackPolicy | undefined;
   /** Whether a partition may change for the order of its followers alone. */
@@ -29,7 +32,7 @@ export interface PlanOptions extends BrokerOptions, ScopeOptions, Measured, Batc
 }
 
 /** The way from a listing to a level cluster. */
-export interface Plan extends Omit<Arrangement, 'places'>, Measured {
+export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions {
   readonly listing: Listing;
   readonly brokers: Brokers;
   readonly scope: Scope;
@@ -38,6 +41,8 @@ export interface Plan extends Omit<Arrangement, 'places'>, Measured {
   /** By topic and number. */
   readonly changes: readonly Change[];
   readonly batches: readonly Batch[];
+  /** Empty without sizes. */
+  readonly disks: readonly DiskUse[];
   /** Partitions that keep their replicas, but are not led by the preferred one. */
   readonly elections: readonly Partition[];
   /** Whether the other zone policy might give another plan. */
@@ -48,7 +53,7 @@ export interface Plan extends Omit<Arrangement, 'places'>, Measured {
 
 /**
  * Plans a reassignment. The same input gives the same plan, in whatever order it lists topics and brokers.
- * @throws EvenkeelError `invalid_argument`, with the cause, if there is no safe plan
+ * @throws EvenkeelError `invalid_argument`, with the cause, if there is no safe plan; `refused` if it would overfill a disk
  */
 export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   const { zonePolicy: policy = 'zone', only } = options;
@@ -57,11 +62,13 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   const all = listing.topics.flatMap(({ partitions }) => partitions);
   const { sizes, loads, loadTolerance } = options;
   checkOptions(options);
+  checkCapacityOptions(options, brokers);
   if (loads !== undefined) checkLoads(all, loads);
   const spending = policyOf(options);
   const arrangement = arrange(all, scope, { brokers, policy, spending, only, sizes, loads, loadTolerance });
   const changes = withOrderedFollowers(all, arrangement, brokers, options.reorderFollowers === true);
   const changed = new Set(changes.map(({ partition }) => partition));
+  const batches = batchesOf(changes, brokers, options);
   const other = policy === 'zone' ? 'broker' : 'zone';
   const hasTrade = only !== 'leaders' && brokers.demoted.size === 0 && hasUnevenRacks(brokers);
   const { places: _places, ...findings } = arrangement;
@@ -76,7 +83,9 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
     loads,
     loadTolerance,
     changes,
-    batches: batchesOf(changes, brokers, options),
+    batches,
+    disks: checkedDiskUse(all, batches, options),
+    minInsyncReplicas: options.minInsyncReplicas,
     elections: [...scope.movable.keys()].filter((each) => needsElection(each) && !changed.has(each)),
     hasTrade,
     otherPolicy:

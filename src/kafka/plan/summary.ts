@@ -4,10 +4,12 @@ import type { Note, Partition, RackPolicy } from '../model.ts';
 import type { NeededOnly } from './arrange.ts';
 import type { Batch } from './batches.ts';
 import { causesOf, type Copies } from './causes.ts';
-import { costOf, type Change, type Cost } from './change.ts';
+import { afterChange, costOf, type Change, type Cost } from './change.ts';
 import { loadOf, type KafkaLoad } from './load.ts';
 import { notesOf } from './notes.ts';
 import type { Plan } from './plan.ts';
+import { growthNotes } from './capacity.ts';
+import { rackLossesOf, rackTradeOf, type RackFigures } from '../racks.ts';
 
 /** How level a cluster is. The spreads of topics are those of the worst one among the planned. */
 export interface Figures extends Pick<Levels, 'leaderSpread' | 'copySpread' | 'leaderSpreadAfterFailure'> {
@@ -28,6 +30,8 @@ export interface BrokerSummary extends Pick<BrokerLevels, 'id' | 'rack' | 'live'
   readonly demoted: boolean;
   readonly before: Load;
   readonly after: Load;
+  /** With sizes, if it gets a copy: the most bytes on its disks while it does. */
+  readonly peakBytes?: number;
 }
 
 /** What a zone policy costs and gives. */
@@ -38,7 +42,9 @@ export interface Price extends Cost, Pick<Figures, 'rackViolations'> {
   readonly mostCopies: number;
 }
 
-export interface Summary {
+/** The figures of racks are those after the plan. */
+export interface Summary extends RackFigures {
+  readonly rackLossesBefore?: RackFigures['rackLosses'];
   readonly topics: number;
   readonly partitions: number;
   readonly before: Figures;
@@ -69,7 +75,8 @@ export function summaryOf(plan: Plan): Summary {
   const among = [...brokers.targets, ...brokers.removed, ...brokers.demoted];
   const before = levelsOf(all, brokers, { sizes, among });
   const levelsAfter = (made: readonly Change[]): Levels => levelsOf(changed(all, made), brokers, { sizes });
-  const after = levelsAfter(changes);
+  const atEnd = changed(all, changes);
+  const after = levelsOf(atEnd, brokers, { sizes });
   const priceOf = (policy: RackPolicy, cost: Cost, levels: Levels): Price => {
     const copies = levels.brokers.filter(({ id }) => brokers.targets.includes(id)).map((row) => row.copies);
     return {
@@ -82,16 +89,19 @@ export function summaryOf(plan: Plan): Summary {
   };
   const cost = costOf(changes, sizes);
   const loadBefore = loadOf(all, among, plan);
-  const loadAfter = loadBefore && loadOf(changed(all, changes), brokers.targets, plan);
+  const loadAfter = loadBefore && loadOf(atEnd, brokers.targets, plan);
   const carried = (load: KafkaLoad | null, id: number): Pick<Load, 'load'> =>
     load === null ? {} : { load: load.byBroker.get(id) ?? 0 };
+  const { rackLosses: rackLossesBefore } = rackLossesOf(all, plan);
+  const figuresBefore = figuresOf(before, planned, loadBefore);
   return {
     topics: listing.topics.length,
     partitions: all.length,
-    before: figuresOf(before, planned, loadBefore),
+    before: figuresBefore,
     after: figuresOf(after, planned, loadAfter),
     brokers: before.brokers.map(({ id, rack, live, leaders, copies, bytes }) => {
       const end = after.brokers.find((row) => row.id === id) ?? { leaders: 0, copies: 0, bytes: bytes && 0 };
+      const disk = plan.disks.find((use) => use.id === id);
       return {
         id,
         rack,
@@ -100,6 +110,7 @@ export function summaryOf(plan: Plan): Summary {
         demoted: brokers.demoted.has(id),
         before: { leaders, copies, bytes, ...carried(loadBefore, id) },
         after: { leaders: end.leaders, copies: end.copies, bytes: end.bytes, ...carried(loadAfter, id) },
+        ...(disk && { peakBytes: disk.peak }),
       };
     }),
     changes: cost,
@@ -131,16 +142,21 @@ export function summaryOf(plan: Plan): Summary {
             : []),
         ]
       : [],
-    notes: [...notesOf(plan, all, after), ...(loadAfter?.notes ?? [])],
+    ...(rackLossesBefore && { rackLossesBefore }),
+    ...rackLossesOf(atEnd, plan),
+    ...rackTradeOf(atEnd, after, brokers, plan.policy),
+    notes: [
+      ...notesOf(plan, all, after),
+      ...growthNotes(plan.disks, figuresBefore.fullestBytes ?? 0),
+      ...(loadAfter?.notes ?? []),
+    ],
   };
 }
 
 function changed(all: readonly Partition[], changes: readonly Change[]): Partition[] {
   // Both lists are in the order of the listing.
   let next = 0;
-  return all.map((each) =>
-    changes[next]?.partition === each ? { ...each, replicas: changes[next++]!.to } : each,
-  );
+  return all.map((each) => (changes[next]?.partition === each ? afterChange(changes[next++]!) : each));
 }
 
 function figuresOf(levels: Levels, planned: ReadonlySet<string>, load: KafkaLoad | null): Figures {

@@ -7,13 +7,11 @@ import { electionJson, reassignmentJson } from '../output/json.ts';
 import type { Move } from '../steps.ts';
 import type { Cluster, Rates, Reassignment } from './cluster.ts';
 import { explained, reasonOf, ToolFailure, unlessToolFailure, type ToolResult } from './failures.ts';
-import type { Tool, Tools } from './tools.ts';
+import { MAX_LIST_CHARS, type Tool, type Tools } from './tools.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Up to this size, describing a whole cluster takes little longer than starting the tool. */
 const MOST_PARTITIONS_TO_DESCRIBE = 2_000;
-/** Windows allows 8,191 characters in a line, which Kafka's class path shares. */
-const MAX_LIST_CHARS = process.platform === 'win32' ? 2_000 : 100_000;
 
 const IN_FLIGHT = new RegExp(
   String.raw`^([\w.-]+-\d+): replicas: (${ID_LIST})\.(?: adding: (${ID_LIST})\.)?(?: removing: (${ID_LIST})\.)?`,

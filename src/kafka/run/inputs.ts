@@ -16,7 +16,7 @@ export type ToolInput = keyof typeof TOOL_INPUTS;
  */
 export async function askCluster(
   wanted: readonly ToolInput[],
-  options: ToolOptions,
+  options: ToolOptions & { readonly mayHaveNoTopic?: boolean },
 ): Promise<Map<ToolInput, string>> {
   const needed = wanted.filter((input) => input !== 'logDirs').map((input) => TOOL_INPUTS[input].tool);
   const tools = findTools(options, needed);
@@ -24,6 +24,13 @@ export async function askCluster(
   for (const input of wanted) {
     const { tool, args } = TOOL_INPUTS[input];
     const result = tools.has(tool) ? await tools.run(tool, args) : null;
+    if (
+      result?.isOk === true &&
+      input === 'topics' &&
+      options.mayHaveNoTopic === true &&
+      !result.stdout.includes('Topic:')
+    )
+      continue;
     if (result?.isOk === true && result.stdout.trim() !== '') {
       texts.set(input, result.stdout);
       continue;

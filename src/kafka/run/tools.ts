@@ -24,12 +24,19 @@ const SLOW_MS = 15_000;
 /** The tools give up by themselves after a minute without an answer. This limit is for one that hangs. */
 const TOOL_TIMEOUT_MS = 10 * 60_000;
 const IS_WINDOWS = process.platform === 'win32';
+/** The longest argument. Windows allows 8,191 characters in a line, which Kafka's class path shares. */
+export const MAX_LIST_CHARS = IS_WINDOWS ? 2_000 : 100_000;
 
 /** Kafka's command-line tools, for one cluster. */
 export interface Tools {
   has(tool: Tool): boolean;
   /** Runs a tool to its end, or until the signal ends it. It never rejects. */
   run(tool: Tool, args: readonly string[], signal?: AbortSignal): Promise<ToolResult>;
+}
+
+export interface FoundTools extends Tools {
+  /** The program and the arguments that `run` starts. */
+  commandOf(tool: Tool, args: readonly string[]): string[];
 }
 
 export interface ToolOptions {
@@ -47,7 +54,7 @@ export interface ToolOptions {
  * Finds the tools of Apache Kafka, which end in `.sh` or `.bat`, or those of Confluent.
  * @throws EvenkeelError `not_found`
  */
-export function findTools(options: ToolOptions, needed: readonly Tool[] = NEEDED_TO_RUN): Tools {
+export function findTools(options: ToolOptions, needed: readonly Tool[] = NEEDED_TO_RUN): FoundTools {
   const { bootstrapServer, kafkaBin, commandConfig, env, clock, note } = options;
   const directories =
     kafkaBin === undefined
@@ -67,19 +74,30 @@ export function findTools(options: ToolOptions, needed: readonly Tool[] = NEEDED
       `cannot find ${missing} in ${kafkaBin ?? 'the PATH'}: give the directory of Kafka's tools with --kafka-bin or KAFKA_BIN. Nothing was changed`,
     );
   }
+  const commandOf = (tool: Tool, args: readonly string[]): string[] => {
+    const flag = tool === 'kafka-leader-election' ? '--admin.config' : '--command-config';
+    const config = commandConfig === undefined ? [] : [flag, commandConfig];
+    return [
+      paths.get(tool) ?? `${tool}${endings[0]}`,
+      '--bootstrap-server',
+      bootstrapServer,
+      ...args,
+      ...config,
+    ];
+  };
   let hasReached = false;
   return {
+    commandOf,
     has: (tool) => paths.get(tool) !== undefined,
     async run(tool, args, signal) {
-      const flag = tool === 'kafka-leader-election' ? '--admin.config' : '--command-config';
-      const config = commandConfig === undefined ? [] : [flag, commandConfig];
-      const words = [paths.get(tool)!, '--bootstrap-server', bootstrapServer, ...args, ...config];
       const timer = clock.setTimeout(() => {
         note(
           `${[tool, ...args.slice(0, 1)].join(' ')} has not answered for ${SLOW_MS / 1_000} s. ${hasReached ? BROKER_SILENT : UNREACHABLE}`,
         );
       }, SLOW_MS);
-      const result = await runProgram(words, env, signal).finally(() => clock.clearTimeout(timer));
+      const result = await runProgram(commandOf(tool, args), env, signal).finally(() =>
+        clock.clearTimeout(timer),
+      );
       hasReached ||= result.isOk;
       return result;
     },

@@ -19,7 +19,8 @@ import {
 import { sourceOf } from '../../../platform/encoding/text-file.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-import { addToolOptions, toolFlagsOf, type ToolFlags } from './tools.ts';
+import { addToolOptions, toolOptionsOf, type ToolFlags } from './tools.ts';
+import { parsePositive } from '../../framework/arguments.ts';
 
 /** The options that describe the cluster. */
 export interface InputOptions extends ToolFlags {
@@ -31,34 +32,47 @@ export interface InputOptions extends ToolFlags {
   readonly remove?: readonly number[];
   readonly logDirs?: string;
   readonly load?: string;
+  readonly minInsyncReplicas?: number;
 }
 
 export interface Inputs extends BrokerOptions {
   readonly listing: Listing;
   readonly sizes: Sizes | undefined;
+  readonly onDisk: ReadonlyMap<number, Sizes> | undefined;
+  readonly minInsyncReplicas: number | undefined;
   readonly loads: Loads | undefined;
   /** By the name of a file: what Kafka's tools have printed, with `--bootstrap-server`. */
   readonly printed: ReadonlyMap<string, string>;
 }
 
+/** What a command accepts although no plan could be made from it. */
+interface Leniency {
+  readonly mayHaveNoTopic?: boolean;
+}
+
 const NO_TOPICS: Listing = { topics: [], liveBrokers: null, notes: [] };
 
-export function topicsOption(): Option {
+function topicsOption(): Option {
   return new Option(
     '--topics <path>',
     'output of kafka-topics --describe or kcat -L, or reassignment JSON; - is standard input',
   );
 }
 
-/** Adds `--topics`, and the options that ask a cluster in its place. One of the two is required. */
-export function addTopicOptions(command: CliCommand): CliCommand {
+/** Adds `--topics`, and the options that ask a cluster in its place. */
+export function addSourceOptions(command: CliCommand): CliCommand {
   command
     .addOption(topicsOption().conflicts('bootstrapServer'))
     .option(
       '--bootstrap-server <host:port>',
       "read the topics, brokers and sizes with Kafka's tools, in place of files",
     );
-  return addToolOptions(command).hook('preAction', () => {
+  return addToolOptions(command);
+}
+
+/** Like `addSourceOptions`, and one of the two sources is required. */
+export function addTopicOptions(command: CliCommand): CliCommand {
+  return addSourceOptions(command).hook('preAction', () => {
     const { topics, bootstrapServer } = command.opts<InputOptions>();
     if ((topics ?? bootstrapServer) === undefined)
       command.error(
@@ -73,6 +87,13 @@ export function logDirsOption(): Option {
 
 export function loadOption(): Option {
   return new Option('--load <path>', 'CSV of topic, partition and rate: the load on leaders');
+}
+
+export function minInSyncOption(): Option {
+  return new Option(
+    '--min-insync-replicas <n>',
+    "for the cost of a rack's loss: the min.insync.replicas of topics whose listing shows none (1)",
+  ).argParser(parsePositive);
 }
 
 export function zonePolicyOption(): Option {
@@ -104,14 +125,18 @@ export function addChangeOptions(command: CliCommand): CliCommand {
 }
 
 /** Reads the files that the options name. With `--bootstrap-server`, it asks the cluster for the others. */
-export async function readInputs(command: CliCommand, environment: CliEnvironment): Promise<Inputs> {
+export async function readInputs(
+  command: CliCommand,
+  environment: CliEnvironment,
+  leniency: Leniency = {},
+): Promise<Inputs> {
   const options = command.opts<InputOptions>();
   const { topics, brokers, logDirs, load, racks, add, remove } = options;
   if ([topics, brokers, logDirs, load].filter((path) => path === '-').length > 1)
     command.error('error: only one file can be standard input');
   const read = async <T>(path: string | undefined, reader: (text: string, source: string) => T) =>
     path === undefined ? undefined : reader(await environment.readText(path), sourceOf(path));
-  const texts = await askedFor(options, environment);
+  const texts = await askedFor(options, environment, leniency);
   const get = async <T>(input: ToolInput, reader: (text: string, source: string) => T) => {
     const text = texts.get(input);
     return text === undefined
@@ -126,6 +151,8 @@ export async function readInputs(command: CliCommand, environment: CliEnvironmen
     listing,
     list,
     sizes: directories?.sizes,
+    onDisk: directories?.replicas,
+    minInsyncReplicas: options.minInsyncReplicas,
     failedDisks: directories?.failed,
     loads: await read(load, readLoads),
     racks: racks === false ? 'none' : racks,
@@ -134,13 +161,15 @@ export async function readInputs(command: CliCommand, environment: CliEnvironmen
   };
 }
 
-async function askedFor(options: InputOptions, environment: CliEnvironment): Promise<Map<ToolInput, string>> {
+async function askedFor(
+  options: InputOptions,
+  environment: CliEnvironment,
+  leniency: Leniency,
+): Promise<Map<ToolInput, string>> {
   const { bootstrapServer } = options;
   if (bootstrapServer === undefined) return new Map();
-  const { env, clock } = environment;
   const wanted = (Object.keys(TOOL_INPUTS) as ToolInput[]).filter((input) => options[input] === undefined);
-  const note = (text: string): void => environment.note(`note: ${text}\n`);
-  return askCluster(wanted, { bootstrapServer, ...toolFlagsOf(options, environment), env, clock, note });
+  return askCluster(wanted, { ...toolOptionsOf({ ...options, bootstrapServer }, environment), ...leniency });
 }
 
 export function noteLines(notes: readonly Note[]): string[] {
@@ -157,7 +186,7 @@ export function parseItems(text: string, before: readonly string[] = []): string
   return [...before, ...items];
 }
 
-function parseId(text: string): number {
+export function parseId(text: string): number {
   if (/^\d+$/.test(text) && Number(text) <= MAX_BROKER_ID) return Number(text);
   throw new InvalidArgumentError(`A broker id is a whole number, and ${JSON.stringify(text)} is not.`);
 }

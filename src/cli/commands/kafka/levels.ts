@@ -20,9 +20,11 @@ import {
   addTopicOptions,
   loadOption,
   logDirsOption,
+  minInSyncOption,
   noteLines,
   readInputs,
 } from './inputs.ts';
+import { rackLossLines, rackTradeLines } from './rack-text.ts';
 
 /** More brokers get their columns, and more violations their rows, only with `-o wide`. */
 const MOST_SHOWN = { brokers: 12, violations: 10 };
@@ -38,6 +40,7 @@ export function defineLevels(command: CliCommand, environment: CliEnvironment): 
   addBrokerOptions(addTopicOptions(command))
     .addOption(logDirsOption())
     .addOption(loadOption())
+    .addOption(minInSyncOption())
     .addOption(
       new Option('--out <dir>', "save what Kafka's tools have printed in this directory").conflicts('topics'),
     )
@@ -69,11 +72,13 @@ function reportText(report: Report, wide: boolean): string {
     '',
     table(brokerColumns(report), brokers),
     '',
+    ...rackLossLines(report).map((text) => `${text}\n`),
     `topics with uneven leaders: ${unevenText(report)}`,
     `spread of all leaders: ${leaderSpread}, and ${leaderSpreadAfterFailure} after the worst failure of a broker; of all copies: ${copySpread}`,
     ...pairLines(report.worstPair, 'partitions'),
     ...(loadRatio === undefined ? [] : [`highest load divided by the bound: ${loadRatio.toFixed(2)}`]),
     ...violationLines(report.rackViolations, wide),
+    ...rackTradeLines(report),
     ...noteLines(report.notes),
   ].join('\n');
 }

@@ -12,10 +12,10 @@ import {
   planReassignment,
   summaryOf,
   writePlan,
+  type Capacities,
   type PlanOptions,
 } from '../../../kafka/index.ts';
-import { parseBytes } from '../../../platform/text/byte-sizes.ts';
-import { parseCount, parsePositive, parseSize } from '../../framework/arguments.ts';
+import { parseAnySize, parseCount, parsePositive, parseSize } from '../../framework/arguments.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption, shellWord } from '../../framework/output/output.ts';
@@ -26,6 +26,8 @@ import {
   addTopicOptions,
   loadOption,
   logDirsOption,
+  minInSyncOption,
+  parseId,
   parseIds,
   parseItems,
   readInputs,
@@ -72,6 +74,11 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       parseCount,
     )
     .option('--copy-budget-bytes <size>', 'the same in bytes; needs --log-dirs', parseAnySize)
+    .option(
+      '--capacity <[id=]size,…>',
+      'refuse a plan that would put more than this on a broker, as in 2TB,4=1TB; needs --log-dirs',
+      parseCapacities,
+    )
     .option('--include <topic,…>', 'change only these topics; * stands for any text', parseItems)
     .option('--exclude <topic,…>', 'do not change these topics', parseItems)
     .option('--replication-factor <n>', 'give each partition this number of replicas', parsePositive)
@@ -82,6 +89,7 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       ).choices(ONLY),
     )
     .addOption(zonePolicyOption())
+    .addOption(minInSyncOption())
     .option('--reorder-followers', 'order the followers of partitions that would not change otherwise, too')
     .option(
       '--max-moves-per-broker <n>',
@@ -148,8 +156,21 @@ function percentUpTo(max: number): (text: string) => number {
   };
 }
 
-function parseAnySize(text: string): number {
-  const bytes = parseBytes(text);
-  if (bytes !== null) return bytes;
-  throw new InvalidArgumentError('It must be a size like 500GB. A plain number means bytes.');
+/** Reads `2TB`, `1=2TB,2=500GB` or `2TB,2=500GB`. */
+function parseCapacities(text: string, before?: Capacities): Capacities {
+  const capacities = new Map(before);
+  for (const item of parseItems(text)) {
+    const [, digits, size = ''] = /^(?:(.*?)\s*=)?(.*)$/s.exec(item)!;
+    const id = digits === undefined ? null : parseId(digits);
+    if (capacities.has(id))
+      throw new InvalidArgumentError(
+        id === null
+          ? 'Only one size can be for all brokers. Write a fraction as 1.5TB.'
+          : `Broker ${id} has two capacities.`,
+      );
+    if (/^\s*\d{1,5}$/.test(size) && Number(size) > 0)
+      throw new InvalidArgumentError(`Give ${size.trim()} a unit, as in 500GB or 1.5TB.`);
+    capacities.set(id, parseAnySize(size));
+  }
+  return capacities;
 }

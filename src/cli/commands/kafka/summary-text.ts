@@ -4,6 +4,7 @@ import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { counted } from '../../../platform/text/counted.ts';
 import { shellWord, table, type Column } from '../../framework/output/output.ts';
 import { noteLines } from './inputs.ts';
+import { rackLossLines, rackTradeLines } from './rack-text.ts';
 
 const FIGURES: readonly (readonly [string, keyof Figures])[] = [
   ['leader spread of the worst topic', 'topicLeaderSpread'],
@@ -42,6 +43,11 @@ const BROKER_COLUMNS: readonly Column<BrokerSummary>[] = [
   { name: 'LEADERS', cell: ({ before, after }) => changeText(before.leaders, after.leaders) },
   { name: 'COPIES', cell: ({ before, after }) => changeText(before.copies, after.copies) },
   { name: 'SIZE', cell: ({ before, after }) => changeText(sizeText(before.bytes), sizeText(after.bytes)) },
+  {
+    name: 'PEAK',
+    cell: ({ before, after, peakBytes = 0 }) =>
+      peakBytes > Math.max(before.bytes ?? 0, after.bytes ?? 0) ? bytesText(peakBytes) : null,
+  },
   { name: 'LOAD', cell: ({ before, after }) => changeText(rateText(before.load), rateText(after.load)) },
   {
     name: 'STATE',
@@ -82,9 +88,10 @@ export function summaryText(
   return [
     figures,
     filledTable(BROKER_COLUMNS, brokers),
+    ...rackLossLines(summary, summary.rackLossesBefore),
     pricesText(summary),
     costLines(summary).join('\n'),
-    noteLines(notes).join('\n'),
+    [...rackTradeLines(summary), ...noteLines(notes)].join('\n'),
     nextText(summary, out, connection),
   ]
     .filter((part) => part !== '')

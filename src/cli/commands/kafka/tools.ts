@@ -1,5 +1,6 @@
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
+import type { ToolOptions } from '../../../kafka/index.ts';
 
 /** The options that say how to call Kafka's tools. */
 export interface ToolFlags {
@@ -19,4 +20,14 @@ export function toolFlagsOf({ kafkaBin, commandConfig }: ToolFlags, { env }: Cli
     kafkaBin: kafkaBin ?? (env['KAFKA_BIN'] || undefined),
     commandConfig: commandConfig ?? (env['COMMAND_CONFIG'] || undefined),
   };
+}
+
+/** Returns how to reach a cluster through the tools. Their notes go to standard error. */
+export function toolOptionsOf(
+  options: ToolFlags & { readonly bootstrapServer: string },
+  environment: CliEnvironment,
+): ToolOptions {
+  const { env, clock } = environment;
+  const note = (text: string): void => environment.note(`note: ${text}\n`);
+  return { bootstrapServer: options.bootstrapServer, ...toolFlagsOf(options, environment), env, clock, note };
 }

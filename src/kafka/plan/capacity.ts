@@ -1,0 +1,131 @@
+import { EvenkeelError } from '../../errors.ts';
+import { bytesText } from '../../platform/text/byte-sizes.ts';
+import type { Brokers } from '../brokers.ts';
+import { add, ascending, nameOf, without, type Note, type Partition, type Sizes } from '../model.ts';
+import { brokersText, invalid, listed } from '../words.ts';
+import type { Batch } from './batches.ts';
+import { lacksSize } from './change.ts';
+
+/** A broker without a capacity is named if it grows by this factor, and beyond what any broker has today. */
+const NOTABLE_GROWTH = 1.25;
+
+/** The most bytes of partitions that a broker may have. The key `null` stands for all brokers without their own. */
+export type Capacities = ReadonlyMap<number | null, number>;
+
+export interface CapacityOptions {
+  readonly capacity?: Capacities | undefined;
+  readonly sizes?: Sizes | undefined;
+  /** By broker: what its log directories hold. That may be more than the listing shows. */
+  readonly onDisk?: ReadonlyMap<number, Sizes> | undefined;
+}
+
+/** The bytes of a broker that gets copies. */
+export interface DiskUse {
+  readonly id: number;
+  readonly now: number;
+  /** The most during a batch that copies to it, and the number of that batch. */
+  readonly peak: number;
+  readonly batch: number;
+  readonly end: number;
+  readonly capacity: number | null;
+}
+
+/** @throws EvenkeelError `invalid_argument` */
+export function checkCapacityOptions({ capacity, sizes }: CapacityOptions, { live, removed }: Brokers): void {
+  if (capacity === undefined) return;
+  if (sizes === undefined)
+    throw invalid('--capacity needs the sizes of partitions: give them with --log-dirs');
+  const unknown = [...capacity.keys()].flatMap((id) =>
+    id === null || live.has(id) || removed.has(id) ? [] : id,
+  );
+  if (unknown.length > 0)
+    throw invalid(
+      `--capacity names ${brokersText(unknown)}, but the live brokers are ${listed(ascending(live))}`,
+    );
+}
+
+/**
+ * Follows the disks through the batches. Within a batch, every new copy may be complete before any old one is deleted.
+ * @throws EvenkeelError `refused`, with the figures, if a copy would go beyond a capacity
+ */
+export function checkedDiskUse(
+  all: readonly Partition[],
+  batches: readonly Batch[],
+  options: CapacityOptions,
+): DiskUse[] {
+  const { sizes, capacity } = options;
+  if (sizes === undefined) return [];
+  const capacityOf = (id: number): number | null => capacity?.get(id) ?? capacity?.get(null) ?? null;
+  const now = bytesNow(all, sizes, options.onDisk);
+  const bytes = new Map(now);
+  const peaks = new Map<number, Pick<DiskUse, 'peak' | 'batch'>>();
+  const unsized = new Set<string>();
+  batches.forEach(({ changes }, i) => {
+    for (const change of changes) {
+      const name = nameOf(change.partition);
+      for (const id of without(change.to, change.partition.replicas)) {
+        if (capacityOf(id) !== null && lacksSize(change, sizes)) unsized.add(name);
+        add(bytes, id, sizes.get(name) ?? 0);
+        if (bytes.get(id)! > (peaks.get(id)?.peak ?? -1))
+          peaks.set(id, { peak: bytes.get(id)!, batch: i + 1 });
+      }
+    }
+    for (const { partition, to } of changes)
+      for (const id of without(partition.replicas, to)) add(bytes, id, -(sizes.get(nameOf(partition)) ?? 0));
+  });
+  if (unsized.size > 0)
+    throw invalid(
+      `--capacity cannot be checked, since --log-dirs lacks partitions that the plan copies: ${listed([...unsized])}`,
+    );
+  const uses = ascending(peaks.keys()).map((id): DiskUse => ({
+    id,
+    now: now.get(id) ?? 0,
+    ...peaks.get(id)!,
+    end: bytes.get(id)!,
+    capacity: capacityOf(id),
+  }));
+  const over = uses.filter((use) => use.peak > (use.capacity ?? Infinity));
+  if (over.length > 0) throw new EvenkeelError('refused', refusalText(over));
+  return uses;
+}
+
+/** Names the brokers that grow much, if nothing says that they have the space. */
+export function growthNotes(uses: readonly DiskUse[], fullestBytes: number): Note[] {
+  const growing = uses.filter(
+    ({ now, peak, capacity }) => capacity === null && peak > Math.max(now * NOTABLE_GROWTH, fullestBytes),
+  );
+  const texts = growing.map(
+    ({ id, now, peak }) => `broker ${id} from ${bytesText(now)} to ${bytesText(peak)}`,
+  );
+  const detail = `these disks fill up during the plan, and only --capacity checks that they have the space: ${listed(texts)}`;
+  return growing.length === 0
+    ? []
+    : [{ code: 'disks_grow', detail, names: growing.map(({ id }) => String(id)) }];
+}
+
+/** A replica that lags counts as whole. So does a directory that the listing does not show. */
+function bytesNow(
+  all: readonly Partition[],
+  sizes: Sizes,
+  onDisk: CapacityOptions['onDisk'],
+): Map<number, number> {
+  const bytes = new Map<number, number>();
+  for (const [id, own] of onDisk ?? []) for (const size of own.values()) add(bytes, id, size);
+  for (const partition of all) {
+    const name = nameOf(partition);
+    for (const id of partition.replicas)
+      add(bytes, id, (sizes.get(name) ?? 0) - (onDisk?.get(id)?.get(name) ?? 0));
+  }
+  return bytes;
+}
+
+function refusalText(over: readonly DiskUse[]): string {
+  const lines = over.map(
+    ({ id, now, peak, batch, end, capacity }) =>
+      `broker ${id} would pass its capacity of ${bytesText(capacity!)} by ${bytesText(peak - capacity!)} (${bytesText(now)} now, ${bytesText(peak)} in batch ${batch}, ${bytesText(end)} at the end)`,
+  );
+  const advice = over.every(({ end, capacity }) => end <= capacity!)
+    ? 'The end would fit: try a lower --max-moves-per-broker, or move some topics first with --include'
+    : 'Add brokers or disk space, or try --size-tolerance or another --zone-policy';
+  return `${listed(lines)}. ${advice}. No plan was written`;
+}

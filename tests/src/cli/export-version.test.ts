@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { CliWorld } from '../../support/worlds/cli-world.ts';
+
+it('an export has version 2 only while balanceTotals is off', async () => {
+  const world = await CliWorld.start();
+  const exportWith = async (value: boolean) => {
+    await world.cli(`placement policy balanceTotals=${value}`);
+    const { version, policy } = JSON.parse((await world.cli('export')).out);
+    return [version, policy.balanceTotals];
+  };
+  expect(await exportWith(false)).toEqual([2, false]);
+  expect(await exportWith(true)).toEqual([1, undefined]);
+});

@@ -1,0 +1,66 @@
+import { describe, expect, it } from 'vitest';
+import { runCli } from '../../../support/worlds/cli.ts';
+import { describeText, topic } from '../support/clusters.ts';
+import { on, planOf, times } from '../support/plans.ts';
+
+const GIB = 2 ** 30;
+const sized = (partitions: ReturnType<typeof topic>) =>
+  new Map(partitions.map((row) => [`${row.topic}-${row.partition}`, GIB]));
+const each = (gib: number) => new Map([[null, gib * GIB]]);
+
+describe('a plan that removes one of the two brokers of a rack', () => {
+  const partitions = topic('t', times(5, '1,2 4,3'));
+  const options = { ...on('abba'), remove: [4], sizes: sized(partitions) };
+
+  it('names the disk that doubles', () => {
+    expect(planOf(partitions, options).notes).toMatchObject({ disks_grow: ['1'] });
+  });
+
+  it('is refused with the figures if that disk is too small', () => {
+    expect(() => planOf(partitions, { ...options, capacity: each(9) })).toThrow(
+      'broker 1 would pass its capacity of 9 GiB by 1 GiB (5 GiB now, 10 GiB in batch 1, 10 GiB at the end)',
+    );
+  });
+
+  it('is made if it just fits, although brokers that get nothing are above their capacity', () => {
+    const capacity = new Map<number | null, number>([...each(1), [1, 10 * GIB]]);
+    expect(planOf(partitions, { ...options, capacity }).notes).not.toHaveProperty('disks_grow');
+  });
+
+  it('counts directories that the listing does not show', () => {
+    const onDisk = new Map([[1, new Map([['hidden-0', GIB]])]]);
+    expect(() => planOf(partitions, { ...options, onDisk, capacity: each(10) })).toThrow(
+      '(6 GiB now, 11 GiB in',
+    );
+  });
+
+  it('is refused if a size is unknown', () => {
+    expect(() => planOf(partitions, { ...options, sizes: new Map(), capacity: each(99) })).toThrow(
+      'cannot be checked',
+    );
+  });
+
+  it.each([
+    ['9=1TB', 'names broker 9'],
+    ['500', 'Give 500 a unit'],
+    ['1,5TB', 'as in 500GB or 1.5TB'],
+    ['1=1TB,1=2TB', 'two capacities'],
+    ['80%', 'a size like 500GB'],
+  ])('does not take --capacity %s', async (text, cause) => {
+    const files = { topics: describeText(partitions), dirs: '{"brokers":[{"broker":1,"logDirs":[]}]}' };
+    const { code, note } = await runCli(
+      `kafka plan --topics topics --no-racks --log-dirs dirs --capacity ${text}`.split(' '),
+      { files },
+    );
+    expect([code > 0, note]).toEqual([true, expect.stringContaining(cause)]);
+  });
+});
+
+it('a plan whose end fits is refused if a disk would overflow on the way', () => {
+  const partitions = [...topic('a', times(4, '1')), ...topic('b', times(4, '2'))];
+  const options = { ...on('--'), sizes: sized(partitions) };
+  expect(() => planOf(partitions, { ...options, capacity: each(5) })).toThrow(
+    /6 GiB in batch 1, 4 GiB at the end.*The end would fit/,
+  );
+  expect(planOf(partitions, { ...options, capacity: each(6) }).summary.brokers[0]!.peakBytes).toBe(6 * GIB);
+});
