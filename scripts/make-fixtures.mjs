@@ -139,6 +139,7 @@ try {
   const cluster = await ReleaseCluster.load(tree, data);
   if (release === 'unreleased') {
     const more = await everyField(cluster, data);
+    writeFileSync(join(target, 'export.json'), await cluster.cli('export'));
     await cluster.cli('backup', join(target, 'cluster.backup'));
     await save('every-field', cluster, more);
     rmSync(data, { recursive: true });

@@ -1,4 +1,5 @@
 import {
+  balancesTotals,
   compareStrings,
   type ZoneConflict,
   mayHold,
@@ -20,11 +21,12 @@ const ceiling = (x: number): number => Math.ceil(x - EPSILON);
  * Reports each zone in which balanced brokers and spread zones exclude each other, once for each pool, policy and
  * number of copies. Ignores caps, and whether the shards are placed yet.
  */
-export function conflictsOf({ pools, shards }: LayoutInput, { zones }: Targets): ZoneConflict[] {
+export function conflictsOf({ pools, shards, snapshot }: LayoutInput, { zones }: Targets): ZoneConflict[] {
   const rules = [...new Set(zones)].filter(({ factor }) => factor > 1);
   rules.sort((a, b) => a.factor - b.factor || compareStrings(a.policy, b.policy));
   return rules.flatMap((rule) => {
-    const sizes = shards.resources.filter((_, r) => zones[r] === rule).map((resource) => resource.shards);
+    const each = shards.resources.filter((_, r) => zones[r] === rule).map((resource) => resource.shards);
+    const sizes = balancesTotals(snapshot) ? [each.reduce((sum, count) => sum + count)] : each;
     return conflictsOfRule(pools[zones.indexOf(rule)]!, rule, sizes).sort((a, b) =>
       compareStrings(a.zone, b.zone),
     );
@@ -36,7 +38,7 @@ function insteadOf(own: string | undefined, usual: string | undefined): string {
   return own === usual ? '' : ` instead of ${usual}`;
 }
 
-/** @param sizes The number of shards of each resource. */
+/** @param sizes The number of shards in each group that is balanced by itself. */
 function conflictsOfRule(brokers: BrokerTable, rule: ZoneRule, sizes: readonly number[]): ZoneConflict[] {
   const { factor, policy, most, wanted } = rule;
   const shared = brokers.zones.filter((zone) => zone.length > 1);

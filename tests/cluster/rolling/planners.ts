@@ -5,6 +5,7 @@ import { parseClusterFile, parseEvents } from '../../../src/cluster-file/library
 import { RELEASES, releasesFrom, type Release } from '../../support/fixtures.ts';
 import { Dice } from '../../support/fuzz/dice.ts';
 import { earlier } from './upgrade.ts';
+import { CUTS, SEED_RACKS } from '../../placement/support/uneven-zones.ts';
 
 const SEEDS = 90;
 
@@ -89,6 +90,29 @@ export function testPlannersBeside(name: Release, clusterVersion: number): void 
         if (start === placed && releasesFrom('0.3.0').includes(name))
           expect(movesOf(continued), `seed ${seed}`).toEqual([]);
         expect(movesOf(first(endOf(continued), [REBALANCE])), `seed ${seed}`).toEqual([]);
+      }
+    },
+    600_000,
+  );
+
+  test.skipIf(release.isMissing || !releasesFrom('0.4.0').includes(name))(
+    `the planner of ${release.title} and this one leave each other's uneven zones alone`,
+    async () => {
+      const old = await release.import<typeof placement>('placement/index.js');
+      const options = { events: parseEvents(JSON.stringify([REBALANCE]), 'events'), maxPasses: 3_000 };
+      const run = ({ simulate }: typeof placement, file: placement.ClusterFile, policy = {}) => {
+        const { phases } = simulate({ ...file, policy: { ...placement.DEFAULT_POLICY, ...policy } }, options);
+        return { end: phases.at(-1)!.cluster, moves: phases.flatMap(({ moves }) => moves) };
+      };
+      for (const { letters } of SEED_RACKS) {
+        for (const sizes of CUTS) {
+          const brokers = letters.split('').map((zone, i) => ({ id: `b${i}`, zone }));
+          const resources = sizes.map((shards, i) => ({ name: `s${i}`, shards, replicationFactor: 3 }));
+          const empty = parseClusterFile(JSON.stringify({ version: 1, brokers, resources }), 'cluster');
+          const theirs = run(old, run(old, empty, { zonePolicy: 'zone' }).end).end;
+          expect(run(placement, theirs, { balanceTotals: false }).moves).toEqual([]);
+          expect(run(old, run(placement, theirs).end).moves).toEqual([]);
+        }
       }
     },
     600_000,

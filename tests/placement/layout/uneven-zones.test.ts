@@ -73,6 +73,10 @@ describe('the policy broker', () => {
     expect(layout(small)).toMatchObject({ copies: 48, minimumCopies: 48 });
   });
 
+  it('warns of the zones that small streams give up', () => {
+    expect(layout(small).conflicts).toMatchObject(['A', 'B'].map((zone) => ({ zone, shardsDoubled: 24 })));
+  });
+
   it('gives up no zone for the totals before every node can, or while balanceTotals is off', () => {
     expect(layout({ ...small, clusterVersion: 5 }).aims).toEqual([]);
     expect(layout({ ...small, policy: { ...small.policy, balanceTotals: false } }).aims).toEqual([]);

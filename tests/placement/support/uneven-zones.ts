@@ -28,7 +28,8 @@ export function fewestZonesGivenUp(letters: string, sizes: readonly number[], fa
     const span = new Set(taken).size;
     if (taken.length === factor && span > 1) ofShard.set(has.join(), widest - span);
   }
-  const ofStream = (size: number): Choices => balanced(Array<Choices>(size).fill(ofShard).reduce(combined));
+  const ofStream = (size: number): Choices =>
+    balanced(Array.from({ length: size }, () => ofShard).reduce(combined));
   return Math.min(...balanced(sizes.map(ofStream).reduce(combined)).values());
 }
 

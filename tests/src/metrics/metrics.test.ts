@@ -41,12 +41,28 @@ describe('the metrics of a node', () => {
   });
 
   it('are all there from the start, and none is NaN', async () => {
+    admin.node.harness.register('b2', { zone: 'a' });
     const texts = await Promise.all([text(), text()]);
     expect(texts.join('')).not.toMatch(/^evenkeel_.* nan$/im);
     const names = Object.values(METRICS)
       .flat()
       .map(({ name, type }) => (type === 'histogram' ? `${name}_count` : name));
     expect(names.filter((name) => !texts[0].includes(`\nevenkeel_${name}{`))).toEqual([]);
+  });
+
+  it('say what the loss of each zone would cost', async () => {
+    const rows = {
+      brokers: ['a1', 'a2', 'b1'].map((id) => ({ ...importedBroker(id), zone: id[0]! })),
+      resources: [{ ...replicated('s', 2), replicationFactor: 2, minInSync: 2 }],
+      assignments: [assignment('stream:s/0', ['a1', 'a2']), assignment('stream:s/1', ['a1', 'b1'])],
+    };
+    for (const command of importOf(rows, { overwrite: true })) admin.node.harness.ok(command);
+    expect(await series()).toMatchObject({
+      'zone_loss_shards{zone="a",effect="no_appends"}': 2,
+      'zone_loss_shards{zone="a",effect="no_copy"}': 1,
+      'zone_loss_shards{zone="b",effect="no_appends"}': 1,
+      'zone_loss_shards{zone="b",effect="no_copy"}': 0,
+    });
   });
 
   it('include the names and labels of release 0.0.0', async () => {

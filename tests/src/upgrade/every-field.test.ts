@@ -6,6 +6,7 @@ import { ADDED_EVENTS } from '../../../src/state/tables/history-row.ts';
 import * as tables from '../../../src/state/types.ts';
 import { fixturePath, NODES, readFixture, type RestoredFixture } from '../../support/fixtures.ts';
 import { agreed, expectRecords, expectRows, startBrokers, worldOf } from './fixture-world.ts';
+import { parseClusterFile } from '../../../src/cluster-file/index.ts';
 
 const fixture = readFixture<RestoredFixture>('unreleased', 'every-field');
 
@@ -37,4 +38,10 @@ test('its backup is read whole', () => {
   const { state } = decodeBackup(readFileSync(fixturePath('unreleased', 'cluster.backup')), 'the backup');
   expect([state.origin, state.clusterVersion]).toEqual([fixture.origin, fixture.clusterVersion]);
   expect(state.assignments.get('stream:jobs/0')?.parked?.reason).toBe('a bad record');
+});
+
+test('its export is read whole', () => {
+  const text = readFileSync(fixturePath('unreleased', 'export.json'), 'utf8');
+  expect(JSON.parse(text)).toMatchObject({ version: 2, policy: { balanceTotals: false } });
+  expect(parseClusterFile(text)).toEqual(JSON.parse(text));
 });

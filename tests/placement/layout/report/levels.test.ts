@@ -37,6 +37,10 @@ it('levels count the leaders and copies of every broker, and their spreads compa
     leftOut: [{ broker: 'b3', reason: 'down', resources: 2 }],
     minZonesPerShard: 1,
     worstPair: { brokers: ['b1', 'b2'], shared: 3, of: 3 },
+    zoneLosses: [
+      { zone: 'A', shards: 4, withOneCopy: 3, withoutAppends: 1, withoutCopy: 1 },
+      { zone: 'B', shards: 3, withOneCopy: 3, withoutAppends: 0, withoutCopy: 0 },
+    ],
   });
 });
 

@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import type { PlacementSnapshot, Policy } from '../../../../placement/index.ts';
+import { levelsOf } from '../../../../placement/layout/index.ts';
+import { tradeSentences } from '../../../../src/views/zone-text.ts';
+import { zoneChecks } from '../../../../src/wire/rpc/health/rules.ts';
+import { SEED_RACKS } from '../../support/uneven-zones.ts';
+import { cluster, copiesById, place, racks } from '../support.ts';
+
+const under = (from: PlacementSnapshot, keys: Partial<Policy>) => ({
+  ...from,
+  policy: { ...from.policy, ...keys },
+});
+
+function placed(letters: string, keys: Partial<Policy>): PlacementSnapshot {
+  const empty = cluster(
+    racks(letters),
+    Array.from({ length: 120 }, (_, i) => ({ name: `s${i}`, shards: 1, factor: 3 })),
+  );
+  return place(under({ ...empty, resources: empty.resources.map((row) => ({ ...row, minInSync: 2 })) }, keys))
+    .end;
+}
+
+describe.each(SEED_RACKS)('the price of the racks $letters', ({ letters, each, narrow }) => {
+  const [spread, balanced] = [placed(letters, { zonePolicy: 'zone' }), placed(letters, {})];
+  const most = Math.max(...Object.values(copiesById(spread)));
+
+  it.each(['zone', 'majority'] as const)('under %s is a broker above its share', (zonePolicy) => {
+    const { zoneTrade, zoneLosses } = levelsOf(under(spread, { zonePolicy }));
+    expect(zoneTrade).toMatchObject({
+      zonePolicy,
+      other: { zonePolicy: 'broker', mostCopies: each, onFewerZones: narrow },
+    });
+    expect(zoneTrade!.aboveShare[0]).toMatchObject({ copies: most, share: each });
+    expect(zoneLosses!.filter(({ withoutAppends }) => withoutAppends > 0)).toEqual([]);
+  });
+
+  it('under broker is the appends of some shards, and health only notes it', () => {
+    const levels = levelsOf(balanced);
+    expect(levels.zoneTrade).toEqual({
+      zonePolicy: 'broker',
+      aboveShare: [],
+      onFewerZones: narrow,
+      other: { zonePolicy: 'zone', mostCopies: most, onFewerZones: 0 },
+    });
+    expect(levels.zoneLosses!.reduce((sum, row) => sum + row.withoutAppends, 0)).toBe(narrow);
+    expect(zoneChecks(null, levels)).toMatchObject([
+      { ok: true, detail: expect.stringContaining('zone A would stop the appends') },
+    ]);
+  });
+
+  it('after an upgrade includes what balanceTotals would gain and cost', () => {
+    const { zoneTrade } = levelsOf(under(spread, { zonePolicy: 'broker', balanceTotals: false }));
+    expect(zoneTrade!.other).toEqual({ balanceTotals: true, mostCopies: each, onFewerZones: narrow });
+    expect(tradeSentences(zoneTrade!)[1]).toMatch(
+      new RegExp(`^balanceTotals=true .* ${each} copies .* ${narrow} shards`),
+    );
+  });
+});
+
+it.each(['ABC', 'ABCABC', 'AAA', '-----', 'ABCDABC'])('the racks %s have no price', (letters) => {
+  for (const zonePolicy of ['broker', 'zone'] as const)
+    expect(levelsOf(placed(letters, { zonePolicy })).zoneTrade).toBeUndefined();
+});
+
+it('names no other policy where none would help', () => {
+  expect(levelsOf(placed('AAAAB', {})).zoneTrade).toMatchObject({
+    aboveShare: [{ copies: 120, share: 72 }],
+    other: null,
+  });
+});
+
+it('a copy that is out of sync saves no shard', () => {
+  const { assignments, ...rest } = placed('ABC', {});
+  const lagging = assignments.map((row) => ({ ...row, inSync: [row.leader] }));
+  expect(levelsOf({ ...rest, assignments: lagging }).zoneLosses!.map((row) => row.withoutCopy)).toEqual([
+    40, 40, 40,
+  ]);
+});
