@@ -8,7 +8,12 @@ import { touchedShards } from './classes.ts';
 import type { Targets } from './targets.ts';
 import { Spread } from './zones.ts';
 
-export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Places): Objective {
+export interface Measured extends Objective {
+  /** Where some resources trade zones: the part of `zonesLost` that the others lose. Absent if that is 0. */
+  readonly untradedZonesLost?: number;
+}
+
+export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Places): Measured {
   const { brokers, shards, state } = cluster;
   const { leader, copies } = places;
   const spread = new Spread(cluster);
@@ -19,6 +24,7 @@ export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Plac
     copiesPerResource: 0,
     zonesLost: targets.zonesLostInClasses,
   };
+  let untradedZonesLost = 0;
   for (const s of touchedShards(cluster, targets, places)) {
     const b = leader[s]!;
     const rule = targets.zones[shards.resourceOf[s]!]!;
@@ -29,7 +35,9 @@ export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Plac
       Math.max(0, copies.size(s) - shards.resource(s).replicationFactor);
     if (state[s] === IDLE) continue;
     sum.zoneViolations += spread.violations(rule);
-    sum.zonesLost += spread.zonesLost(rule, targets.mayDouble[s]!);
+    const lost = spread.zonesLost(rule, targets.mayDouble[s]!);
+    sum.zonesLost += lost;
+    if (targets.tradesZones && !rule.tradesZones) untradedZonesLost += lost;
     if (targets.zonesLostInClasses > 0 && targets.classOf[s] !== NONE)
       sum.zonesLost -= spread.read(cluster.copies, s).zonesLost(rule, targets.mayDouble[s]!);
   }
@@ -52,6 +60,7 @@ export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Plac
   for (const b of brokers.liveList) sum.unmet += Math.max(0, allCopied[b]! + misplaced[b]! - targets.cap[b]!);
   return {
     ...sum,
+    ...(untradedZonesLost > 0 && { untradedZonesLost }),
     leaderTotals: distance(targets.leaders.totals, allLed, brokers.liveList, true, led),
     copyTotals: distance(targets.copies.totals, allCopied, brokers.liveList, true, copied),
   };
@@ -102,17 +111,17 @@ export function leaderParts({ unmet, leadersPerResource, leaderTotals }: Objecti
 /** The parts that the choice of copies decides, in the order of the zone policies. */
 export function copyParts(
   { keepsZones, tradesZones }: Targets,
-  objective: Omit<Objective, 'unmet'>,
+  objective: Omit<Measured, 'unmet'>,
 ): number[] {
-  const { zoneViolations, copiesPerResource, zonesLost, copyTotals } = objective;
-  if (tradesZones) return [zoneViolations, copiesPerResource, copyTotals, zonesLost];
+  const { zoneViolations, copiesPerResource, zonesLost, copyTotals, untradedZonesLost = 0 } = objective;
+  if (tradesZones) return [zoneViolations, untradedZonesLost, copiesPerResource, copyTotals, zonesLost];
   const perResource = keepsZones ? [zonesLost, copiesPerResource] : [copiesPerResource, zonesLost];
   return [zoneViolations, ...perResource, copyTotals];
 }
 
 /** Whether a layout with the first objective is worth moving for. */
-export function improves(targets: Targets, after: Objective, before: Objective): boolean {
-  const partsOf = (own: Objective): number[] =>
+export function improves(targets: Targets, after: Measured, before: Measured): boolean {
+  const partsOf = (own: Measured): number[] =>
     targets.tradesZones ? [...leaderParts(own), ...copyParts(targets, own)] : objectiveList(own);
   return compareObjectives(partsOf(after), partsOf(before)) < 0;
 }

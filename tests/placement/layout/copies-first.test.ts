@@ -107,7 +107,7 @@ describe('a layout', () => {
     for (let seed = SEED; seed < SEED + scaled(80); seed++) {
       const sized = tinyCluster(seed);
       const rows = { ...sized, assignments: sized.assignments.map(({ sizeBytes: _size, ...row }) => row) };
-      const { rank, layouts } = bestLayouts(rows);
+      const { rank, layouts } = bestLayouts(rows, { asLarge: true });
       const made = layout(rows, undefined, { asLarge: true });
       const parts = copyParts(targetsOf(new LayoutInput(rows)), made.objective.after);
       const fewest = Math.min(...layouts.map((each) => each.handOvers));

@@ -125,14 +125,17 @@ function judgeCopies(scene: Scene): void {
         Math.max(0, set.filter((b) => members.includes(b)).length - rule(s).limit[groupOf[members[0]!]!]!),
       ),
     );
-    const narrowed = overShards(
-      (s, set) => Math.min(span(cluster.copies.of(s)), zones.length, set.length) - span(set),
-    );
+    const lost = (s: number, set: readonly number[]): number => {
+      const wantsAll = rule(s).tradesZones && (targets.regainsZones || cluster.isNew(s));
+      return Math.min(wantsAll ? Infinity : span(cluster.copies.of(s)), zones.length, set.length) - span(set);
+    };
+    const narrowed = overShards((s, set) => (rule(s).tradesZones ? 0 : lost(s, set)));
     const [resources, totals] = imbalance(scene, targets.copies, choice, 2);
     return [
       overLimit + overShards((s, set) => rule(s).span - span(set)),
       ...(cluster.snapshot.policy.zonePolicy === 'broker' ? [resources, narrowed] : [narrowed, resources]),
       totals,
+      overShards((s, set) => (rule(s).tradesZones ? lost(s, set) : 0)),
       overShards((s, set) => set.filter((b) => !cluster.copies.has(s, b)).length),
     ];
   };

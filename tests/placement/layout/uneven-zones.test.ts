@@ -91,6 +91,46 @@ describe('the policy broker', () => {
     expect(shardsByZones(end)).toEqual({ 2: 24, 3: 96 });
   });
 
+  it('takes no zone from five copies beside it that have majority', () => {
+    const brokers = racks('ABCDBBBDA').map((row, b) => ({ ...row, weight: Number('121323332'[b]) }));
+    const sets = [
+      ['320'],
+      ['37520'],
+      ['423', '130', '726', '570'],
+      ['65023', '01627'],
+      ['470', '253'],
+      ['16720'],
+    ];
+    const resources = sets.map((own, r) => {
+      const factor = own[0]!.length;
+      return {
+        name: `s${r}`,
+        shards: own.length,
+        factor,
+        policy: factor === 5 ? 'majority' : 'broker',
+      } as const;
+    });
+    const rows = sets.flatMap((own, r) =>
+      own.map((digits, n) =>
+        assignment(
+          `stream:s${r}/${n}`,
+          digits.split('').map((b) => `b${b}`),
+        ),
+      ),
+    );
+    const { end, later } = place(
+      withRows(
+        cluster(
+          brokers.map((row, b) => ({ ...row, id: `b${b}` })),
+          resources,
+        ),
+        rows,
+      ),
+    );
+    const strict = end.assignments.filter(({ replicas }) => replicas.length === 5);
+    expect([shardsByZones(withRows(end, strict)), later]).toEqual([{ 4: 4 }, []]);
+  });
+
   it.each([2, 3])('leaves a broker above its share rather than put all %i copies in one zone', (factor) => {
     const { end } = place(cluster(racks('AAAAAAABC'), streams(CUTS[0]!, factor)));
     expect(shardsByZones(end)).toEqual({ 2: 120 });

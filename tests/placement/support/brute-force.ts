@@ -9,10 +9,11 @@ import {
   leadersMoved,
   objectiveOf,
 } from '../../../placement/layout/rules/objective.ts';
-import { targetsOf } from '../../../placement/layout/rules/targets.ts';
+import { regaining, targetsOf, type Targets } from '../../../placement/layout/rules/targets.ts';
 import { ZONE_POLICIES } from '../../../placement/model/index.ts';
 import { dice } from './random-cluster.ts';
 import { assignment, broker, resource, snapshot } from './rows.ts';
+import { wastesZones } from '../../../placement/layout/rules/regain.ts';
 
 /** Clusters with more ways to choose their copies are drawn again. */
 const MOST_CHOICES = 8_000;
@@ -75,9 +76,27 @@ export interface Tried {
 }
 
 /** Every most level layout that makes the fewest copies. `rank` has its parts of the objective, and then its copies. */
-export function bestLayouts(rows: PlacementSnapshot): { rank: number[]; layouts: Tried[] } {
+export function bestLayouts(
+  rows: PlacementSnapshot,
+  { asLarge = false } = {},
+): { rank: number[]; layouts: Tried[] } {
   const cluster = new LayoutInput(rows);
   const targets = targetsOf(cluster);
+  const best = bestFor(cluster, targets);
+  if (!targets.tradesZones) return best;
+  // A layout wins zones back if it would waste some, and in a small cluster whenever it copies.
+  const copies = cluster.copies.clone();
+  best.layouts[0]!.sets.forEach((set, s) =>
+    copies.set(
+      s,
+      set.map((id) => cluster.brokers.indexOf(id)),
+    ),
+  );
+  const regains = (!asLarge && best.rank.at(-1)! > 0) || wastesZones(cluster, targets.zones, copies);
+  return regains ? bestFor(cluster, regaining(cluster, targets)) : best;
+}
+
+function bestFor(cluster: LayoutInput, targets: Targets): ReturnType<typeof bestLayouts> {
   const { brokers, shards } = cluster;
   const places = { leader: cluster.leader.slice(), copies: cluster.copies.clone() };
   const put = (sets: readonly number[][]): void => sets.forEach((set, s) => places.copies.set(s, set));
