@@ -240,3 +240,14 @@ export function policyOfLog(policy: Policy): ReturnType<typeof policyInForce> {
 export function balancesTotals(cluster: Versioned & { readonly policy: Policy }): boolean {
   return hasFeature(cluster, 'balancedTotals') && cluster.policy.balanceTotals !== false;
 }
+
+/** Like `policyInForce`, for an answer of a node. One that does not state the cluster's version is of an earlier release. */
+export function shownPolicy({
+  policy,
+  clusterVersion = 1,
+}: {
+  readonly policy: Policy;
+  readonly clusterVersion?: number | undefined;
+}): Policy {
+  return { ...policyInForce(policy), balanceTotals: balancesTotals({ policy, clusterVersion }) };
+}

@@ -73,6 +73,7 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
   if (factor === undefined)
     throw invalid(`there is no topic ${topic} to grow: give --replication-factor to create it`);
   checkFactor(factor, brokers);
+  const minInsyncReplicas = options.minInsyncReplicas ?? commonMinimum(listing);
   const old = found?.partitions ?? [];
   const existing = listing.topics.flatMap((each) => each.partitions);
   const fresh = Array.from({ length: partitions - old.length }, () => ({
@@ -102,11 +103,12 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
     ...rackLossesOf(own, {
       listing,
       brokers,
-      minInsyncReplicas: options.minInsyncReplicas ?? commonMinimum(listing),
+      minInsyncReplicas,
     }),
     ...rackTradeOf(all, levels, brokers, zonePolicy),
     notes: [
       ...brokers.notes,
+      ...belowMinimumNotes(factor, found?.minInSync ?? minInsyncReplicas),
       ...(existing.length === 0 ? [] : unevenNotes(levels, topic, brokers, zonePolicy)),
       ...(found === undefined ? [] : [keysMove(found, partitions)]),
     ],
@@ -178,6 +180,11 @@ function unevenNotes(levels: Levels, topic: string, { targets, racks }: Brokers,
   const detail =
     'new partitions alone cannot balance these brokers. evenkeel kafka plan shows what moving the others would gain';
   return isUneven ? [{ code: 'uneven', detail, names: [] }] : [];
+}
+
+function belowMinimumNotes(factor: number, minimum = 1): Note[] {
+  const detail = `the topic has ${counted(factor, 'replica')}, fewer than a min.insync.replicas of ${minimum}, so Kafka may refuse all writes with acks=all`;
+  return factor < minimum ? [{ code: 'below_min_isr', detail, names: [] }] : [];
 }
 
 function keysMove({ name, partitions: old }: Topic, partitions: number): Note {

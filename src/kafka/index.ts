@@ -36,4 +36,4 @@ export { openWorkspace } from './run/workspace.ts';
 export { DEFAULT_THROTTLE_BYTES, rollbackOf, type Step, type Steps } from './steps.ts';
 export type { Capacities } from './plan/capacity.ts';
 export type { RackFigures } from './racks.ts';
-export { runTopicCommand, topicArguments } from './run/topic-command.ts';
+export { confirmTopic, runTopicCommand, topicArguments } from './run/topic-command.ts';

@@ -62,9 +62,8 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
     })),
     ...(worstPair && { worstPair }),
     ...rackLossesOf(partitions, { ...options, listing, brokers }),
-    // Kafka stores no policy. A broker above its share shows that racks were kept apart.
-    ...rackTradeOf(partitions, levels, brokers, 'broker'),
-    ...rackTradeOf(partitions, levels, brokers, 'zone'),
+    // Kafka stores no policy, but even copies show that racks were given up for them.
+    ...rackTradeOf(partitions, levels, brokers, levels.copySpread <= 1 ? 'broker' : 'zone'),
     ...(load && { loadRatio: load.ratio }),
     notes: [
       ...listing.notes,

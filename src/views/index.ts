@@ -23,4 +23,4 @@ export { worded } from './history-text.ts';
 export { countZoneFigures, rankShares } from './shares.ts';
 export { STOP_HARMS, stopObstacles } from './stop-cost.ts';
 export { findZoneBreaches, type ZoneBreach } from './zones.ts';
-export { CLUSTER_WORDS, dryRunCommand, tradeSentences, type ZoneWords } from './zone-text.ts';
+export { tradeSentences } from './zone-text.ts';

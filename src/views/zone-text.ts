@@ -36,20 +36,23 @@ export function tradeSentences(trade: ZoneTrade, { zone, shard, setting } = CLUS
   if (other === null)
     return [
       cost,
-      `no policy puts all copies of a ${shard} in one ${zone}, so only more brokers beside these help`,
+      `no policy puts all copies of a ${shard} in one ${zone}, so only more brokers in the small ${zone}s would help`,
     ];
+  const own = other.alter ? `, also for the ${counted(other.alter.resources, 'resource')} with another,` : '';
   const spread =
     other.onFewerZones === 0
       ? `every ${shard} on as many ${zone}s as possible`
       : `about ${narrow(other.onFewerZones)}`;
   return [
     cost,
-    `${setting(other)} would leave about ${other.mostCopies} copies on the fullest broker, and ${spread}`,
+    `${setting(other)}${own} would leave about ${other.mostCopies} copies on the fullest broker, and ${spread}`,
   ];
 }
 
 /** The command that shows the exact price of the other policy. */
 export function dryRunCommand(other: ZoneAlternative): string {
+  if (other.alter)
+    return `evenkeel resource alter ${other.alter.first} --zone-policy ${other.zonePolicy} --dry-run`;
   return `evenkeel placement policy ${CLUSTER_WORDS.setting(other)} --dry-run`;
 }
 

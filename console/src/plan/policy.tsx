@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { policyFields, policyInForce, type Policy } from '../../../placement/model/policy.ts';
+import { policyFields, shownPolicy, type Policy } from '../../../placement/model/policy.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { readOf, useQuery } from '../data/query.ts';
 import { Card, Command, Loaded, Prose } from '../ui/parts.tsx';
@@ -12,12 +12,12 @@ export function PolicyCard(): JSX.Element {
   return (
     <Card title="Policy" aside={<Command line="evenkeel placement policy" />}>
       <Loaded query={useQuery(...POLICY)}>
-        {({ policy }) => (
+        {(answer) => (
           <details class="folded">
             <summary>The settings by which the planner decides</summary>
             <Table
               label="List of settings"
-              rows={Object.entries(policyInForce(policy))}
+              rows={Object.entries(shownPolicy(answer))}
               columns={[
                 { name: 'Setting', kind: 'name', cell: ([key]) => <strong>{key}</strong> },
                 { name: 'Value', cell: ([key, value]) => valueText(key, value) },

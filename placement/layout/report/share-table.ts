@@ -154,10 +154,18 @@ export class ShareTable {
     this.#isMoving ||= aim !== undefined || move !== null;
     if (span < Math.min(replicas.length, replicationFactor) && span < this.#poolOf(r).zones.length)
       this.#onFewerZones++;
-    if (durable) this.#losses.add(inSync.map(this.#zoneOf), minInSync);
+    if (durable) this.#losses.add(this.#servingZones(inSync), minInSync);
   }
 
-  readonly #zoneOf = (id: string): string | null => this.brokers[this.#brokers.find(id) ?? -1]?.zone ?? null;
+  /** The copy of an idle shard may count as in sync although its broker is down. */
+  #servingZones(ids: readonly string[]): (string | null)[] {
+    const zones = [];
+    for (const id of ids) {
+      const b = this.#brokers.find(id);
+      if (b !== undefined && this.#brokers.serving[b] === 1) zones.push(this.brokers[b]!.zone);
+    }
+    return zones;
+  }
 
   #poolOf(r: number): BrokerTable {
     return (this.#pools[r] ??= this.#brokers.poolOf(this.rows.resources[r]!, this.rows.policy));

@@ -4,6 +4,7 @@
 import {
   balancesTotals,
   compareStrings,
+  resourceKey,
   type PlacementSnapshot,
   type ZoneAlternative,
   type ZonePolicy,
@@ -42,10 +43,11 @@ interface Outcome {
   readonly onFewerZones: number;
 }
 
-/** `null` if the zones cost nothing. */
+/** `null` if the zones cost nothing, or if a broker that takes no copies may be the cause. */
 export function zoneTradeOf(rows: Rows, today: Today): ZoneTrade | null {
   const brokers = new BrokerTable(rows.brokers);
   if (brokers.zones.length < 2 || brokers.zones.every((zone) => zone.length === 1)) return null;
+  if (brokers.open.length < brokers.liveList.length) return null;
   const kinds = kindsOf(brokers, rows);
   const all = (policy: ZonePolicy): Outcome =>
     outcomeOf(brokers, kinds, ({ pool, rule }) => zoneRule(pool, policy, rule.factor));
@@ -72,10 +74,21 @@ export function zoneTradeOf(rows: Rows, today: Today): ZoneTrade | null {
   if (ignoresTotals && wouldGain) return trade('broker', { ...totals, ...figuresOf(own) });
   const strict = kinds.find(({ rule }) => rule.policy !== 'broker' && rule.factor > 1)?.rule.policy;
   if (strict !== undefined && above.some((b) => ceiling(own.copies[b]!) > ceiling(balanced.copies[b]!)))
-    return trade(strict, { zonePolicy: 'broker', ...totals, ...figuresOf(balanced) });
+    return trade(strict, { ...changeTo('broker', rows), ...totals, ...figuresOf(balanced) });
   if (trading !== undefined && onFewerZones > 0)
-    return trade(trading, { zonePolicy: 'zone', ...figuresOf(spread) });
+    return trade(trading, { ...changeTo('zone', rows), ...figuresOf(spread) });
   return above.length > 0 ? trade(rows.policy.zonePolicy, null) : null;
+}
+
+function changeTo(
+  zonePolicy: ZonePolicy,
+  { resources }: Rows,
+): Pick<ZoneAlternative, 'zonePolicy' | 'alter'> {
+  const keys = resources
+    .filter((row) => row.replicationFactor > 1 && (row.zonePolicy ?? zonePolicy) !== zonePolicy)
+    .map(resourceKey);
+  const [first] = keys.sort(compareStrings);
+  return { zonePolicy, ...(first !== undefined && { alter: { resources: keys.length, first } }) };
 }
 
 /** The largest first. */

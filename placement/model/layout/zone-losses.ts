@@ -29,6 +29,13 @@ export interface AboveShare {
 export interface ZoneAlternative {
   /** Present if the zone policy must change. */
   readonly zonePolicy?: ZonePolicy;
+  /** Present if resources have a zone policy of their own that must change. */
+  readonly alter?: {
+    /** How many. */
+    readonly resources: number;
+    /** The key of one. */
+    readonly first: string;
+  };
   /** Present if `balanceTotals` must be turned on. */
   readonly balanceTotals?: true;
   /** The copies on the fullest broker. */

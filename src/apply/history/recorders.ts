@@ -57,8 +57,9 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   rebalance: () => [{ event: 'rebalance' }],
   noteGroup: ({ command: { event, member, term } }) => [{ event, detail: ['member', member, term] }],
   allowLongLeases: null,
-  raiseVersion: ({ command }) => [
-    { event: 'version_raised', detail: ['fields', 'version', '', String(command.to)] },
+  raiseVersion: (applied) => [
+    { event: 'version_raised', detail: ['fields', 'version', '', String(applied.command.to)] },
+    ...rowChanges(applied),
   ],
   widenEpochs: () => [{ event: 'epochs_raised', detail: ['fields', 'source', 'counter', 'clock'] }],
   raiseEpochs: ({ command }) => [

@@ -84,7 +84,8 @@ export function checkedDiskUse(
     end: bytes.get(id)!,
     capacity: capacityOf(id),
   }));
-  const over = uses.filter((use) => use.peak > (use.capacity ?? Infinity));
+  // A broker that is too full already may get copies while it shrinks.
+  const over = uses.filter((use) => use.peak > Math.max(use.capacity ?? Infinity, use.now));
   if (over.length > 0) throw new EvenkeelError('refused', refusalText(over));
   return uses;
 }

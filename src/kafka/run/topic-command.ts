@@ -2,6 +2,12 @@ import { EvenkeelError } from '../../errors.ts';
 import type { NewTopic } from '../assign.ts';
 import { explained, ToolFailure } from './failures.ts';
 import { MAX_LIST_CHARS, type Tools } from './tools.ts';
+import { readLiveDescribe } from '../input/describe.ts';
+
+/** A broker may learn of a change a moment late. */
+const MOST_LOOKS = 3;
+
+const patternOf = (name: string): string => name.replaceAll('.', '[.]');
 
 /**
  * Returns the arguments with which `kafka-topics` creates or grows a topic.
@@ -22,7 +28,7 @@ export function topicArguments(
   const action =
     existing === 0
       ? ['--create', '--topic', name, ...configs.flatMap((config) => ['--config', config])]
-      : ['--alter', '--topic', name.replaceAll('.', '[.]'), '--partitions', String(replicas.length)];
+      : ['--alter', '--topic', patternOf(name), '--partitions', String(replicas.length)];
   return [...action, '--replica-assignment', replicaAssignment];
 }
 
@@ -31,4 +37,22 @@ export async function runTopicCommand(tools: Tools, args: readonly string[]): Pr
   const result = await tools.run('kafka-topics', args);
   if (!result.isOk || /^Error while executing/m.test(result.stdout))
     throw new ToolFailure(`kafka-topics ${args[0]}`, explained(result, true));
+}
+
+/**
+ * An exit code does not show that a command has had its effect.
+ * @throws EvenkeelError `unavailable` unless Kafka lists the topic with so many partitions
+ */
+export async function confirmTopic(tools: Tools, name: string, partitions: number): Promise<void> {
+  for (let looks = 0; looks < MOST_LOOKS; looks++) {
+    const { stdout } = await tools.run('kafka-topics', ['--describe', '--topic', patternOf(name)]);
+    const topics = stdout.includes('PartitionCount')
+      ? readLiveDescribe(stdout, 'kafka-topics --describe')
+      : [];
+    if (topics.find((each) => each.name === name)?.partitions.length === partitions) return;
+  }
+  throw new EvenkeelError(
+    'unavailable',
+    `kafka-topics reports no error, but does not list ${name} with ${partitions} partitions. Describe the topic before you try again`,
+  );
 }

@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from 'commander';
 import {
   assignTopic,
+  confirmTopic,
   findTools,
   runTopicCommand,
   TOPIC_NAME,
@@ -97,6 +98,7 @@ async function assign(command: CliCommand, environment: CliEnvironment, options:
     const action = `grow ${topic} from ${made.existing} to ${options.partitions} partitions`;
     await confirm(command, environment, made.existing === 0 ? [] : [{ action, needsYes: true }]);
     await runTopicCommand(tools, args);
+    await confirmTopic(tools, topic!, options.partitions);
   }
   const data = { ...made, kafkaCommand: words, executed: execute };
   print(command, environment, { data, text: () => words.map(shellWord).join(' ') });

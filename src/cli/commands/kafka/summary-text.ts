@@ -1,5 +1,5 @@
 import { loadText } from '../../../../placement/layout/index.ts';
-import type { BrokerSummary, Copies, Figures, Price, Summary } from '../../../kafka/index.ts';
+import type { BrokerSummary, Copies, Figures, Price, RackFigures, Summary } from '../../../kafka/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { counted } from '../../../platform/text/counted.ts';
 import { shellWord, table, type Column } from '../../framework/output/output.ts';
@@ -91,11 +91,18 @@ export function summaryText(
     ...rackLossLines(summary, summary.rackLossesBefore),
     pricesText(summary),
     costLines(summary).join('\n'),
-    [...rackTradeLines(summary), ...noteLines(notes)].join('\n'),
+    [...rackTradeLines(withPlannedAlternative(summary)), ...noteLines(notes)].join('\n'),
     nextText(summary, out, connection),
   ]
     .filter((part) => part !== '')
     .join('\n\n');
+}
+
+/** If the other policy was planned too, its figures replace the estimate. */
+function withPlannedAlternative({ rackTrade, prices: [, planned] }: Summary): RackFigures {
+  if (!rackTrade?.other || planned === undefined) return rackTrade ? { rackTrade } : {};
+  const figures = { mostCopies: planned.mostCopies, onFewerZones: planned.rackViolations ?? 0 };
+  return { rackTrade: { ...rackTrade, other: { ...rackTrade.other, ...figures } } };
 }
 
 /** A table without the columns that no row has a value for. */

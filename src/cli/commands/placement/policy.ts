@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { policyFields, policyInForce, policyRow } from '../../../../placement/model/policy.ts';
+import { policyFields, policyRow, shownPolicy } from '../../../../placement/model/policy.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
@@ -45,7 +45,7 @@ export function addPolicy(noun: CliCommand, environment: CliEnvironment): void {
     if (options.dryRun || options.wait)
       command.error('error: --dry-run and --wait are for a change: give a key=value too');
     const answer = await client.call('placement.policy.get');
-    const rows = Object.entries(policyRow(policyInForce(answer.policy))).map(([key, value]) =>
+    const rows = Object.entries(policyRow(shownPolicy(answer))).map(([key, value]) =>
       settingText(key, value),
     );
     show({ data: answer, text: () => table(COLUMNS, rows) });

@@ -5,7 +5,7 @@ import {
   type Levels,
   type Policy,
 } from '../../../../placement/model/index.ts';
-import { changedPolicy, commandProblem } from '../../../command/index.ts';
+import { changedPolicy, commandProblem, requirementOf, versionRefusal } from '../../../command/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import {
   countBelowMinInSync,
@@ -297,6 +297,8 @@ async function tryPolicy(
   await context.authorization.readBarrier(context.remainingMs());
   await context.admitLarge();
   const command = { type: 'setPolicy', expectedRevision, patch } as const;
+  const tooEarly = versionRefusal(requirementOf(command), context.node.state.clusterVersion);
+  if (tooEarly !== null) throw tooEarly;
   const policy = commandProblem(command) ?? changedPolicy(context.node.state, command);
   if ('code' in policy) throw new EvenkeelError(policy.code, policy.message);
   return { policy };
@@ -310,6 +312,7 @@ const getPolicy = defineRead({
   answer: {
     policy: policySchema.describe('the placement policy'),
     policyRevision: counterSchema.describe('the revision of its last change'),
+    clusterVersion: counterSchema.optional().describe('keys of a later version are not in force yet'),
     stops: z
       .array(stopSchema)
       .optional()
@@ -319,6 +322,7 @@ const getPolicy = defineRead({
   handler: ({ node: { state } }) => ({
     policy: state.policy,
     policyRevision: state.policyRevision,
+    clusterVersion: state.clusterVersion,
     ...(state.stops.length > 0 && { stops: state.stops }),
   }),
 });

@@ -20,6 +20,10 @@ const aboveShare = z.object({
 
 const alternative = z.object({
   zonePolicy: z.enum(ZONE_POLICIES).exactOptional().describe('present if the zone policy must change'),
+  alter: z
+    .object({ resources: counterSchema.describe('how many'), first: z.string().describe('the key of one') })
+    .exactOptional()
+    .describe('the resources whose own zone policy must change, if there are any'),
   balanceTotals: z.literal(true).exactOptional().describe('present if this key must be turned on'),
   mostCopies: counterSchema.describe('the copies on the fullest broker'),
   onFewerZones,

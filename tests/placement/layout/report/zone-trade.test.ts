@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { PlacementSnapshot, Policy } from '../../../../placement/index.ts';
 import { levelsOf } from '../../../../placement/layout/index.ts';
-import { tradeSentences } from '../../../../src/views/zone-text.ts';
+import { dryRunCommand, tradeSentences } from '../../../../src/views/zone-text.ts';
 import { zoneChecks } from '../../../../src/wire/rpc/health/rules.ts';
 import { SEED_RACKS } from '../../support/uneven-zones.ts';
 import { cluster, copiesById, place, racks } from '../support.ts';
@@ -75,4 +75,30 @@ it('a copy that is out of sync saves no shard', () => {
   expect(levelsOf({ ...rest, assignments: lagging }).zoneLosses!.map((row) => row.withoutCopy)).toEqual([
     40, 40, 40,
   ]);
+});
+
+it('neither does one on a broker that is down', () => {
+  const { brokers, ...rest } = placed('ABC', {});
+  const { zoneLosses } = levelsOf({
+    ...rest,
+    brokers: brokers.with(0, { ...brokers[0]!, lifecycle: 'down' }),
+  });
+  expect(zoneLosses).toMatchObject(['B', 'C'].map((zone) => ({ zone, withoutAppends: 120 })));
+});
+
+it('blames no policy for what a cordon may have caused', () => {
+  const { brokers, ...rest } = placed('ABCAB', {});
+  const cordoned = brokers.with(2, { ...brokers[2]!, cordon: { untilMs: 1e12, reason: 'full' } });
+  expect(levelsOf({ ...rest, brokers: cordoned }).zoneTrade).toBeUndefined();
+});
+
+it('names the resources whose own policy has the price', () => {
+  const { resources, ...rest } = under(placed('ABCAB', { zonePolicy: 'zone' }), { zonePolicy: 'broker' });
+  const { zoneTrade } = levelsOf({
+    ...rest,
+    resources: resources.map((row) => ({ ...row, zonePolicy: 'zone' })),
+  });
+  expect(dryRunCommand(zoneTrade!.other!)).toBe(
+    'evenkeel resource alter stream:s0 --zone-policy broker --dry-run',
+  );
 });

@@ -8,6 +8,7 @@ import { brokersText, describeText, onRacks, topic } from '../../../kafka/suppor
 const TOOL = `#!/bin/sh
 case $0$* in
   *api-versions*) cat "$HOME/brokers" ;;
+  *--describe?--topic*) cat "$HOME/after" ;;
   *--describe*) cat "$HOME/topics" ;;
   *) echo "$*" >>"$HOME/calls"; cat "$HOME/answer" ;;
 esac
@@ -24,7 +25,7 @@ const assign = (words: string) =>
 beforeEach(() => {
   home = mkdtempSync(join(tmpdir(), 'evenkeel-assign-'));
   for (const name of ['kafka-topics.sh', 'kafka-broker-api-versions.sh']) write(name, TOOL);
-  for (const name of ['calls', 'answer']) write(name, '');
+  for (const name of ['calls', 'answer', 'after']) write(name, '');
   write('brokers', brokersText(onRacks('abcab')));
   write(
     'topics',
@@ -40,6 +41,7 @@ afterEach(() => rmSync(home, { recursive: true }));
 describe('kafka assign', () => {
   it("prints Kafka's command and the price, and runs the same command if asked", async () => {
     write('topics', '');
+    write('after', describeText(topic('new', '1 '.repeat(60))));
     const words =
       '--topic new --partitions 60 --replication-factor 3 --zone-policy broker --topic-config min.insync.replicas=2';
     const { out, note } = await assign(words);
@@ -53,6 +55,7 @@ describe('kafka assign', () => {
   });
 
   it('grows only the named topic, after a warning and with consent', async () => {
+    write('after', describeText(topic('a.b', '1 '.repeat(5))));
     const words = '--topic a.b --partitions 5 --execute';
     expect((await assign(words)).note).toMatch(/warning: .* keys of a.b move[^]*add --yes/);
     expect(calls()).toBe('');
@@ -66,6 +69,13 @@ describe('kafka assign', () => {
     write('answer', "Error while executing topic command : Topic 'new' already exists.\n");
     const { code, note } = await assign('--topic new --partitions 1 --replication-factor 1 --execute');
     expect([code > 0, note]).toEqual([true, expect.stringContaining('already exists')]);
+  });
+
+  it('is not done until Kafka lists the topic, and warns of too few replicas', async () => {
+    const { note } = await assign(
+      '--topic new --partitions 2 --replication-factor 1 --min-insync-replicas 2 --execute',
+    );
+    expect(note).toMatch(/may refuse all writes[^]*does not list new with 2 partitions/);
   });
 
   it.each([
