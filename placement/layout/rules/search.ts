@@ -41,6 +41,8 @@ export function search(input: LayoutInput, targets: Targets, taken = input.broke
  */
 export function shouldRegain({ cluster, places }: Found, targets: Targets): boolean {
   if (!targets.tradesZones || targets.regainsZones || defersBalance(cluster)) return false;
+  // A new shard counts every zone that it lacks already.
+  if (cluster.snapshot.assignments.length === 0) return false;
   const copiesAnyway =
     isSmall(cluster) && !cluster.shards.rows.includes(undefined) && copiesMade(cluster, targets, places) > 0;
   return copiesAnyway || wastesZones(cluster, targets.zones, places.copies);
