@@ -145,7 +145,9 @@ function seenIn({ topics }: Listing): Seen {
   const withReplicas = new Set<number>();
   const active = new Set<number>();
   for (const { partitions } of topics) {
-    for (const { replicas, state } of partitions) {
+    for (const { replicas, state, adding = [] } of partitions) {
+      // Kafka starts a copy only on a live broker, which may have no other replica yet.
+      for (const id of adding) active.add(id);
       for (const id of replicas) withReplicas.add(id);
       // The Isr of an offline partition keeps the broker that went down last.
       if (state?.leader === null) continue;

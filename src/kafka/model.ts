@@ -8,6 +8,8 @@ export interface Partition {
   readonly replicas: Replicas;
   /** `null` if the format does not tell, as in reassignment JSON. An offline partition has no leader. */
   readonly state: { readonly leader: number | null; readonly isr: readonly number[] } | null;
+  /** While it is being reassigned to `replicas`: the new ones among them. Its `state` is that of today. */
+  readonly adding?: Replicas;
 }
 
 export interface Topic {
@@ -62,6 +64,8 @@ export interface Note {
     | 'below_min_isr'
     | 'not_confirmed'
     | 'not_reordered'
+    | 'stray_directories'
+    | 'in_flight'
     | 'throttle_left';
   readonly detail: string;
   /** The topics, partitions or brokers that it is about. */

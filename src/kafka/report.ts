@@ -108,7 +108,8 @@ function stateNotes(partitions: readonly Partition[]): Note[] {
     if (state === null) continue;
     if (state.leader === null) offline.push(nameOf(partition));
     else if (state.isr.length < replicas.length) lagging.push(nameOf(partition));
-    if (state.leader !== null && state.leader !== replicas[0]) unelected.push(nameOf(partition));
+    if (state.leader !== null && state.leader !== replicas[0] && partition.adding === undefined)
+      unelected.push(nameOf(partition));
   }
   const of = (names: readonly string[]): string => `${names.length} of ${partitions.length} partitions`;
   return [

@@ -1,4 +1,4 @@
-import { nameOf, type Listing, type Partition, type Topic } from '../model.ts';
+import { nameOf, without, type Listing, type Partition, type Topic } from '../model.ts';
 import { invalid, noteOn } from '../words.ts';
 import { ID_LIST, idsOf, Paste } from './paste.ts';
 import { TopicBuilder } from './topic-builder.ts';
@@ -10,6 +10,8 @@ const ROW = new RegExp(
 const BEGINS_ROW = /^\s*Topic:/;
 /** The fields after `Isr` that forbid a plan. A terminal may have wrapped them onto a line of their own. */
 const IN_FLIGHT = /\b(?:Adding|Removing) Replicas:\s*\d/;
+const ADDING = new RegExp(String.raw`\bAdding Replicas:[ \t]*(${ID_LIST})`);
+const REMOVING = new RegExp(String.raw`\bRemoving Replicas:[ \t]*(${ID_LIST})`);
 const LEFT_ALONE: readonly (readonly [RegExp, string])[] = [
   [/\bMarkedForDeletion:\s*true/, 'marked for deletion'],
   [/\b(?:Live)?Observers:\s*\d|"observers":\s*\[\s*\{/, 'has observers'],
@@ -25,13 +27,17 @@ export function isDescribe({ text }: Paste): boolean {
 }
 
 /** Reads `kafka-topics --describe` of Kafka 0.10 to 4.x and of Confluent. */
-export function readDescribe(paste: Paste): Listing {
-  const { builder, offline } = readLines(paste, (partition, place) => {
+export function readDescribe(paste: Paste, mayBeMoving = false): Listing {
+  const flights = new Map<string, string>();
+  const { builder, offline } = readLines(paste, (partition, place, rest) => {
+    if (mayBeMoving)
+      return void flights.set(nameOf(partition), `${flights.get(nameOf(partition)) ?? ''} ${rest}`);
     throw invalid(
       `${place}: a reassignment of ${nameOf(partition)} is in flight, so its replicas are the old and the new ones together. Wait until kafka-reassign-partitions --list shows none, and describe the topics again`,
     );
   });
-  const topics = builder.build();
+  const topics =
+    flights.size === 0 ? builder.build() : builder.build().map((topic) => atTargets(topic, flights));
   const uncounted = builder.uncounted();
   if (uncounted.length === topics.length && topics.every(({ partitions }) => partitions.every(isTroubled))) {
     throw invalid(
@@ -44,8 +50,30 @@ export function readDescribe(paste: Paste): Listing {
     liveBrokers: null,
     withOfflineReplicas: [...offline],
     ...(ASKS_FOR_SOME.test(paste.text) && { isWhole: false }),
-    notes: noteOn('maybe_cut', text, uncounted),
+    notes: [
+      ...noteOn('maybe_cut', text, uncounted),
+      ...noteOn('in_flight', 'these partitions are being reassigned, and count where they will be', [
+        ...flights.keys(),
+      ]),
+    ],
   };
+}
+
+/**
+ * In flight, Kafka lists the target and then the replicas that leave.
+ * @param flights by partition: the fields of its row after `Isr`
+ */
+function atTargets(topic: Topic, flights: ReadonlyMap<string, string>): Topic {
+  const partitions = topic.partitions.map((row): Partition => {
+    const fields = flights.get(nameOf(row));
+    if (fields === undefined) return row;
+    return {
+      ...row,
+      replicas: without(row.replicas, idsOf(REMOVING.exec(fields)?.[1])),
+      adding: idsOf(ADDING.exec(fields)?.[1]),
+    };
+  });
+  return { ...topic, partitions };
 }
 
 /** Reads what the tool prints during a run. Reassignments may be in flight then, and a cluster may have no topic. */
@@ -58,7 +86,7 @@ export function readLiveDescribe(text: string, source: string): Topic[] {
 
 function readLines(
   paste: Paste,
-  onInFlight: (partition: Partition, place: string) => void,
+  onInFlight: (partition: Partition, place: string, rest: string) => void,
 ): { builder: TopicBuilder; offline: Set<number> } {
   const builder = new TopicBuilder(paste.source);
   const offline = new Set<number>();
@@ -81,7 +109,7 @@ function readLines(
     }
     const rest = row?.[6] ?? header?.[4] ?? line;
     if (topic === undefined || (rest === '' && header === null)) continue;
-    if (last !== undefined && IN_FLIGHT.test(rest)) onInFlight(last, place);
+    if (last !== undefined && IN_FLIGHT.test(rest)) onInFlight(last, place, rest);
     for (const id of idsOf(OFFLINE.exec(rest)?.[1])) offline.add(id);
     const draft = builder.topic(topic, place);
     draft.leftAlone ??= LEFT_ALONE.find(([sign]) => sign.test(rest))?.[1] ?? null;

@@ -10,11 +10,12 @@ const RPK = /^\s*(?:\S+[ \t]+){0,2}PARTITION[ \t]+LEADER\b.*\bREPLICA|"log_start
 /**
  * Reads a listing of topics. Its content tells the format.
  * @param source what messages call the file
+ * @param options.mayBeMoving whether to count a partition in flight at its target, in place of refusing it
  * @throws EvenkeelError `invalid_argument` if it is cut, shows a reassignment in flight or hides the order of replicas
  */
-export function readTopics(text: string, source: string): Listing {
+export function readTopics(text: string, source: string, { mayBeMoving = false } = {}): Listing {
   const paste = new Paste(text, source);
-  if (isDescribe(paste)) return readDescribe(paste);
+  if (isDescribe(paste)) return readDescribe(paste, mayBeMoving);
   if (isKcatText(paste)) return readKcatText(paste);
   if (RPK.test(paste.text)) {
     throw invalid(

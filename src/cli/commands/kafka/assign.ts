@@ -84,7 +84,10 @@ export function defineAssign(command: CliCommand, environment: CliEnvironment): 
 async function assign(command: CliCommand, environment: CliEnvironment, options: Options): Promise<void> {
   const { topic, topicConfig, bootstrapServer = 'HOST:PORT', execute = false } = options;
   checkUsage(command, options);
-  const { listing, ...inputs } = await readInputs(command, environment, { mayHaveNoTopic: true });
+  const { listing, ...inputs } = await readInputs(command, environment, {
+    mayHaveNoTopic: true,
+    mayBeMoving: true,
+  });
   const minInsyncReplicas = minimumIn(topicConfig) ?? options.minInsyncReplicas;
   const made = assignTopic(listing, { ...options, ...inputs, minInsyncReplicas });
   if (made.existing > 0 && topicConfig !== undefined)

@@ -48,6 +48,7 @@ export interface Inputs extends BrokerOptions {
 /** What a command accepts although no plan could be made from it. */
 interface Leniency {
   readonly mayHaveNoTopic?: boolean;
+  readonly mayBeMoving?: boolean;
 }
 
 const NO_TOPICS: Listing = { topics: [], liveBrokers: null, notes: [] };
@@ -143,7 +144,7 @@ export async function readInputs(
       ? read(options[input], reader)
       : reader(text, `the output of ${TOOL_INPUTS[input].tool}`);
   };
-  const listing = (await get('topics', readTopics)) ?? NO_TOPICS;
+  const listing = (await get('topics', (text, source) => readTopics(text, source, leniency))) ?? NO_TOPICS;
   const list = await get('brokers', readBrokers);
   const directories = await get('logDirs', readLogDirs);
   return {

@@ -33,3 +33,16 @@ it('--load shows the load of the preferred leaders and of the present ones', asy
   expect(text).toMatch(/PREFERRED LOAD +LOAD NOW\n1 .* 40 +100\n2 .* 60 +0\n/);
   expect(text).toContain('highest load divided by the bound: 1.20');
 });
+
+it('a partition in flight counts at its target, while a plan refuses it', async () => {
+  const moving = { ...topic('t', '3,2,1')[0]!, leader: 1, isr: [1, 2] };
+  const files = {
+    topics: describeText([moving]).replace('\tElr:', '\tAdding Replicas: 3\tRemoving Replicas: 1\tElr:'),
+  };
+  const kafka = (verb: string) =>
+    runCli(`kafka ${verb} --topics topics --racks 1=a,2=b,3=a`.split(' '), { files });
+  const { out } = await kafka('levels');
+  expect(out).toMatch(/0\/0 +0\/1 +1\/1\n[^]*being reassigned.*: t-0\n$/);
+  expect(out.match(/^note: .*/gm)).toHaveLength(1);
+  expect((await kafka('plan')).note).toContain('a reassignment of t-0 is in flight');
+});
