@@ -18,6 +18,9 @@ export interface FakePartition {
   leader: number | null;
   adding: number[];
   removing: number[];
+  bytes: number;
+  /** What producers write in a second. Only `replicate` lets them. */
+  written: number;
   /** By broker: the bytes that its replica lacks. */
   readonly behind: Map<number, number>;
 }
@@ -31,6 +34,8 @@ interface FakeTopic {
 interface FakeBroker {
   isLive: boolean;
   hasFailedDisk: boolean;
+  /** By partition: the size of a directory that is no replica. */
+  readonly strays: Map<string, number>;
   readonly configs: Map<string, string>;
 }
 
@@ -38,7 +43,7 @@ export const lacking = (a: readonly number[], b: readonly number[]) => a.filter(
 export const isMoving = ({ adding, removing }: FakePartition) => adding.length + removing.length > 0;
 
 export class FakeKafka {
-  /** 3 has ZooKeeper's controller, and 4 has KRaft's. */
+  /** 3 stands for 3.8 and earlier with ZooKeeper's controller, and 4 has KRaft's. */
   readonly major: 3 | 4;
   readonly brokers = new Map<number, FakeBroker>();
   readonly topics = new Map<string, FakeTopic>();
@@ -55,7 +60,8 @@ export class FakeKafka {
 
   constructor(ids: Iterable<number>, partitions: readonly TestPartition[], major: 3 | 4 = 4) {
     this.major = major;
-    for (const id of ids) this.brokers.set(id, { isLive: true, hasFailedDisk: false, configs: new Map() });
+    for (const id of ids)
+      this.brokers.set(id, { isLive: true, hasFailedDisk: false, strays: new Map(), configs: new Map() });
     for (const { topic, partition, replicas, isr, leader } of partitions) {
       if (!this.topics.has(topic))
         this.topics.set(topic, { id: `id-of-${this.topics.size}`, configs: new Map(), partitions: [] });
@@ -65,6 +71,8 @@ export class FakeKafka {
         leader,
         adding: [],
         removing: [],
+        bytes: PARTITION_BYTES,
+        written: 0,
         behind: new Map(),
       };
       this.topics.get(topic)!.partitions.push({ name: `${topic}-${partition}`, topic, partition, ...state });
@@ -98,7 +106,7 @@ export class FakeKafka {
     const removing = lacking(origin, target);
     partition.removing = this.major === 4 ? removing.sort((a, b) => a - b) : removing;
     partition.adding = lacking(target, origin);
-    for (const id of lacking(target, partition.replicas)) partition.behind.set(id, PARTITION_BYTES);
+    for (const id of lacking(target, partition.replicas)) partition.behind.set(id, partition.bytes);
     partition.replicas = [...target, ...partition.removing];
     partition.isr = partition.isr.filter((id) => partition.replicas.includes(id));
     this.#complete(partition);
@@ -131,8 +139,8 @@ export class FakeKafka {
     for (const partition of this.partitions) this.#elect(partition);
   }
 
-  /** Lets replicas fetch. */
-  tick(): void {
+  /** Lets the replicas that are behind gain on their leaders. */
+  tick(gainOf = (_partition: FakePartition, _id: number) => this.bytesPerTick): void {
     for (const partition of this.partitions) {
       if (partition.leader === null) continue;
       for (const id of lacking(partition.replicas, partition.isr)) {
@@ -140,7 +148,7 @@ export class FakeKafka {
         if (!isLive || hasFailedDisk) continue;
         if (partition.adding.includes(id) && !this.isThrottled(partition, id))
           this.unthrottled.add(partition.name);
-        const left = Math.max(0, (partition.behind.get(id) ?? 0) - this.bytesPerTick);
+        const left = Math.max(0, (partition.behind.get(id) ?? 0) - gainOf(partition, id));
         partition.behind.set(id, left);
         if (left === 0) partition.isr.push(id);
       }
@@ -148,10 +156,20 @@ export class FakeKafka {
     }
   }
 
-  isThrottled({ topic, partition }: FakePartition, id: number): boolean {
-    const entries = this.topics.get(topic)!.configs.get(FOLLOWER_LIST)?.split(',') ?? [];
-    const isListed = entries.includes('*') || entries.includes(`${partition}:${id}`);
-    return isListed && (this.brokers.get(id)!.configs.has(FOLLOWER_RATE) || this.defaults.has(FOLLOWER_RATE));
+  isThrottled(partition: FakePartition, id: number): boolean {
+    return this.isListed(FOLLOWER_LIST, partition, id) && this.rateOn(id, FOLLOWER_RATE) < Infinity;
+  }
+
+  /** A broker reads only its own entries (TopicConfigHandler.parseThrottledPartitions). */
+  isListed(list: string, { topic, partition }: FakePartition, id: number): boolean {
+    const entries = this.topics.get(topic)!.configs.get(list)?.split(',') ?? [];
+    return entries.includes('*') || entries.includes(`${partition}:${id}`);
+  }
+
+  /** Up to 3.8, BrokerConfigHandler applies only a broker's own rate, and ignores the default (KAFKA-10190). */
+  rateOn(id: number, key: string): number {
+    const usual = this.major === 4 ? this.defaults.get(key) : undefined;
+    return Number(this.brokers.get(id)!.configs.get(key) ?? usual ?? Infinity);
   }
 
   /** ZooKeeper's controller waits for the whole target. KRaft waits for the new replicas, and keeps one in sync. */
@@ -160,6 +178,10 @@ export class FakeKafka {
     const target = lacking(partition.replicas, partition.removing);
     const isr = lacking(partition.isr, partition.removing);
     if (isr.length === 0 || lacking(this.major === 3 ? target : partition.adding, isr).length > 0) return;
+    // With ZooKeeper, a broker that is down never learns that it should delete its directory (KAFKA-7362).
+    for (const id of this.major === 3 ? lacking(partition.removing, this.live) : [])
+      this.brokers.get(id)!.strays.set(partition.name, partition.bytes);
+    for (const id of target) this.brokers.get(id)!.strays.delete(partition.name);
     Object.assign(partition, { replicas: target, isr, adding: [], removing: [] });
     this.#elect(partition);
   }

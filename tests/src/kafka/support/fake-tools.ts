@@ -8,7 +8,6 @@ import {
   LEADER_LIST,
   LEADER_RATE,
   LOG_DIR_RATE,
-  PARTITION_BYTES,
   type FakeKafka,
   type FakePartition,
 } from './fake-kafka.ts';
@@ -311,12 +310,12 @@ export class ToolCall {
     if (lacking(asked, this.#kafka.live).length > 0)
       throw new Failure('ERROR: The given brokers do not exist from --broker-list');
     const brokers = asked.map((broker) => {
-      const { hasFailedDisk } = this.#kafka.brokers.get(broker)!;
+      const { hasFailedDisk, strays } = this.#kafka.brokers.get(broker)!;
       const partitions = all
-        .filter(({ replicas }) => replicas.includes(broker) && !hasFailedDisk)
-        .map(({ name, behind }) => ({
+        .filter(({ name, replicas }) => (replicas.includes(broker) || strays.has(name)) && !hasFailedDisk)
+        .map(({ name, replicas, bytes, behind }) => ({
           partition: name,
-          size: PARTITION_BYTES - (behind.get(broker) ?? 0),
+          size: Math.round(replicas.includes(broker) ? bytes - (behind.get(broker) ?? 0) : strays.get(name)!),
           offsetLag: 0,
           isFuture: false,
         }));

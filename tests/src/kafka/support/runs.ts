@@ -14,6 +14,7 @@ import type { Clock } from '../../../../src/platform/clock.ts';
 import type { FakeKafka } from './fake-kafka.ts';
 import { ToolCall } from './fake-tools.ts';
 import { planOf } from './plans.ts';
+import { replicate } from './replication.ts';
 
 /** No test needs this many, so a run that makes them does not end. */
 const MOST_CALLS = 5_000;
@@ -37,7 +38,11 @@ export class Operator {
   onPause = (): void => {};
   claims: string | null = null;
   #request = '';
-  #nowMs = 0;
+  nowMs = 0;
+  /** Whether copies follow the clock, the rates and the producers. Otherwise they gain `bytesPerTick` at each pause. */
+  hasTraffic = false;
+  /** With traffic: the most that a broker has copied in a second. */
+  fastest = 0;
   #controller = new AbortController();
 
   /** @param options How to plan for the cluster, or a plan that was made earlier. */
@@ -78,6 +83,13 @@ export class Operator {
     };
   }
 
+  pass(ms: number): void {
+    const seconds = Math.floor((this.nowMs + ms) / 1_000) - Math.floor(this.nowMs / 1_000);
+    this.nowMs += ms;
+    for (let i = 0; this.hasTraffic && i < seconds; i++)
+      this.fastest = Math.max(this.fastest, replicate(this.kafka));
+  }
+
   interrupt(): void {
     this.#controller.abort(new EvenkeelError('refused', 'interrupted'));
   }
@@ -97,7 +109,7 @@ export class Operator {
       run: async (tool, args) => {
         const call = new ToolCall(this.kafka, tool, args, () => this.#request);
         if (this.calls.push(call) > MOST_CALLS) throw new Error(`the run does not end:\n${this.notes}`);
-        this.#nowMs += CALL_MS;
+        this.pass(CALL_MS);
         return this.around(call);
       },
     };
@@ -107,13 +119,13 @@ export class Operator {
       writeClaims: async (text) => void (this.claims = text),
     };
     const clock = {
-      now: () => this.#nowMs,
+      now: () => this.nowMs,
       clearTimeout() {},
       setTimeout: (callback: () => void, ms: number) => {
-        this.#nowMs += ms;
+        this.pass(ms);
         this.pauses.push(this.calls.length);
         this.onPause();
-        this.kafka.tick();
+        if (!this.hasTraffic) this.kafka.tick();
         queueMicrotask(callback);
         return {};
       },
