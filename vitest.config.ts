@@ -26,7 +26,7 @@ const DEPLOY = ['tests/deploy/**/*.test.ts'];
 /** Unit tests that take a few seconds each. `npm test` leaves them to `test:commit`, and coverage counts them. */
 const MEDIUM = [
   'tests/placement/{layout/disks,layout/layout,layout/load/search,layout/pairs,layout/uneven-zones,pools,properties}.test.ts',
-  'tests/src/kafka/uneven-racks.test.ts',
+  'tests/src/kafka/{run/traffic,uneven-racks}.test.ts',
   'tests/src/apply/{machine,size,users-text}.test.ts',
   'tests/src/backup/mistakes.test.ts',
   'tests/src/broker/trims.test.ts',

@@ -146,6 +146,7 @@ try {
     const fresh = await ReleaseCluster.load(tree, data);
     await trimmed(fresh);
     await save('trimmed', fresh);
+    write('kafka-run', await kafkaRun(tree, '9000000000'));
   } else await saveRelease(cluster, tree);
 } finally {
   rmSync(scratch, { recursive: true, force: true });

@@ -26,7 +26,7 @@ export { planReassignment, type PlanOptions } from './plan/plan.ts';
 export { ONLY } from './plan/scope.ts';
 export { summaryOf, type BrokerSummary, type Figures, type Price, type Summary } from './plan/summary.ts';
 export { reportOn, type BrokerReport, type Report, type TopicReport } from './report.ts';
-export type { RunEvent, RunOptions } from './run/context.ts';
+export type { RatesInForce, RunEvent, RunOptions } from './run/context.ts';
 export { askCluster, TOOL_INPUTS, type ToolInput } from './run/inputs.ts';
 export { DEFAULT_STALL_TIMEOUT_MS, Run } from './run/run.ts';
 export { readStoredPlan } from './run/stored-plan.ts';
@@ -37,3 +37,5 @@ export { DEFAULT_THROTTLE_BYTES, rollbackOf, type Step, type Steps } from './ste
 export type { Capacities } from './plan/capacity.ts';
 export type { RackFigures } from './racks.ts';
 export { confirmTopic, runTopicCommand, topicArguments } from './run/topic-command.ts';
+export { savedAddresses, toolsWithFallback } from './run/bootstrap.ts';
+export { brokersText } from './words.ts';

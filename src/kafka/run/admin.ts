@@ -9,6 +9,7 @@ import type { Cluster, Rates, Reassignment } from './cluster.ts';
 import { explained, reasonOf, ToolFailure, unlessToolFailure, type ToolResult } from './failures.ts';
 import { MAX_LIST_CHARS, type Tool, type Tools } from './tools.ts';
 import type { Workspace } from './workspace.ts';
+import type { Entity } from './settings.ts';
 
 /** Up to this size, describing a whole cluster takes little longer than starting the tool. */
 const MOST_PARTITIONS_TO_DESCRIBE = 2_000;
@@ -20,12 +21,6 @@ const IN_FLIGHT = new RegExp(
 const CONFIGS_HEADER = /^(?:Dynamic configs for broker (\d+)|Default configs for .*) are:/;
 const RATE =
   /^\s+((?:\w+\.replication\.throttled\.rate|replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second))=(\S*)/;
-
-/** A broker or a topic, as `kafka-configs` names it. */
-export interface Entity {
-  readonly type: 'brokers' | 'topics';
-  readonly name: string;
-}
 
 /** The calls to Kafka's tools that a run makes. Each throws `ToolFailure`, or the reason of an aborted signal. */
 export class Admin {
@@ -154,8 +149,6 @@ export class Admin {
         const [, key, value = ''] = RATE.exec(line) ?? [];
         if (key !== undefined) rates.set(key, value === 'null' ? null : value);
       }
-      // The largest number of Java is the usual way to write "no limit".
-      for (const [key, value] of defaults) if (Number(value) > Number.MAX_SAFE_INTEGER) defaults.delete(key);
       if (brokers.size > 0) return { brokers, defaults };
       throw new ToolFailure(source, 'its output names no broker');
     });

@@ -1,36 +1,35 @@
 import { z } from 'zod';
+import { newerFormat } from '../../errors.ts';
 import { Paste } from '../input/paste.ts';
-import type { Entity } from './admin.ts';
+import type { Cluster } from './cluster.ts';
+import { entriesOf, idOf, isList, valueOf, type Claim, type Setting } from './settings.ts';
 import type { Workspace } from './workspace.ts';
 
+/** Format 2 has `before`. A release that knows only 1 would delete such a rate, so it must refuse the file. */
+const FORMAT = 2;
 const CLAIM = z.object({
   type: z.enum(['brokers', 'topics']),
   name: z.string(),
   key: z.string(),
   values: z.array(z.string()),
+  before: z.string().optional(),
 });
-const DOCUMENT = z.object({ format: z.literal(1), claims: z.array(CLAIM) });
 
-/** One throttle setting that a run has made, or was about to make. */
-export interface Claim extends Entity {
-  readonly key: string;
-  /** Of a broker: each rate that was set. Of a topic: each `partition:broker` that was added to the list. */
-  readonly values: readonly string[];
-}
-
-/** The record of a plan's own throttle settings. It outlasts the process, so that a later run can remove them. */
+/** The record of a plan's own throttle settings. It outlasts the process, so that a later run can undo them. */
 export class Claims {
   readonly #workspace: Workspace;
   readonly #claims = new Map<string, Omit<Claim, 'values'> & { readonly values: Set<string> }>();
 
-  /** @throws EvenkeelError `invalid_argument` if the record is damaged */
+  /** @throws EvenkeelError `invalid_argument` if the record is damaged, or `newer_format` */
   constructor(workspace: Workspace) {
     this.#workspace = workspace;
     const stored = workspace.readClaims();
     if (stored === null) return;
     const paste = new Paste(stored.text, stored.source);
-    const { claims } = paste.checked(DOCUMENT, paste.documents('claims')[0]?.value ?? {}, 'throttle JSON');
-    this.#merge(claims);
+    const document = paste.documents('claims')[0]?.value ?? {};
+    const { format } = paste.checked(z.object({ format: z.int().min(1) }), document, 'throttle JSON');
+    if (format > FORMAT) throw newerFormat(stored.source, format, FORMAT);
+    this.#merge(paste.checked(z.object({ claims: z.array(CLAIM) }), document, 'throttle JSON').claims);
   }
 
   get all(): Claim[] {
@@ -41,9 +40,28 @@ export class Claims {
     return this.#claims.size === 0;
   }
 
-  /** Returns `undefined` for a setting that is not claimed. */
-  valuesOf(setting: Omit<Claim, 'values'>): ReadonlySet<string> | undefined {
-    return this.#claims.get(idOf(setting))?.values;
+  /** The topics whose lists may have entries of ours. */
+  get topics(): string[] {
+    return [...new Set([...this.#claims.values()].filter(isList).map(({ name }) => name))];
+  }
+
+  /** Whether the setting is, or includes, ours. A rate that an operator has changed becomes theirs. */
+  isInForce(setting: Setting, cluster: Cluster): boolean {
+    const value = valueOf(setting, cluster);
+    const own = this.#claims.get(idOf(setting))?.values;
+    if (value === undefined || own === undefined) return false;
+    if (!isList(setting)) return value === null || own.has(value);
+    return value === '' || entriesOf(setting, cluster).some((entry) => own.has(entry));
+  }
+
+  foreignEntries(list: Setting, cluster: Cluster): string[] {
+    const own = this.#claims.get(idOf(list))?.values;
+    return entriesOf(list, cluster).filter((entry) => own?.has(entry) !== true);
+  }
+
+  /** The rate that a broker has apart from this plan: `undefined` if none, and `null` if Kafka hides it. */
+  foreignRate(rate: Setting, cluster: Cluster): string | null | undefined {
+    return this.isInForce(rate, cluster) ? this.#claims.get(idOf(rate))?.before : valueOf(rate, cluster);
   }
 
   /** Call it before the settings are made. */
@@ -59,26 +77,19 @@ export class Claims {
   }
 
   #merge(claims: readonly Claim[]): void {
-    for (const { type, name, key, values } of claims) {
-      const claim = this.#claims.get(idOf({ type, name, key })) ?? {
-        type,
-        name,
-        key,
-        values: new Set<string>(),
-      };
-      for (const value of values) claim.values.add(value);
-      this.#claims.set(idOf(claim), claim);
+    for (const claim of claims) {
+      const { type, name, key, before } = claim;
+      const values = this.#claims.get(idOf(claim))?.values ?? new Set();
+      for (const value of claim.values) if (value !== before) values.add(value);
+      this.#claims.set(idOf(claim), { type, name, key, values, before });
     }
   }
 
   #save(): Promise<void> {
     const claims = this.all;
+    const format = claims.some(({ before }) => before !== undefined) ? FORMAT : 1;
     return this.#workspace.writeClaims(
-      claims.length === 0 ? null : `${JSON.stringify({ format: 1, claims })}\n`,
+      claims.length === 0 ? null : `${JSON.stringify({ format, claims })}\n`,
     );
   }
-}
-
-function idOf({ type, name, key }: Omit<Claim, 'values'>): string {
-  return `${type}/${name}/${key}`;
 }

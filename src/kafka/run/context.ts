@@ -6,6 +6,7 @@ import type { Observer } from './observer.ts';
 import type { Pace } from './pace.ts';
 import type { ByteMeter, Progress } from './progress.ts';
 import type { Throttles } from './throttles.ts';
+import type { Traffic } from './traffic.ts';
 
 /** What the operator asks of a run. */
 export interface RunOptions {
@@ -13,6 +14,8 @@ export interface RunOptions {
   readonly step?: string | undefined;
   /** Default: that of the plan. */
   readonly throttleBytes?: number | undefined;
+  /** Whether it also limits the copies of partitions that lack a replica. */
+  readonly throttleRepairs?: boolean | undefined;
   /** Default: short at first, and longer as a batch goes on. */
   readonly pollMs?: number | undefined;
   /** How long a batch may get no further before the run stops. */
@@ -25,9 +28,16 @@ export interface RunOptions {
   readonly belowMinIsr?: boolean | undefined;
 }
 
+export interface RatesInForce {
+  /** `null` without a throttle. */
+  readonly throttleBytes: number | null;
+  /** The brokers that have less, the lowest rate first. */
+  readonly lower: readonly { readonly bytes: number; readonly brokers: readonly number[] }[];
+}
+
 /** What a run tells the operator as it goes. */
 export type RunEvent =
-  | {
+  | ({
       readonly type: 'step';
       readonly step: Step;
       readonly isRejoined: boolean;
@@ -35,9 +45,7 @@ export type RunEvent =
       readonly partitions: number;
       /** Those of them that lack a replica, and so are copied without a throttle. */
       readonly repairs: number;
-      /** `null` if it has no throttle. */
-      readonly throttleBytes: number | null;
-    }
+    } & RatesInForce)
   | ({ readonly type: 'progress'; readonly step: Step; readonly arrived: number } & Progress)
   | { readonly type: 'note'; readonly text: string };
 
@@ -55,6 +63,7 @@ export interface Context {
   readonly elections: Elections;
   readonly pace: Pace;
   readonly meter: ByteMeter;
+  readonly traffic: Traffic;
   readonly outcomes: Map<Move, Outcome>;
   readonly tell: (event: RunEvent) => void;
   /** Tells a note, unless it has been told before. */

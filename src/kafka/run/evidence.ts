@@ -46,6 +46,9 @@ export async function evidenceFor(goal: Goal, cluster: Cluster, context: Context
     notes: [
       ...goal.removed.flatMap((id) => noteOn(id, 'is not among the replicas of')),
       ...goal.demoted.flatMap((id) => noteOn(id, 'leads nothing in')),
+      ...(logDirs === null || logDirs instanceof ToolFailure
+        ? []
+        : goal.removed.flatMap((id) => strayNotes(id, logDirs))),
     ],
   };
 }
@@ -83,19 +86,38 @@ async function readLogDirs(
   for (let looks = 1; ; looks++) {
     const logDirs = await admin.logDirs(filter);
     if (logDirs === null) return null;
-    const kept =
-      logDirs instanceof ToolFailure
-        ? null
-        : removed.flatMap((id) => keptText(id, [...(logDirs.replicas.get(id)?.keys() ?? [])]));
-    if (kept?.length === 0) return logDirs;
+    const isRead = !(logDirs instanceof ToolFailure);
+    if (isRead && removed.every((id) => directoriesOf(id, logDirs).length === 0)) return logDirs;
     if (looks === MOST_LOOKS) {
-      const advice =
-        "The broker's log directories have them, though kafka-topics does not show them there. Let the user of --command-config describe all topics, and make a new plan";
-      refuse(kept ?? [], advice);
+      if (isRead) checkUnlisted(removed, logDirs, cluster);
       return logDirs;
     }
     await pace.pause(looks);
   }
+}
+
+function directoriesOf(id: number, { replicas }: LogDirs): string[] {
+  return [...(replicas.get(id)?.keys() ?? [])];
+}
+
+/** A directory whose partition is listed on other brokers is no replica. */
+function checkUnlisted(removed: readonly number[], logDirs: LogDirs, { topics }: Cluster): void {
+  const known = new Set([...topics.values()].flatMap(({ partitions }) => partitions.map(nameOf)));
+  refuse(
+    removed.flatMap((id) =>
+      keptText(
+        id,
+        directoriesOf(id, logDirs).filter((name) => !known.has(name)),
+      ),
+    ),
+    "The broker's log directories have them, though kafka-topics does not list them. Let the user of --command-config describe all topics, and make a new plan. If that user does, they are left from deleted topics",
+  );
+}
+
+function strayNotes(id: number, logDirs: LogDirs): Note[] {
+  const names = directoriesOf(id, logDirs);
+  const detail = `broker ${id} keeps stray directories, which Kafka does not use. All replicas of these partitions are on other brokers: ${listed(names)}`;
+  return names.length === 0 ? [] : [{ code: 'stray_directories', detail, names }];
 }
 
 /** Returns why the broker may have replicas that the listing lacks, or `null`. */

@@ -4,16 +4,31 @@ export interface ToolResult {
   readonly isOk: boolean;
   readonly stdout: string;
   readonly stderr: string;
+  /** Set if it did not exit by itself. */
+  readonly ending?: string;
 }
 
 const MAX_REASON_CHARS = 300;
+const CAUSED_BY = 'Caused by: ';
 
 export const UNREACHABLE =
-  'Check --bootstrap-server, and whether the port needs TLS or SASL settings in --command-config';
+  'Check --bootstrap-server, which may list several brokers, and whether the port needs TLS or SASL settings in --command-config';
 export const BROKER_SILENT = 'Probably a broker has just died, or cannot be reached from this machine';
 
 /** What the tools' errors usually mean. */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
+  [
+    /BindException|already in use|javaagent|agent library/,
+    "The tool has probably taken a broker's settings: unset KAFKA_OPTS and JMX_PORT for it",
+  ],
+  [
+    /reserve enough space|insufficient memory|SIGKILL|exit code 137/,
+    'It probably lacks memory. Give it a small heap of its own, as with KAFKA_HEAP_OPTS=-Xmx512m',
+  ],
+  [
+    /not a valid JSON|data is empty|No content to map|end-of-input|\/dev\/stdin/,
+    'A wrapper must pass its standard input on, as kubectl exec -i and docker exec -i do',
+  ],
   [/SaslAuthentication/, 'Check the user and the password in --command-config'],
   [/Ssl|SSL/, 'Check the certificates in --command-config'],
   [
@@ -54,22 +69,28 @@ export function explained(result: ToolResult, hasReached: boolean): string {
 }
 
 /** The tools print their errors on either stream, among log lines, JSON and stack traces. */
-export function reasonOf({ stdout, stderr }: ToolResult): string {
+export function reasonOf({ stdout, stderr, ending }: ToolResult): string {
   const lines = `${stdout}\n${stderr}`
     .split(/\r?\n/)
     .filter(
       (line) =>
-        !/^(?:\s*$|\s+at |\s+\.\.\. |\{|SLF4J|\[[^\]]*\] (?:WARN|INFO)|Option --\S+ has been deprecated)/.test(
+        !/^(?:\s*$|\s+at |\s+\.\.\. |\{|#$|SLF4J|Defaulted container |Picked up \w+_OPTIONS|\[[^\]]*\] (?:WARN|INFO)|Option --\S+ has been deprecated)/.test(
           line,
         ),
     );
-  const at = lines.findIndex((line) => /^Error|Exception|not a recognized option/.test(line));
+  const at = lines.findIndex((line) =>
+    /^Error|^FATAL|^# (?:There is insufficient|A fatal)|Exception|not a recognized option/.test(line),
+  );
   const first = lines[at];
   // Some messages are only a heading for the lines below, or only the name of a file.
-  const isHeading = first !== undefined && /(?::|with args '.*'|^Error: \S+)$/.test(first);
+  const isHeading =
+    first !== undefined && /(?::|initialization of VM|with args '.*'|^Error: \S+)$/.test(first);
   const reason = first === undefined ? lines.slice(-2) : lines.slice(at, at + (isHeading ? 2 : 1));
   const text = reason.join(' ').replace(/^Error while executing config command with args '.*?' /, '');
-  return (
-    text.replaceAll(/\b(?:[a-z]+\.){2,}(?=[A-Z])/g, '').slice(0, MAX_REASON_CHARS) || 'it printed no reason'
-  );
+  const [shown = '', cause = ''] = [
+    text,
+    lines.findLast((line) => line.startsWith(CAUSED_BY))?.slice(CAUSED_BY.length),
+  ].map((part) => part?.replaceAll(/\b(?:[a-z]+\.){2,}(?=[A-Z])/g, '').slice(0, MAX_REASON_CHARS));
+  const said = shown.includes(cause.replace(/^\w+: /, '')) ? shown : `${shown}, caused by ${cause}`;
+  return [ending, said].filter(Boolean).join(': ') || 'it printed no reason';
 }

@@ -13,8 +13,6 @@ const LOOKS_TO_MISS = 3;
 export class Observer {
   /** Whether a reassignment of this plan was in flight when the run last knew. */
   isInFlight = false;
-  /** Set whenever a broker goes down. */
-  hasLostBroker = false;
   /** The last full look. */
   last: Cluster | null = null;
   readonly #admin: Admin;
@@ -79,7 +77,6 @@ export class Observer {
     const are = (ids: readonly number[]): string => `${brokersText(ids)} ${ids.length === 1 ? 'is' : 'are'}`;
     if (lost.length > 0) this.#note(`${are(lost)} down`);
     if (back.length > 0) this.#note(`${are(back)} up again`);
-    this.hasLostBroker ||= lost.length > 0;
   }
 
   /** `kafka-topics` leaves out what its user may not see, but the log directories list it all the same. */

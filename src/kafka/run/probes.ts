@@ -59,18 +59,23 @@ export class Probes {
       : { isNews: false, inFlight };
   }
 
-  async #brokers({ cluster, moving }: Waiting): Promise<Finding> {
+  async #brokers({ cluster, moving, blocked }: Waiting): Promise<Finding> {
     const now = { ...cluster, ...(await this.#context.admin.brokers()) };
     const { throttles } = this.#context;
+    const moves = [...moving, ...blocked].filter((move) => partitionIn(cluster, move) !== undefined);
     const textOf = (each: Cluster): string =>
-      JSON.stringify([ascending(each.brokers?.keys() ?? []), throttles.compare(moving, each).foreign]);
+      JSON.stringify([ascending(each.brokers?.keys() ?? []), throttles.compare(moves, each).limits]);
     return { isNews: textOf(now) !== textOf(cluster) || throttles.differs('brokers', moving, now) };
   }
 
   async #topics({ cluster, moving, blocked }: Waiting): Promise<Finding> {
     const { admin, throttles } = this.#context;
     const moves = [...moving, ...blocked];
-    const now = { ...cluster, topics: await admin.topics(topicsOf(moves)) };
+    const names = new Set([
+      ...topicsOf(moves),
+      ...throttles.topics.filter((name) => cluster.topics.has(name)),
+    ]);
+    const now = { ...cluster, topics: await admin.topics([...names]) };
     const isCalledOff = (move: Move): boolean =>
       without(move.to, partitionIn(now, move)!.replicas).length > 0;
     const hasChanged = moves.some((move) => healthOf(move, now) !== healthOf(move, cluster));
@@ -78,7 +83,10 @@ export class Probes {
   }
 
   async #sizes({ moving }: Waiting): Promise<Finding> {
-    const logDirs = await this.#context.admin.logDirs({ topics: topicsOf(moving) });
+    const { admin, traffic } = this.#context;
+    const logDirs = await admin.logDirs({
+      topics: [...new Set([...topicsOf(moving), ...traffic.foreignTopics])],
+    });
     if (!(logDirs instanceof ToolFailure)) return { isNews: false, logDirs };
     this.#context.noteOnce(`${logDirs.message}. The progress lacks the bytes`);
     return { isNews: false, logDirs: null };

@@ -22,15 +22,18 @@ export interface Lag {
 
 /** Counts the bytes that the moves of a run must copy, and those that have arrived. */
 export class ByteMeter {
+  /** As of the last `sample`. */
+  progress: Progress = { bytes: null, leftMs: null };
   /** By `nameOf` a partition. */
   readonly #counts = new Map<string, { readonly total: number; readonly left: number }>();
   #samples: { readonly atMs: number; readonly left: number }[] = [];
 
   /** Updates the counts of moves that have not ended. Returns their new replicas that are behind, the furthest first. */
-  measure(moves: readonly Move[], { sizes, replicas }: LogDirs): Lag[] {
+  measure(moves: readonly Move[], { replicas }: LogDirs): Lag[] {
     const lags = moves.flatMap((move) => {
       const name = nameOf(move);
-      const size = sizes.get(name) ?? 0;
+      // Another broker may have a stray directory of any size.
+      const size = Math.max(...[...move.from, ...move.to].map((id) => replicas.get(id)?.get(name) ?? 0));
       const own = without(move.to, move.from).map((broker) => ({
         move,
         broker,
@@ -52,7 +55,11 @@ export class ByteMeter {
     if (this.#counts.delete(nameOf(move))) this.#samples = [];
   }
 
-  progress(nowMs: number): Progress {
+  sample(nowMs: number): void {
+    this.progress = this.#progressAt(nowMs);
+  }
+
+  #progressAt(nowMs: number): Progress {
     const counts = [...this.#counts.values()];
     const total = sum(counts.map((count) => count.total));
     const left = sum(counts.map((count) => count.left));

@@ -21,6 +21,8 @@ import { tidy } from './tidy.ts';
 import type { Tools } from './tools.ts';
 import { verdictOn, type RunResult } from './verdict.ts';
 import type { Workspace } from './workspace.ts';
+import { Traffic } from './traffic.ts';
+import type { Terms } from './throttling.ts';
 
 export const DEFAULT_STALL_TIMEOUT_MS = 60 * 60_000;
 
@@ -50,6 +52,7 @@ export interface RunEnvironment {
 export class Run {
   readonly #environment: RunEnvironment;
   readonly #claims: Claims;
+  readonly #terms: Omit<Terms, 'set'>;
   readonly #context: Context;
   #isRightCluster = false;
 
@@ -64,16 +67,23 @@ export class Run {
     };
     this.#environment = environment;
     this.#claims = new Claims(workspace);
+    this.#terms = {
+      claims: this.#claims,
+      bytes: options.throttleBytes ?? plan.throttleBytes,
+      throttlesRepairs: options.throttleRepairs === true,
+    };
+    if (!tools.has('kafka-configs')) checkWithoutConfigs(this.#terms);
     this.#context = {
       plan,
       options,
       clock,
       admin,
       observer: new Observer(admin, plan, note),
-      throttles: new Throttles(admin, this.#claims, options.throttleBytes ?? plan.throttleBytes),
+      throttles: new Throttles(admin, this.#terms),
       elections: new Elections(admin, plan, note),
       pace: new Pace({ clock, signal, pollMs: options.pollMs, noteOnce }),
       meter: new ByteMeter(),
+      traffic: new Traffic(),
       outcomes: new Map(),
       tell,
       noteOnce,
@@ -147,7 +157,8 @@ export class Run {
 
   /** Reads the sizes of everything that the steps copy, and warns early of what will stop a later step. */
   async #survey(steps: readonly Step[], cluster: Cluster): Promise<void> {
-    const { plan, admin, meter, options, noteOnce } = this.#context;
+    const { plan, admin, meter, traffic, clock, options, noteOnce } = this.#context;
+    traffic.noteForeignLists(cluster, this.#claims);
     const moves = steps.flatMap((step) => (step.kind === 'election' ? [] : step.moves));
     const having = (...wanted: Standing[]): Move[] =>
       moves.filter((move) => wanted.includes(standingOf(move, cluster, plan)));
@@ -170,27 +181,35 @@ export class Run {
     else if (logDirs instanceof ToolFailure) noteOnce(`${logDirs.message}. The progress lacks the bytes`);
     else meter.measure([...open, ...done], logDirs);
     for (const move of done) meter.arrived(move);
+    meter.sample(clock.now());
   }
 
   /**
-   * The look that sees the end of a step also begins the next one, and confirms the election of the one before. So a batch
-   * starts five tools: one to submit it, three to look, and one to elect.
+   * The look that sees the end of a step also begins the next one, and confirms the election of the one before.
    *
    * @param seen a look of a moment ago
    * @returns the same for the next step, or for the end
    */
   async #runStep(step: Step, seen: Cluster | null, next: Step | undefined): Promise<Cluster | null> {
     const context = this.#context;
-    const { observer, elections, throttles, pace } = context;
-    const wanted = next && topicsOf([...step.moves, ...next.moves, ...elections.unconfirmed]);
+    const { elections, throttles, meter, clock, tell } = context;
+    const wanted = next && [
+      ...new Set([
+        ...topicsOf([...step.moves, ...next.moves, ...elections.unconfirmed]),
+        ...throttles.topics,
+      ]),
+    ];
     const ended = await new StepRun(step, context).run(seen, wanted);
+    const arrived = step.moves.filter((move) =>
+      ['moved', 'found'].includes(context.outcomes.get(move)!),
+    ).length;
+    meter.sample(clock.now());
+    if (step.kind === 'copy' || step.kind === 'restore')
+      tell({ type: 'progress', step, arrived, ...meter.progress });
+    await throttles.forgetCleared(ended, topicsOf(step.moves));
     // The end of the run elects for its last step.
     if (next !== undefined) await elections.mend(step.moves, ended);
-    if (next === undefined || !observer.hasLostBroker || !throttles.hasClaims)
-      return ended === seen ? null : ended;
-    // The throttle of finished batches would slow the broker down when it comes back and catches up.
-    observer.hasLostBroker = false;
-    return tidy(context, await pace.retried(() => observer.look()), []);
+    return ended === seen ? null : ended;
   }
 
   #throttleLeft(cluster: Cluster | null): Note[] {
@@ -231,7 +250,7 @@ export class Run {
   async #releaseOnce(): Promise<Observer> {
     const admin = new Admin(this.#environment.tools, this.#environment.workspace);
     const observer = new Observer(admin, this.#context.plan, () => {});
-    const throttles = new Throttles(admin, this.#claims, this.#context.plan.throttleBytes);
+    const throttles = new Throttles(admin, this.#terms);
     for (const isFirstTry of [true, false, false]) {
       const cluster = await observer.look();
       if (observer.isInFlight || !(await throttles.release(cluster, isFirstTry))) break;
@@ -243,4 +262,10 @@ export class Run {
     const isDone = standingOf(move, cluster, this.#context.plan) === 'done';
     return isDone && partitionIn(cluster, move)!.state!.leader === move.to[0];
   }
+}
+
+function checkWithoutConfigs({ claims, throttlesRepairs }: Omit<Terms, 'set'>): void {
+  if (!throttlesRepairs && claims.all.every(({ before }) => before === undefined)) return;
+  const need = throttlesRepairs ? 'for --throttle-repairs' : 'to put back the rates that it has lowered';
+  throw new EvenkeelError('not_found', `kafka-configs is not among the tools, and the run needs it ${need}`);
 }

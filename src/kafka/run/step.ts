@@ -18,6 +18,7 @@ import {
 } from './standing.ts';
 import { Submitter } from './submitter.ts';
 import { StepWatch, type Sight } from './watch.ts';
+import { hiddenRateText } from './rate-text.ts';
 
 /** A broker may learn of a change a moment late, so a surprise counts only once it has been seen this often in a row. */
 const LOOKS_TO_BELIEVE = 3;
@@ -189,7 +190,7 @@ export class StepRun {
 
   /** Returns what keeps the moves from starting. */
   #obstaclesTo(waiting: readonly Move[], cluster: Cluster): string[] {
-    const { options, hasBegun, noteOnce } = this.#context;
+    const { options, hasBegun, noteOnce, throttles } = this.#context;
     const why = (move: Move): string | null =>
       (cluster.moving.has(nameOf(move)) ? whyNotCancel(move, cluster, options) : null) ??
       whyNotStart(move, cluster);
@@ -201,13 +202,16 @@ export class StepRun {
     const own = new Set(this.#step.moves.map(nameOf));
     const others = [...cluster.moving.keys()].filter((name) => !own.has(name));
     const isBehindOthers = waiting.length > 0 && others.length > 0 && options.additional !== true;
-    const advice =
-      causes.length > 0 ? 'add --keep-going to skip these partitions' : 'add --additional to run beside it';
+    const flag =
+      causes.length > 0 ? '--keep-going to skip these partitions' : '--additional to run beside it';
     if (isBehindOthers) causes.push(`another reassignment is in flight (${listed(others)})`);
+    const advice = causes.length === 0 ? '' : `. Run it again once that is over, or add ${flag}`;
+    const hidden = throttles.compare(waiting, cluster).limits.filter(({ source }) => source === 'hidden');
+    if (hidden.length > 0) causes.push(hiddenRateText(hidden));
     if (causes.length === 0 || hasBegun || this.#hasMovesInFlight(cluster)) return causes;
     throw new EvenkeelError(
       'conflict',
-      `step ${this.#step.name} cannot start: ${causes.join('; ')}. Run it again once that is over, or ${advice}`,
+      `step ${this.#step.name} cannot start: ${causes.join('; ')}${advice}`,
     );
   }
 }

@@ -1,11 +1,12 @@
 import { EvenkeelError } from '../../errors.ts';
-import { nameOf } from '../model.ts';
+import { groupBy, nameOf } from '../model.ts';
 import type { Move, Step } from '../steps.ts';
-import { brokersText, listed } from '../words.ts';
+import { listed } from '../words.ts';
 import type { Cluster } from './cluster.ts';
-import type { Context } from './context.ts';
-import { isRepair, warningsOfCancel } from './standing.ts';
-import type { Throttling } from './throttles.ts';
+import type { Context, RatesInForce } from './context.ts';
+import { warningsOfCancel } from './standing.ts';
+import { brokersOf, foreignRateNotes } from './rate-text.ts';
+import type { Change, Rate, Throttling } from './throttling.ts';
 
 /** The run stops if it has made the same call this often in a row, and the cluster still needs it. */
 const MOST_CALLS_WITHOUT_EFFECT = 5;
@@ -19,6 +20,7 @@ export class Submitter {
   readonly #step: Step;
   readonly #context: Context;
   #isAnnounced = false;
+  #mayVerify = true;
   /** The last call that was to change something, and how often in a row it was made. */
   #lastCall = { text: '', count: 0 };
 
@@ -51,29 +53,40 @@ export class Submitter {
   async start(pending: readonly Move[], moving: readonly Move[], cluster: Cluster): Promise<boolean> {
     const { admin, observer, throttles } = this.#context;
     const moves = [...moving, ...pending];
-    if (moves.length === 0) return true;
     if (!this.#isAnnounced) await throttles.adopt(moving, cluster);
     const throttling = throttles.compare(moves, cluster);
-    this.#announce(pending, moving, throttling, cluster);
-    const { changes, byExecute, bytes } = throttling;
-    const settings = changes.map(({ type, name, key }) => `${key} of ${type.slice(0, -1)} ${name}`);
-    if (changes.length > 0 && byExecute === null) {
-      await this.#call('kafka-configs --alter', settings, () => throttles.alter(changes));
+    if (moves.length > 0) this.#announce(pending, moving, throttling);
+    const { changes, leftovers, byExecute } = throttling;
+    const isCleared = leftovers.length > 0 && this.#mayVerify && (await throttles.clearAtOnce(cluster));
+    this.#mayVerify &&= !isCleared;
+    // `--execute` sets all that the batch needs, whatever `--verify` has left.
+    if (isCleared && byExecute === null) return false;
+    const altered = [
+      ...(isCleared || cluster.brokers === null ? [] : leftovers),
+      ...(byExecute === null ? changes : []),
+    ];
+    if (altered.length > 0) {
+      await this.#call('kafka-configs --alter', altered.map(settingText), () => throttles.alter(altered));
       return false;
     }
-    const withThrottle = byExecute !== null && changes.length > 0;
+    const withThrottle = byExecute !== null && (isCleared || changes.length > 0);
     if (!withThrottle && pending.length === 0) {
       this.#lastCall = { text: '', count: 0 };
       return true;
     }
     for (const move of pending) this.submitted.add(move);
     observer.isInFlight = true;
-    const how = { isAdditional: cluster.moving.size > 0, throttleBytes: withThrottle ? bytes : null };
+    const how = {
+      isAdditional: cluster.moving.size > 0,
+      throttleBytes: withThrottle ? byExecute.bytes : null,
+    };
     const execute = (): Promise<boolean> =>
-      throttles.make(withThrottle ? byExecute : [], () => admin.execute(withThrottle ? moves : pending, how));
+      throttles.make(withThrottle ? byExecute.settings : [], () =>
+        admin.execute(withThrottle ? moves : pending, how),
+      );
     const isTaken = await this.#call(
       'kafka-reassign-partitions --execute',
-      pending.length > 0 ? pending.map(nameOf) : settings,
+      pending.length > 0 ? pending.map(nameOf) : changes.map(settingText),
       execute,
     );
     if (isTaken) for (const move of pending) this.started.add(move);
@@ -81,16 +94,10 @@ export class Submitter {
     return pending.length > 0;
   }
 
-  #announce(
-    pending: readonly Move[],
-    moving: readonly Move[],
-    throttling: Throttling,
-    cluster: Cluster,
-  ): void {
+  #announce(pending: readonly Move[], moving: readonly Move[], throttling: Throttling): void {
     const context = this.#context;
-    const { bytes: throttleBytes, foreign, isDefault, changes, slowRepairs } = throttling;
+    const { limits, repairs, changes, slowRepairs } = throttling;
     const moves = [...moving, ...pending];
-    const repairs = moves.filter((move) => isRepair(move, cluster));
     if (!this.#isAnnounced) {
       const counts = { partitions: moves.length, repairs: repairs.length };
       context.tell({
@@ -98,7 +105,7 @@ export class Submitter {
         step: this.#step,
         isRejoined: pending.length === 0,
         ...counts,
-        throttleBytes,
+        ...ratesInForce(limits),
       });
     } else if (pending.length === 0) {
       const lacking = changes
@@ -116,19 +123,11 @@ export class Submitter {
     }
     this.#isAnnounced = true;
     context.hasBegun = true;
-    if (foreign.length > 0)
-      context.noteOnce(
-        `somebody else has set a replication throttle on ${brokersText(foreign)}. That rate stays in force there`,
-      );
+    for (const text of foreignRateNotes(limits)) context.noteOnce(text);
     if (slowRepairs.length > 0)
       context.noteOnce(
         `somebody else's list of throttled replicas still slows these repairs down: ${listed(slowRepairs.map(nameOf))}`,
       );
-    if (isDefault) {
-      context.noteOnce(
-        'the cluster has a default replication throttle for all brokers. It applies in place of --throttle',
-      );
-    }
   }
 
   /** Makes a call that changes these things. An exit code does not show that, so it counts how often the same call was needed. */
@@ -143,4 +142,14 @@ export class Submitter {
     this.#lastCall = { text, count: count + 1 };
     return result;
   }
+}
+
+function settingText({ type, name, key }: Change): string {
+  return `${key} of ${type.slice(0, -1)} ${name}`;
+}
+
+function ratesInForce(limits: readonly Rate[]): RatesInForce {
+  const groups = [...groupBy(limits, ({ bytes }) => bytes)].sort(([a], [b]) => a - b);
+  const [throttleBytes = null] = groups.pop() ?? [];
+  return { throttleBytes, lower: groups.map(([bytes, rates]) => ({ bytes, brokers: brokersOf(rates) })) };
 }

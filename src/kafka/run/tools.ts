@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process';
 import { accessSync, constants, statSync } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
+import { basename, delimiter, join, resolve } from 'node:path';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { invalid } from '../words.ts';
 import { BROKER_SILENT, UNREACHABLE, type ToolResult } from './failures.ts';
+import { IS_WINDOWS, runProgram } from './program.ts';
 
 const TOOLS = [
   'kafka-topics',
@@ -21,9 +20,10 @@ const NEEDED_TO_RUN = TOOLS.slice(0, 3);
 
 /** A tool needs a few seconds to start. One that takes longer than this is named. */
 const SLOW_MS = 15_000;
-/** The tools give up by themselves after a minute without an answer. This limit is for one that hangs. */
-const TOOL_TIMEOUT_MS = 10 * 60_000;
-const IS_WINDOWS = process.platform === 'win32';
+const REQUEST_FLAGS = ['--reassignment-json-file', '--path-to-json-file'];
+const UNREADABLE = /Unable to read|NoSuchFile|FileNotFound|AccessDenied|No such file|Permission denied/i;
+const BY_INPUT =
+  "the tools cannot read the plan's directory, so they get each request on standard input. A wrapper must pass that on, as kubectl exec -i and docker exec -i do";
 /** The longest argument. Windows allows 8,191 characters in a line, which Kafka's class path shares. */
 export const MAX_LIST_CHARS = IS_WINDOWS ? 2_000 : 100_000;
 
@@ -86,21 +86,47 @@ export function findTools(options: ToolOptions, needed: readonly Tool[] = NEEDED
     ];
   };
   let hasReached = false;
-  return {
-    commandOf,
-    has: (tool) => paths.get(tool) !== undefined,
-    async run(tool, args, signal) {
-      const timer = clock.setTimeout(() => {
-        note(
-          `${[tool, ...args.slice(0, 1)].join(' ')} has not answered for ${SLOW_MS / 1_000} s. ${hasReached ? BROKER_SILENT : UNREACHABLE}`,
-        );
-      }, SLOW_MS);
-      const result = await runProgram(commandOf(tool, args), env, signal).finally(() =>
-        clock.clearTimeout(timer),
+  const start = async (
+    tool: Tool,
+    args: readonly string[],
+    signal?: AbortSignal,
+    input?: string,
+  ): Promise<ToolResult> => {
+    const timer = clock.setTimeout(() => {
+      note(
+        `${[tool, ...args.slice(0, 1)].join(' ')} has not answered for ${SLOW_MS / 1_000} s. ${hasReached ? BROKER_SILENT : UNREACHABLE}`,
       );
-      hasReached ||= result.isOk;
-      return result;
-    },
+    }, SLOW_MS);
+    const result = await runProgram(commandOf(tool, args), { env, signal, input }).finally(() =>
+      clock.clearTimeout(timer),
+    );
+    hasReached ||= result.isOk;
+    return result;
+  };
+  return { commandOf, has: (tool) => paths.get(tool) !== undefined, run: withRequestsOnInput(start, note) };
+}
+
+/**
+ * A tool in a container cannot see our request file. It fails on that before it changes anything, and it reads a pipe as well
+ * as a file (Utils.readFileAsString of Kafka).
+ */
+function withRequestsOnInput(
+  start: (tool: Tool, args: readonly string[], signal?: AbortSignal, input?: string) => Promise<ToolResult>,
+  note: ToolOptions['note'],
+): Tools['run'] {
+  let seesFiles = true;
+  return async (tool, args, signal) => {
+    const at = args.findIndex((arg) => REQUEST_FLAGS.includes(arg)) + 1;
+    if (at === 0) return start(tool, args, signal);
+    const file = args[at]!;
+    if (seesFiles) {
+      const result = await start(tool, args, signal);
+      const lines = `${result.stdout}\n${result.stderr}`.split('\n');
+      if (!lines.some((line) => line.includes(basename(file)) && UNREADABLE.test(line))) return result;
+      seesFiles = false;
+      note(BY_INPUT);
+    }
+    return start(tool, args.with(at, '/dev/stdin'), signal, file);
   };
 }
 
@@ -111,51 +137,4 @@ function isProgram(path: string): boolean {
   } catch {
     return false;
   }
-}
-
-/**
- * Returns the line for `cmd.exe`, without which Windows runs no batch file.
- * @throws EvenkeelError `invalid_argument` for a character that quotes do not protect there
- */
-export function windowsCommandLine(words: readonly string[]): string {
-  const unsafe = words.find((word) => /["%\r\n]/.test(word));
-  if (unsafe !== undefined) throw invalid(`Windows cannot pass ${unsafe} to a tool: it contains " or %`);
-  return words.map((word) => (/^[\w.:-]+$/.test(word) ? word : `"${word}"`)).join(' ');
-}
-
-function runProgram(
-  words: readonly string[],
-  env: ToolOptions['env'],
-  signal: AbortSignal | undefined,
-): Promise<ToolResult> {
-  const [command = '', ...args] = IS_WINDOWS ? [windowsCommandLine(words)] : words;
-  const child = spawn(command, args, {
-    env,
-    signal,
-    shell: IS_WINDOWS,
-    stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: TOOL_TIMEOUT_MS,
-  });
-  let stdout = '';
-  let stderr = '';
-  child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text));
-  return new Promise((settle) => {
-    // A wrapper that is killed may leave a child that keeps the pipes open.
-    const abandon = (why: string): void => {
-      child.stdout.destroy();
-      child.stderr.destroy();
-      settle({ isOk: false, stdout: '', stderr: why });
-    };
-    child.on('error', (error) => abandon(error.message));
-    child.once('exit', (_code, by) => {
-      if (by !== null)
-        abandon(
-          child.killed
-            ? `it has not ended within ${TOOL_TIMEOUT_MS / 60_000} minutes`
-            : `it was ended by ${by}`,
-        );
-    });
-    child.once('close', (code) => settle({ isOk: code === 0, stdout, stderr }));
-  });
 }

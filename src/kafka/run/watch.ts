@@ -6,8 +6,9 @@ import { nameOf, without } from '../model.ts';
 import type { Move, Step } from '../steps.ts';
 import { brokersText } from '../words.ts';
 import type { Context } from './context.ts';
-import type { Lag, Progress } from './progress.ts';
+import type { Lag } from './progress.ts';
 import { causesOf } from './standing.ts';
+import type { Cluster } from './cluster.ts';
 
 /** A throttled replica fetches in bursts, so a few measurements without a gain are no stall yet. */
 const SAMPLES_TO_STALL = 3;
@@ -16,6 +17,7 @@ const IF_DOWN = '. Start the broker. If it is lost, use --cancel, and make a new
 
 /** What one look knows of a step that waits. */
 export interface Sight {
+  readonly cluster: Cluster;
   /** The moves that were in flight at the last full look, or were started after it. */
   readonly moving: readonly Move[];
   /** How many of the step's partitions have not arrived. */
@@ -36,7 +38,8 @@ export class StepWatch {
   #samples: { readonly atMs: number; readonly left: number }[] = [];
   #logDirs: LogDirs | null = null;
   #lags: readonly Lag[] = [];
-  #progress: Progress = { bytes: null, leftMs: null };
+  /** Set while producers use up a rate. It keeps its first figures, so that it is told once. */
+  #shortage: string | null = null;
   #told = { progress: '', waits: '' };
 
   constructor(step: Step, context: Context) {
@@ -45,7 +48,7 @@ export class StepWatch {
   }
 
   /** @throws EvenkeelError `deadline_exceeded` */
-  look({ moving, open, faults: known, logDirs }: Sight): void {
+  look({ cluster, moving, open, faults: known, logDirs }: Sight): void {
     const { clock, options, tell } = this.#context;
     const nowMs = clock.now();
     if (logDirs !== undefined) this.#logDirs = logDirs;
@@ -56,10 +59,12 @@ export class StepWatch {
       this.#samples = [];
     }
     if (logDirs) this.#measure(moving, logDirs, nowMs);
+    if (logDirs) this.#measureTraffic(moving, cluster, logDirs);
     if (moving.length > 0) this.#showProgress(this.#step.moves.length - open);
 
-    const isSlow = moving.length > 0 && this.#isSlow();
-    const text = faults.length === 0 && isSlow ? slowText(moving, this.#lags) : faults.join('; ');
+    const slow =
+      moving.length === 0 ? '' : (this.#shortage ?? (this.#isSlow() ? slowText(moving, this.#lags) : ''));
+    const text = faults.join('; ') || slow;
     const advice = / down \(/.test(text) ? IF_DOWN : '';
     if (text !== '' && text !== this.#told.waits)
       tell({ type: 'note', text: `step ${this.#step.name} waits: ${text}${advice}` });
@@ -79,7 +84,7 @@ export class StepWatch {
   #measure(moving: readonly Move[], logDirs: LogDirs, nowMs: number): void {
     const { meter, options } = this.#context;
     this.#lags = meter.measure(moving, logDirs);
-    this.#progress = meter.progress(nowMs);
+    meter.sample(nowMs);
     this.#samples.push({ atMs: nowMs, left: this.#lags.reduce((total, lag) => total + lag.bytes, 0) });
     while (
       this.#samples.length > SAMPLES_TO_STALL &&
@@ -88,10 +93,23 @@ export class StepWatch {
       this.#samples.shift();
   }
 
+  #measureTraffic(moving: readonly Move[], cluster: Cluster, logDirs: LogDirs): void {
+    const { traffic, throttles, clock } = this.#context;
+    const { limits, repairs } = throttles.compare(moving, cluster);
+    traffic.measure(logDirs, clock.now());
+    const shortage = traffic.shortage(
+      moving.filter((move) => !repairs.includes(move)),
+      limits,
+      cluster,
+    );
+    this.#shortage = shortage && (this.#shortage ?? shortage);
+  }
+
   #showProgress(arrived: number): void {
-    const text = JSON.stringify([arrived, this.#progress]);
+    const { progress } = this.#context.meter;
+    const text = JSON.stringify([arrived, progress]);
     if (text !== this.#told.progress)
-      this.#context.tell({ type: 'progress', step: this.#step, arrived, ...this.#progress });
+      this.#context.tell({ type: 'progress', step: this.#step, arrived, ...progress });
     this.#told.progress = text;
   }
 

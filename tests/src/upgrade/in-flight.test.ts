@@ -45,7 +45,9 @@ describe.each(releasesFrom('0.3.0'))('what %s left in flight', (release) => {
     await world.until('equal shares', () => workers.every((worker) => worker.shards().length === 3));
     await expectRecords(world, state, fixture);
   });
+});
 
+describe.each([...releasesFrom('0.3.0'), 'unreleased' as const])('written by %s', (release) => {
   test("a Kafka plan in mid-run goes on to its end, and gives somebody else's throttle back", async () => {
     const { files, settings, settingsBefore, partitions } = readFixture<KafkaFixture>(release, 'kafka-run');
     const kafka = new FakeKafka([1, 2, 3, 4], partitions);

@@ -1,4 +1,12 @@
-import type { Note, RunEvent, RunResult, Step, Steps } from '../../../kafka/index.ts';
+import {
+  brokersText,
+  type Note,
+  type RatesInForce,
+  type RunEvent,
+  type RunResult,
+  type Step,
+  type Steps,
+} from '../../../kafka/index.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { counted } from '../../../platform/text/counted.ts';
 import { durationText } from '../../../views/duration.ts';
@@ -8,11 +16,12 @@ export function eventText(event: RunEvent, plan: Steps): string {
   if (event.type === 'note') return event.text;
   const name = stepText(event.step, plan);
   if (event.type === 'step') {
-    const { isRejoined, partitions, repairs, throttleBytes } = event;
+    const { isRejoined, partitions, repairs, throttleBytes, lower } = event;
     const unthrottled = repairs > 0 ? 'no throttle, since they lack a replica' : 'nothing to copy';
     const except =
       repairs > 0 ? `, except for ${repairs} that ${repairs === 1 ? 'lacks' : 'lack'} a replica` : '';
-    const speed = throttleBytes === null ? unthrottled : `throttle ${bytesText(throttleBytes)}/s${except}`;
+    const speed =
+      throttleBytes === null ? unthrottled : `throttle ${ratesText(throttleBytes, lower)}${except}`;
     return `${name}: ${isRejoined ? 'rejoining' : 'starting'} ${counted(partitions, 'partition')}, ${speed}`;
   }
   const { step, arrived, bytes, leftMs } = event;
@@ -21,6 +30,13 @@ export function eventText(event: RunEvent, plan: Steps): string {
     ...(bytes === null ? [] : [`of the whole plan ${bytesText(bytes.copied)} of ${bytesText(bytes.total)}`]),
     ...(leftMs === null ? [] : [`about ${durationText(leftMs)} left`]),
   ].join(', ');
+}
+
+function ratesText(usual: number, lower: RatesInForce['lower']): string {
+  const texts = lower.map(({ bytes, brokers }) => `${bytesText(bytes)}/s on ${brokersText(brokers)}`);
+  return texts.length === 0
+    ? `${bytesText(usual)}/s`
+    : `${texts.join(', ')}, and ${bytesText(usual)}/s on the others`;
 }
 
 function stepText({ name }: Step, { steps }: Steps): string {

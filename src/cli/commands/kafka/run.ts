@@ -2,11 +2,12 @@ import { InvalidArgumentError, Option } from 'commander';
 import { EvenkeelError } from '../../../errors.ts';
 import {
   DEFAULT_STALL_TIMEOUT_MS,
-  findTools,
   openWorkspace,
   readStoredPlan,
   rollbackOf,
   Run,
+  savedAddresses,
+  toolsWithFallback,
   type RunOptions,
   type Steps,
 } from '../../../kafka/index.ts';
@@ -18,9 +19,12 @@ import { outputOption, type View } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
 import { ProgressLine } from '../../framework/output/progress.ts';
 import { cancelText, eventText, resultText } from './run-text.ts';
-import { addToolOptions, toolFlagsOf, type ToolFlags } from './tools.ts';
+import { addToolOptions, toolOptionsOf, type ToolFlags } from './tools.ts';
 
-interface Options extends Pick<RunOptions, 'step' | 'keepGoing' | 'additional' | 'belowMinIsr'>, ToolFlags {
+interface Options
+  extends
+    Pick<RunOptions, 'step' | 'keepGoing' | 'additional' | 'belowMinIsr' | 'throttleRepairs'>,
+    ToolFlags {
   readonly bootstrapServer: string;
   readonly throttle?: number;
   readonly poll?: number;
@@ -38,13 +42,17 @@ export function defineRun(command: CliCommand, environment: CliEnvironment): voi
       'kafka run plan/ --bootstrap-server kafka-1:9092 --rollback',
     )
     .argument('<dir>', 'the directory that kafka plan --out has written')
-    .requiredOption('--bootstrap-server <host:port>', 'a broker of the Kafka cluster');
+    .requiredOption(
+      '--bootstrap-server <host:port>',
+      'a broker of the Kafka cluster, or several with commas',
+    );
   addToolOptions(command)
     .option(
       '--throttle <size>',
       'what a broker may spend on copies in a second (THROTTLE, or that of the plan)',
       parseSize,
     )
+    .option('--throttle-repairs', 'also throttle the copies that replace replicas on a broker that is down')
     .option('--rollback', 'put back the replicas from before the plan')
     .addOption(
       new Option(
@@ -85,10 +93,13 @@ async function run(
   environment: CliEnvironment,
 ): Promise<View> {
   const { throttle: throttleBytes, poll: pollMs, stallTimeout = DEFAULT_STALL_TIMEOUT_MS } = options;
-  const { env, clock } = environment;
+  const { clock } = environment;
   const line = new ProgressLine(environment);
   const note = (text: string): void => line.note(text);
-  const tools = findTools({ ...options, ...toolFlagsOf(options, environment), env, clock, note });
+  const tools = toolsWithFallback(
+    { ...toolOptionsOf(options, environment), note },
+    await savedAddresses(directory),
+  );
   const workspace = openWorkspace(directory, note);
   const { signal, release } = untilInterrupted(environment);
   try {

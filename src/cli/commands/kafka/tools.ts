@@ -15,7 +15,7 @@ export function addToolOptions(command: CliCommand): CliCommand {
 }
 
 /** The variables of `run.sh` stand in for the options that are not given. */
-export function toolFlagsOf({ kafkaBin, commandConfig }: ToolFlags, { env }: CliEnvironment): ToolFlags {
+function toolFlagsOf({ kafkaBin, commandConfig }: ToolFlags, { env }: CliEnvironment): ToolFlags {
   return {
     kafkaBin: kafkaBin ?? (env['KAFKA_BIN'] || undefined),
     commandConfig: commandConfig ?? (env['COMMAND_CONFIG'] || undefined),

@@ -56,6 +56,20 @@ describe('the starts of tools', () => {
     expect(operator.calls).toHaveLength(6 * 5 + 9);
   });
 
+  it('are one more for a batch after one of another topic', async () => {
+    const kafka = new FakeKafka(
+      [1, 2, 3],
+      ['a', 'b', 'c'].flatMap((name) => topic(name, '1,3')),
+    );
+    kafka.bytesPerTick = PARTITION_BYTES;
+    const operator = new Operator(kafka, { remove: [3], only: 'remove', maxMovesPerBroker: 1 });
+    await operator.finish();
+    const changes = operator.calls.flatMap(({ action }, at) =>
+      /list|describe/.test(action) ? [] : `${at} ${action.split('--')[1]}`,
+    );
+    expect(changes).toEqual(['4 execute', '8 verify', '9 execute', '13 verify', '14 execute', '18 verify']);
+  });
+
   it('are one for a look while nothing changes, and every fact is read again within six looks', async () => {
     const { operator } = drain(20);
     await operator.finish();
@@ -83,11 +97,6 @@ describe('a throttle', () => {
       (kafka) => kafka.topics.get('a')!.configs.set(FOLLOWER_LIST, '*'),
       (kafka) => kafka.topics.get('a')!.configs.delete(FOLLOWER_LIST),
     ],
-    [
-      'a borrowed default',
-      (kafka) => kafka.defaults.set(FOLLOWER_RATE, '7'),
-      (kafka) => kafka.defaults.clear(),
-    ],
   ])('is set again when %s has gone', async (_, before, remove) => {
     const { kafka, operator } = drain(30);
     before(kafka);
@@ -97,6 +106,16 @@ describe('a throttle', () => {
     await operator.finish();
     expect([seen.map((each) => each.includes(false)), kafka.settings]).toEqual([[true, false], []]);
     expect(operator.notes).toContain('the throttle is missing or has changed on');
+  });
+
+  it('outlasts a default that goes, and rises to the rate of the run', async () => {
+    const { kafka, operator } = drain(30);
+    kafka.defaults.set(FOLLOWER_RATE, '7');
+    const rates: number[] = [];
+    atPause(operator, 5, () => kafka.defaults.clear());
+    for (const pause of [5, 12]) atPause(operator, pause, () => rates.push(kafka.rateOn(2, FOLLOWER_RATE)));
+    await operator.finish();
+    expect([rates, [...kafka.unthrottled], kafka.settings]).toEqual([[7, 50_000_000], [], []]);
   });
 
   it('has the rate of a default for all brokers, and the run says so', async () => {

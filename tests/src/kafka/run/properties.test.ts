@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { EvenkeelError } from '../../../../src/errors.ts';
-import type { Claim } from '../../../../src/kafka/run/claims.ts';
+import type { Claim } from '../../../../src/kafka/run/settings.ts';
 import { SEED } from '../../../placement/support/seed.ts';
 import { scaled } from '../../../support/scale.ts';
 import { Dice } from '../support/dice.ts';
@@ -23,13 +23,16 @@ const BROKERS = [1, 2, 3, 4, 5, 6];
 const CAUSES: Record<string, RegExp> = {
   refused: /interrupted/,
   stale: /\w-\d+ is (?:on|moving to) \d/,
-  conflict: /\w-\d+/,
-  deadline_exceeded: /\w-\d+/,
+  conflict: /\w-\d+|Kafka hides .* brokers? \d/,
+  deadline_exceeded: /\w-\d+|Kafka hides .* brokers? \d/,
   unavailable: /kafka-[\w-]+ .*(?:failed: |no effect on )\S|cannot check \S/,
 };
 
 /** Each fact is read at every sixth look. */
 const LOOKS_TO_MEND = 7;
+
+/** A rate that the run must lower. */
+const TOO_FAST = '9000000';
 
 class Killed extends Error {}
 
@@ -170,13 +173,23 @@ class World {
     );
     const { configs } = isBroker ? kafka.brokers.get(name as number)! : kafka.topics.get(name as string)!;
     if (configs.has(key!)) return;
-    const value = isBroker ? '777' : dice.drawn(['*', '9:1', '9:2,0:6'], 1)[0]!;
+    const value = dice.drawn(isBroker ? ['777', TOO_FAST] : ['*', '9:1', '9:2,0:6'], 1)[0]!;
     // A setting has no owner in Kafka. One that looks like a recorded setting of the run is taken for that.
     const claims: Claim[] = JSON.parse(this.operator.claims ?? '{}').claims ?? [];
     const own = claims.find((claim) => claim.name === String(name) && claim.key === key)?.values;
     if (own !== undefined && (isBroker ? this.hidesRates : own.includes('0:6'))) return;
     configs.set(key!, value);
     this.foreign.set(`${isBroker ? 'brokers' : 'topics'} ${name} ${key}`, value);
+  }
+
+  /** Does what the run asks for. */
+  deleteHiddenRates(): void {
+    for (const id of this.hidesRates ? this.foreign.keys() : []) {
+      const [, name, key] = id.split(' ');
+      if (key !== LEADER_RATE && key !== FOLLOWER_RATE) continue;
+      this.kafka.brokers.get(Number(name))!.configs.delete(key);
+      this.foreign.delete(id);
+    }
   }
 
   get foreignSettings(): string[] {
@@ -186,12 +199,16 @@ class World {
       .sort();
   }
 
-  /** Entries of the run may follow those of a foreign list. */
+  /** Entries of the run may follow those of a foreign list. A rate may be lowered only once its value is on record. */
   #checkSettings(): void {
     const { settings } = this.kafka;
     const isKept = (own: string) =>
       settings.some((each) => each === own || (/:\d+$/.test(own) && each.startsWith(`${own},`)));
-    const changed = this.foreignSettings.find((own) => !isKept(own));
+    const claims: Claim[] = JSON.parse(this.operator.claims ?? '{}').claims ?? [];
+    const lowered = claims.flatMap(({ name, key, before }) =>
+      before === TOO_FAST ? `brokers ${name} ${key}=${before}` : [],
+    );
+    const changed = this.foreignSettings.find((own) => !isKept(own) && !lowered.includes(own));
     if (changed !== undefined) expect.fail(`the run has changed ${changed}`);
   }
 
@@ -239,7 +256,7 @@ describe('a run on a cluster that changes at any call', () => {
   const seeds = Array.from({ length: scaled(120) }, (_, i) => SEED * 100_000 + i);
 
   it.each(seeds)(
-    'loses no replica, changes no foreign setting, keeps its copies throttled, and ends or names the cause (seed %i)',
+    'loses no replica, loses no foreign setting, keeps its copies throttled, and ends or names the cause (seed %i)',
     async (seed) => {
       const world = new World(seed);
       const { dice, kafka, operator } = world;
@@ -251,6 +268,7 @@ describe('a run on a cluster that changes at any call', () => {
       world.faultsLeft = 0;
       for (const id of BROKERS) kafka.start(id);
       kafka.hidden.clear();
+      world.deleteHiddenRates();
       for (let ticks = world.chosen.size > 0 ? 25 : 1; ticks > 0; ticks--) kafka.tick();
       const rollback = dice.oneIn(3);
       const hasEnded = await world.attempt({ rollback, keepGoing: true });

@@ -75,12 +75,12 @@ describe('a run', () => {
     await operator.finish();
     const progress = operator.events.filter((event) => event.type === 'progress').slice(1);
     expect(progress.map(({ bytes }) => bytes)).toEqual(
-      [1, 2, 3].map((turns) => ({
-        copied: (turns * 6 * 4 * PARTITION_BYTES) / 20,
+      [6, 12, 18, 20].map((looks) => ({
+        copied: (looks * 4 * PARTITION_BYTES) / 20,
         total: 4 * PARTITION_BYTES,
       })),
     );
-    expect(progress.map(({ leftMs }) => leftMs !== null)).toEqual([false, true, true]);
+    expect(progress.map(({ leftMs }) => leftMs !== null)).toEqual([true, true, true, false]);
   });
 
   it('runs a single step, and refuses one that the plan lacks', async () => {

@@ -1,9 +1,12 @@
+import { execFileSync } from 'node:child_process';
 import {
   cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   utimesSync,
   writeFileSync,
@@ -12,11 +15,13 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findTools, openWorkspace, writePlan } from '../../../../../src/kafka/index.ts';
-import { windowsCommandLine } from '../../../../../src/kafka/run/tools.ts';
+import { windowsCommandLine } from '../../../../../src/kafka/run/program.ts';
 import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 import { runCli, type CliOptions } from '../../../../support/worlds/cli.ts';
 import { describeText, topic } from '../../../kafka/support/clusters.ts';
 import { on, planOf } from '../../../kafka/support/plans.ts';
+import { blocksOf } from '../../../../docs/blocks.ts';
+import { readPage } from '../../../../docs/pages.ts';
 
 /** All of Kafka's tools, for a cluster that goes through the listings `0`, `1` and `2`. */
 const TOOL = String.raw`#!/bin/sh
@@ -243,4 +248,89 @@ it('a command line for Windows quotes what cmd.exe would act on, and refuses wha
     '"C:\\my kafka\\t.bat" --topic "a|b" "k=[0:1,0:2]"',
   );
   expect(() => windowsCommandLine(['%PATH%'])).toThrow('Windows cannot pass %PATH%');
+});
+
+/** Lets some lines of shell run before each tool. */
+function beforeEachTool(lines: string): void {
+  for (const name of readdirSync(at('kafka home', 'bin')))
+    writeFileSync(
+      at('kafka home', 'bin', name),
+      TOOL.replace('\n', () => `\n${lines}\n`),
+    );
+}
+
+describe('kafka run with tools in a container', () => {
+  /** Like a container, it has other files, the settings of a broker, and standard input only with -i. */
+  const KUBECTL = String.raw`#!/bin/sh
+input=/dev/null; while [ "$1" != -- ]; do [ "$1" = -i ] && input=-; shift; done; shift
+for word; do shift; case $word in /opt/kafka/*) word="$HOME/kafka home/bin/$(basename "$word")" ;; /dev/*) ;; /*) word=/pod$word ;; esac; set -- "$@" "$word"; done
+cat $input | JMX_PORT=9999 "$@"
+`;
+  const READ_REQUEST = String.raw`[ -z "$JMX_PORT" ] || { echo 'Error: Port already in use'; exit 1; }
+for word; do case $last in *-json-file)
+  [ -e "$word" ] || { echo "Error: Unable to read file $word"; exit 1; }
+  grep -q '"topic"' "$word" || { echo 'Error: The input string is not a valid JSON'; exit 1; } ;;
+esac; last=$word; done`;
+
+  function runByRecipe(change = (text: string) => text) {
+    const recipe = blocksOf(readPage('docs/guides/kafka.md')).find(({ text }) =>
+      text.includes('kubectl exec'),
+    )!;
+    renameSync(
+      at('kafka home', 'bin', 'kafka-leader-election'),
+      at('kafka home', 'bin', 'kafka-leader-election.sh'),
+    );
+    beforeEachTool(READ_REQUEST);
+    writeFileSync(at('kubectl'), KUBECTL, { mode: 0o755 });
+    execFileSync('sh', ['-c', change(recipe.text).replaceAll(/^evenkeel .*/gm, '')], { cwd: home });
+    rmSync(at('tools', 'kafka-configs.sh'));
+    return run([], { env: { PATH: `${home}:${process.env['PATH']}`, KAFKA_BIN: at('tools') } });
+  }
+
+  it("works with the guide's wrapper, which cannot see the plan", async () => {
+    const { out, note } = await runByRecipe();
+    expect(out, note).toContain('done: 1 partition moved');
+    expect(calls().filter((call) => call.includes('/dev/stdin'))).toHaveLength(3);
+  });
+
+  it('says so if the wrapper drops its standard input', async () => {
+    const { note } = await runByRecipe((text) => text.replace(' -i ', ' '));
+    expect(note).toMatch(/--execute failed: .*not a valid JSON\. A wrapper must pass its standard input on/);
+  });
+});
+
+describe('kafka run whose bootstrap broker is lost', () => {
+  const timeOutIf = (condition: string) =>
+    beforeEachTool(`[ "$2" = k:1 ] && ${condition} && { echo 'Error: TimeoutException'; exit 1; }`);
+
+  it('goes on through the other brokers', async () => {
+    timeOutIf('grep -q execute "$HOME/calls"');
+    expect((await run()).out).toContain('done: 1 partition moved');
+    expect(calls().at(-1)).toContain('--bootstrap-server|k:1,k:2,k:3|');
+  });
+
+  it('starts through the brokers of the plan, unless they are those of another address', async () => {
+    timeOutIf('true');
+    writeFileSync(at('plan', 'kafka-brokers.txt'), 'other:1 (id: 1 rack: null) -> (\n)\n');
+    expect((await run()).note).toContain('may list several brokers');
+    cpSync(at('apis'), at('plan', 'kafka-brokers.txt'));
+    expect((await run()).code).toBe(0);
+  });
+});
+
+it.each([
+  [
+    'Exception in thread "main" java.lang.reflect.InvocationTargetException\nCaused by: java.net.BindException: Address already in use',
+    'kill -ABRT $$',
+    /ended by SIGABRT: .*caused by BindException: Address already in use\. .*KAFKA_OPTS and JMX_PORT/,
+  ],
+  [
+    'Error occurred during initialization of VM\nCould not reserve enough space for object heap',
+    'exit 1',
+    /object heap\. .*KAFKA_HEAP_OPTS/,
+  ],
+  ['', 'kill -KILL $$', /ended by SIGKILL\. It probably lacks memory/],
+])('a JVM that dies is explained: %s', async (words, ending, message) => {
+  beforeEachTool(`ulimit -c 0; echo '${words}' >&2; ${ending}`);
+  expect((await run()).note).toMatch(message);
 });

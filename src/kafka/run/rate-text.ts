@@ -1,0 +1,39 @@
+import { bytesText } from '../../platform/text/byte-sizes.ts';
+import { ascending, groupBy } from '../model.ts';
+import { brokersText } from '../words.ts';
+import { RATES } from './settings.ts';
+import type { Rate } from './throttling.ts';
+
+export const rateText = (bytes: number): string => `${bytesText(bytes)}/s`;
+
+export function brokersOf(rates: readonly Rate[]): number[] {
+  return ascending(new Set(rates.map(({ name }) => Number(name))));
+}
+
+/** Says what becomes of the rates that others have set. */
+export function foreignRateNotes(limits: readonly Rate[]): string[] {
+  return [...groupBy(limits, ({ source, bytes, before }) => `${source} ${bytes} ${before}`).values()].flatMap(
+    (rates) => {
+      const { source, bytes, before } = rates[0]!;
+      const found = `somebody else has set a replication throttle on ${brokersText(brokersOf(rates))}`;
+      if (source === 'hidden') return hiddenRateText(rates);
+      if (source === 'default')
+        return `the cluster has a default replication throttle of ${rateText(bytes)}. It is lower than --throttle, so it applies`;
+      if (source === 'broker')
+        return `${found}. Its ${rateText(bytes)} is lower than --throttle, so it applies. If it is left over, ${deletionText(rates)}`;
+      return Number(before) > bytes
+        ? `${found}. The run lowers it from ${rateText(Number(before))}, and puts it back at its end`
+        : [];
+    },
+  );
+}
+
+export function hiddenRateText(rates: readonly Rate[]): string {
+  return `Kafka hides the value of somebody else's replication throttle on ${brokersText(brokersOf(rates))}, so the run can neither keep to --throttle nor put that rate back: ${deletionText(rates)}`;
+}
+
+function deletionText(rates: readonly Rate[]): string {
+  const { name } = rates[0]!;
+  const keys = RATES.filter((key) => rates.some((rate) => rate.name === name && rate.key === key));
+  return `delete it, as in kafka-configs --alter --entity-type brokers --entity-name ${name} --delete-config ${keys.join()}`;
+}

@@ -1,0 +1,74 @@
+// Kafka's throttle settings: two lists of replicas on each topic, and two rates on each broker.
+import { ascending, groupBy, without } from '../model.ts';
+import type { Move } from '../steps.ts';
+import { originIn, type Cluster } from './cluster.ts';
+
+export const LEADER_LIST = 'leader.replication.throttled.replicas';
+export const FOLLOWER_LIST = 'follower.replication.throttled.replicas';
+export const LISTS = [LEADER_LIST, FOLLOWER_LIST];
+export const LEADER_RATE = 'leader.replication.throttled.rate';
+export const FOLLOWER_RATE = 'follower.replication.throttled.rate';
+export const RATES = [LEADER_RATE, FOLLOWER_RATE];
+
+/** A broker or a topic, as `kafka-configs` names it. */
+export interface Entity {
+  readonly type: 'brokers' | 'topics';
+  readonly name: string;
+}
+
+export interface Setting extends Entity {
+  readonly key: string;
+}
+
+/** One throttle setting that a run has made, or was about to make. */
+export interface Claim extends Setting {
+  /** Of a broker: each rate that was set. Of a topic: each `partition:broker` that was added to the list. */
+  readonly values: readonly string[];
+  /** The rate that somebody else had set, and that is to come back. */
+  readonly before?: string | undefined;
+}
+
+export function rateOn(broker: number, key: string): Setting {
+  return { type: 'brokers', name: String(broker), key };
+}
+
+/** The lists that `--execute --throttle` makes: old replicas send slowly, and new ones receive slowly. */
+export function listsFor(moves: readonly Move[], cluster: Cluster): Claim[] {
+  return [...groupBy(moves, ({ topic }) => topic)].flatMap(([name, own]): Claim[] => {
+    const entries = (brokersOf: (move: Move) => readonly number[]): string[] =>
+      own.flatMap((move) => brokersOf(move).map((id) => `${move.partition}:${id}`));
+    return [
+      { type: 'topics', name, key: LEADER_LIST, values: entries((move) => originIn(cluster, move)) },
+      { type: 'topics', name, key: FOLLOWER_LIST, values: entries((move) => receiversOf(move, cluster)) },
+    ];
+  });
+}
+
+/** The rates that it sets. */
+export function ratesFor(moves: readonly Move[], cluster: Cluster): Setting[] {
+  const ids = new Set(moves.flatMap((move) => [...originIn(cluster, move), ...move.to]));
+  return ascending(ids).flatMap((id) => RATES.map((key) => rateOn(id, key)));
+}
+
+export function receiversOf(move: Move, cluster: Cluster): number[] {
+  return without(move.to, originIn(cluster, move));
+}
+
+/** `undefined` if the setting is not there or cannot be seen, and `null` if Kafka hides its value. */
+export function valueOf({ type, name, key }: Setting, cluster: Cluster): string | null | undefined {
+  const settings =
+    type === 'topics' ? cluster.topics.get(name)?.throttled : cluster.brokers?.get(Number(name));
+  return settings?.get(key);
+}
+
+export function entriesOf(list: Setting, cluster: Cluster): string[] {
+  return (valueOf(list, cluster) ?? '').split(',').filter((entry) => entry !== '');
+}
+
+export function isList({ type }: Entity): boolean {
+  return type === 'topics';
+}
+
+export function idOf({ type, name, key }: Setting): string {
+  return `${type}/${name}/${key}`;
+}

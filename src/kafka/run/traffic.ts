@@ -1,0 +1,123 @@
+// Measures what producers write from the growth of partitions, and finds the rate of which they leave least for copies.
+// Example: a partition takes 10 MB/s, and has two followers and a new replica. Its leader spends 30 MB/s of its rate on that.
+import type { LogDirs } from '../input/log-dirs.ts';
+import { add, nameOf, type Partition, type Replicas } from '../model.ts';
+import type { Move } from '../steps.ts';
+import type { Claims } from './claims.ts';
+import { isDown, originIn, partitionIn, type Cluster } from './cluster.ts';
+import { rateText } from './rate-text.ts';
+import {
+  FOLLOWER_LIST,
+  FOLLOWER_RATE,
+  idOf,
+  LEADER_LIST,
+  LEADER_RATE,
+  rateOn,
+  receiversOf,
+} from './settings.ts';
+import type { Rate } from './throttling.ts';
+
+/** From this part of a rate on, producers use it up. */
+const USED_UP = 0.9;
+/** The measurements that count for a partition. One alone may be a burst. */
+const SAMPLES = { least: 2, most: 10 };
+
+/** One follower's fetches of a partition, as they count against one rate. */
+interface Use {
+  readonly partition: string;
+  readonly follower: number;
+  /** `idOf` the rate. */
+  readonly rate: string;
+}
+
+export class Traffic {
+  /** The topics on which others have listed replicas. Those count against the same rates. */
+  readonly foreignTopics = new Set<string>();
+  readonly #foreignUses: Use[] = [];
+  /** By partition. */
+  #logs = new Map<string, { atMs: number; size: number; speeds: number[] }>();
+
+  /** @param cluster a look at all topics */
+  noteForeignLists(cluster: Cluster, claims: Claims): void {
+    for (const { name, partitions, throttled } of cluster.topics.values()) {
+      if (throttled.size === 0) continue;
+      const [leaders, followers] = [LEADER_LIST, FOLLOWER_LIST].map(
+        (key) => new Set(claims.foreignEntries({ type: 'topics', name, key }, cluster)),
+      );
+      for (const row of partitions) {
+        const listedIn = (entries: Set<string>): number[] =>
+          row.replicas.filter((id) => entries.has('*') || entries.has(`${row.partition}:${id}`));
+        const uses = usesOf(row, listedIn(leaders!), listedIn(followers!));
+        if (uses.length > 0) this.foreignTopics.add(name);
+        this.#foreignUses.push(...uses);
+      }
+    }
+  }
+
+  /** A partition that has shrunk has lost a segment to retention, which hides what was written. */
+  measure({ sizes }: LogDirs, atMs: number): void {
+    const before = this.#logs;
+    this.#logs = new Map();
+    for (const [name, size] of sizes) {
+      const last = before.get(name);
+      const speeds = last?.speeds ?? [];
+      if (last !== undefined && size >= last.size && atMs > last.atMs)
+        speeds.push((1_000 * (size - last.size)) / (atMs - last.atMs));
+      this.#logs.set(name, { atMs, size, speeds: speeds.slice(-SAMPLES.most) });
+    }
+  }
+
+  /**
+   * Says which rate the producers use up, and what would do; `null` if none is known to be.
+   * @param moves the throttled moves of the batch
+   */
+  shortage(moves: readonly Move[], limits: readonly Rate[], cluster: Cluster): string | null {
+    const own = moves.flatMap((move) => {
+      const [origin, receivers] = [originIn(cluster, move), receiversOf(move, cluster)];
+      return usesOf(
+        { ...partitionIn(cluster, move)!, replicas: [...origin, ...receivers] },
+        origin,
+        receivers,
+      );
+    });
+    const loads = new Map<string, number>();
+    const distinct = new Map([...own, ...this.#foreignUses].map((use) => [JSON.stringify(use), use]));
+    for (const { partition, follower, rate } of distinct.values())
+      if (!isDown(cluster, follower)) add(loads, rate, this.#speedOf(partition));
+    const needed = new Set(own.map(({ rate }) => rate));
+    const loadOf = (rate: Rate): number => (needed.has(idOf(rate)) ? (loads.get(idOf(rate)) ?? 0) : 0);
+    const [worst] = limits
+      .filter((rate) => rate.source !== 'hidden' && loadOf(rate) >= USED_UP * rate.bytes)
+      .sort((a, b) => loadOf(b) - loadOf(a));
+    return worst === undefined ? null : shortageText(worst, loadOf(worst));
+  }
+
+  #speedOf(partition: string): number {
+    const speeds = this.#logs.get(partition)?.speeds ?? [];
+    return speeds.length < SAMPLES.least ? 0 : speeds.reduce((sum, speed) => sum + speed) / speeds.length;
+  }
+}
+
+/** A listed leader counts what it sends to every follower, and a listed follower what it receives. */
+function usesOf(row: Partition, senders: Replicas, receivers: Replicas): Use[] {
+  const { leader } = row.state!;
+  if (leader === null) return [];
+  return row.replicas
+    .filter((id) => id !== leader)
+    .flatMap((follower) =>
+      [
+        ...(senders.includes(leader) ? [rateOn(leader, LEADER_RATE)] : []),
+        ...(receivers.includes(follower) ? [rateOn(follower, FOLLOWER_RATE)] : []),
+      ].map((rate) => ({ partition: nameOf(row), follower, rate: idOf(rate) })),
+    );
+}
+
+/** Twice the traffic leaves half of the rate for copies. */
+function shortageText({ name, key, bytes, source }: Rate, load: number): string {
+  const enough = load < 5e6 ? `${Math.ceil(load / 500)}KB` : `${Math.ceil(load / 5e5)}MB`;
+  const advice =
+    source === 'run'
+      ? `Run again with --throttle ${enough}`
+      : `Raise ${source === 'default' ? "the cluster's default" : "that broker's"} ${key} to ${enough}, and give --throttle at least that`;
+  return `producers alone use up the throttle of ${rateText(bytes)} on broker ${name}, which must ${key === LEADER_RATE ? 'send' : 'receive'} ${rateText(load)} of new records under it. ${advice}`;
+}
