@@ -160,6 +160,9 @@ copies        4   2   3
 leader spread: 2 at most per resource, 1 in total
 copy spread: 2 at most per resource, 2 in total
 worst pair: b1 and b3 share 3 of 3 shards (100 %)
+
+LOSS OF ZONE  SHARDS HIT  ONE COPY LEFT  NO APPENDS  NO COPY
+a                      3              3           0        0
 `,
     ],
     [

@@ -184,6 +184,6 @@ describe('data of a newer release are refused as newer', () => {
 
   test('a cluster file', () => {
     const file = JSON.parse(readFileSync(fixturePath('0.1.0', 'export.json'), 'utf8'));
-    expect(() => parseClusterFile(JSON.stringify({ ...file, version: 2, more: true }))).toThrow(newer);
+    expect(() => parseClusterFile(JSON.stringify({ ...file, version: 3, more: true }))).toThrow(newer);
   });
 });
