@@ -28,16 +28,12 @@ export interface RunOptions {
   readonly belowMinIsr?: boolean | undefined;
 }
 
-export interface RatesInForce {
-  /** `null` without a throttle. */
-  readonly throttleBytes: number | null;
-  /** The brokers that have less, the lowest rate first. */
-  readonly lower: readonly { readonly bytes: number; readonly brokers: readonly number[] }[];
-}
+/** The lowest first, and none without a throttle. `bytes` is `null` if Kafka hides it. */
+export type RatesInForce = readonly { readonly bytes: number | null; readonly brokers: readonly number[] }[];
 
 /** What a run tells the operator as it goes. */
 export type RunEvent =
-  | ({
+  | {
       readonly type: 'step';
       readonly step: Step;
       readonly isRejoined: boolean;
@@ -45,7 +41,8 @@ export type RunEvent =
       readonly partitions: number;
       /** Those of them that lack a replica, and so are copied without a throttle. */
       readonly repairs: number;
-    } & RatesInForce)
+      readonly rates: RatesInForce;
+    }
   | ({ readonly type: 'progress'; readonly step: Step; readonly arrived: number } & Progress)
   | { readonly type: 'note'; readonly text: string };
 

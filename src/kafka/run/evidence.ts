@@ -110,7 +110,7 @@ function checkUnlisted(removed: readonly number[], logDirs: LogDirs, { topics }:
         directoriesOf(id, logDirs).filter((name) => !known.has(name)),
       ),
     ),
-    "The broker's log directories have them, though kafka-topics does not list them. Let the user of --command-config describe all topics, and make a new plan. If that user does, they are left from deleted topics",
+    'Its log directories show that, and kafka-topics does not. Let the user of --command-config describe all topics, and make a new plan. If the topic was deleted, this is only a stray directory, and the broker can go',
   );
 }
 

@@ -22,6 +22,10 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
     "The tool has probably taken a broker's settings: unset KAFKA_OPTS and JMX_PORT for it",
   ],
   [
+    /Unrecognized (?:VM )?option|Invalid (?:-X|\w+ heap)/,
+    'Check KAFKA_OPTS and the other variables KAFKA_*_OPTS',
+  ],
+  [
     /reserve enough space|insufficient memory|SIGKILL|exit code 137/,
     'It probably lacks memory. Give it a small heap of its own, as with KAFKA_HEAP_OPTS=-Xmx512m',
   ],
@@ -47,7 +51,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
 /** A tool has failed, or has printed something else than it should. Another try may succeed. */
 export class ToolFailure extends EvenkeelError {
   constructor(call: string, reason: string) {
-    super('unavailable', `${call} failed: ${reason}`);
+    super('unavailable', `${call} failed: ${reason.replace(/\.$/, '')}`);
   }
 }
 
@@ -79,7 +83,9 @@ export function reasonOf({ stdout, stderr, ending }: ToolResult): string {
         ),
     );
   const at = lines.findIndex((line) =>
-    /^Error|^FATAL|^# (?:There is insufficient|A fatal)|Exception|not a recognized option/.test(line),
+    /^Error|^FATAL|^Unrecognized (?:VM )?option|^Invalid (?:-X|\w+ heap)|^# (?:There is insufficient|A fatal)|Exception|not a recognized option/.test(
+      line,
+    ),
   );
   const first = lines[at];
   // Some messages are only a heading for the lines below, or only the name of a file.

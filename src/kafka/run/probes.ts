@@ -26,6 +26,8 @@ export class Probes {
   readonly #context: Context;
   readonly #turns: readonly (typeof TURNS)[number][];
   #count = 0;
+  /** The moves that the last list of reassignments lacked. */
+  #arrived: readonly Move[] = [];
 
   constructor(context: Context) {
     const { admin } = context;
@@ -53,6 +55,7 @@ export class Probes {
     const others = (all: Cluster['moving']): string =>
       JSON.stringify([...all].filter(([name, { target }]) => !isSameOrder(target, targets.get(name) ?? [])));
     const inFlight = own.filter((move) => moving.has(nameOf(move)));
+    this.#arrived = own.filter((move) => !moving.has(nameOf(move)));
     const hasEnded = own.length > 0 && inFlight.length === 0;
     return hasEnded || others(moving) !== others(cluster.moving)
       ? { isNews: true, moving }
@@ -82,14 +85,18 @@ export class Probes {
     return { isNews: hasChanged || moving.some(isCalledOff) || throttles.differs('topics', moving, now) };
   }
 
-  async #sizes({ moving }: Waiting): Promise<Finding> {
-    const { admin, traffic } = this.#context;
+  /** It is news if partitions that have arrived take much of the throttle from the others. */
+  async #sizes({ cluster, moving }: Waiting): Promise<Finding> {
+    const { admin, traffic, throttles, clock, noteOnce } = this.#context;
     const logDirs = await admin.logDirs({
       topics: [...new Set([...topicsOf(moving), ...traffic.foreignTopics])],
     });
-    if (!(logDirs instanceof ToolFailure)) return { isNews: false, logDirs };
-    this.#context.noteOnce(`${logDirs.message}. The progress lacks the bytes`);
-    return { isNews: false, logDirs: null };
+    if (logDirs instanceof ToolFailure) noteOnce(`${logDirs.message}. The progress lacks the bytes`);
+    if (logDirs === null || logDirs instanceof ToolFailure) return { isNews: false, logDirs: null };
+    traffic.measure(moving, logDirs, clock.now());
+    const arrived = this.#arrived.filter((move) => moving.includes(move));
+    const isNews = traffic.isNotable(arrived, throttles.compare(moving, cluster).limits, cluster);
+    return isNews ? { isNews } : { isNews, logDirs };
   }
 }
 

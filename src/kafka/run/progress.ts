@@ -32,8 +32,7 @@ export class ByteMeter {
   measure(moves: readonly Move[], { replicas }: LogDirs): Lag[] {
     const lags = moves.flatMap((move) => {
       const name = nameOf(move);
-      // Another broker may have a stray directory of any size.
-      const size = Math.max(...[...move.from, ...move.to].map((id) => replicas.get(id)?.get(name) ?? 0));
+      const size = sizeOf(move, replicas);
       const own = without(move.to, move.from).map((broker) => ({
         move,
         broker,
@@ -74,6 +73,11 @@ export class ByteMeter {
       leftMs: gained > 0 && left > 0 ? Math.round((left * (nowMs - first.atMs)) / gained) : null,
     };
   }
+}
+
+/** Another broker may have a stray directory of any size, so only those of the move count. */
+export function sizeOf(move: Move, replicas: LogDirs['replicas']): number {
+  return Math.max(...[...move.from, ...move.to].map((id) => replicas.get(id)?.get(nameOf(move)) ?? 0));
 }
 
 function sum(numbers: readonly number[]): number {

@@ -20,7 +20,7 @@ export function foreignRateNotes(limits: readonly Rate[]): string[] {
       if (source === 'default')
         return `the cluster has a default replication throttle of ${rateText(bytes)}. It is lower than --throttle, so it applies`;
       if (source === 'broker')
-        return `${found}. Its ${rateText(bytes)} is lower than --throttle, so it applies. If it is left over, ${deletionText(rates)}`;
+        return `${found}. Its ${rateText(bytes)} is lower than --throttle, so it applies. If it is left over, stop with --cancel, and then ${deletionText(rates)}`;
       return Number(before) > bytes
         ? `${found}. The run lowers it from ${rateText(Number(before))}, and puts it back at its end`
         : [];
@@ -33,7 +33,6 @@ export function hiddenRateText(rates: readonly Rate[]): string {
 }
 
 function deletionText(rates: readonly Rate[]): string {
-  const { name } = rates[0]!;
-  const keys = RATES.filter((key) => rates.some((rate) => rate.name === name && rate.key === key));
-  return `delete it, as in kafka-configs --alter --entity-type brokers --entity-name ${name} --delete-config ${keys.join()}`;
+  const keys = RATES.filter((key) => rates.some((rate) => rate.key === key));
+  return `delete it on each, with kafka-configs --bootstrap-server HOST:PORT --alter --entity-type brokers --entity-name ID --delete-config ${keys.join()}`;
 }

@@ -31,7 +31,7 @@ const WITHOUT_CONFIGS =
 const THROTTLE_LEFT =
   'the run could not remove all of its throttle. Once nothing is in flight, run it again with --cancel to remove it from';
 const RATE_LEFT =
-  "a broker that is down keeps the run's rate. That matters only if it comes back, and --cancel then removes the rate from";
+  "a broker that is down keeps the run's rate. That matters only if it comes back, and --cancel then undoes the rate on";
 const STILL_IN_FLIGHT =
   'Kafka goes on with the batch in flight, and keeps its throttle. Run the same command again to rejoin it, or add --cancel to stop it';
 

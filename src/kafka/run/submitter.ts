@@ -5,11 +5,13 @@ import { listed } from '../words.ts';
 import type { Cluster } from './cluster.ts';
 import type { Context, RatesInForce } from './context.ts';
 import { warningsOfCancel } from './standing.ts';
-import { brokersOf, foreignRateNotes } from './rate-text.ts';
+import { brokersOf, foreignRateNotes, rateText } from './rate-text.ts';
 import type { Change, Rate, Throttling } from './throttling.ts';
 
 /** The run stops if it has made the same call this often in a row, and the cluster still needs it. */
 const MOST_CALLS_WITHOUT_EFFECT = 5;
+const STAYS_THROTTLED =
+  'without kafka-configs, finished partitions stay throttled while anything is in flight, and their producers take from the rate';
 
 /** Makes the calls that change the cluster for one step: it starts, throttles and cancels moves, and says so. */
 export class Submitter {
@@ -59,6 +61,8 @@ export class Submitter {
     const { changes, leftovers, byExecute } = throttling;
     const isCleared = leftovers.length > 0 && this.#mayVerify && (await throttles.clearAtOnce(cluster));
     this.#mayVerify &&= !isCleared;
+    if (leftovers.length > 0 && !isCleared && cluster.brokers === null)
+      this.#context.noteOnce(STAYS_THROTTLED);
     // `--execute` sets all that the batch needs, whatever `--verify` has left.
     if (isCleared && byExecute === null) return false;
     const altered = [
@@ -80,10 +84,12 @@ export class Submitter {
       isAdditional: cluster.moving.size > 0,
       throttleBytes: withThrottle ? byExecute.bytes : null,
     };
+    // Rates that suit as they are go on record too, or a later run would take the batch for one started by hand.
+    const settings = withThrottle
+      ? byExecute.settings
+      : throttling.limits.filter(({ before }) => before !== undefined);
     const execute = (): Promise<boolean> =>
-      throttles.make(withThrottle ? byExecute.settings : [], () =>
-        admin.execute(withThrottle ? moves : pending, how),
-      );
+      throttles.make(settings, () => admin.execute(withThrottle ? moves : pending, how));
     const isTaken = await this.#call(
       'kafka-reassign-partitions --execute',
       pending.length > 0 ? pending.map(nameOf) : changes.map(settingText),
@@ -105,16 +111,19 @@ export class Submitter {
         step: this.#step,
         isRejoined: pending.length === 0,
         ...counts,
-        ...ratesInForce(limits),
+        rates: ratesInForce(limits),
       });
     } else if (pending.length === 0) {
       const lacking = changes
         .filter(({ values }) => values.length > 0)
         .map(({ type, name }) => `${type.slice(0, -1)} ${name}`);
+      const rates = changes
+        .filter(({ type }) => type === 'brokers')
+        .map(({ value }) => rateText(Number(value)));
       const prefix = `step ${this.#step.name}:`;
       if (lacking.length > 0)
         context.noteOnce(
-          `${prefix} the throttle is missing or has changed on ${listed([...new Set(lacking)])}, so the run sets it`,
+          `${prefix} the throttle is missing or has changed on ${listed([...new Set(lacking)])}, so the run sets it${rates.length === 0 ? '' : ` to ${listed([...new Set(rates)])}`}`,
         );
       if (changes.length > 0 && repairs.length > 0)
         context.noteOnce(
@@ -149,7 +158,8 @@ function settingText({ type, name, key }: Change): string {
 }
 
 function ratesInForce(limits: readonly Rate[]): RatesInForce {
-  const groups = [...groupBy(limits, ({ bytes }) => bytes)].sort(([a], [b]) => a - b);
-  const [throttleBytes = null] = groups.pop() ?? [];
-  return { throttleBytes, lower: groups.map(([bytes, rates]) => ({ bytes, brokers: brokersOf(rates) })) };
+  const bytesOf = ({ bytes, source }: Rate): number | null => (source === 'hidden' ? null : bytes);
+  return [...groupBy(limits, bytesOf)]
+    .sort(([a], [b]) => (a ?? 0) - (b ?? 0))
+    .map(([bytes, rates]) => ({ bytes, brokers: brokersOf(rates) }));
 }

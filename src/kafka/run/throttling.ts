@@ -38,6 +38,8 @@ export interface Change extends Claim {
 /** The rate that is to be in force on a broker: the run's, unless somebody has set a lower one. */
 export interface Rate extends Claim {
   readonly bytes: number;
+  /** What others allow, by a rate of the broker or a default; `Infinity` if nothing is known. */
+  readonly theirs: number;
   /** `hidden`: somebody else's, of which Kafka does not show the value. It cannot be put back, so it stays. */
   readonly source: 'run' | 'broker' | 'default' | 'hidden';
 }
@@ -111,7 +113,7 @@ function rateOf(rate: Setting, cluster: Cluster, terms: Terms): Rate {
   const bytes = isLower ? theirs : terms.bytes;
   const source =
     foreign === null ? 'hidden' : !isLower ? 'run' : foreign === undefined ? 'default' : 'broker';
-  return { ...rate, bytes, source, values: [String(bytes)], before: foreign ?? undefined };
+  return { ...rate, bytes, theirs, source, values: [String(bytes)], before: foreign ?? undefined };
 }
 
 function lacks(rate: Rate, cluster: Cluster, { set }: Terms): boolean {

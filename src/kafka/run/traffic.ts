@@ -16,9 +16,11 @@ import {
   receiversOf,
 } from './settings.ts';
 import type { Rate } from './throttling.ts';
+import { sizeOf } from './progress.ts';
 
 /** From this part of a rate on, producers use it up. */
 const USED_UP = 0.9;
+const NOTABLE = 0.1;
 /** The measurements that count for a partition. One alone may be a burst. */
 const SAMPLES = { least: 2, most: 10 };
 
@@ -55,10 +57,11 @@ export class Traffic {
   }
 
   /** A partition that has shrunk has lost a segment to retention, which hides what was written. */
-  measure({ sizes }: LogDirs, atMs: number): void {
+  measure(moves: readonly Move[], { sizes, replicas }: LogDirs, atMs: number): void {
     const before = this.#logs;
     this.#logs = new Map();
-    for (const [name, size] of sizes) {
+    const own = moves.map((move) => [nameOf(move), sizeOf(move, replicas)] as const);
+    for (const [name, size] of new Map([...sizes, ...own])) {
       const last = before.get(name);
       const speeds = last?.speeds ?? [];
       if (last !== undefined && size >= last.size && atMs > last.atMs)
@@ -72,30 +75,48 @@ export class Traffic {
    * @param moves the throttled moves of the batch
    */
   shortage(moves: readonly Move[], limits: readonly Rate[], cluster: Cluster): string | null {
-    const own = moves.flatMap((move) => {
-      const [origin, receivers] = [originIn(cluster, move), receiversOf(move, cluster)];
-      return usesOf(
-        { ...partitionIn(cluster, move)!, replicas: [...origin, ...receivers] },
-        origin,
-        receivers,
-      );
-    });
-    const loads = new Map<string, number>();
-    const distinct = new Map([...own, ...this.#foreignUses].map((use) => [JSON.stringify(use), use]));
-    for (const { partition, follower, rate } of distinct.values())
-      if (!isDown(cluster, follower)) add(loads, rate, this.#speedOf(partition));
+    const own = usesOfMoves(moves, cluster);
+    const loads = this.#loadsOf([...own, ...this.#foreignUses], cluster);
     const needed = new Set(own.map(({ rate }) => rate));
     const loadOf = (rate: Rate): number => (needed.has(idOf(rate)) ? (loads.get(idOf(rate)) ?? 0) : 0);
     const [worst] = limits
       .filter((rate) => rate.source !== 'hidden' && loadOf(rate) >= USED_UP * rate.bytes)
       .sort((a, b) => loadOf(b) - loadOf(a));
-    return worst === undefined ? null : shortageText(worst, loadOf(worst));
+    if (worst === undefined) return null;
+    return shortageText(
+      worst,
+      loadOf(worst),
+      limits.filter((rate) => rate.theirs < 2 * loadOf(rate)),
+    );
+  }
+
+  /** Whether the producers of these moves take enough of some rate to be worth the calls that end their throttle. */
+  isNotable(moves: readonly Move[], limits: readonly Rate[], cluster: Cluster): boolean {
+    const loads = this.#loadsOf(usesOfMoves(moves, cluster), cluster);
+    return limits.some((rate) => (loads.get(idOf(rate)) ?? 0) >= NOTABLE * rate.bytes);
+  }
+
+  /** By `idOf` a rate. */
+  #loadsOf(uses: readonly Use[], cluster: Cluster): Map<string, number> {
+    const loads = new Map<string, number>();
+    for (const { partition, follower, rate } of new Map(
+      uses.map((use) => [JSON.stringify(use), use]),
+    ).values())
+      if (!isDown(cluster, follower)) add(loads, rate, this.#speedOf(partition));
+    return loads;
   }
 
   #speedOf(partition: string): number {
     const speeds = this.#logs.get(partition)?.speeds ?? [];
     return speeds.length < SAMPLES.least ? 0 : speeds.reduce((sum, speed) => sum + speed) / speeds.length;
   }
+}
+
+function usesOfMoves(moves: readonly Move[], cluster: Cluster): Use[] {
+  return moves.flatMap((move) => {
+    const [origin, receivers] = [originIn(cluster, move), receiversOf(move, cluster)];
+    return usesOf({ ...partitionIn(cluster, move)!, replicas: [...origin, ...receivers] }, origin, receivers);
+  });
 }
 
 /** A listed leader counts what it sends to every follower, and a listed follower what it receives. */
@@ -112,12 +133,16 @@ function usesOf(row: Partition, senders: Replicas, receivers: Replicas): Use[] {
     );
 }
 
-/** Twice the traffic leaves half of the rate for copies. */
-function shortageText({ name, key, bytes, source }: Rate, load: number): string {
+/** Twice the traffic leaves half of the rate for copies. `tooLow` has the rates that others keep below that. */
+function shortageText({ name, key, bytes }: Rate, load: number, tooLow: readonly Rate[]): string {
   const enough = load < 5e6 ? `${Math.ceil(load / 500)}KB` : `${Math.ceil(load / 5e5)}MB`;
-  const advice =
-    source === 'run'
-      ? `Run again with --throttle ${enough}`
-      : `Raise ${source === 'default' ? "the cluster's default" : "that broker's"} ${key} to ${enough}, and give --throttle at least that`;
+  const settings = tooLow.map((rate) =>
+    rate.before === undefined ? `the default ${rate.key}` : `${rate.key} of broker ${rate.name}`,
+  );
+  const first =
+    tooLow.length === 0
+      ? 'Run'
+      : `Raise ${[...new Set(settings)].join(', ')} to ${Math.ceil(2 * load)}, and run`;
+  const advice = `${first} again with --throttle ${enough}, which is enough for this batch`;
   return `producers alone use up the throttle of ${rateText(bytes)} on broker ${name}, which must ${key === LEADER_RATE ? 'send' : 'receive'} ${rateText(load)} of new records under it. ${advice}`;
 }

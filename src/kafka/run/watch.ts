@@ -59,7 +59,7 @@ export class StepWatch {
       this.#samples = [];
     }
     if (logDirs) this.#measure(moving, logDirs, nowMs);
-    if (logDirs) this.#measureTraffic(moving, cluster, logDirs);
+    if (logDirs) this.#checkTraffic(moving, cluster);
     if (moving.length > 0) this.#showProgress(this.#step.moves.length - open);
 
     const slow =
@@ -93,10 +93,9 @@ export class StepWatch {
       this.#samples.shift();
   }
 
-  #measureTraffic(moving: readonly Move[], cluster: Cluster, logDirs: LogDirs): void {
-    const { traffic, throttles, clock } = this.#context;
+  #checkTraffic(moving: readonly Move[], cluster: Cluster): void {
+    const { traffic, throttles } = this.#context;
     const { limits, repairs } = throttles.compare(moving, cluster);
-    traffic.measure(logDirs, clock.now());
     const shortage = traffic.shortage(
       moving.filter((move) => !repairs.includes(move)),
       limits,
@@ -141,7 +140,7 @@ function whyDiskFails({ from, to }: Move, logDirs: LogDirs | null): string | nul
 
 function slowText(moving: readonly Move[], [furthest]: readonly Lag[]): string {
   if (furthest !== undefined)
-    return `broker ${furthest.broker} is not catching up with ${nameOf(furthest.move)}. If producers write faster than the throttle allows, run again with a higher --throttle`;
+    return `broker ${furthest.broker} is not catching up with ${nameOf(furthest.move)}. If producers write faster than the throttle allows, raise --throttle, and any lower rate that others have set`;
   const why = ({ from, to }: Move): string => {
     const gained = without(to, from);
     return gained.length === 0

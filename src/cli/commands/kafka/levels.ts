@@ -64,7 +64,9 @@ function topicData(topic: TopicReport): object {
 function reportText(report: Report, wide: boolean): string {
   const { topics, brokers, leaderSpread, copySpread, leaderSpreadAfterFailure, loadRatio } = report;
   const hasColumns = wide || brokers.length <= MOST_SHOWN.brokers;
+  const isMoving = report.notes.some(({ code }) => code === 'in_flight');
   return [
+    ...(isMoving ? ['A reassignment is in flight. Copies and sizes are those at its end.'] : []),
     hasColumns
       ? 'preferred leaders/copies on each broker. A spread is the most minus the fewest.'
       : 'A spread is the most on one broker minus the fewest; -o wide shows each broker.',

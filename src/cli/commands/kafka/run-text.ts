@@ -16,12 +16,12 @@ export function eventText(event: RunEvent, plan: Steps): string {
   if (event.type === 'note') return event.text;
   const name = stepText(event.step, plan);
   if (event.type === 'step') {
-    const { isRejoined, partitions, repairs, throttleBytes, lower } = event;
-    const unthrottled = repairs > 0 ? 'no throttle, since they lack a replica' : 'nothing to copy';
+    const { isRejoined, partitions, repairs, rates } = event;
+    const unthrottled =
+      repairs > 0 ? 'no throttle, since they lack a replica (see --throttle-repairs)' : 'nothing to copy';
     const except =
       repairs > 0 ? `, except for ${repairs} that ${repairs === 1 ? 'lacks' : 'lack'} a replica` : '';
-    const speed =
-      throttleBytes === null ? unthrottled : `throttle ${ratesText(throttleBytes, lower)}${except}`;
+    const speed = rates.length === 0 ? unthrottled : `throttle ${ratesText(rates)}${except}`;
     return `${name}: ${isRejoined ? 'rejoining' : 'starting'} ${counted(partitions, 'partition')}, ${speed}`;
   }
   const { step, arrived, bytes, leftMs } = event;
@@ -32,11 +32,12 @@ export function eventText(event: RunEvent, plan: Steps): string {
   ].join(', ');
 }
 
-function ratesText(usual: number, lower: RatesInForce['lower']): string {
-  const texts = lower.map(({ bytes, brokers }) => `${bytesText(bytes)}/s on ${brokersText(brokers)}`);
-  return texts.length === 0
-    ? `${bytesText(usual)}/s`
-    : `${texts.join(', ')}, and ${bytesText(usual)}/s on the others`;
+function ratesText(rates: RatesInForce): string {
+  const rateText = ({ bytes }: RatesInForce[number]): string =>
+    bytes === null ? 'unknown' : `${bytesText(bytes)}/s`;
+  const lower = rates.slice(0, -1).map((rate) => `${rateText(rate)} on ${brokersText(rate.brokers)}`);
+  const usual = rateText(rates.at(-1)!);
+  return lower.length === 0 ? usual : `${lower.join(', ')}, and ${usual} on the others`;
 }
 
 function stepText({ name }: Step, { steps }: Steps): string {

@@ -116,6 +116,24 @@ describe('a run under traffic', () => {
     expect(await operator.finish({ throttleBytes: parseBytes(rate)! })).toMatchObject({ emptied: [2] });
   });
 
+  it('frees the rate of busy partitions that arrive long before their batch ends', async () => {
+    const { kafka, operator } = drain({ inBatch: 12 });
+    for (const partition of kafka.partitions) partition.bytes = partition.topic === 't0' ? 60e6 : 1;
+    operator.onPause = () => kafka.partitions.forEach((each) => (each.written = isMoving(each) ? 0 : 10_000));
+    await operator.finish({ throttleBytes });
+    expect(operator.nowMs).toBeLessThan(900_000);
+  });
+
+  it('sees producers beside a large stray directory, and names a rate of others that must rise too', async () => {
+    const { kafka, operator } = drain({ written: 40_000 });
+    const strays = new Map(kafka.partitions.map(({ name }) => [name, 1e12]));
+    kafka.brokers.set(4, { isLive: true, hasFailedDisk: false, strays, configs: new Map() });
+    kafka.brokers.get(1)!.configs.set(LEADER_RATE, '150000');
+    await expect(operator.finish({ throttleBytes })).rejects.toThrow(
+      /rate of broker 1 to 3\d{5}, and run again/,
+    );
+  });
+
   it('shows the time left after each short batch', async () => {
     const { operator } = drain({ inBatch: 1 });
     await operator.finish({ throttleBytes: BYTES });
@@ -150,6 +168,17 @@ describe('the rate of a run', () => {
     }
     await operator.cancel();
     expect([kafka.settings, operator.claims]).toEqual([before, null]);
+  });
+
+  it('stays that of a leftover throttle that fits the batch, also after an interruption', async () => {
+    const { kafka, operator } = drain({ inBatch: 1 });
+    for (const { configs } of kafka.brokers.values()) for (const key of RATES) configs.set(key, '50000');
+    kafka.topics.get('t0')!.configs.set(LEADER_LIST, '0:1,0:2').set(FOLLOWER_LIST, '0:3');
+    const before = kafka.settings;
+    operator.after('--execute', () => operator.interrupt());
+    await expect(operator.finish({ throttleBytes })).rejects.toThrow('interrupted');
+    await operator.finish({ throttleBytes });
+    expect([operator.fastest, kafka.settings]).toEqual([50_000, before]);
   });
 
   it('cannot replace one whose value Kafka hides, so nothing starts', async () => {

@@ -329,6 +329,11 @@ it.each([
     'exit 1',
     /object heap\. .*KAFKA_HEAP_OPTS/,
   ],
+  [
+    'Unrecognized VM option X\nError: Could not create the Java Virtual Machine.',
+    'exit 1',
+    /VM option X\. Check KAFKA_OPTS/,
+  ],
   ['', 'kill -KILL $$', /ended by SIGKILL\. It probably lacks memory/],
 ])('a JVM that dies is explained: %s', async (words, ending, message) => {
   beforeEachTool(`ulimit -c 0; echo '${words}' >&2; ${ending}`);
