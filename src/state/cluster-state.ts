@@ -306,7 +306,7 @@ export class ClusterState implements StateView {
     this.#changed({ kind: 'removed', shard, previous, ...(renamedTo && { renamedTo }) });
   }
 
-  /** With `keepsLayout`, the change is no event for the planner. */
+  /** With `keepsLayout`, the change is not an event for the planner. */
   setPolicy(policy: Policy, { keepsLayout = false } = {}): void {
     this.#changed({ kind: 'policy', policy, previous: this.policy }, keepsLayout);
     this.#header.policy = policy;

@@ -100,7 +100,7 @@ function directoriesOf(id: number, { replicas }: LogDirs): string[] {
   return [...(replicas.get(id)?.keys() ?? [])];
 }
 
-/** A directory whose partition is listed on other brokers is no replica. */
+/** A directory whose partition is listed on other brokers is not a replica. */
 function checkUnlisted(removed: readonly number[], logDirs: LogDirs, { topics }: Cluster): void {
   const known = new Set([...topics.values()].flatMap(({ partitions }) => partitions.map(nameOf)));
   refuse(

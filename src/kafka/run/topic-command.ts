@@ -41,7 +41,7 @@ export async function runTopicCommand(tools: Tools, args: readonly string[]): Pr
 
 /**
  * An exit code does not show that a command has had its effect.
- * @throws EvenkeelError `unavailable` unless Kafka lists the topic with so many partitions
+ * @throws EvenkeelError `unavailable` unless Kafka lists the topic with that number of partitions
  */
 export async function confirmTopic(tools: Tools, name: string, partitions: number): Promise<void> {
   for (let looks = 0; looks < MOST_LOOKS; looks++) {

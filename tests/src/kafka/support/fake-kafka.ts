@@ -34,7 +34,7 @@ interface FakeTopic {
 interface FakeBroker {
   isLive: boolean;
   hasFailedDisk: boolean;
-  /** By partition: the size of a directory that is no replica. */
+  /** By partition: the size of a directory that is not a replica. */
   readonly strays: Map<string, number>;
   readonly configs: Map<string, string>;
 }

@@ -1,7 +1,7 @@
 // Producers and replication quotas for a FakeKafka. The rules are those of KIP-73, as Apache Kafka's source has them:
 // - A follower counts all that it fetches of a listed partition, in sync or not (ReplicaFetcherThread.processPartitionData).
 // - A leader counts all that it sends of one, to every follower (KafkaApis.sizeOfThrottledPartitions).
-// - Only a replica that is out of sync is held back (ReplicaManager.shouldLeaderThrottle).
+// - Only a replica that is out of sync is slowed (ReplicaManager.shouldLeaderThrottle).
 import { FOLLOWER_LIST, FOLLOWER_RATE, LEADER_LIST, LEADER_RATE, type FakeKafka } from './fake-kafka.ts';
 
 /** What a replica fetches in a second without a throttle. */
