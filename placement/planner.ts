@@ -18,6 +18,7 @@ import {
 } from './model/index.ts';
 import {
   advanceMove,
+  emptySpares,
   handOverFailing,
   handOverForShutdown,
   keepBound,
@@ -120,6 +121,7 @@ export class Planner {
     startTrials(pass);
     handOverForShutdown(pass, adopted?.decided.aims ?? []);
     handOverFailing(pass);
+    emptySpares(pass);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     keepBound(pass, events[0]?.atMs ?? Infinity);
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);

@@ -162,6 +162,11 @@ export const FEATURES = {
     changes:
       '`balanceTotals` of the policy, which the rise of a cluster with zones and shards sets to `false`',
   },
+  backOff: {
+    since: 6,
+    enables: 'a back-off from 10 s for a worker whose handlers fail',
+    changes: '`forMs` of the entry that judges a worker',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

@@ -3,7 +3,6 @@ export * from './broker/damping.ts';
 export * from './broker/deploy.ts';
 export * from './broker/eligibility.ts';
 export * from './broker/eviction.ts';
-export * from './broker/holds.ts';
 export * from './broker/modes.ts';
 export * from './broker/overrides.ts';
 export * from './broker/shutdown.ts';

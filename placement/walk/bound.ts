@@ -1,4 +1,5 @@
-import { bestOf, holdOf, isFailing, isSound, successorRank, type Broker, type Rank } from '../model/index.ts';
+import { isFailing, type Broker } from '../model/index.ts';
+import { bestOf, holdOf, isSound, successorRank, type Rank } from '../service/index.ts';
 import { handOver } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import type { Service } from './service.ts';

@@ -16,7 +16,8 @@ export function handOverFailing(pass: Pass): void {
     if (row.move !== null || written.has(shard) || !pass.isHeard(from)) continue;
     const mayLeave = reports.mayLeave?.has(shard) ?? !failsEverywhere(row, (id) => pass.serves(id));
     const to = mayLeave ? successors.choose(row, undefined) : undefined;
-    if (to === undefined || failed?.on.includes(to) === true) {
+    // Its failure would count against a release on trial.
+    if (to === undefined || failed?.on.includes(to) === true || cluster.brokers.get(to)?.untried === true) {
       const detail = `its handler has failed on ${failed?.on.join(', ')}, and no other worker is likely to do better`;
       pass.wait(row, 'handler_failed', `${detail}, so it stays on ${from}`);
     } else {

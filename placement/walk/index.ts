@@ -14,3 +14,4 @@ export { startTrials } from './trials.ts';
 export { stopWait } from './stopped.ts';
 export { settlingOf } from './settling.ts';
 export { cutOvers } from './cut-over.ts';
+export { emptySpares } from './spares.ts';

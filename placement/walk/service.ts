@@ -2,12 +2,12 @@ import {
   arrivalsOf,
   deployAmong,
   isLive,
-  isSound,
   type Arrivals,
   type Assignment,
   type Broker,
   type Deploy,
 } from '../model/index.ts';
+import { isSound } from '../service/index.ts';
 import type { Cluster } from './cluster.ts';
 
 /** No hold lets a worker keep more than this many equal shares. */

@@ -1,14 +1,6 @@
 import { worksOn } from '../model/broker/workers.ts';
-import {
-  compareRanks,
-  compareStrings,
-  isSuccessor,
-  splitShard,
-  successorRank,
-  successorsOf,
-  type Assignment,
-  type Rank,
-} from '../model/index.ts';
+import { compareStrings, isSuccessor, splitShard, successorsOf, type Assignment } from '../model/index.ts';
+import { compareRanks, successorRank, type Rank } from '../service/index.ts';
 import type { Pass } from './pass.ts';
 import { portionsOf, type Portion } from './portions.ts';
 import type { Service } from './service.ts';

@@ -1,5 +1,4 @@
 import {
-  bestOf,
   compareShards,
   isIndependentOf,
   splitShard,
@@ -7,6 +6,7 @@ import {
   type Assignment,
   type Broker,
 } from '../model/index.ts';
+import { bestOf, isSpare } from '../service/index.ts';
 import { byRule, type Pass } from './pass.ts';
 import { mayLead, promote } from './promote.ts';
 
@@ -39,6 +39,8 @@ export function spreadSuspects(pass: Pass, vacant: Map<string, Assignment>): num
     const isLast = at === 0 && suspects[1]?.[1].crashes !== crashes;
     const rankOf = (worker: Broker): number[] => [
       Number(worker.untried === true),
+      // An empty spare may still be named by the shard that it is to try.
+      Number(!isSpare(worker, 'trying') || service.shardsOf(worker.id) > Number(row.leader === worker.id)),
       // So far, the crashes may all be those of one machine.
       Number(worker.damping !== undefined && independent < 2),
       Number(isLast && !isIndependentOf(suspicion, worker)),

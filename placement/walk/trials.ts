@@ -1,14 +1,16 @@
 import {
-  bestOf,
   isServing,
   releaseOf,
+  whyNoNewCopies,
   whyNoNewLeaders,
   type Assignment,
   type Broker,
 } from '../model/index.ts';
+import { bestOf, suitsTrial } from '../service/index.ts';
 import { handOver } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import type { Service } from './service.ts';
+import { Successors } from './successors.ts';
 
 /** With this many of its workers damped, a release gets no further trial. One could be a bad machine. */
 const DAMPED_TO_HALT = 2;
@@ -23,6 +25,7 @@ export function startTrials(pass: Pass): void {
     for (const release of new Set(untried.filter(isServing).map(releaseOf))) {
       const own = untried.filter((worker) => releaseOf(worker) === release);
       startTrial(pass, pass.service(resource), own);
+      returnSurplus(pass, pass.service(resource), own);
     }
   }
 }
@@ -40,11 +43,26 @@ function startTrial(pass: Pass, service: Service, untried: readonly Broker[]): v
   handOver(pass, row, { to: to.id, reason: 'balance' }, why);
 }
 
-/** Prefers a shard that is known to work, and that would move soon anyway: a rollout tends to stop the oldest worker first. */
+/** A release on trial gets further shards while no other worker runs. They go back once one does. */
+function returnSurplus(pass: Pass, service: Service, untried: readonly Broker[]): void {
+  const surplus = (): number => untried.reduce((sum, { id }) => sum + service.shardsOf(id), 0) - 1;
+  if (surplus() <= 0) return;
+  const successors = new Successors(pass);
+  for (const row of service.movable()) {
+    if (pass.ephemeralSlots.isSpent || surplus() <= 0) return;
+    if (!untried.some(({ id }) => id === row.leader)) continue;
+    const to = pass.cluster.brokers.get(successors.choose(row, undefined) ?? '');
+    if (to === undefined || to.untried === true || whyNoNewCopies(to) !== null) return;
+    const why = byRule('trial', `the release of ${row.leader} has not served a shard yet`);
+    handOver(pass, row, { to: to.id, reason: 'balance' }, why);
+  }
+}
+
+/** A shard that fails in the old release proves nothing. Prefers one that would move soon anyway: a rollout tends to stop the oldest worker first. */
 function trialShardOf({ cluster }: Pass, service: Service): Assignment | undefined {
   const ownerOf = ({ leader }: Assignment): Broker => cluster.brokers.get(leader)!;
   return bestOf(
-    [...service.movable()].filter((row) => ownerOf(row).untried !== true),
+    [...service.movable()].filter((row) => ownerOf(row).untried !== true && suitsTrial(row, cluster.brokers)),
     (row) => [Number(row.failed !== undefined), Number(!ownerOf(row).shutdown), ownerOf(row).registeredAtMs],
   );
 }

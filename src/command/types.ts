@@ -197,6 +197,8 @@ const SINGLE_COMMANDS = {
     broker,
     incarnation: counter,
     verdict: { type: 'oneOf', of: ['fails', 'works'] },
+    /** Shortens the damping of a worker that fails. */
+    forMs: { ...counter, optional: true, since: versionOf('backOff') },
   }),
   /** `forMs` is `null` if an operator asks. */
   parkShard: since(versionOf('containment'), {

@@ -11,7 +11,7 @@ import { leaseAt, type Lease } from './brokers/long-leases.ts';
 import { OwnerReports } from './brokers/owner-reports.ts';
 import { Returns } from './brokers/returns.ts';
 import { UnservedShards } from './brokers/unserved-shards.ts';
-import { Containment } from './containment/containment.ts';
+import { Containment } from './workers/containment.ts';
 import { Failover } from './failover.ts';
 import { LoadRecorder } from './load/recorder.ts';
 import type { ControlOptions } from './options.ts';

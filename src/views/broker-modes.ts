@@ -1,5 +1,4 @@
 import { isServing, MODES, type Broker } from '../../placement/model/broker/broker.ts';
-import { hasFailingHandlers } from '../../placement/model/broker/damping.ts';
 import { MODE_WORDS } from '../../placement/model/broker/modes.ts';
 import { hasWorkerLabel } from '../../placement/model/broker/workers.ts';
 import { counted } from '../platform/text/counted.ts';
@@ -30,7 +29,7 @@ export function modeLines(broker: Broker, nowMs: number | null): string[] {
     if (mode === undefined) return [];
     const left = nowMs === null ? '' : ` for ${durationText(Math.max(0, mode.untilMs - nowMs))} more`;
     const downs = name === 'damping' ? (broker.downsAtMs?.length ?? 0) : 0;
-    const why = downs === 0 || hasFailingHandlers(broker) ? mode.reason : downsText(downs);
+    const why = downs === 0 || mode.reason !== '' ? mode.reason : downsText(downs);
     const reason = why === '' ? '' : ` (${why})`;
     return [
       `${broker.id} is ${MODE_WORDS[name]}${left}${reason}: ${(hasWorkerLabel(broker.labels) ? OF_WORKERS : EFFECTS)[name]}`,

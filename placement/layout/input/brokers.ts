@@ -5,7 +5,6 @@ import {
   deployAmong,
   hashText,
   hasWorkerLabel,
-  holdOf,
   isLive,
   isServing,
   mayHold,
@@ -18,6 +17,7 @@ import {
   type Policy,
   type Ruled,
 } from '../../model/index.ts';
+import { holdOf, LAST_PLACE, placeOf } from '../../service/index.ts';
 import { NO_CAP, shares, type Shares } from './shares.ts';
 
 /** The group of all brokers that do not share their zone with another live broker. */
@@ -25,8 +25,8 @@ export const SOLO = 0;
 /** The group of `BrokerTable.nowhere`. */
 export const VACANT = 1;
 
-/** The order in which brokers are chosen to lead. Below these, a rank is a position in `leaderZones`. */
-export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 21 } as const;
+/** The order in which brokers are chosen to lead. Below these, a rank is a position in `leaderZones`. Late brokers have a rank for each place. */
+export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 20 + LAST_PLACE } as const;
 
 const HOLD_WORDS = {
   untried: 'of a release that has not served a shard yet',
@@ -70,12 +70,10 @@ export class BrokerTable {
   /** 1 if the broker is live and takes new copies. Other live brokers are *closed*, and keep their copies. */
   readonly takes: Uint8Array;
   /**
-   * 1 if the broker keeps what it has, and is the last to get more. It has missed a deadline to confirm, or it is a worker
-   * with a hold.
+   * The broker's place in the order of preference. Above 0 it keeps what it has, and is among the last to get more: it is a
+   * worker with a hold, or has missed a deadline to confirm.
    */
   readonly late: Uint8Array;
-  /** The live brokers that are not late. */
-  readonly punctual: readonly number[];
   readonly open: readonly number[];
   /** `groups`, with only the open brokers and nowhere. */
   readonly openGroups: readonly (readonly number[])[];
@@ -138,8 +136,9 @@ export class BrokerTable {
     const workers = isOfWorkers ? rows.filter((row) => mayHold(row, rules)) : [];
     this.lacksWorkers = isOfWorkers && !workers.some(isServing);
     this.deploy = nowMs === undefined ? null : deployAmong(workers, nowMs);
-    this.late = new Uint8Array(column((row) => Number(this.#whyLate(row) !== null), 0));
-    this.punctual = this.liveList.filter((b) => this.late[b] === 0);
+    const place = (row: Broker): number =>
+      placeOf(row, { deploy: this.deploy, isLate: circumstances.late?.has(row.id) === true });
+    this.late = new Uint8Array(column(place, 0));
     this.leaderZones = rules?.leaderZones ?? [];
     this.rank = column((row, b) => {
       if (whyLeadsNothing(row) !== null) return RANK.barred;
@@ -167,8 +166,13 @@ export class BrokerTable {
 
   /** The rank that a broker has while it is open. */
   openRank(b: number): number {
-    if (this.late[b] === 1) return RANK.late;
+    if (this.late[b]! > 0) return RANK.late + this.late[b]! - 1;
     return this.rows[b]!.damping === undefined ? this.zoneRank(b) : RANK.damped;
+  }
+
+  /** Whether the broker is open, and late. */
+  ranksLate(b: number): boolean {
+    return this.rank[b]! >= RANK.late && this.rank[b]! < RANK.barred;
   }
 
   /** Those of the brokers that have the lowest rank. */
@@ -188,7 +192,7 @@ export class BrokerTable {
     return (
       takes[to] === 1 &&
       rank[from] !== RANK.cordoned &&
-      rank[from] !== RANK.late &&
+      !this.ranksLate(from) &&
       (this.deploy === null || rank[from]! > RANK.cordoned) &&
       (rank[to]! < RANK.damped || rank[from]! > RANK.damped)
     );

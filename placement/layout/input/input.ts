@@ -169,12 +169,13 @@ export class LayoutInput {
     });
   }
 
-  /** Whether a late broker gets no copy of the shard, because enough others have one or can take one. */
+  /** Whether a late broker gets no copy of the shard, because enough better ones have one or can take one. */
   passesOver(s: number, b: number): boolean {
     if (this.brokers.late[b] === 0) return false;
-    const { punctual, takes } = this.pool(s);
+    const { liveList, late, takes } = this.pool(s);
     let lacking = this.shards.resource(s).replicationFactor;
-    for (const other of punctual) {
+    for (const other of liveList) {
+      if (late[other]! >= late[b]!) continue;
       const hasRoom = takes[other] === 1 && this.free[other]! >= this.shards.count;
       if (hasRoom || this.copies.has(s, other)) lacking--;
       if (lacking === 0) return true;

@@ -199,7 +199,7 @@ export class Reasons {
   #bar(s: number, b: number, { role, from }: { role: MoveRole; from: number }): string | null {
     const { copies, behind, failures, free, shards } = this.#cluster;
     const brokers = this.#cluster.pool(s);
-    if (brokers.takes[b] === 0 || brokers.late[b] === 1) return brokers.standing(b);
+    if (brokers.takes[b] === 0 || brokers.late[b]! > 0) return brokers.standing(b);
     if (role === 'leader' && brokers.rank[b] !== brokers.rank[brokers.leading[0]!])
       return brokers.rank[b] === RANK.damped
         ? brokers.standing(b)

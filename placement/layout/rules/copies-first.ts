@@ -3,7 +3,6 @@
 // Example: shards on 4+3, 4+2, 3+1 and 2+1, the leader first. One hand-over from 4 to 1 would level them, but takes two
 // copies. The copies are level as they are, and allow two hand-overs instead: from 4 to 3, and from 3 to 1.
 import { objectiveList } from '../../model/index.ts';
-import { RANK } from '../input/brokers.ts';
 import type { Sets } from '../input/sets.ts';
 import type { Attempts, Beginning } from './attempts.ts';
 import { chooseLeaders } from './leaders.ts';
@@ -72,7 +71,7 @@ function fewestCopies(attempts: Attempts, leader: Int32Array, mayLose = (_s: num
     return (
       cluster.pins[s]?.leader === true ||
       (move?.reason === 'operator' && move.role === 'leader') ||
-      (leader[s] === cluster.leader[s] && cluster.pool(s).rank[leader[s]!] === RANK.late)
+      (leader[s] === cluster.leader[s] && cluster.pool(s).ranksLate(leader[s]!))
     );
   };
   return attempts.chooseCopies(targets, { leader, isLoose: (s) => mayLose(s) && !isFixed(s), fewest: true });

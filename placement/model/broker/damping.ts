@@ -1,3 +1,4 @@
+// This runs while entries are applied, so its numbers and texts are stored format. New commands carry their durations.
 import { brokerFields, type Broker } from './broker.ts';
 import { lostAtMs } from './eligibility.ts';
 import { policyInForce, type Policy } from '../policy.ts';
@@ -47,11 +48,16 @@ export function dampingAfterCrash(crashed: Broker, nowMs: number, policy: Policy
 }
 
 /** Returns the damping of a worker on which a shard fails at `nowMs` (cluster time). Each relapse doubles it. */
-export function dampingAfterFailure(worker: Broker, nowMs: number, policy: Policy): Damping {
+export function dampingAfterFailure(
+  worker: Broker,
+  nowMs: number,
+  policy: Policy,
+  mostMs = Infinity,
+): Damping {
   const { downsAtMs } = hasFailingHandlers(worker) ? {} : countDown(worker, nowMs, policy);
   if (downsAtMs === undefined) return {};
   const quietMs = policyInForce(policy).dampForMs * 2 ** Math.min(downsAtMs.length - 1, MOST_DOUBLINGS);
-  return { downsAtMs, damping: { untilMs: nowMs + quietMs, reason: HANDLERS_FAIL } };
+  return { downsAtMs, damping: { untilMs: nowMs + Math.min(quietMs, mostMs), reason: HANDLERS_FAIL } };
 }
 
 /** Whether the worker is damped because shards have failed on it. */

@@ -5,6 +5,8 @@ import { compareStrings } from '../fields/order.ts';
 
 /** Once no worker of the new release has taken the place of another for this long, all releases share the shards, ms. */
 const CANARY_MS = 120_000;
+/** Releases have started together if each appeared this soon after the first worker, and while the others were joining, ms. */
+const TOGETHER_MS = { sinceFirstJoin: 10_000, sinceLastJoin: 1_000 };
 
 /** Workers of one release are taking the place of others. Shards go only to these, and moves for balance wait. */
 export interface Deploy {
@@ -51,8 +53,20 @@ export function deployAmong(workers: readonly Broker[], nowMs: number): Deploy |
     ...times.map((each) => (each === newest ? 0 : each.lastStopMs)),
     ...serving.map(({ redeployed, registeredAtMs }) => (redeployed === true ? registeredAtMs : 0)),
   );
+  if (haveStartedTogether(times, lastStopMs)) return null;
   const endsAtMs = Math.max(newest.firstJoinMs, Math.min(newest.lastJoinMs, lastStopMs)) + CANARY_MS;
   return nowMs < endsAtMs ? { release: newest.release, endsAtMs } : null;
+}
+
+/** As two Deployments of one service do. Neither replaces the other. */
+function haveStartedTogether(times: readonly Times[], lastStopMs: number): boolean {
+  const lastStartMs = Math.max(...times.map(({ firstJoinMs }) => firstJoinMs));
+  return times.every(
+    ({ firstJoinMs, lastJoinMs }) =>
+      lastStopMs < firstJoinMs &&
+      lastStartMs - firstJoinMs < TOGETHER_MS.sinceFirstJoin &&
+      lastStartMs - lastJoinMs < TOGETHER_MS.sinceLastJoin,
+  );
 }
 
 function timesOf(workers: readonly Broker[], nowMs: number): Times[] {

@@ -38,6 +38,8 @@ export interface HandlerFailure {
   readonly othersServe: boolean;
   /** Whether a sound worker has no shard. */
   readonly hasIdleWorker: boolean;
+  /** Whether such a worker runs a release that has no shard at all, such as a hotfix. */
+  readonly hasIdleRelease: boolean;
 }
 
 /** The crashes of the workers that had a shard. A worker that is blocked or cut off looks the same. */
@@ -77,7 +79,8 @@ export function blameFor(failure: HandlerFailure | Crash): Blame {
   if (isUntried && isOwnFault) return 'release';
   if (failedOn >= MOST_FAILED_OWNERS || (failedOn > 1 && notFailedOn === 0)) return 'shard';
   if (!hasWitness && !failure.hasIdleWorker) return 'nobody';
-  if ((isShared || !hasWitness) && !isOnlyOwner && forMs < SHARED_MS) return 'nobody';
+  if ((isShared || !hasWitness) && !isOnlyOwner && !failure.hasIdleRelease && forMs < SHARED_MS)
+    return 'nobody';
   return hasWitness && failedOn === 1 ? 'worker' : 'undecided';
 }
 

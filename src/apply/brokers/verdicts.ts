@@ -15,18 +15,18 @@ type Worker = Pick<Broker, 'id' | 'labels'>;
 /** Writes what the Raft leader has concluded about a worker. */
 export function judgeWorker(
   state: ClusterState,
-  { broker, incarnation, verdict }: CommandOf<'judgeWorker'>,
+  { broker, incarnation, verdict, forMs }: CommandOf<'judgeWorker'>,
 ): Outcome {
   const row = state.brokers.get(broker);
   if (row?.incarnation !== incarnation || !isServing(row))
     return refuse('stale_incarnation', `incarnation ${incarnation} of worker ${broker} has ended`);
   if (verdict === 'works') trustRelease(state, row);
-  else damp(state, row);
+  else damp(state, row, forMs);
   return done({});
 }
 
-export function damp(state: ClusterState, worker: BrokerRow): void {
-  const damping = dampingAfterFailure(worker, state.timeMs, state.policy);
+export function damp(state: ClusterState, worker: BrokerRow, mostMs?: number): void {
+  const damping = dampingAfterFailure(worker, state.timeMs, state.policy, mostMs);
   if (damping.damping !== undefined) state.putBroker({ ...worker, ...damping });
 }
 

@@ -28,12 +28,6 @@ export class ResourceRecord {
     );
   }
 
-  /** @param isDamped whether the cluster keeps shards from the worker for its failures, so that none can prove the opposite */
-  failsOnAll(isDamped: boolean): boolean {
-    this.#hasFailed &&= !this.#some(({ works }) => works);
-    return this.#hasFailed && (isDamped || this.#some(({ isFailing }) => isFailing === true));
-  }
-
   #some(holds: (runner: Runner) => boolean): boolean {
     for (const runner of this.#runners.values()) if (holds(runner)) return true;
     return false;

@@ -157,7 +157,9 @@ export class WorkerSession<Name extends string, State> {
 
   get isReady(): boolean {
     const isRefused = this.#trouble?.retriable === false && this.state === 'withoutLease';
-    return this.#phase.name === 'member' && !isRefused && this.#shards.areSound;
+    return (
+      this.#phase.name === 'member' && !isRefused && this.#shards.hasPassed && !this.#shards.hasNeverWorked
+    );
   }
 
   /** Whether shards are loaded or saved, so that a change after a hand-over would be lost. */

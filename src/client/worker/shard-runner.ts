@@ -44,6 +44,7 @@ export class ShardRunner<Name extends string, State> {
   #lastEpoch: number | null = null;
   #isQueued = false;
   #failures = 0;
+  #hasWorked = false;
   #lastRanMs = 0;
   #isFailing: boolean | null = null;
   /** When it got this epoch, or when the present series of failures began, ms. */
@@ -75,6 +76,11 @@ export class ShardRunner<Name extends string, State> {
   /** Whether the shard is served, by a handler that has not failed or has recovered. */
   get works(): boolean {
     return this.#ownership?.isActive === true && (this.#failures === 0 || this.#isFailing === false);
+  }
+
+  /** Whether the shard works, or has ever worked on this worker. */
+  get hasWorked(): boolean {
+    return this.#hasWorked || this.works;
   }
 
   /** Whether it was last told to serve the shard. */
@@ -136,6 +142,7 @@ export class ShardRunner<Name extends string, State> {
   }
 
   #turnTo(epoch: number | null): void {
+    this.#hasWorked = this.hasWorked;
     this.#epoch = epoch;
     this.#lastEpoch = epoch ?? this.#lastEpoch;
     this.#sinceMs = this.#host.clock.now();
@@ -193,6 +200,7 @@ export class ShardRunner<Name extends string, State> {
     if (this.#failures === 0) this.#sinceMs = this.#host.clock.now();
     this.#error = describeThrown(cause);
     this.#lastRanMs = ranMs;
+    this.#hasWorked ||= ranMs >= RECOVERY_MS;
     const delayMs = this.#backoff.next();
     this.#retry.set(() => this.#queueIfDue(), delayMs);
     const shard = { resource: this.#resource, shard: this.#shard };

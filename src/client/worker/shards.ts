@@ -1,4 +1,3 @@
-import { hasFailingHandlers } from '../../../placement/model/broker/damping.ts';
 import { splitShard } from '../../../placement/model/fields/names.ts';
 import { isFailing } from '../../../placement/model/shard/failing.ts';
 import { EvenkeelError } from '../../errors.ts';
@@ -68,6 +67,7 @@ export class WorkerShards<Name extends string, State> {
   readonly #starts: StartQueue;
   #standing: Standing = 'outdated';
   #isClosing = false;
+  #hasPassed = false;
   #isQuiescing = false;
   #onIdle = (): void => {};
 
@@ -130,13 +130,16 @@ export class WorkerShards<Name extends string, State> {
     return needs.includes(false) ? 'some' : 'all';
   }
 
-  /** Whether the worker's release has served a shard, and the worker does not fail on all that it gets of some resource. */
-  get areSound(): boolean {
-    const own = this.#own;
-    const isDamped = own !== undefined && hasFailingHandlers(own);
-    return (
-      own?.untried !== true && [...this.#tables.values()].every(({ record }) => !record.failsOnAll(isDamped))
-    );
+  /** Whether the worker's release has passed its trial, or needed none. No later failure takes that back. */
+  get hasPassed(): boolean {
+    return this.#hasPassed || this.#own?.untried !== true;
+  }
+
+  /** Whether all its shards fail, and none has ever worked here. A shard that has arrived failing does not count. */
+  get hasNeverWorked(): boolean {
+    for (const { hasWorked } of this.#runners.values()) if (hasWorked) return false;
+    const rows = [...this.#options.client.view.assignments.values()];
+    return rows.every(isFailing) && rows.some(({ failed }) => failed?.on[0] === this.#options.id);
   }
 
   get #own(): WatchedBroker | undefined {
@@ -178,6 +181,7 @@ export class WorkerShards<Name extends string, State> {
   update(standing: Standing, shards: readonly string[] | 'all'): void {
     const isAll = shards === 'all' || standing !== this.#standing;
     this.#standing = standing;
+    this.#hasPassed ||= standing !== 'outdated' && this.#own !== undefined && this.#own.untried !== true;
     const { assignments } = this.#options.client.view;
     const all = (): Set<string> =>
       new Set([...this.#runners.keys(), ...(this.#preparations?.ids ?? []), ...assignments.keys()]);

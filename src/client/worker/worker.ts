@@ -25,8 +25,8 @@ export interface Worker<Name extends string = string, State = undefined> {
   /** What the worker is doing at this moment. */
   readonly state: WorkerState;
   /**
-   * The answer for a readiness probe. It is `false` until the worker's release has served a shard, while the worker fails on
-   * all that it gets, while the cluster refuses it, and from `close` on. It stays `true` while the nodes are out of reach.
+   * The answer for a readiness probe. It is `true` from the first success of the worker's release until `close`, unless the
+   * cluster refuses the worker. Later failures of shards do not change it, and nor do unreachable nodes.
    */
   readonly ready: boolean;
   /**

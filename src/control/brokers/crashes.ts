@@ -1,5 +1,10 @@
 import { namedResources, worksOn } from '../../../placement/model/broker/workers.ts';
-import { isServing, policyInForce, type BrokerRegistration } from '../../../placement/model/index.ts';
+import {
+  isServing,
+  policyInForce,
+  releaseOf,
+  type BrokerRegistration,
+} from '../../../placement/model/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
 import type { Liveness } from './liveness.ts';
 
@@ -9,17 +14,19 @@ const RESTART_WITHIN_MS = 360_000;
 /**
  * Returns the worker that has crashed and whose place this registration takes, or `null`. That is the last process of the
  * same id, or else a worker of the same resource: a service that restarts often picks a new id each time. Each crash has
- * one successor, so other workers that join meanwhile get their shards as usual.
+ * one successor, so other workers that join meanwhile get their shards as usual. Another release starts with a clean record.
  */
 export function takeCrashedPredecessor(
   state: StateView,
   liveness: Liveness,
-  { id, labels }: BrokerRegistration,
+  registration: BrokerRegistration,
   nowMs: number,
 ): string | null {
+  const { id, labels } = registration;
   const resources = namedResources(labels);
   if (resources.length === 0 || policyInForce(state.policy).dampForMs === 0) return null;
   const crashedAtMs = (row: BrokerRow): number | null => {
+    if (releaseOf(row) !== releaseOf(registration)) return null;
     if (row.imported || (row.shutdown ?? row.maintenance) !== undefined || row.lifecycle === 'left')
       return null;
     const atMs = row.downSinceMs ?? nowMs - liveness.silentForMs(row.id, row.incarnation);

@@ -1,5 +1,6 @@
 import { successorsOf } from '../../../placement/model/broker/shutdown.ts';
-import { bestOf, splitShard, successorRank, type Rank } from '../../../placement/model/index.ts';
+import { splitShard } from '../../../placement/model/index.ts';
+import { bestOf, successorRank, type Rank } from '../../../placement/service/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';

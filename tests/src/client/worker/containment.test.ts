@@ -1,74 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import type { WorkerOptions } from '../../../../src/client/index.ts';
-import { shardOf } from '../../../../src/client/keys.ts';
 import { sleep } from '../../../../src/platform/waits.ts';
 import { cutOff } from '../../../support/condition-scenes.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';
-
-type Options = Partial<WorkerOptions>;
-
-const jobs = (shards: number): Options => ({ resources: { jobs: { shards } } });
-const ids = (prefix: string, count: number): string[] =>
-  Array.from({ length: count }, (_, n) => `${prefix}${n}`);
-const counts = (workers: readonly { shards(): unknown[] }[]): number[] =>
-  workers.map((each) => each.shards().length);
-const total = (workers: readonly { shards(): unknown[] }[]): number =>
-  counts(workers).reduce((a, b) => a + b, 0);
-const keyOf = (shard: number, shards: number): string =>
-  ids('k', 20 * shards).find((key) => shardOf(key, shards) === shard)!;
-const fail = (): never => {
-  throw new Error('no database');
-};
-
-async function failingChecks(world: ServiceWorld) {
-  const { checks } = await world.call('cluster.health', {});
-  return Object.fromEntries(checks.filter(({ ok }) => !ok).map(({ name, detail }) => [name, detail]));
-}
-
-async function parked(world: ServiceWorld): Promise<string[]> {
-  const { items } = await world.call('shard.list', {});
-  return items.filter((row) => row.parked !== undefined).map(({ shard }) => shard);
-}
-
-/** Workers that a supervisor restarts a second after each crash. `isDeadly` is asked when a shard has run for 200 ms. */
-async function supervised(workers: number, shards: number, { newIds = false } = {}) {
-  const world = await ServiceWorld.start();
-  const fleet = { world, crashes: 0, isDeadly: (_shard: number, _slot: number): boolean => false };
-  const running: Awaited<ReturnType<typeof world.worker<undefined>>>[] = [];
-  const restartAtMs = new Map<number, number>();
-  const kill = (slot: number): void => {
-    if (!running[slot]!.process.alive) return;
-    running[slot]!.process.kill();
-    fleet.crashes++;
-    restartAtMs.set(slot, world.world.nowMs + 1_000);
-  };
-  const { clock } = world.process('handlers');
-  const start = async (slot: number): Promise<void> => {
-    running[slot] = await world.worker(newIds ? `w${slot}-${fleet.crashes}` : `w${slot}`, {
-      ...jobs(shards),
-      async onShard({ shard }) {
-        const self = running[slot];
-        await sleep(clock, 200);
-        if (running[slot] === self && fleet.isDeadly(shard, slot)) kill(slot);
-      },
-    });
-  };
-  const alive = () => running.filter(({ process }) => process.alive);
-  const run = async (forMs: number): Promise<void> => {
-    for (const endMs = world.world.nowMs + forMs; world.world.nowMs < endMs; await world.advance(250))
-      for (const [slot, atMs] of restartAtMs)
-        if (atMs <= world.world.nowMs && restartAtMs.delete(slot)) await start(slot);
-  };
-  for (let slot = 0; slot < workers; slot++) await start(slot);
-  await run(5_000);
-  const slotOf = (shard: number): number =>
-    running.findIndex((each) => each.shards().some((own) => own.shard === shard));
-  const poison = (...bad: number[]): void => {
-    fleet.isDeadly = (shard) => bad.includes(shard);
-    bad.map(slotOf).forEach(kill);
-  };
-  return Object.assign(fleet, { run, kill, alive, poison });
-}
+import {
+  counts,
+  fail,
+  failingChecks,
+  ids,
+  jobs,
+  keyOf,
+  parked,
+  supervised,
+  total,
+  type Options,
+} from '../../../support/worlds/supervised.ts';
 
 describe('a shard that crashes its workers', () => {
   it.each([
@@ -84,7 +29,8 @@ describe('a shard that crashes its workers', () => {
       fleet.poison(5);
       await fleet.run(75_000);
       expect([await parked(fleet.world), total(fleet.alive())]).toEqual([['stream:jobs/5'], shards - 1]);
-      expect(fleet.crashes).toBeLessThanOrEqual(most);
+      // A later try on a spare costs no other shard.
+      expect(fleet.lost.filter((lost) => lost.some((shard) => shard !== 5)).length).toBeLessThanOrEqual(most);
       expect(Math.max(...counts(fleet.alive())) - Math.min(...counts(fleet.alive()))).toBeLessThanOrEqual(1);
       expect(await failingChecks(fleet.world)).toEqual({
         leaders: expect.stringMatching(
@@ -107,12 +53,15 @@ describe('a shard that crashes its workers', () => {
     expect(most).toBe(2);
   });
 
-  it('is tried again after ten minutes at the cost of one crash, and then after twenty', async () => {
+  it('costs one crash for each doubling of its back-off, and can be resumed at once', async () => {
     const fleet = await supervised(4, 16);
     fleet.poison(5);
     await fleet.run(700_000);
     const { assignment } = await fleet.world.call('shard.show', { shard: 'jobs/5' });
-    expect([fleet.crashes, assignment.parked!.untilMs! - assignment.parked!.atMs]).toEqual([5, 1_200_000]);
+    expect([fleet.crashes, assignment.parked!.untilMs! - assignment.parked!.atMs]).toEqual([
+      4 + 6,
+      10_000 * 2 ** 6,
+    ]);
     fleet.isDeadly = () => false;
     await fleet.world.call('shard.resume', { shard: 'jobs/5' });
     await fleet.run(5_000);

@@ -23,7 +23,7 @@ async function unownedMs(world: ServiceWorld, workers: () => { shards(): unknown
 }
 
 describe('a worker whose handlers fail', () => {
-  it('loses its shards and gets no others, until it is restarted', async () => {
+  it('loses its shards and gets no others during its back-off, which a restart ends', async () => {
     const world = await ServiceWorld.start();
     let lost = 0;
     const onShard: WorkerOptions['onShard'] = ({ signal }) => signal.addEventListener('abort', () => lost++);
@@ -33,7 +33,7 @@ describe('a worker whose handlers fail', () => {
     ];
     await world.advance(4_000);
     expect(good.shards()).toHaveLength(8);
-    await world.advance(15_000);
+    await world.advance(7_000);
     expect(lost).toBe(0);
     expect(await health(world)).toEqual({ workers: expect.stringContaining('handlers have failed on bad') });
     await world.outcome(bad.close());

@@ -14,14 +14,14 @@ import {
   type Parked,
   type Suspicion,
 } from '../../../placement/model/index.ts';
+import { backOffMs, FIRST_BACK_OFF_MS, isSpare } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import { rowsWithCopyOn, type BrokerRow, type Change, type StateView } from '../../state/index.ts';
-import type { Unserved } from '../brokers/unserved-shards.ts';
+import { ofNewReleases } from './retries.ts';
+import { hasShard, workersOf } from './service-rows.ts';
 
 /** A shard that has been in no crash for this long is no longer suspected, ms. */
 const SUSPECTED_MS = 120_000;
-/** How long a shard stays parked at first: if other crashes cast doubt on the finding, and if not. Each relapse doubles it, ms. */
-const PARKED_MS = { inDoubt: 60_000, first: 600_000, most: 86_400_000 };
 /** If more than this part of a resource would be parked, the cause is hardly in the shards. One may always be. */
 const MOST_PARKED_PART = 0.25;
 
@@ -61,30 +61,27 @@ export class Suspects {
       : [];
   }
 
-  /** Returns the entries that resume the shards whose time is over. */
-  retries(parked: readonly Unserved[], nowMs: number): CommandOf<'unparkShard'>[] {
+  /** Forgets the shards that have been in no crash for a while. */
+  expire(nowMs: number): void {
     for (const [shard, { atMs }] of this.#suspects) {
       if (nowMs - atMs < SUSPECTED_MS) break;
       this.#suspects.delete(shard);
     }
-    return parked.flatMap(({ shard }) => {
-      const row = this.#state.assignments.get(shard);
-      const isDue = row !== undefined && (row.parked?.untilMs ?? Infinity) <= nowMs;
-      return isDue ? [{ type: 'unparkShard', shard, expectedGeneration: row.generation }] : [];
-    });
   }
 
-  /** One more crash parks it again. */
-  #resumed(shard: string, { crashes, on, atMs, untilMs }: Parked, nowMs: number): void {
+  /** One more crash parks it again. A new release begins with the first back-off. */
+  #resumed(shard: string, parked: Parked, nowMs: number): void {
+    const { crashes, on, atMs, untilMs } = parked;
     this.#suspects.delete(shard);
     if (untilMs === null) return;
+    const isNewRelease = ofNewReleases(workersOf(this.#state, splitShard(shard).resource), parked).length > 0;
     const evidence = { crashes: Math.max(crashes, CRASHES_TO_PARK), independent: INDEPENDENT_TO_PARK, on };
     this.#suspects.set(shard, {
       ...evidence,
       missed: 0,
       serial: this.#serialOf(shard),
       atMs: nowMs,
-      parkedMs: untilMs - atMs,
+      parkedMs: isNewRelease ? undefined : untilMs - atMs,
     });
   }
 
@@ -115,6 +112,7 @@ export class Suspects {
       .sort((a, b) => b.suspicion.crashes - a.suspicion.crashes);
     const [first, ...others] = crashes;
     if (first === undefined) return [];
+    if (isSpare(worker, 'trying') && others.length === 0) return this.#park(first.shard, first.suspicion);
     // A lead of one crash may be a coincidence, unless the other shard has sat the last crash out.
     const isAlone = others.every(
       ({ suspicion, lastAtMs }) =>
@@ -122,7 +120,8 @@ export class Suspects {
     );
     const blame = blameFor({ kind: 'crash', ...first, isAlone, isUntried: worker.untried === true });
     if (blame === 'release') return [];
-    if (blame === 'shard' && this.#mayPark(first.shard)) return this.#park(first.shard, first.suspicion);
+    if (blame === 'shard' && this.#protectsOthers(first.shard, worker) && this.#mayPark(first.shard))
+      return this.#park(first.shard, first.suspicion);
     for (const { shard, suspicion } of crashes) {
       this.#suspects.delete(shard);
       this.#suspects.set(shard, suspicion);
@@ -132,6 +131,12 @@ export class Suspects {
 
   #serialOf(shard: string): number {
     return this.#serials.get(splitShard(shard).resource) ?? 0;
+  }
+
+  #protectsOthers(shard: string, { labels }: BrokerRow): boolean {
+    return namedResources(labels).some(({ resource }) =>
+      hasShard(this.#state, resource, (row) => row.shard !== shard && row.parked === undefined),
+    );
   }
 
   #mayPark(shard: string): boolean {
@@ -146,13 +151,12 @@ export class Suspects {
   }
 
   /** The crashes are explained now. They count neither against the other shards, nor against the workers. */
-  #park(shard: string, { crashes, missed, on, parkedMs }: Suspect): CommandOf<'parkShard' | 'setMode'>[] {
+  #park(shard: string, { crashes, on, parkedMs }: Suspect): CommandOf<'parkShard' | 'setMode'>[] {
     const { resource } = splitShard(shard);
     for (const [other, suspect] of this.#suspects)
       if (suspect.on.every((id) => on.includes(id))) this.#suspects.delete(other);
     this.#suspects.delete(shard);
-    const firstMs = missed > 0 ? PARKED_MS.inDoubt : PARKED_MS.first;
-    const forMs = Math.min(parkedMs === undefined ? firstMs : 2 * parkedMs, PARKED_MS.most);
+    const forMs = parkedMs === undefined ? FIRST_BACK_OFF_MS : backOffMs(parkedMs, 1);
     const damped = [...this.#state.brokers.values()].filter(
       (row) => row.damping && !hasFailingHandlers(row) && !row.untried && worksOn(row.labels, resource),
     );

@@ -1,16 +1,18 @@
 import { worksOn } from '../../../placement/model/broker/workers.ts';
 import {
   blameFor,
+  countDown,
+  hasFeature,
   hasFailingHandlers,
   isFailing,
   isLive,
   isServing,
-  isSound,
   policyInForce,
   releaseOf,
   splitShard,
   type Blame,
 } from '../../../placement/model/index.ts';
+import { isSound, backOffMs, FIRST_BACK_OFF_MS } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import { shardIdOf, type AssignmentRow, type BrokerRow, type StateView } from '../../state/index.ts';
 import type { Unserved } from '../brokers/unserved-shards.ts';
@@ -45,6 +47,7 @@ interface Evidence extends Record<
   ReadonlySet<string>
 > {
   readonly isShared: boolean;
+  readonly hasIdleRelease: boolean;
 }
 
 /** Judges the shards whose handlers keep failing. */
@@ -57,6 +60,8 @@ export class HandlerFailures {
   readonly #failedAtMs = new Map<string, number>();
   /** By damped worker: the shards that it was damped for. */
   readonly #dampedFor = new Map<string, Set<string>>();
+  /** By shard that is not served: how long its activation has taken, ms. */
+  #activationsMs = new Map<string, number>();
 
   constructor(heard: Heard, state: StateView) {
     this.#heard = heard;
@@ -64,7 +69,9 @@ export class HandlerFailures {
   }
 
   /** Returns the entries that damp workers, and that clear those whose shards have turned out to be at fault. */
-  judge(failing: readonly Unserved[], nowMs: number): Verdict[] {
+  judge(unserved: readonly Unserved[], nowMs: number): Verdict[] {
+    const failing = unserved.filter(({ cause }) => cause === 'handler_fails');
+    this.#timeActivations(unserved, nowMs);
     const { assignments, brokers, policy } = this.#state;
     this.#remember(failing, nowMs);
     const evidence = new Map<string, Evidence>();
@@ -85,12 +92,35 @@ export class HandlerFailures {
       const { id: broker, incarnation } = owner;
       if (!hasFailingHandlers(owner)) {
         if (!verdicts.has(broker)) this.#dampedFor.set(broker, new Set());
-        verdicts.set(broker, { type: 'judgeWorker', broker, incarnation, verdict: 'fails' });
+        verdicts.set(broker, {
+          type: 'judgeWorker',
+          broker,
+          incarnation,
+          verdict: 'fails',
+          ...this.#backOff(owner, shard, nowMs),
+        });
       }
       this.#dampedFor.get(broker)?.add(shard);
     }
     this.mayLeave = mayLeave;
     return [...verdicts.values()];
+  }
+
+  /** A try that hangs costs much more than one that throws, so the pause after it is at least twice as long as the try. */
+  #backOff(worker: BrokerRow, shard: string, nowMs: number): { forMs?: number } {
+    if (!hasFeature(this.#state, 'backOff')) return {};
+    const { downsAtMs = [nowMs] } = countDown(worker, nowMs, this.#state.policy);
+    const firstMs = Math.max(FIRST_BACK_OFF_MS, 2 * (this.#activationsMs.get(shard) ?? 0));
+    return { forMs: backOffMs(firstMs, downsAtMs.length - 1) };
+  }
+
+  #timeActivations(unserved: readonly Unserved[], nowMs: number): void {
+    const before = this.#activationsMs;
+    this.#activationsMs = new Map();
+    for (const { shard, cause, sinceMs } of unserved) {
+      const tookMs = cause === 'activating' ? nowMs - sinceMs : before.get(shard);
+      if (tookMs !== undefined) this.#activationsMs.set(shard, tookMs);
+    }
   }
 
   #remember(failing: readonly Unserved[], nowMs: number): void {
@@ -119,6 +149,9 @@ export class HandlerFailures {
         ({ worker, serves, fails }) => serves && !fails && !this.#failedAtMs.has(`${resource} ${worker.id}`),
       ),
       idle: idsOf(({ worker, hasShards }) => !hasShards && isLive(worker) && isSound(worker)),
+      hasIdleRelease: all.some(
+        ({ worker }) => isLive(worker) && isSound(worker) && !margins.has(releaseOf(worker)),
+      ),
       isShared: [...margins.values()].every((margin) => margin > 0),
     };
   }
@@ -173,5 +206,6 @@ function blameOf({ failed }: AssignmentRow, owner: BrokerRow, evidence: Evidence
     hasWitness: hasOthers(witnesses),
     othersServe: hasOthers(serving),
     hasIdleWorker: hasOthers(idle, failedOn),
+    hasIdleRelease: evidence.hasIdleRelease,
   });
 }

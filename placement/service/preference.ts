@@ -1,17 +1,29 @@
 // Which workers get shards, and which are preferred. Layouts, hand-overs and the views all ask here.
-import type { Broker } from './broker.ts';
-import { isReplacedBy, type Deploy } from './deploy.ts';
-import { whyNoNewLeaders } from './eligibility.ts';
-import { hasWorkerLabel } from './workers.ts';
+import { hasWorkerLabel, isReplacedBy, whyNoNewLeaders, type Broker, type Deploy } from '../model/index.ts';
 
-/** Why a worker gets only the shards that no other can take. */
-export type WorkerHold = 'untried' | 'damping' | 'deploy';
+/** Why a worker gets only the shards that no better one can take. The order of preference is none, and then this one. */
+const WORKER_HOLDS = ['deploy', 'damping', 'untried'] as const;
+type WorkerHold = (typeof WORKER_HOLDS)[number];
 
 /** @param deploy that of the resource in question */
 export function holdOf(worker: Broker, deploy: Deploy | null): WorkerHold | null {
   if (worker.untried === true) return 'untried';
   if (worker.damping !== undefined && hasWorkerLabel(worker.labels)) return 'damping';
   return isReplacedBy(deploy, worker) ? 'deploy' : null;
+}
+
+const DAMPED_PLACE = WORKER_HOLDS.indexOf('damping') + 1;
+/** The place of a broker that has missed a deadline to confirm. It may be dead, so it comes after every hold. */
+export const LAST_PLACE = WORKER_HOLDS.length + 1;
+
+/** Returns a broker's place in the order of preference, from 0 to `LAST_PLACE`. */
+export function placeOf(
+  broker: Broker,
+  { deploy, isLate }: Pick<Circumstances, 'deploy' | 'isLate'>,
+): number {
+  if (isLate === true) return LAST_PLACE;
+  const hold = holdOf(broker, deploy);
+  return hold === null ? 0 : WORKER_HOLDS.indexOf(hold) + 1;
 }
 
 /** Whether nothing is known against a worker, and no operator keeps shards from it. */
@@ -34,17 +46,17 @@ interface Circumstances {
   readonly isFull?: boolean;
 }
 
+/** Refines the order of preference by what is known about one shard. */
 export function successorRank(candidate: Broker, known: Circumstances): Rank {
   return [
     Number(known.hasFailedThere === true),
     known.failedMoves ?? 0,
-    Number(known.isLate === true),
-    Number(candidate.untried === true),
-    // A failover would give the shard to a cordoned or damped broker too, if no other has it.
-    Number(!isSound(candidate)),
+    // A deploy counts last: a worker that it replaces is better than one that fails or is full.
+    // A cordoned broker ranks with the damped ones.
+    Math.max(placeOf(candidate, { ...known, deploy: null }), isSound(candidate) ? 0 : DAMPED_PLACE),
     Number(known.isFailing === true),
     Number(known.isFull === true),
-    Number(holdOf(candidate, known.deploy) !== null),
+    placeOf(candidate, known),
   ];
 }
 

@@ -5,8 +5,9 @@ import type { UnservedShards } from '../brokers/unserved-shards.ts';
 import type { ControlOptions } from '../options.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
 import { HandlerFailures, type Heard } from './handler-failures.ts';
+import { retriesOf } from './retries.ts';
 import { Suspects } from './suspects.ts';
-import { StalledTrials } from './stalled-trials.ts';
+import { Trials } from './trials.ts';
 
 /** A look reads every shard that is not served, so the next one waits this long for each of them, ms. */
 const PAUSE_PER_SHARD_MS = 0.05;
@@ -26,7 +27,7 @@ export class Containment {
   readonly #state: StateView;
   readonly #failures: HandlerFailures;
   readonly #suspects: Suspects;
-  readonly #trials: StalledTrials;
+  readonly #trials: Trials;
   readonly #proposals: UpkeepProposals;
   #dueAtMs = 0;
 
@@ -35,7 +36,7 @@ export class Containment {
     this.#state = state;
     this.#failures = new HandlerFailures(leaderTerm, state);
     this.#suspects = new Suspects(state);
-    this.#trials = new StalledTrials(state);
+    this.#trials = new Trials(leaderTerm, state);
     this.#proposals = new UpkeepProposals(leaderTerm, log, 'could not contain a failure');
   }
 
@@ -56,18 +57,11 @@ export class Containment {
     const before = this.#failures.mayLeave;
     const waiting = [...unserved.list()];
     this.#dueAtMs = nowMs + waiting.length * PAUSE_PER_SHARD_MS;
-    this.#propose(
-      this.#failures.judge(
-        waiting.filter(({ cause }) => cause === 'handler_fails'),
-        nowMs,
-      ),
-    );
-    this.#propose(
-      this.#suspects.retries(
-        waiting.filter(({ cause }) => cause === 'parked'),
-        nowMs,
-      ),
-    );
+    this.#propose(this.#failures.judge(waiting, nowMs));
+    this.#suspects.expire(nowMs);
+    const parked = waiting.filter(({ cause }) => cause === 'parked').map(({ shard }) => shard);
+    // The state does not show a step that is in flight, so it could be taken on a second worker.
+    if (!this.#proposals.isBusy) this.#propose(retriesOf(this.#state, parked, nowMs));
     this.#propose(this.#trials.verdicts(nowMs));
     if ([...this.#failures.mayLeave].some((shard) => !before.has(shard))) passes.wake();
   }

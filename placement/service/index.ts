@@ -1,0 +1,4 @@
+export * from './back-off.ts';
+export * from './preference.ts';
+export * from './spare.ts';
+export * from './trial.ts';

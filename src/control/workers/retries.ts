@@ -1,0 +1,98 @@
+// When and where a parked shard is tried again. Each step follows from the state alone.
+import { namedResources } from '../../../placement/model/broker/workers.ts';
+import {
+  isLive,
+  isServing,
+  policyInForce,
+  releaseOf,
+  splitShard,
+  type Parked,
+} from '../../../placement/model/index.ts';
+import {
+  bestOf,
+  isSound,
+  isSpare,
+  SPARE_REASONS,
+  type SparePhase,
+} from '../../../placement/service/index.ts';
+import type { CommandOf } from '../../command/index.ts';
+import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../../state/index.ts';
+import { workersOf } from './service-rows.ts';
+
+/** How long a spare may take to hand its shards over, ms. The shard is then tried all the same. */
+const EMPTYING_MS = 20_000;
+/** How long the shard has the spare to itself, ms. */
+const TRYING_MS = 20_000;
+
+type Step = CommandOf<'setMode' | 'unparkShard'>;
+
+/** Returns the next step for each service that has a shard to try. It tries one at a time, so that a crash names its shard. */
+export function retriesOf(state: StateView, parked: readonly string[], nowMs: number): Step[] {
+  const rows = parked
+    .flatMap((shard) => state.assignments.get(shard) ?? [])
+    .filter((row) => typeof row.parked?.untilMs === 'number')
+    .sort((a, b) => a.parked!.untilMs! - b.parked!.untilMs!);
+  const busy = new Set<BrokerRow>();
+  return rows.flatMap((row) => {
+    const workers = workersOf(state, splitShard(row.shard).resource);
+    const isDue = row.parked!.untilMs! <= nowMs || ofNewReleases(workers, row.parked!).length > 0;
+    if (!isDue || workers.some((worker) => busy.has(worker))) return [];
+    for (const worker of workers) busy.add(worker);
+    return nextSteps(state, row, workers, nowMs);
+  });
+}
+
+/** Returns the workers whose release has passed its trial, and did not run when the shard was parked. */
+export function ofNewReleases(workers: readonly BrokerRow[], { atMs, on }: Parked): BrokerRow[] {
+  const ranThen = (worker: BrokerRow): boolean =>
+    worker.registeredAtMs <= atMs
+      ? on.includes(worker.id) || (worker.downSinceMs ?? Infinity) > atMs
+      : on.includes(worker.id) && worker.redeployed !== true;
+  const old = new Set(workers.filter(ranThen).map(releaseOf));
+  return workers.filter(
+    (worker) => isServing(worker) && worker.untried !== true && !old.has(releaseOf(worker)),
+  );
+}
+
+function nextSteps(
+  state: StateView,
+  row: AssignmentRow,
+  workers: readonly BrokerRow[],
+  nowMs: number,
+): Step[] {
+  const resume: Step = { type: 'unparkShard', shard: row.shard, expectedGeneration: row.generation };
+  const running = workers.filter(isServing);
+  if (running.some((worker) => isSpare(worker, 'trying'))) return [];
+  const emptying = running.find((worker) => isSpare(worker, 'emptying'));
+  const spare = emptying ?? chooseSpare(state, row.parked!, workers);
+  if (spare === undefined) return [resume];
+  const isOverdue = emptying !== undefined && nowMs >= emptying.damping!.untilMs - TRYING_MS;
+  if (isOverdue || loadOf(state, spare) === 0) return [enter(spare, 'trying', TRYING_MS), resume];
+  return emptying === undefined ? [enter(spare, 'emptying', EMPTYING_MS + TRYING_MS)] : [];
+}
+
+/** A worker can be spared if others can take all its shards, and no operator holds moves back. */
+function chooseSpare(state: StateView, parked: Parked, workers: readonly BrokerRow[]): BrokerRow | undefined {
+  const { paused, approval } = policyInForce(state.policy);
+  const isHealthy = (worker: BrokerRow): boolean => isLive(worker) && isSound(worker);
+  const fresh = new Set(ofNewReleases(workers, parked));
+  const best = bestOf(workers.filter(isHealthy), (worker) => [
+    Number(!fresh.has(worker)),
+    loadOf(state, worker),
+    Number(worker.id === parked.on.at(-1)),
+  ]);
+  if (best === undefined) return undefined;
+  const hasSuccessors = namedResources(best.labels).every(({ resource }) =>
+    workersOf(state, resource).some((other) => other !== best && isHealthy(other)),
+  );
+  const mayEmpty = loadOf(state, best) === 0 || (!paused && approval !== 'rebalance');
+  return hasSuccessors && mayEmpty ? best : undefined;
+}
+
+function loadOf(state: StateView, { id }: BrokerRow): number {
+  return rowsWithCopyOn(state, id).filter(({ parked }) => parked === undefined).length;
+}
+
+function enter({ id }: BrokerRow, phase: SparePhase, forMs: number): Step {
+  return { type: 'setMode', broker: id, mode: 'damping', forMs, reason: SPARE_REASONS[phase] };
+}
