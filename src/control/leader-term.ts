@@ -350,6 +350,7 @@ export class LeaderTerm {
     } else if (change.kind === 'brokerRemoved') {
       this.liveness.forget(change.id);
       this.ownerReports.forget(change.id);
+      this.containment.traffic.forget(change.id);
       this.freeSpace.forget(change.id);
       this.leaving.delete(change.id);
     }

@@ -32,7 +32,13 @@ export function observe(
   }
   const { unserved } = leaderTerm;
   const waits = waitsOf(shard === undefined ? unserved.list() : [unserved.get(shard) ?? []].flat(), nowMs);
-  return { nowMs, absent: owners.flatMap((owner) => absenceOf(leaderTerm, owner)), reports, waits };
+  return {
+    nowMs,
+    absent: owners.flatMap((owner) => absenceOf(leaderTerm, owner)),
+    reports,
+    waits,
+    ...(shard === undefined && { traffic: leaderTerm.containment.traffic.list(nowMs) }),
+  };
 }
 
 /** Shards that are opening come first, because their time decides their condition. */

@@ -8,6 +8,7 @@ import type {
   LoadReportMessage,
   ShardResult,
   UnservedMessage,
+  RequestCountsMessage,
 } from '../protocol/index.ts';
 
 /** A number that the Raft leader gives to each session of a broker. The newer session has the higher term, then `n`. */
@@ -101,6 +102,7 @@ export interface HeartbeatParams extends SessionParams {
   readonly unserved?: readonly UnservedMessage[];
   readonly moreUnserved?: true;
   readonly freeBytes?: number;
+  readonly requests?: RequestCountsMessage;
 }
 
 export interface HeartbeatAnswer {
@@ -110,6 +112,7 @@ export interface HeartbeatAnswer {
   readonly term: number;
   readonly loadReportMs?: number;
   readonly leaseFromRevision?: number;
+  readonly halted?: boolean;
 }
 
 export interface ShardReportParams extends OffsetReport {

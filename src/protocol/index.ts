@@ -2,3 +2,4 @@ export { shardOfKey } from './jump-hash.ts';
 export * from './messages.ts';
 export * from './admin.ts';
 export { shareAddress } from './shared-address.ts';
+export * from './request-counts.ts';

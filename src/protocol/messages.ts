@@ -243,6 +243,8 @@ export interface BrokerAnswers {
     readonly loadReportMs?: number;
     /** A `revivable` worker whose lease has ended takes a new one only once its watch has reached this revision. */
     readonly leaseFromRevision?: number;
+    /** For a worker that counts requests: whether the rollout of its release is halted. Absent: as last said. */
+    readonly halted?: boolean;
   };
   readonly watch: { readonly watchId: number; readonly revision: number };
   readonly unwatch: Readonly<Record<string, never>>;

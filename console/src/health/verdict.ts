@@ -68,6 +68,9 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   modes: ['A broker in maintenance cannot stop yet', BROKERS],
   settings: ['A broker is over its cap', BROKERS],
   workers: ['Workers have crashed, or their handlers fail', WORKERS],
+  addresses: ['Workers share an address', WORKERS],
+  requests: ['Requests fail', WORKERS],
+  trial: ['A new release has not served a shard yet', WORKERS],
   deploy: ['A deploy is under way'],
   load: ['A broker is hot', LOAD],
   moves: ['Moves keep failing', PLAN],
@@ -154,13 +157,17 @@ function brokerLink({ findings = [], moreFindings }: Check): Link | undefined {
   return { text: `See ${id}`, href: `#/broker/${id}` };
 }
 
-/** Returns the passing checks that tell of planned work, as findings: a layout that waits for approval, and each deploy. */
+/** Returns the passing checks that tell of planned work, as findings: a layout that waits for approval, a trial, and a deploy. */
 export function plannedChecks(checks: readonly Check[]): Check[] {
   return checks.flatMap((check): Check[] => {
     const planned = { ...check, ok: false, severity: 'planned' } as const;
     const [first, second] = check.findings ?? [];
     if (first?.code === 'awaits_approval')
       return [{ ...planned, name: 'approval', guide: 'rebalancing', command: 'evenkeel placement plan' }];
+    if (first?.code === 'release_untried') {
+      const hasFailed = check.findings?.some(({ fields }) => Number(fields['damped']) > 0) === true;
+      return [{ ...planned, name: 'trial', severity: hasFailed ? 'risk' : 'planned' }];
+    }
     if (first?.code !== 'deploy') return [];
     const service = { text: 'See the service', href: `#/resource/${String(first.fields['resource'])}` };
     return [{ ...planned, view: second === undefined ? service : WORKERS }];

@@ -24,4 +24,15 @@ export interface Observations {
   }[];
   /** The shards whose rows say that they are not served, the oldest first. */
   readonly waits: readonly (readonly [string, number])[];
+  /** Absent if the Raft leader counts no requests, or was asked about one shard. */
+  readonly traffic?: readonly WorkerTraffic[];
+}
+
+/** How the last requests of a running worker have fared. */
+export interface WorkerTraffic {
+  readonly broker: string;
+  readonly requests: number;
+  readonly failed: number;
+  /** Its peers pass requests to it, and none arrives. */
+  readonly isUnreachable: boolean;
 }

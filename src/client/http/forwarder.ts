@@ -22,6 +22,8 @@ interface ForwarderOptions extends Connecting {
   /** The keys of the worker's resources. */
   readonly resources: readonly string[];
   readonly onError: (error: EvenkeelError) => void;
+  /** An owner has not taken a request. */
+  readonly onHopFailed: (owner: string) => void;
 }
 
 interface Forwarding extends Pick<UpgradeOptions, 'idempotent' | 'agent'> {
@@ -36,6 +38,7 @@ interface Forwarding extends Pick<UpgradeOptions, 'idempotent' | 'agent'> {
 /** Passes requests to the owners of their keys. It watches the routes, and keeps connections to the other workers. */
 export class Forwarder {
   readonly #host: SendHost;
+  readonly #onHopFailed: ForwarderOptions['onHopFailed'];
   readonly #isSelf: (target: Target) => boolean;
   readonly #agents = { 'http:': new Agent(AGENT_OPTIONS), 'https:': new TlsAgent(AGENT_OPTIONS) };
   readonly #hops = new Map<Hop, { readonly resource: string; readonly target: Target }>();
@@ -44,6 +47,7 @@ export class Forwarder {
   #isStopped = false;
 
   constructor(options: ForwarderOptions) {
+    this.#onHopFailed = options.onHopFailed;
     this.#isSelf = ({ leader, address }) => leader === options.id && address === options.address;
     const listeners = new Set<() => void>();
     const watch = new RouteWatch({
@@ -94,6 +98,7 @@ export class Forwarder {
         await hop.run();
         return true;
       } catch (error) {
+        if (!mayHaveBegun(error)) this.#onHopFailed(target.leader);
         caller.mayHaveBegun ||= mayHaveBegun(error);
         if (caller.body.isWhole) throw error;
         throw new EvenkeelError('limit_exceeded', 'the body is too long to be sent again');

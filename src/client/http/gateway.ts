@@ -44,6 +44,8 @@ interface Given<Name extends string, State, T> {
 interface Call<Name extends string, State, T> extends Omit<Given<Name, State, T>, 'work'> {
   readonly caller: Caller;
   readonly work: ScopedWork<Name, State, T>;
+  /** Absent for an upgrade. */
+  readonly response?: ServerResponse;
 }
 
 /** Takes a worker's HTTP requests and upgrades. It runs each here, passes it to the owner, or answers that it cannot. */
@@ -102,7 +104,7 @@ export class Gateway<Name extends string, State> {
       const result = exchange.run(() => work(shard));
       return via === 'serve' ? result.then((value) => exchange.ended(value)) : result;
     };
-    return this.#take({ resource, key, options, caller, work: respond });
+    return this.#take({ resource, key, options, caller, response, work: respond });
   }
 
   async handleUpgrade<T>(
@@ -130,14 +132,21 @@ export class Gateway<Name extends string, State> {
     const { clock } = this.#session.connecting;
     const { headers } = caller.request;
     const mark = headers[HOP_HEADER]?.toString();
-    // Work that passes its headers to another service must not pass the mark on.
-    if (mark !== undefined) delete headers[HOP_HEADER];
+    const { requests } = this.#session.monitor;
+    if (mark !== undefined) {
+      requests.add('receivedHops');
+      // Work that passes its headers to another service must not pass the mark on.
+      delete headers[HOP_HEADER];
+    }
     const { timeoutMs = DEFAULT_WAIT_MS } = options;
     const endMs = clock.now() + (mark === undefined ? timeoutMs : Math.min(timeoutMs, waitOf(mark)));
     do {
       const outcome = await this.#runHere(call, endMs);
       if (outcome === 'busy') break;
-      if (outcome !== null) return outcome.value;
+      if (outcome !== null) {
+        if ((call.response?.statusCode ?? 0) >= 500) requests.add('failed');
+        return outcome.value;
+      }
       if (mark !== undefined) {
         this.#session.monitor.requestRefused();
         const owner = ownerHeaders(this.#session.ownerOf(resource, key));
@@ -255,6 +264,7 @@ export class Gateway<Name extends string, State> {
       random: options.random ?? createSystemRandom(),
       resources: Object.keys(options.resources).map((resource) => resourceOf(resource).key),
       onError: (error) => monitor.report(error),
+      onHopFailed: (owner) => monitor.requests.hopFailed(owner),
     });
     if (this.#session.state === 'stopped') this.#forwarder.workerStopped();
     return this.#forwarder;

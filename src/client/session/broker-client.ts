@@ -62,6 +62,7 @@ export class BrokerClient {
     this.#heartbeatFields = () => ({
       ...unservedFields(given.unserved?.() ?? []),
       ...spaceFields(given.freeBytes?.()),
+      ...(given.requests && { requests: given.requests() }),
     });
     this.view = new BrokerView(this.#id);
     this.#lease = new Lease(this.#clock);

@@ -1,5 +1,6 @@
 import { EvenkeelError } from '../../errors.ts';
 import { describeThrown } from '../../platform/thrown.ts';
+import { RequestCounts } from './request-counts.ts';
 
 /**
  * - `joining`: the worker has not had a lease yet. Only events show this state, because `joinCluster` resolves after it.
@@ -67,6 +68,7 @@ interface MonitorOptions<Name extends string> {
  * callback that throws leaves no step of the worker half done.
  */
 export class WorkerMonitor<Name extends string> {
+  readonly requests = new RequestCounts();
   readonly #options: MonitorOptions<Name>;
   readonly #counts: Record<Exclude<keyof typeof HELP, keyof Gauges>, number> = {
     requests_in_flight: 0,
@@ -137,6 +139,7 @@ export class WorkerMonitor<Name extends string> {
   }
 
   requestEnded(): void {
+    this.requests.add('ended');
     this.#counts.requests_in_flight--;
   }
 

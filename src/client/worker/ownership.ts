@@ -115,6 +115,7 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
       this.checkLease();
       return { value, isLate: this.#serving.isAborted };
     } catch (thrown) {
+      monitor.requests.add('failed');
       throw afterBeginning(thrown);
     } finally {
       monitor.requestEnded();

@@ -84,6 +84,10 @@ export class WorkerSession<Name extends string, State> {
   #trouble: EvenkeelError | null = null;
   #isCreating = false;
   #hadLease = false;
+  /** Whether the rollout of the worker's release is halted, as the cluster last said. */
+  #isHalted = false;
+  /** A latch: the release has passed its trial, and its rollout has let this worker in. */
+  #isAdmitted = false;
 
   constructor(options: WorkerOptions<Name, State>) {
     this.options = options;
@@ -103,6 +107,7 @@ export class WorkerSession<Name extends string, State> {
       revivable: true,
       trials: true,
       unserved: () => this.#shards.unserved(),
+      requests: () => this.monitor.requests.take(),
       otherBrokers: false,
       handlers: {
         onRegistered: () => {
@@ -111,7 +116,8 @@ export class WorkerSession<Name extends string, State> {
         },
         onSharedAddress: (other) => this.monitor.report((this.addressConflict = sharedAddress(other))),
         onView: (update) => this.#update(update.kind === 'all' ? 'all' : update.shards),
-        onHeartbeat: ({ leaseMs, loadReportMs }) => {
+        onHeartbeat: ({ leaseMs, loadReportMs, halted }) => {
+          this.#isHalted = halted ?? this.#isHalted;
           this.#renewed(leaseMs);
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);
         },
@@ -157,9 +163,7 @@ export class WorkerSession<Name extends string, State> {
 
   get isReady(): boolean {
     const isRefused = this.#trouble?.retriable === false && this.state === 'withoutLease';
-    return (
-      this.#phase.name === 'member' && !isRefused && this.#shards.hasPassed && !this.#shards.hasNeverWorked
-    );
+    return this.#phase.name === 'member' && !isRefused && this.#isAdmitted && !this.#shards.hasNeverWorked;
   }
 
   /** Whether shards are loaded or saved, so that a change after a hand-over would be lost. */
@@ -314,6 +318,7 @@ export class WorkerSession<Name extends string, State> {
     }
     if (this.#hadLease && standing !== 'serving' && this.#phase.name === 'member') this.monitor.leaseLost();
     this.#hadLease = standing === 'serving';
+    this.#isAdmitted ||= standing === 'serving' && this.#shards.hasPassed && !this.#isHalted;
     this.monitor.stateIs(this.state);
     this.#shards.update(standing, shards);
   }

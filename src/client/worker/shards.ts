@@ -67,7 +67,6 @@ export class WorkerShards<Name extends string, State> {
   readonly #starts: StartQueue;
   #standing: Standing = 'outdated';
   #isClosing = false;
-  #hasPassed = false;
   #isQuiescing = false;
   #onIdle = (): void => {};
 
@@ -130,9 +129,9 @@ export class WorkerShards<Name extends string, State> {
     return needs.includes(false) ? 'some' : 'all';
   }
 
-  /** Whether the worker's release has passed its trial, or needed none. No later failure takes that back. */
+  /** Whether the worker's release has passed its trial, or needs none. */
   get hasPassed(): boolean {
-    return this.#hasPassed || this.#own?.untried !== true;
+    return this.#own !== undefined && this.#own.untried !== true;
   }
 
   /** Whether all its shards fail, and none has ever worked here. A shard that has arrived failing does not count. */
@@ -181,7 +180,6 @@ export class WorkerShards<Name extends string, State> {
   update(standing: Standing, shards: readonly string[] | 'all'): void {
     const isAll = shards === 'all' || standing !== this.#standing;
     this.#standing = standing;
-    this.#hasPassed ||= standing !== 'outdated' && this.#own !== undefined && this.#own.untried !== true;
     const { assignments } = this.#options.client.view;
     const all = (): Set<string> =>
       new Set([...this.#runners.keys(), ...(this.#preparations?.ids ?? []), ...assignments.keys()]);

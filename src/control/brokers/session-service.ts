@@ -293,13 +293,14 @@ function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: Heartbe
   recordContact(leaderTerm, state, params);
   leaderTerm.freeSpace.note(params);
   leaderTerm.ownerReports.note(params, leaderTerm.nowMs());
+  leaderTerm.containment.traffic.note(params, leaderTerm.nowMs());
 }
 
 function grantLease(
   leaderTerm: LeaderTerm,
   state: StateView,
   timings: BrokerTimings,
-  { broker, incarnation }: SessionParams,
+  { broker, incarnation, requests }: HeartbeatParams,
 ): HeartbeatAnswer {
   const row = currentRow(state, broker, incarnation);
   if (!leaderTerm.liveness.mayLease(broker)) {
@@ -313,6 +314,7 @@ function grantLease(
     ...(heartbeatMs > timings.heartbeatMs && { heartbeatMs }),
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
+    ...(requests && leaderTerm.containment.rolloutOf(row)),
     // It may have been revived, and the shards that it lost before that are older than its row.
     ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),
   };

@@ -1,4 +1,6 @@
-import { hasFeature, type Reports } from '../../../placement/model/index.ts';
+import { worksOn } from '../../../placement/model/broker/workers.ts';
+import { hasFeature, releaseOf, type Broker, type Reports } from '../../../placement/model/index.ts';
+import { failingReleases, type FailingRelease } from '../../../placement/service/index.ts';
 import type { Command } from '../../command/index.ts';
 import type { Change, StateView } from '../../state/index.ts';
 import type { UnservedShards } from '../brokers/unserved-shards.ts';
@@ -7,10 +9,13 @@ import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
 import { HandlerFailures, type Heard } from './handler-failures.ts';
 import { retriesOf } from './retries.ts';
 import { Suspects } from './suspects.ts';
+import { Traffic } from './traffic.ts';
 import { Trials } from './trials.ts';
 
 /** A look reads every shard that is not served, so the next one waits this long for each of them, ms. */
 const PAUSE_PER_SHARD_MS = 0.05;
+/** A new Raft leader counts requests for this long before it lets a halted rollout go on, ms. */
+const COUNTING_MS = 20_000;
 
 interface Term extends Proposer, Heard {
   readonly unserved: UnservedShards;
@@ -23,6 +28,7 @@ interface Term extends Proposer, Heard {
  * and parked shards, and tells the planner which shards should move. A new Raft leader gathers its own evidence.
  */
 export class Containment {
+  readonly traffic: Traffic;
   readonly #leaderTerm: Term;
   readonly #state: StateView;
   readonly #failures: HandlerFailures;
@@ -30,10 +36,13 @@ export class Containment {
   readonly #trials: Trials;
   readonly #proposals: UpkeepProposals;
   #dueAtMs = 0;
+  #halted: readonly FailingRelease[] = [];
+  #hasCountedAtMs = Infinity;
 
   constructor(leaderTerm: Term, { node: { state }, log }: ControlOptions) {
     this.#leaderTerm = leaderTerm;
     this.#state = state;
+    this.traffic = new Traffic(state);
     this.#failures = new HandlerFailures(leaderTerm, state);
     this.#suspects = new Suspects(state);
     this.#trials = new Trials(leaderTerm, state);
@@ -42,6 +51,14 @@ export class Containment {
 
   get reports(): Pick<Reports, 'mayLeave' | 'suspects'> {
     return this.#isOn ? { mayLeave: this.#failures.mayLeave, suspects: this.#suspects.repeated() } : {};
+  }
+
+  /** Says whether the rollout of a worker's release is halted, if that is known. */
+  rolloutOf(worker: Broker): { halted?: boolean } {
+    const halted = this.#halted.some(
+      ({ resource, release }) => release === releaseOf(worker) && worksOn(worker.labels, resource),
+    );
+    return halted || this.#leaderTerm.nowMs() >= this.#hasCountedAtMs ? { halted } : {};
   }
 
   /** Call this for every change, before the planner hears of it. A shard is then parked before it can get its next owner. */
@@ -54,6 +71,10 @@ export class Containment {
     const { unserved, passes } = this.#leaderTerm;
     const nowMs = this.#leaderTerm.nowMs();
     if (nowMs < this.#dueAtMs) return;
+    this.#hasCountedAtMs = Math.min(this.#hasCountedAtMs, nowMs + COUNTING_MS);
+    this.#halted = failingReleases(this.#state.brokers.values(), this.traffic.list(nowMs)).filter(
+      ({ isHalted }) => isHalted,
+    );
     const before = this.#failures.mayLeave;
     const waiting = [...unserved.list()];
     this.#dueAtMs = nowMs + waiting.length * PAUSE_PER_SHARD_MS;

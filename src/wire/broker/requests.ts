@@ -26,6 +26,7 @@ import {
   type KeptMessage,
   type LoadReportMessage,
   type UnservedMessage,
+  MAX_FAILED_HOPS,
 } from '../../protocol/index.ts';
 import { STAMP_PATTERN } from '../../state/index.ts';
 
@@ -128,6 +129,7 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         type,
         incarnation: integer(f, 'incarnation'),
         ...readUnserved(f),
+        ...readRequestCounts(f),
         ...(freeBytes !== null && { freeBytes }),
       };
     }
@@ -269,6 +271,23 @@ function readUnserved(f: Fields): Pick<HeartbeatParams, 'unserved' | 'moreUnserv
     };
   });
   return { unserved, ...(optional(f, 'moreUnserved', boolean) === true && { moreUnserved: true }) };
+}
+
+function readRequestCounts(f: Fields): Pick<HeartbeatParams, 'requests'> {
+  const counts = optional(f, 'requests', map);
+  if (counts === null) return {};
+  const hops = optional(counts, 'failedHops', shards) ?? [];
+  if (hops.length > MAX_FAILED_HOPS)
+    throw invalid('requests.failedHops', `at most ${MAX_FAILED_HOPS} workers`);
+  const failedHops = hops.map((hop) => ({ to: string(hop, 'to'), count: integer(hop, 'count') }));
+  return {
+    requests: {
+      ended: integer(counts, 'ended'),
+      failed: integer(counts, 'failed'),
+      receivedHops: integer(counts, 'receivedHops'),
+      ...(failedHops.length > 0 && { failedHops }),
+    },
+  };
 }
 
 function isShardId(id: unknown): boolean {

@@ -237,7 +237,8 @@ export class BrokerSession {
     const params = { ...fields, ...this.#signed(fields.incarnation) };
     const isFirst = !this.#hasBeaten;
     this.#hasBeaten = true;
-    if (isFirst || fields.unserved) return this.#ask('broker.heartbeat', params);
+    if (isFirst || fields.unserved || fields.requests?.failedHops)
+      return this.#ask('broker.heartbeat', params);
     return this.#host.heartbeats.send({
       params,
       heartbeatMs: this.#heartbeatMs,

@@ -1,0 +1,71 @@
+// Which releases fail their callers, and whose rollout halts for that.
+import { namedResources } from '../model/broker/workers.ts';
+import { isServing, releaseOf, type Broker, type WorkerTraffic } from '../model/index.ts';
+
+/** Fewer requests say nothing about a release. */
+const LEAST_REQUESTS = 10;
+const NEARLY_ALL = 0.9;
+/** Another release that fails this part of its requests shares the cause. */
+const SHARED = 0.5;
+
+/** The running workers of one release of a resource, and their last requests. */
+interface Release {
+  readonly resource: string;
+  readonly release: string;
+  requests: number;
+  failed: number;
+  /** Its workers that have had requests and are reachable, and those that are unreachable. */
+  reachable: number;
+  unreachable: number;
+}
+
+export interface FailingRelease extends Readonly<Release> {
+  readonly failsRequests: boolean;
+  /** Another release does better, so no further worker of this one becomes ready. */
+  readonly isHalted: boolean;
+}
+
+/** Returns the releases that fail nearly all requests, or most of whose busy workers are unreachable. */
+export function failingReleases(
+  brokers: Iterable<Broker>,
+  traffic: readonly WorkerTraffic[],
+): FailingRelease[] {
+  if (!traffic.some((each) => each.failed > 0 || each.isUnreachable)) return [];
+  const all = releasesOf(brokers, traffic);
+  return all.flatMap((own) => {
+    const failsRequests = own.requests >= LEAST_REQUESTS && own.failed >= NEARLY_ALL * own.requests;
+    if (!failsRequests && !isUnreachable(own)) return [];
+    const doesBetter = (other: Release): boolean =>
+      other.resource === own.resource && other.failed <= SHARED * other.requests && !isUnreachable(other);
+    return { ...own, failsRequests, isHalted: all.some(doesBetter) };
+  });
+}
+
+function isUnreachable({ reachable, unreachable }: Release): boolean {
+  return unreachable > reachable;
+}
+
+function releasesOf(brokers: Iterable<Broker>, traffic: readonly WorkerTraffic[]): Release[] {
+  const byWorker = new Map(traffic.map((each) => [each.broker, each]));
+  const releases = new Map<string, Release>();
+  for (const worker of [...brokers].filter(isServing)) {
+    const [release, own] = [releaseOf(worker), byWorker.get(worker.id)];
+    for (const { resource } of namedResources(worker.labels)) {
+      const key = `${resource} ${release}`;
+      const sum = releases.get(key) ?? {
+        resource,
+        release,
+        requests: 0,
+        failed: 0,
+        reachable: 0,
+        unreachable: 0,
+      };
+      releases.set(key, sum);
+      if (own === undefined) continue;
+      sum.requests += own.requests;
+      sum.failed += own.failed;
+      sum[own.isUnreachable ? 'unreachable' : 'reachable']++;
+    }
+  }
+  return [...releases.values()];
+}

@@ -1,0 +1,26 @@
+import { MAX_FAILED_HOPS, type RequestCountsMessage } from '../../protocol/index.ts';
+
+/** Counts requests and hops for the next heartbeat. */
+export class RequestCounts {
+  #counts = { ended: 0, failed: 0, receivedHops: 0 };
+  /** By owner. */
+  readonly #failedHops = new Map<string, number>();
+
+  add(what: 'ended' | 'failed' | 'receivedHops'): void {
+    this.#counts[what]++;
+  }
+
+  hopFailed(to: string): void {
+    const count = this.#failedHops.get(to) ?? 0;
+    if (count > 0 || this.#failedHops.size < MAX_FAILED_HOPS) this.#failedHops.set(to, count + 1);
+  }
+
+  /** Returns the counts, and begins again at zero. */
+  take(): RequestCountsMessage {
+    const failedHops = Array.from(this.#failedHops, ([to, count]) => ({ to, count }));
+    const message = { ...this.#counts, ...(failedHops.length > 0 && { failedHops }) };
+    this.#counts = { ended: 0, failed: 0, receivedHops: 0 };
+    this.#failedHops.clear();
+    return message;
+  }
+}

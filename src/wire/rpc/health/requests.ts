@@ -1,0 +1,43 @@
+import { compareStrings } from '../../../../placement/model/index.ts';
+import { failingReleases, type FailingRelease } from '../../../../placement/service/index.ts';
+import { firstOf } from '../../../platform/text/lists.ts';
+import { SERVICE_ADDRESS } from '../../../protocol/index.ts';
+import type { Conditions } from '../../../views/conditions.ts';
+import { releaseText } from '../../../views/deploys.ts';
+import { fact } from './facts.ts';
+import type { Finding } from './table.ts';
+
+/** Fails while an owner is unreachable, or a release fails nearly all of its requests. */
+export function requestChecks({ state, observed }: Conditions): Finding[] {
+  const traffic = observed?.traffic ?? [];
+  const unreachable = traffic
+    .filter(({ isUnreachable }) => isUnreachable)
+    .map(({ broker }) => broker)
+    .sort(compareStrings);
+  const releases = failingReleases(state.brokers.values(), traffic);
+  const failing = releases.filter(({ failsRequests }) => failsRequests);
+  const halted = releases.filter(({ isHalted }) => isHalted);
+  const lines = [
+    unreachable.length > 0 &&
+      `no other worker can reach ${firstOf(unreachable)}: check the address of each, and the network`,
+    failing.length > 0 &&
+      `nearly all requests fail on ${firstOf(failing.map(nameOf))}: read the workers' logs`,
+    halted.length > 0 &&
+      `the rollout of ${firstOf(halted.map(nameOf))} is halted: roll back, or deploy a fix`,
+  ].filter(Boolean);
+  const facts = [
+    ...halted.map((row) => fact('rollout_halted', row)),
+    ...failing.map((row) => fact('requests_fail', row)),
+    ...unreachable.map((broker) =>
+      fact('owner_unreachable', {
+        broker,
+        address: state.brokers.get(broker)?.addresses[SERVICE_ADDRESS] ?? null,
+      }),
+    ),
+  ];
+  return facts.length === 0 ? [] : [{ name: 'requests', ok: false, detail: lines.join('; '), facts }];
+}
+
+function nameOf({ resource, release }: FailingRelease): string {
+  return release === '' ? resource : `${releaseText(release)} of ${resource}`;
+}

@@ -1,0 +1,56 @@
+import { expect, it } from 'vitest';
+import { ServiceWorld } from '../../../support/worlds/service-world.ts';
+import { fail, failingChecks, keyOf } from '../../../support/worlds/supervised.ts';
+
+/** Two old workers and a new one. Each shard gets five requests a second. */
+async function rollout(fails: (worker: string, request: number) => boolean) {
+  const world = await ServiceWorld.start();
+  await world.workers(['old0', 'old1'], { release: 'v1' });
+  await world.advance(20_000);
+  const first = await world.worker('new0', { release: 'v2' });
+  const run = async (seconds: number) => {
+    for (let request = 0; request < 5 * seconds; request++) {
+      for (const [id, worker] of world.joined)
+        for (const { shard } of worker.shards())
+          worker.run('jobs', keyOf(shard, 8), () => fails(id, request) && fail()).catch(() => {});
+      await world.advance(200);
+    }
+  };
+  await run(5);
+  return { world, run, first, second: await world.worker('new1', { release: 'v2' }) };
+}
+
+it('a release that fails its requests halts, also through an election, until they succeed', async () => {
+  let isBroken = true;
+  const { world, run, first, second } = await rollout((id) => isBroken && id.startsWith('new'));
+  expect(await failingChecks(world)).toEqual({
+    requests: expect.stringContaining('the rollout of release "v2" of stream:jobs is halted'),
+  });
+  const { leaderId } = await world.call('cluster.status', {});
+  world.kill(world.nodes[['n1', 'n2', 'n3'].indexOf(leaderId!)]!);
+  await run(30);
+  expect([first.ready, second.ready, first.shards().length]).toEqual([true, false, 1]);
+  isBroken = false;
+  await run(5);
+  expect(second.ready).toBe(true);
+});
+
+it('a hotfix of a halted release becomes ready', async () => {
+  const { world, run } = await rollout((id) => id.startsWith('new'));
+  const hotfix = await world.worker('fix', { release: 'v3' });
+  await run(3);
+  expect(hotfix.ready).toBe(true);
+});
+
+it('a failure that all releases share fails health, and halts nothing', async () => {
+  const { world, second } = await rollout(() => true);
+  expect([second.ready, await failingChecks(world)]).toEqual([
+    true,
+    { requests: expect.not.stringContaining('halted') },
+  ]);
+});
+
+it('a release that fails half of its requests goes on', async () => {
+  const { world, second } = await rollout((id, request) => id.startsWith('new') && request % 2 === 0);
+  expect([second.ready, await failingChecks(world)]).toEqual([true, {}]);
+});
