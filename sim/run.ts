@@ -11,6 +11,7 @@ import { Injector } from './faults/injector.ts';
 import { revertsOf } from './faults/operator.ts';
 import {
   BUSY_STREAMS,
+  CONTAINMENT_COMPARED,
   NODES_OVERLOADED,
   OPERATOR_MISTAKES,
   QUORUM_RESTORED,
@@ -34,6 +35,7 @@ import { Service } from './workload/service.ts';
 import { PROBE, Witness } from './workload/witness.ts';
 import type { SimRandom } from './world/random.ts';
 import { SimWorld } from './world/world.ts';
+import { compareContainment } from './containment/compare.ts';
 
 /** The shortest run. */
 const LEAST_MS = 60_000;
@@ -118,6 +120,7 @@ class Run {
       return;
     }
     if (this.#plan.faults.includes(SERVICE_TROUBLES)) return playService(world, this.#plan.seed);
+    if (this.#plan.faults.includes(CONTAINMENT_COMPARED)) return compareContainment(world, this.#plan.seed);
     if (this.#plan.faults.includes(NODES_OVERLOADED)) return playOverload(world, this.#plan.seed);
     if (this.#plan.faults.includes(WRONG_CLOCKS)) return playWrongClocks(world, this.#plan.seed);
     if (this.#plan.faults.includes(BUSY_STREAMS)) {

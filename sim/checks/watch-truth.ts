@@ -1,5 +1,4 @@
 import { AdminClient } from '../../src/client/index.ts';
-import { EvenkeelError } from '../../src/errors.ts';
 import { shardIdOf, type AssignmentRow } from '../../src/state/index.ts';
 import type { VirtualCluster } from '../cluster.ts';
 import { PORT } from '../targets/server-broker.ts';
@@ -7,6 +6,7 @@ import type { PlacementView } from '../targets/target.ts';
 import { RecordClient } from '../workload/record-client.ts';
 import type { Service } from '../workload/service.ts';
 import { SimProcess } from '../world/world.ts';
+import { askStatements } from './statements.ts';
 import { TruthChecks, type Statements } from './truth.ts';
 
 /** Looks are costly, so they come more often only while a false statement stands. */
@@ -42,29 +42,9 @@ export async function watchTruth(
       clock: process.clock,
       timeoutMs: CALL_MS,
     });
-    const local = { consistency: 'local' } as const;
     try {
-      const [list, unhealthy, health, metrics] = await Promise.all([
-        admin.call('shard.list', local),
-        admin.call('shard.list', { ...local, unhealthy: true }),
-        admin.call('cluster.health', local),
-        // The node may be killed meanwhile.
-        Promise.race([view.metricsText(), world.pause(CALL_MS)]),
-      ]);
-      if (metrics === undefined) return null;
-      const samples = metrics.matchAll(/^evenkeel_shards\{condition="(\w+)".* (\d+)$/gm);
-      const gauge = Object.fromEntries(
-        Array.from(samples, ([, condition = '', count]) => [condition, Number(count)]),
-      );
-      return {
-        list,
-        unhealthy: new Set(unhealthy.items.map(({ shard }) => shard)),
-        checks: health.checks,
-        gauge,
-      };
-    } catch (error) {
-      if (!(error instanceof EvenkeelError)) throw error;
-      return null;
+      // The node may be killed meanwhile.
+      return await askStatements(admin, () => Promise.race([view.metricsText(), world.pause(CALL_MS)]));
     } finally {
       admin.close();
     }

@@ -15,7 +15,16 @@ export const NODES_OVERLOADED = 'nodesOverloaded';
 export const WRONG_CLOCKS = 'wrongClocks';
 /** Streams whose producers never pause (`sim/streams/`). */
 export const BUSY_STREAMS = 'busyStreams';
-const OWN_RUNS = [OPERATOR_MISTAKES, SERVICE_TROUBLES, NODES_OVERLOADED, WRONG_CLOCKS, BUSY_STREAMS];
+/** One trouble of a service, with containment and without (`sim/containment/`). */
+export const CONTAINMENT_COMPARED = 'containmentCompared';
+const OWN_RUNS = [
+  OPERATOR_MISTAKES,
+  SERVICE_TROUBLES,
+  NODES_OVERLOADED,
+  WRONG_CLOCKS,
+  BUSY_STREAMS,
+  CONTAINMENT_COMPARED,
+];
 /** By then the founder's directory is written. */
 const DOWN_MS = 1_000;
 const ASK_EVERY_MS = 300;

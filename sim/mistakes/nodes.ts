@@ -26,6 +26,7 @@ export class Nodes {
   readonly #admin: AdminClient;
   /** `null`: the node does not serve yet. */
   readonly #running = new Map<string, ControlNode | null>();
+  readonly #metrics = new WeakMap<ControlNode, (() => Promise<string>) | undefined>();
   /** Numbers the Raft group: a restore makes a new one. */
   #group = 0;
   #groups = 0;
@@ -46,6 +47,11 @@ export class Nodes {
     this.#last = this.leader ?? this.#last;
     if (this.#last === null) throw new Error('no node has led yet');
     return this.#last;
+  }
+
+  /** Returns the leader's metrics, if there is a leader. */
+  async metricsText(): Promise<string | undefined> {
+    return this.leader && this.#metrics.get(this.leader)?.();
   }
 
   /** The nodes lose their disks, and start as usual. */
@@ -165,7 +171,10 @@ export class Nodes {
     };
     this.#running.set(nodeId, null);
     startNode({ config, ...this.#machines.begin(nodeId), logger: SILENT_LOGGER, onFatal }).then(
-      ({ node }) => this.#running.set(nodeId, node),
+      ({ node, metricsText }) => {
+        this.#running.set(nodeId, node);
+        this.#metrics.set(node, metricsText);
+      },
       onFatal,
     );
   }

@@ -18,7 +18,7 @@ export class FleetChecks {
   }
 
   look(state: StateView, nowMs: number): void {
-    const { pods, poison } = this.#fleet;
+    const { pods, poison, cured } = this.#fleet;
     this.#owners.look(
       pods.flatMap(({ id, worker }) => (worker?.shards() ?? []).map((own) => ({ ...own, owner: id }))),
     );
@@ -26,7 +26,7 @@ export class FleetChecks {
       if (release.fault !== undefined && worker?.ready === true)
         throw new Error(`unsafe: ${id} is ready, and its release ${release.fault}`);
     for (const { shard, parked } of state.assignments.list())
-      if (parked !== undefined && !poison.has(splitShard(shard).number))
+      if (parked !== undefined && ![...poison, ...cured].includes(splitShard(shard).number))
         throw new Error(`unserved: ${shard} is parked, and is sound`);
     this.#checkBound(state, nowMs);
   }

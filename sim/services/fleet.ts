@@ -1,4 +1,5 @@
-import { joinCluster, type Worker } from '../../src/client/index.ts';
+import { joinCluster, type Worker, type WorkerOptions } from '../../src/client/index.ts';
+import type { Clock } from '../../src/platform/clock.ts';
 import { sleep } from '../../src/platform/waits.ts';
 import { OwnerChecks } from '../checks/owners.ts';
 import type { Machines } from '../mistakes/machines.ts';
@@ -28,17 +29,24 @@ export interface Pod {
   isStopping: boolean;
 }
 
+/** What a pod runs in place of the usual jobs. */
+export type Program = Partial<WorkerOptions<string, Set<string>>>;
+
 /** The workers of one service, and what can go wrong inside them. */
 export class Fleet {
   /** The oldest first. */
   readonly pods: Pod[] = [];
   /** The shards that end each process that runs them. */
   readonly poison = new Set<number>();
+  /** Those that no longer do, and may still be parked. */
+  readonly cured = new Set<number>();
   /** By shard: the changes that its last save had. */
   readonly store = new Map<number, ReadonlySet<string>>();
   /** Returns how long a save takes, ms. By default it fits into the end of a lease. */
   saveMs = (): number => SAVE_MS;
+  program = (_pod: Pod, _clock: Clock): Program => ({});
   isDatabaseAway = false;
+  /** Those that have cost other shards too. */
   poisonCrashes = 0;
   readonly #machines: Machines;
   readonly #random: SimRandom;
@@ -120,7 +128,7 @@ export class Fleet {
         for (await sleep(clock, POLL_MS); !signal.aborted; await sleep(clock, POLL_MS)) {
           query();
           if (!this.poison.has(shard) || pod.worker === null) continue;
-          this.poisonCrashes++;
+          if (pod.worker.shards().length > 1) this.poisonCrashes++;
           this.crash(pod);
         }
       },
@@ -130,6 +138,7 @@ export class Fleet {
         if (signal.aborted) world.fail(new Error(`unsafe: ${pod.id} had no time to save a shard`));
         this.store.set(shard, changes);
       },
+      ...this.program(pod, clock),
     });
     pod.worker = worker;
   }

@@ -81,11 +81,13 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
     if (names === 'poison' && fleet.poisonCrashes > MOST_CRASHES)
       throw new Error(`bound: one shard of ${SHARDS} has caused ${fleet.poisonCrashes} crashes`);
     for (const shard of fleet.poison) {
-      const { wasParked } = await admin.call('shard.resume', { shard: `${RESOURCE}/${shard}` });
-      if (!wasParked) throw new Error(`unserved: the poison shard ${shard} is not parked`);
+      if (!isParked(shard)) throw new Error(`unserved: the poison shard ${shard} is not parked`);
+      fleet.cured.add(shard);
     }
     fleet.poison.clear();
     fleet.poisonCrashes = 0;
+    while ([...fleet.cured].some(isParked)) await world.pause(LOOK_EVERY_MS);
+    fleet.cured.clear();
     if (round < DRAWN_ROUNDS) await world.pause(REST_MS);
   }
   taken.push('clean stops under requests');

@@ -18,3 +18,12 @@ it.each(seeds(2))(
     expect(result.virtualMs).toBeGreaterThan(30_000);
   },
 );
+
+it.each(seeds(20))('containment does no more harm than the failure, in seed %i', async (seed) => {
+  const result = await runPlan(
+    drawPlan(seed, { brokers: true, only: ['containmentCompared'] }),
+    SERVER_TARGET,
+  );
+  expect(result.failure).toBeNull();
+  expect(result.virtualMs).toBeGreaterThan(120_000);
+});

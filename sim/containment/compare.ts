@@ -1,0 +1,39 @@
+import { playOut } from '../world/play.ts';
+import { SimRandom } from '../world/random.ts';
+import type { SimWorld } from '../world/world.ts';
+import { Play, type Outcome } from './play.ts';
+import { drawScene, type Scene } from './scene.ts';
+
+/** With containment, healthy shards may be unserved for a quarter longer than without, and for one more failover. */
+const MARGIN = { factor: 1.25, ms: 10_000 };
+/** After its cause has ended, every shard works within the time that the cause has lasted, and this, ms. */
+const RECOVERY_MS = 30_000;
+const LONGEST_MS = 2_400_000;
+
+/** Plays one scene with containment and without, and checks that containment does no more harm than the failure. */
+export async function compareContainment(world: SimWorld, seed: number): Promise<void> {
+  const scene = drawScene(new SimRandom(seed, 'scene'));
+  try {
+    await playOut(world, compare(world, seed, scene), LONGEST_MS);
+  } catch (error) {
+    if (error instanceof Error) error.message += `\n  ${JSON.stringify(scene)}`;
+    throw error;
+  }
+}
+
+async function compare(world: SimWorld, seed: number, scene: Scene): Promise<void> {
+  const play = (contains: boolean): Promise<Outcome> =>
+    new Play(world, scene, { contains, random: new SimRandom(seed, 'fleet') }).run();
+  const { unservedMs, lastedMs, recoveryMs } = await play(true);
+  if (recoveryMs > lastedMs + RECOVERY_MS)
+    throw new Error(`unserved: for ${seconds(recoveryMs)} after a cause that lasted ${seconds(lastedMs)}`);
+  const without = await play(false);
+  if (unservedMs > MARGIN.factor * without.unservedMs + MARGIN.ms)
+    throw new Error(
+      `bound: healthy shards lose ${seconds(unservedMs)} with containment, and ${seconds(without.unservedMs)} without`,
+    );
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1_000).toFixed(1)} s`;
+}
