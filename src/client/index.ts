@@ -36,6 +36,7 @@ export type {
   Inventory,
   InventoryResource,
   LoadReportMessage,
+  RequestCountsMessage,
   Registration,
   ShardReportMessage,
   ShardResult,

@@ -260,13 +260,19 @@ async function abandon(
 
 /** Returns what this leader has heard of the brokers that should be running. */
 function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContacts {
-  const { liveness } = leaderTerm;
+  const { liveness, containment } = leaderTerm;
+  const traffic = new Map(
+    containment.traffic
+      .list(leaderTerm.nowMs())
+      .map(({ broker, requests: count, failed }) => [broker, { requests: { count, failed } }]),
+  );
   const brokers = [...state.brokers.values()]
     .filter(({ lifecycle, imported }) => !imported && (lifecycle === 'live' || lifecycle === 'draining'))
     .map((row) => ({
       id: row.id,
       connected: liveness.sessionLives(row),
       heardAgoMs: Math.round(liveness.silentForMs(row.id, row.incarnation)),
+      ...traffic.get(row.id),
     }));
   return { nowMs: leaderTerm.nowMs(), brokers };
 }

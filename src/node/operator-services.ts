@@ -209,6 +209,7 @@ export interface BrokerContacts {
     readonly id: string;
     readonly connected: boolean;
     readonly heardAgoMs: number;
+    readonly requests?: { readonly count: number; readonly failed: number };
   }[];
 }
 

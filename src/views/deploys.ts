@@ -78,6 +78,10 @@ export function releaseText(release: string): string {
   return release === '' ? 'the workers that name no release' : `release "${printable(release)}"`;
 }
 
+export function serviceReleaseText({ resource, release }: Pick<DeployRow, 'resource' | 'release'>): string {
+  return release === '' ? resource : `${releaseText(release)} of ${resource}`;
+}
+
 export function deployText({ resource, release, arrived, replaced, leftMs }: DeployRow): string {
   return (
     `${resource} is being deployed to ${releaseText(release)}, with ${arrived} of ${arrived + replaced} workers; ` +

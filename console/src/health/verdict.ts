@@ -69,6 +69,7 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   settings: ['A broker is over its cap', BROKERS],
   workers: ['Workers have crashed, or their handlers fail', WORKERS],
   addresses: ['Workers share an address', WORKERS],
+  crashes: ['Workers keep crashing', WORKERS],
   requests: ['Requests fail', WORKERS],
   trial: ['A new release has not served a shard yet', WORKERS],
   deploy: ['A deploy is under way'],

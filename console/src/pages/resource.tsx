@@ -8,6 +8,7 @@ import { Members } from '../resources/members.tsx';
 import { Settings } from '../resources/settings.tsx';
 import { isService, kindOf, resourceStateOf, type Replication } from '../resources/state.ts';
 import { KeyOwner } from '../search/key-owner.tsx';
+import { ParkedShards } from '../shards/parked.tsx';
 import { SomeShards } from '../shards/some-shards.tsx';
 import { Card, Command, Figure, Loaded, Page, Search } from '../ui/parts.tsx';
 import { commandLine, numberText, shortName, splitResource } from '../ui/text.ts';
@@ -34,6 +35,7 @@ export function Resource({ subject }: Route): JSX.Element {
         {([{ resource }, { items }]) => (
           <>
             {items[0] && <Figures resource={resource} counts={items[0]} />}
+            {isService(resource) && <Parked resource={resource} />}
             <Members resource={resource} />
             <div class="halves">
               <Settings resource={resource} />
@@ -89,6 +91,11 @@ function Figures({
       )}
     </dl>
   );
+}
+
+function Parked({ resource: { kind, name } }: { readonly resource: Row }): JSX.Element {
+  const { data } = useQuery('shard.list', { kind, resource: name, affected: true });
+  return <ParkedShards rows={data?.items ?? []} />;
 }
 
 function KeyLookup({ resource }: { readonly resource: string }): JSX.Element {

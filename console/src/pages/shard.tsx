@@ -11,6 +11,7 @@ import { useStore } from '../data/store.ts';
 import { EventList } from '../history/event-list.tsx';
 import { ShardCatchUps } from '../plan/catch-ups.tsx';
 import { MoveList } from '../plan/moves.tsx';
+import { ParkedShards } from '../shards/parked.tsx';
 import { shardStateOf } from '../shards/state.ts';
 import {
   Badge,
@@ -51,6 +52,7 @@ export function Shard({ subject: shard }: Route): JSX.Element {
         {(found) => (
           <>
             {found.assignment && <Place row={found.assignment} found={found} />}
+            {found.assignment && <ParkedShards rows={[found.assignment]} />}
             <Card title="Why it is here">
               <ul class="body notes">
                 {[...found.place, ...found.waiting.map(({ detail }) => `It waits: ${detail}`)].map((line) => (

@@ -9,6 +9,7 @@ import { Card, Empty, Loaded } from '../ui/parts.tsx';
 import { Table, type Column } from '../ui/table.tsx';
 import { compactText, counted } from '../ui/text.ts';
 import { DeployCard } from './deploy.tsx';
+import { ReleasesCard } from './releases.tsx';
 import { isService, keyOf, workersOf } from './state.ts';
 
 /** The workers of a service, or the brokers that have or should have shards of another resource. */
@@ -53,6 +54,7 @@ export function Members({ resource: row }: { readonly resource: Resource }): JSX
         return (
           <>
             <DeployCard workers={workersOf(resource, items)} nowMs={nowMs} owned={owned} />
+            <ReleasesCard resource={resource} workers={workersOf(resource, items)} owned={owned} />
             <Card title={counted(members.length, noun)}>
               {members.length === 0 ? (
                 <Empty title={`No ${noun} can take its shards`}>

@@ -1,9 +1,9 @@
 import { compareStrings } from '../../../../placement/model/index.ts';
-import { failingReleases, type FailingRelease } from '../../../../placement/service/index.ts';
+import { failingReleases } from '../../../../placement/service/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { SERVICE_ADDRESS } from '../../../protocol/index.ts';
 import type { Conditions } from '../../../views/conditions.ts';
-import { releaseText } from '../../../views/deploys.ts';
+import { serviceReleaseText } from '../../../views/deploys.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
@@ -21,9 +21,9 @@ export function requestChecks({ state, observed }: Conditions): Finding[] {
     unreachable.length > 0 &&
       `no other worker can reach ${firstOf(unreachable)}: check the address of each, and the network`,
     failing.length > 0 &&
-      `nearly all requests fail on ${firstOf(failing.map(nameOf))}: read the workers' logs`,
+      `nearly all requests fail on ${firstOf(failing.map(serviceReleaseText))}: read the workers' logs`,
     halted.length > 0 &&
-      `the rollout of ${firstOf(halted.map(nameOf))} is halted: roll back, or deploy a fix`,
+      `the rollout of ${firstOf(halted.map(serviceReleaseText))} is halted: roll back, or deploy a fix`,
   ].filter(Boolean);
   const facts = [
     ...halted.map((row) => fact('rollout_halted', row)),
@@ -36,8 +36,4 @@ export function requestChecks({ state, observed }: Conditions): Finding[] {
     ),
   ];
   return facts.length === 0 ? [] : [{ name: 'requests', ok: false, detail: lines.join('; '), facts }];
-}
-
-function nameOf({ resource, release }: FailingRelease): string {
-  return release === '' ? resource : `${releaseText(release)} of ${resource}`;
 }

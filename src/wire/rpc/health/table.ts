@@ -57,6 +57,7 @@ export const CHECKS = {
   unresponsive: { severity: 'outage', guide: 'brokers', command: BROKERS },
   workers: { severity: 'risk', guide: 'workers', command: BROKERS },
   addresses: { severity: 'outage', guide: 'workers', command: BROKERS },
+  crashes: { severity: 'risk', guide: 'workers', command: BROKERS },
   requests: { severity: 'outage', guide: 'workers', command: BROKERS },
   storage: { severity: 'risk', guide: 'brokers', command: BROKERS },
   stopping: { severity: 'planned', guide: 'brokers', command: BROKERS },

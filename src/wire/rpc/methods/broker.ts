@@ -45,6 +45,13 @@ const brokerItem = brokerRowSchema
       .describe(
         'the age of its last heartbeat, or of the Raft leadership if that is less; `null` if it is gone or never registered',
       ),
+    requests: z
+      .object({
+        count: counterSchema.describe('how many are counted'),
+        failed: counterSchema.describe('how many of them have failed'),
+      })
+      .optional()
+      .describe('the last hundred or so requests of a worker that has had any within a minute'),
     restoreAtMs: counterSchema
       .nullable()
       .describe(
@@ -80,6 +87,7 @@ async function viewer(
       labels: row.labels,
       connected: contacts === null ? null : contact?.connected === true,
       heardAgoMs: contact?.heardAgoMs ?? null,
+      ...(contact?.requests && { requests: contact.requests }),
       restoreAtMs: load.copies === 0 || policy.paused || isServing(row) ? null : replacedAtMs(row, policy),
     };
   };

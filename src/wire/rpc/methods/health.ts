@@ -14,6 +14,7 @@ import { askMembers, MEMBER_TIMEOUT_MS } from './cluster.ts';
 import { concernsSchema, shardChecks } from '../health/shards.ts';
 import { certificateChecks } from '../health/certificates.ts';
 import { addressChecks } from '../health/addresses.ts';
+import { crashChecks } from '../health/crashes.ts';
 import { requestChecks } from '../health/requests.ts';
 import { clockChecks } from '../health/clocks.ts';
 import { cpuChecks } from '../health/cpu.ts';
@@ -88,6 +89,7 @@ async function stateChecks(
   return [
     ...(await shardChecks(conditions, clock, concerns)),
     ...addressChecks(conditions),
+    ...crashChecks(conditions),
     ...requestChecks(conditions),
     ...zoneChecks(await findZoneBreaches(state, clock), await countZoneFigures(state, clock)),
     ...rulesChecks(await countRules(state, clock)),

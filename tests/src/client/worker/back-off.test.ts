@@ -85,3 +85,16 @@ describe('a worker', () => {
     expect(sick.shards()).toHaveLength(4);
   });
 });
+
+it.each([false, true])('health names a crash loop that costs no shard (new ids: %s)', async (newIds) => {
+  const fleet = await supervised(3, 6, { newIds });
+  for (let crash = 0; crash < 3; crash++) {
+    fleet.kill(0);
+    await fleet.run(8_000);
+  }
+  expect(await failingChecks(fleet.world)).toEqual({
+    crashes: expect.stringContaining('"v1" of stream:jobs'),
+  });
+  await fleet.run(60_000);
+  expect(await failingChecks(fleet.world)).toEqual({});
+});

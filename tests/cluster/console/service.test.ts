@@ -1,0 +1,36 @@
+import { afterAll, expect, it } from 'vitest';
+import { joinCluster, type Worker } from '../../../src/client/index.ts';
+import { Cluster, until } from '../../support/processes/cluster.ts';
+import { expectAccessible, PATIENT, useBrowser } from './tab.ts';
+
+let cluster: Cluster;
+let worker: Worker;
+let traffic: NodeJS.Timeout;
+
+const open = useBrowser(async () => {
+  cluster = await Cluster.start({ nodes: 1, flags: ['--expiry-ms', '120000', '--lease-ms', '100000'] });
+  const resources = { carts: { shards: 4 } };
+  worker = await joinCluster({ id: 'w1', endpoints: [cluster.address(0)], release: '<b>2</b>', resources });
+  await until('its shards', async () => worker.shards().length === 4);
+  await cluster.cli('shard', 'park', 'carts/1', '--reason', 'a bad record');
+  let key = 0;
+  const fail = () => Promise.reject(new Error('a bug'));
+  traffic = setInterval(() => void worker.run('carts', String(key++), fail).catch(() => {}), 50);
+});
+afterAll(async () => {
+  clearInterval(traffic);
+  await worker?.close();
+  await cluster?.stop();
+});
+
+it("a service's page shows failed requests, and resumes a parked shard", async () => {
+  const page = await open(`http://${cluster.address(0)}/#/resource/stream:carts`);
+  const row = page.getByRole('table', { name: 'List of releases' }).getByRole('row').last();
+  await expect
+    .poll(() => row.innerText(), PATIENT)
+    .toMatch(/<b>2<\/b>\s+requests fail[\s\d]+ of the last \d+/i);
+  await expectAccessible(page);
+  await page.getByRole('button', { name: 'Resume carts/1' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Resume carts/1' }).click();
+  await expect.poll(() => worker.shards().length, PATIENT).toBe(4);
+});
