@@ -31,6 +31,6 @@ it("a service's page shows failed requests, and resumes a parked shard", async (
     .toMatch(/<b>2<\/b>\s+requests fail[\s\d]+ of the last \d+/i);
   await expectAccessible(page);
   await page.getByRole('button', { name: 'Resume carts/1' }).click();
-  await page.getByRole('dialog').getByRole('button', { name: 'Resume carts/1' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Resume carts/1', exact: true }).click();
   await expect.poll(() => worker.shards().length, PATIENT).toBe(4);
 });
