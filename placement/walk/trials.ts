@@ -1,3 +1,4 @@
+import { namedResources } from '../model/broker/workers.ts';
 import {
   isServing,
   releaseOf,
@@ -36,7 +37,7 @@ function startTrial(pass: Pass, service: Service, untried: readonly Broker[]): v
   const able = untried.filter(
     (worker) => pass.isHeard(worker.id) && whyNoNewLeaders(worker) === null && pass.hasCapacity(worker.id),
   );
-  const row = able.length === 0 ? undefined : trialShardOf(pass, service);
+  const row = able.length === 0 ? undefined : trialShardOf(pass, service, able[0]!);
   const to = row && able.find(({ id }) => pass.mayHold(row, id));
   if (row === undefined || to === undefined) return;
   const why = byRule('trial', `the release of ${to.id} has not served a shard yet`);
@@ -58,11 +59,19 @@ function returnSurplus(pass: Pass, service: Service, untried: readonly Broker[])
   }
 }
 
-/** A shard that fails in the old release proves nothing. Prefers one that would move soon anyway: a rollout tends to stop the oldest worker first. */
-function trialShardOf({ cluster }: Pass, service: Service): Assignment | undefined {
-  const ownerOf = ({ leader }: Assignment): Broker => cluster.brokers.get(leader)!;
+/**
+ * Prefers a shard that would move soon anyway: a rollout tends to stop the oldest worker first. One that fails in the old
+ * release is tried only if the whole service does, and only once: a hotfix can then prove itself without a wait.
+ */
+function trialShardOf(pass: Pass, service: Service, { id, labels }: Broker): Assignment | undefined {
+  const { brokers } = pass.cluster;
+  const ownerOf = ({ leader }: Assignment): Broker => brokers.get(leader)!;
+  const suits = (row: Assignment): boolean => suitsTrial(row, brokers);
+  const isDown = namedResources(labels).every(({ resource }) =>
+    [...pass.service(resource).movable()].every((row) => !suits(row) && row.failed?.on.includes(id) !== true),
+  );
   return bestOf(
-    [...service.movable()].filter((row) => ownerOf(row).untried !== true && suitsTrial(row, cluster.brokers)),
+    [...service.movable()].filter((row) => ownerOf(row).untried !== true && (isDown || suits(row))),
     (row) => [Number(row.failed !== undefined), Number(!ownerOf(row).shutdown), ownerOf(row).registeredAtMs],
   );
 }

@@ -8,8 +8,8 @@ import { hasShard } from './service-rows.ts';
 
 /** Why a trial ends without the worker's report, and how long that must have been true, ms. */
 const WAIT_MS = {
-  /** No shard works in the old release. */
-  nothingToTry: 0,
+  /** No shard works in the old release. A short outage must not let a broken release in. */
+  nothingToTry: 10_000,
   /** It serves every resource that the old release serves. A failure or a hang would have been reported by now. */
   servesTheRest: 5_000,
   /** It gets no shard, as when its workers are cordoned. */
