@@ -735,8 +735,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'placement/model/shard/blame.ts',
-        find: "if (!hasWitness && !failure.hasIdleWorker) return 'nobody';",
-        replace: "if (!hasWitness) return 'worker';",
+        find: "if (!failure.hasHealthyWorker) return 'nobody';",
+        replace: "if (!failure.hasHealthyWorker) return 'release';",
       },
     ],
   },

@@ -3,15 +3,13 @@ import { MOST_FAILED_OWNERS } from './assignment.ts';
 
 /**
  * - `shard`: it fails wherever it goes. It stays, or is parked if it crashes its workers.
- * - `worker`: other workers serve their shards. It is damped, and the shard leaves.
+ * - `worker`: a shard that has failed on it works elsewhere. It backs off, and its failing shards leave.
  * - `release`: it has served nothing that another release serves. Its worker is damped, and the shard goes back.
  * - `nobody`: the cause is probably one that all share, such as a database. Nothing moves.
- * - `undecided`: the shard's next owner will tell. The shard leaves, and nobody is damped for it.
+ * - `undecided`: an experiment must tell. One failing shard of the worker moves, and the others wait.
  */
 export type Blame = 'shard' | 'worker' | 'release' | 'nobody' | 'undecided';
 
-/** A failure that most owners share counts against nobody for this long, even if some worker could take over, ms. */
-const SHARED_MS = 10_000;
 /** A shard is parked after this many crashes at the least. */
 export const CRASHES_TO_PARK = 4;
 /** Each crash that it was not in asks for one more, up to this many in all: something else crashes workers too. */
@@ -24,22 +22,14 @@ export interface HandlerFailure {
   readonly kind: 'handler';
   /** Whether its worker's release has not served a shard yet. */
   readonly isUntried: boolean;
-  readonly forMs: number;
-  /** On how many running workers it has failed, including its owner, and on how many it has not. */
+  /** Whether an experiment has shown that its worker is at fault. */
+  readonly isOwnerAtFault: boolean;
+  /** On how many running workers it has failed, including its owner. */
   readonly failedOn: number;
-  readonly notFailedOn: number;
-  /** Whether no other worker has shards. */
-  readonly isOnlyOwner: boolean;
-  /** Whether most owners of every release have failing shards. */
-  readonly isShared: boolean;
-  /** Whether another worker serves shards, and has had no failure lately. */
-  readonly hasWitness: boolean;
-  /** Whether another worker serves any shard. */
-  readonly othersServe: boolean;
-  /** Whether a sound worker has no shard. */
-  readonly hasIdleWorker: boolean;
-  /** Whether such a worker runs a release that has no shard at all, such as a hotfix. */
-  readonly hasIdleRelease: boolean;
+  /** Whether a worker on which it has not failed is idle or serves, and has had no failure of its own lately. */
+  readonly hasHealthyWorker: boolean;
+  /** Whether other workers have shards, and serve none of them. */
+  readonly othersFail: boolean;
 }
 
 /** The crashes of the workers that had a shard. A worker that is blocked or cut off looks the same. */
@@ -74,14 +64,11 @@ export function blameFor(failure: HandlerFailure | Crash): Blame {
     const isEnough = suspicion.crashes >= needed && suspicion.independent >= INDEPENDENT_TO_PARK;
     return isEnough && isIndependent && isAlone ? 'shard' : 'worker';
   }
-  const { isUntried, forMs, failedOn, notFailedOn, isOnlyOwner, isShared, hasWitness } = failure;
-  const isOwnFault = hasWitness || isOnlyOwner || (failure.othersServe && (!isShared || forMs >= SHARED_MS));
-  if (isUntried && isOwnFault) return 'release';
-  if (failedOn >= MOST_FAILED_OWNERS || (failedOn > 1 && notFailedOn === 0)) return 'shard';
-  if (!hasWitness && !failure.hasIdleWorker) return 'nobody';
-  if ((isShared || !hasWitness) && !isOnlyOwner && !failure.hasIdleRelease && forMs < SHARED_MS)
-    return 'nobody';
-  return hasWitness && failedOn === 1 ? 'worker' : 'undecided';
+  // A trial is an experiment already: its shard has worked in the old release.
+  if (failure.isUntried && !failure.othersFail) return 'release';
+  if (failure.failedOn >= MOST_FAILED_OWNERS) return 'shard';
+  if (!failure.hasHealthyWorker) return 'nobody';
+  return failure.isOwnerAtFault ? 'worker' : 'undecided';
 }
 
 /** Whether a crash of this worker would be independent of the last crash that a shard was in. */

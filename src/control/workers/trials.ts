@@ -3,7 +3,7 @@ import { isFailing, isServing, releaseOf, splitShard } from '../../../placement/
 import { suitsTrial } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import { rowsWithCopyOn, type BrokerRow, type StateView } from '../../state/index.ts';
-import type { Heard } from './handler-failures.ts';
+import { isHeard, type Heard } from './heard.ts';
 import { hasShard } from './service-rows.ts';
 
 /** Why a trial ends without the worker's report, and how long that must have been true, ms. */
@@ -68,9 +68,8 @@ export class Trials {
 
   /** Returns the resource of each shard that the worker serves. */
   #servedBy(worker: BrokerRow): string[] {
-    const { liveness, ownerReports } = this.#heard;
-    const hasTrouble = (ownerReports.of(worker)?.unserved.length ?? 0) > 0;
-    if (hasTrouble || [...liveness.unheard([worker])].length > 0) return [];
+    const hasTrouble = (this.#heard.ownerReports.of(worker)?.unserved.length ?? 0) > 0;
+    if (hasTrouble || !isHeard(this.#heard, worker)) return [];
     return rowsWithCopyOn(this.#state, worker.id)
       .filter((row) => row.leader === worker.id && row.state === 'active' && !isFailing(row))
       .map(({ shard }) => splitShard(shard).resource);

@@ -93,6 +93,8 @@ it('a worker whose onActivate hangs loses its shards', async () => {
   });
   const good = await world.worker('good');
   await world.advance(4_000);
+  expect(good.shards().length).toBeGreaterThan(4);
+  await world.advance(1_000);
   expect(good.shards()).toHaveLength(8);
   expect(stuck.errors[0]?.message).toContain('activateMs');
 });
