@@ -106,15 +106,13 @@ function failedDestinations({ brokers, assignments }: StateView, beforeMs: numbe
   return new Set(early.map(({ to }) => to));
 }
 
-/** The changes that end all overrides, and damping and parking that would last beyond a cluster time. */
-function resetsOf({ brokers, assignments }: StateView, byMs: number): OperatorCommand[] {
+/** The changes that end all overrides, and damping that would last beyond a cluster time. */
+function resetsOf({ brokers }: StateView, byMs: number): OperatorCommand[] {
   const changes: OperatorCommand[] = [];
   for (const { id: broker, damping, registered } of brokers.values()) {
     if (damping && (damping.untilMs ?? Infinity) > byMs)
       changes.push({ type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' });
     if (registered) changes.push({ type: 'overrideBroker', broker, change: { unset: ['weight'] } });
   }
-  for (const { shard, parked } of assignments.list())
-    if ((parked?.untilMs ?? 0) > byMs) changes.push({ type: 'unparkShard', shard, expectedGeneration: null });
   return changes;
 }

@@ -28,7 +28,13 @@ export function limitedFor({ limited = [] }: Rights, need: Need): LimitedRole[] 
   return limited.filter(({ role }) => grants(role, need));
 }
 
-export function covers({ resources }: LimitedRole, key: string): boolean {
+/** Returns the resources that a principal may view, or `null` if its view has no limit. */
+export function viewLimitOf(rights: Rights): string[] | null {
+  if (rights.limited === undefined || grants(rights.role, 'view')) return null;
+  return limitedFor(rights, 'view').flatMap(({ resources }) => resources);
+}
+
+export function covers({ resources }: Pick<LimitedRole, 'resources'>, key: string): boolean {
   return resources.some((pattern) =>
     pattern.endsWith('*') ? key.startsWith(pattern.slice(0, -1)) : key === pattern,
   );

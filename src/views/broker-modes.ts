@@ -29,8 +29,8 @@ export function modeLines(broker: Broker, nowMs: number | null): string[] {
     if (mode === undefined) return [];
     const left = nowMs === null ? '' : ` for ${durationText(Math.max(0, mode.untilMs - nowMs))} more`;
     const downs = name === 'damping' ? (broker.downsAtMs?.length ?? 0) : 0;
-    const why =
-      downs === 0 || (hasWorkerLabel(broker.labels) && mode.reason !== '') ? mode.reason : downsText(downs);
+    const ofWorker = mode.reason || `it follows ${downs === 1 ? 'a crash' : `${downs} crashes`}`;
+    const why = downs === 0 ? mode.reason : hasWorkerLabel(broker.labels) ? ofWorker : downsText(downs);
     const reason = why === '' ? '' : ` (${why})`;
     return [
       `${broker.id} is ${MODE_WORDS[name]}${left}${reason}: ${(hasWorkerLabel(broker.labels) ? OF_WORKERS : EFFECTS)[name]}`,

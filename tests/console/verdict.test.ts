@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { plannedChecks, verdictOf } from '../../console/src/health/verdict.ts';
+import { verdictOf } from '../../console/src/health/verdict.ts';
 import { fact } from '../../src/wire/rpc/health/facts.ts';
 import { asCheck, type Finding } from '../../src/wire/rpc/health/table.ts';
 
@@ -53,9 +53,7 @@ it('without a quorum, the verdict names the resources that go on', () => {
 
 it('a deploy is planned work that leads to its service', () => {
   const facts = [fact('deploy', { resource: 'cache:jobs', release: 'v2' })];
-  expect(
-    verdictOf(plannedChecks([asCheck({ name: 'deploy', ok: true, detail: 'why', facts })])),
-  ).toMatchObject({
+  expect(verdictOf([asCheck({ name: 'deploy', ok: true, detail: 'why', facts })])).toMatchObject({
     level: 'planned',
     findings: [{ detail: 'why', view: { href: '#/resource/cache:jobs' } }],
   });

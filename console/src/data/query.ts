@@ -2,7 +2,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { AdminMethod, AdminResult } from '../../../src/client/index.ts';
 import { lastAnswer, read } from './last-answers.ts';
 import { asCallError, type CallError, type Params } from './rpc.ts';
-import { changes, noteChange, session } from './session.ts';
+import { changes, isLimited, noteChange, session } from './session.ts';
 import { pause } from './store.ts';
 
 // A tab that comes into view has read nothing while it was hidden.
@@ -21,6 +21,8 @@ const LARGE_READS: ReadonlySet<AdminMethod> = new Set([
   'resource.list',
 ]);
 const REPEAT_LARGE_MS = 60_000;
+/** Views of one resource can do without these, which limited credentials are denied. */
+const CLUSTER_READS: ReadonlySet<AdminMethod> = new Set(['cluster.status', 'placement.levels']);
 
 /** A method and its params. A view names its first reads this way, so that the shell can read them ahead. */
 export type Read<M extends AdminMethod = AdminMethod> = readonly [method: M, params: Params<M>];
@@ -55,6 +57,7 @@ export function useQuery<M extends AdminMethod>(
 ): Answered<M> {
   const [query, setQuery] = useState<Answered<M>>({});
   useEffect(() => {
+    if (isLimited() && CLUSTER_READS.has(method)) return undefined;
     const controller = new AbortController();
     follow([method, params], setQuery, { signal: controller.signal, minRestMs }).catch(reportError);
     return () => controller.abort();
@@ -81,7 +84,7 @@ async function follow<M extends AdminMethod>(
     if (isFirst || !document.hidden) {
       try {
         const data = await read(method, params);
-        if (LARGE_READS.has(method)) repeatMs = REPEAT_LARGE_MS;
+        if (LARGE_READS.has(method) && !isLimited()) repeatMs = REPEAT_LARGE_MS;
         if (!signal.aborted) update(() => ({ data, params }));
       } catch (thrown) {
         const error = asCallError(thrown);

@@ -11,9 +11,12 @@ const GRACE_MS = 3_000;
 /** A call that failed. `code` is one of the API's, or `disconnected`. */
 export class CallError extends Error {
   readonly code: string;
+  /** The shard that nobody serves, if that is the error. */
+  readonly shard: string | undefined;
 
-  constructor(code: string, message: string) {
+  constructor(code: string, message: string, shard?: string) {
     super(message);
+    this.shard = shard;
     this.code = code;
   }
 }
@@ -24,7 +27,10 @@ interface Message {
   readonly id?: number;
   readonly method?: string;
   readonly result?: unknown;
-  readonly error?: { readonly message: string; readonly data?: { readonly code: string } };
+  readonly error?: {
+    readonly message: string;
+    readonly data?: { readonly code: string; readonly shard?: string };
+  };
 }
 
 interface Pending {
@@ -89,7 +95,8 @@ export class Rpc {
   #receive({ id, method, result, error }: Message): void {
     if (method !== undefined) this.onNotification(method);
     else if (error === undefined) this.#take(id)?.resolve(result as never);
-    else this.#take(id)?.reject(new CallError(error.data?.code ?? 'internal', error.message));
+    else
+      this.#take(id)?.reject(new CallError(error.data?.code ?? 'internal', error.message, error.data?.shard));
   }
 
   #take(id = 0): Pending | undefined {

@@ -67,6 +67,11 @@ export function mayOperate({ identity }: Session): boolean {
   return identity !== null && identity.role !== 'view';
 }
 
+/** Whether the user sees only some resources. The page then asks nothing about the whole cluster. */
+export function isLimited(): boolean {
+  return session.value.identity?.scope !== undefined;
+}
+
 /** Stays connected until the node refuses the token. The token is only ever in this page's memory. */
 export function connect(token: string | null): void {
   if (token !== null && !TOKEN_CHARACTERS.test(token)) {
@@ -110,7 +115,8 @@ async function stayConnected(token: string | null): Promise<void> {
 async function follow(connection: Rpc): Promise<void> {
   const identity = await connection.call('security.whoami', { consistency: 'local' });
   connection.onNotification = (method) => method !== 'watch.progress' && noteChange();
-  await connection.call('watch', { consistency: 'local', history: true });
+  // Limited credentials may not watch the cluster, so their views are only read again by time.
+  if (identity.scope === undefined) await connection.call('watch', { consistency: 'local', history: true });
   session.set({ ...session.value, identity });
   noteChange();
   for (;;) {
@@ -122,7 +128,7 @@ async function follow(connection: Rpc): Promise<void> {
 /** A linearizable read succeeds only if a quorum confirms that the node has every change. */
 async function isCurrent(connection: Rpc): Promise<boolean> {
   try {
-    await connection.call('placement.policy.get', { deadlineMs: PROBE_DEADLINE_MS });
+    await connection.call('security.whoami', { deadlineMs: PROBE_DEADLINE_MS });
     return true;
   } catch (error) {
     if (['disconnected', 'unauthenticated'].includes(asCallError(error).code)) throw error;

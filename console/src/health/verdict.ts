@@ -100,7 +100,7 @@ export interface Verdict {
 /** @param resources - as last known. Those that are not exclusive need no quorum. */
 export function verdictOf(checks: readonly Check[], resources: readonly Named[] = []): Verdict {
   const needsNodes = resources.length === 0 || resources.some(({ exclusive }) => exclusive !== false);
-  const failed = checks
+  const failed = [...checks, ...plannedChecks(checks)]
     .filter(({ ok }) => !ok)
     .map((check) =>
       findingOf(check.name === 'leader' && !needsNodes ? { ...check, severity: 'risk' } : check),
@@ -159,7 +159,7 @@ function brokerLink({ findings = [], moreFindings }: Check): Link | undefined {
 }
 
 /** Returns the passing checks that tell of planned work, as findings: a layout that waits for approval, a trial, and a deploy. */
-export function plannedChecks(checks: readonly Check[]): Check[] {
+function plannedChecks(checks: readonly Check[]): Check[] {
   return checks.flatMap((check): Check[] => {
     const planned = { ...check, ok: false, severity: 'planned' } as const;
     const [first, second] = check.findings ?? [];

@@ -9,7 +9,7 @@ import { LOADS, type Loads } from '../brokers/reads.ts';
 import { isGone, isWorker, labelTexts, servicesOf, stateOf, type BrokerItem } from '../brokers/state.ts';
 import { useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
-import { mayOperate, session } from '../data/session.ts';
+import { isLimited, mayOperate, session } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { LatestEvents } from '../history/latest-events.tsx';
 import { SomeShards } from '../shards/some-shards.tsx';
@@ -34,7 +34,7 @@ export function Broker({ subject: id }: Route): JSX.Element {
         row && (
           <>
             <Command line={commandLine(['broker', 'show', id])} />
-            {mayOperate(signedIn) && <BrokerButtons broker={row} onAsk={setAsked} />}
+            {mayOperate(signedIn) && !isLimited() && <BrokerButtons broker={row} onAsk={setAsked} />}
           </>
         )
       }

@@ -10,12 +10,12 @@ import { useStore } from '../data/store.ts';
 import { Attention } from '../health/attention.tsx';
 import { Figures } from '../health/figures.tsx';
 import { Health } from '../health/health.ts';
-import { plannedChecks } from '../health/verdict.ts';
 import { columnsOf, countRow } from '../heat/cells.ts';
 import { COUNT_LEGEND, HeatTable, Legend } from '../heat/heat-table.tsx';
 import { NoResources } from '../heat/no-resources.tsx';
 import { PLACEMENT_STATUS, Progress } from '../plan/progress.tsx';
 import { Card, Loaded, Page } from '../ui/parts.tsx';
+import { shortName } from '../ui/text.ts';
 import { Quorum } from './nodes.tsx';
 
 const WORST = readOf('placement.shares', { limit: 6 });
@@ -28,9 +28,7 @@ export function Overview(): JSX.Element {
   const status = useQuery(...PLACEMENT_STATUS);
   return (
     <Page title="Overview">
-      <Loaded query={health}>
-        {({ checks }) => <Attention checks={[...checks, ...plannedChecks(checks)]} />}
-      </Loaded>
+      <Loaded query={health}>{({ checks }) => <Attention checks={checks} />}</Loaded>
       {levels.data && health.data && (
         <Figures
           checks={health.data.checks}
@@ -48,6 +46,23 @@ export function Overview(): JSX.Element {
         </Card>
         {!isFile && <Quorum />}
       </div>
+    </Page>
+  );
+}
+
+export function LimitedOverview(): JSX.Element {
+  const { scope = [] } = useStore(session).identity ?? {};
+  return (
+    <Page
+      title="Overview"
+      lead={
+        <>
+          Your credentials show only {scope.map(shortName).join(', ')}.{' '}
+          <a href={href('resources')}>See your resources</a>
+        </>
+      }
+    >
+      <Loaded query={useContext(Health)}>{({ checks }) => <Attention checks={checks} />}</Loaded>
     </Page>
   );
 }

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import type { Resource as Row } from '../../../placement/model/index.ts';
 import { both, useQuery } from '../data/query.ts';
 import { href, type Route } from '../data/route.ts';
+import { isLimited } from '../data/session.ts';
 import { LatestEvents } from '../history/latest-events.tsx';
 import { Members } from '../resources/members.tsx';
 import { Settings } from '../resources/settings.tsx';
@@ -36,7 +37,7 @@ export function Resource({ subject }: Route): JSX.Element {
           <>
             {items[0] && <Figures resource={resource} counts={items[0]} />}
             {isService(resource) && <Parked resource={resource} />}
-            <Members resource={resource} />
+            {(isService(resource) || !isLimited()) && <Members resource={resource} />}
             <div class="halves">
               <Settings resource={resource} />
               <KeyLookup resource={key} />

@@ -12,7 +12,19 @@ export function KeyOwner({
   readonly text: string;
 }): JSX.Element {
   const { data, error } = useQuery('resolve', { ...splitResource(resource), key: text });
-  if (error !== undefined) return <span class="notice bad">{error.message}</span>;
+  if (error !== undefined)
+    return (
+      <span>
+        {error.shard === undefined ? (
+          'without a known owner'
+        ) : (
+          <>
+            in <ShardLink shard={error.shard} />
+          </>
+        )}
+        : <span class="muted">{error.message}</span>
+      </span>
+    );
   if (data === undefined) return <span class="muted">Loading…</span>;
   return (
     <span>

@@ -3,7 +3,7 @@ import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
 import { fleetNouns } from '../brokers/reads.ts';
 import { useQuery } from '../data/query.ts';
 import { href, route, type Route } from '../data/route.ts';
-import { askForToken, mayOperate, session, type Identity } from '../data/session.ts';
+import { askForToken, isLimited, mayOperate, session, type Identity } from '../data/session.ts';
 import { useStore } from '../data/store.ts';
 import { Health, HEALTH } from '../health/health.ts';
 import { LOOKS, verdictOf, type Check } from '../health/verdict.ts';
@@ -19,11 +19,13 @@ import { useReadAhead } from './read-ahead.ts';
 import { useScrollMemory } from './scroll.ts';
 import { SearchBox } from './search-box.tsx';
 import { ThemeButton } from './theme.tsx';
-import { VIEWS } from './views.ts';
+import { LIMITED_VIEWS, VIEWS } from './views.ts';
 
 const OUTCOME_MS = 6_000;
 /** The health asks every node and visits every shard. Only the overview reads it after each change. */
 const HEALTH_REST_MS = 5_000;
+
+const views = (): typeof VIEWS => (isLimited() ? LIMITED_VIEWS : VIEWS);
 
 export function App(): JSX.Element {
   const { identity } = useStore(session);
@@ -77,10 +79,10 @@ function Navigation({
   const isStale = useStore(session).staleSinceMs !== null;
   const level = checks && verdictOf(checks, knownResources()).level;
   const look = level && LOOKS[isStale && level !== 'outage' ? 'unknown' : level];
-  const current = VIEWS.get(at.page)?.under ?? at.page;
+  const current = views().get(at.page)?.under ?? at.page;
   return (
     <nav aria-label="Views">
-      {[...VIEWS].map(
+      {[...views()].map(
         ([page, { entry }]) =>
           entry && (
             <a key={page} href={href(page)} aria-current={page === current ? 'page' : undefined}>
@@ -95,8 +97,14 @@ function Navigation({
 
 function CurrentView({ at }: { readonly at: Route }): JSX.Element {
   const [error] = useErrorBoundary(reportError) as [Error | undefined, unknown];
-  const Show = VIEWS.get(at.page)?.show;
+  const Show = views().get(at.page)?.show;
   if (error === undefined && Show !== undefined) return <Show {...at} />;
+  if (error === undefined && VIEWS.has(at.page))
+    return (
+      <Page title="Not allowed" lead="This view needs credentials for the whole cluster.">
+        <a href={href('resources')}>See your resources</a>
+      </Page>
+    );
   return (
     <Page title={error ? 'Internal error' : 'Not found'} lead={error?.message ?? 'No view has this address.'}>
       <Empty

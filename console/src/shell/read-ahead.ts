@@ -20,7 +20,7 @@ const MAX_PLANNED_SHARDS = 10_000;
 /** Reads ahead for as long as the page is connected to a node of a cluster. */
 export function useReadAhead(): void {
   const { identity, link } = useStore(session);
-  const isConnected = identity?.file === null && link !== 'lost';
+  const isConnected = identity?.file === null && identity.scope === undefined && link !== 'lost';
   useEffect(() => {
     const controller = new AbortController();
     if (isConnected) repeat(controller.signal).catch(reportError);

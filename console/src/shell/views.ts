@@ -7,7 +7,7 @@ import { Guide } from '../pages/guide.tsx';
 import { History, HISTORY_READS } from '../pages/history.tsx';
 import { Levels, LEVELS_READS } from '../pages/levels.tsx';
 import { Nodes } from '../pages/nodes.tsx';
-import { Overview, OVERVIEW_READS } from '../pages/overview.tsx';
+import { LimitedOverview, Overview, OVERVIEW_READS } from '../pages/overview.tsx';
 import { Plan, PLAN_READS } from '../pages/plan.tsx';
 import { Resource } from '../pages/resource.tsx';
 import { Resources, RESOURCES_READS } from '../pages/resources.tsx';
@@ -42,4 +42,14 @@ export const VIEWS: ReadonlyMap<string, View> = new Map<string, View>([
   ['nodes', { show: Nodes, under: '' }],
   ['search', { show: SearchResults }],
   ['guide', { show: Guide }],
+]);
+
+const FOR_EVERYONE = ['resources', 'resource', 'shards', 'shard', 'broker', 'history', 'search', 'guide'];
+
+/** The views for credentials that are limited to some resources. */
+export const LIMITED_VIEWS: ReadonlyMap<string, View> = new Map<string, View>([
+  ['', { show: LimitedOverview, entry: 'Overview' }],
+  ...[...VIEWS].filter(([page]) => FOR_EVERYONE.includes(page)),
+  // Findings link to the workers, which each service's page lists.
+  ['brokers', { show: Resources, under: 'resources' }],
 ]);

@@ -35,7 +35,7 @@ export function checkServed({ shard, leader }: BrokerAnswers['resolve'], found: 
   if (found.condition !== 'unserved' && found.condition !== 'unwanted') return;
   const mayPass = found.condition === 'unserved' && found.cause !== 'parked';
   const message = `nobody serves ${shard}, which is assigned to ${leader}: ${causeText(found)}${mayPass ? '; retry' : ''}`;
-  throw new EvenkeelError('unavailable', message, { shardCause: found.cause });
+  throw new EvenkeelError('unavailable', message, { shardCause: found.cause, shard });
 }
 
 /** Returns the leader as the state has it. Either `shard` or `key` is given. */

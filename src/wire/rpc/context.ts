@@ -8,6 +8,7 @@ import type { AnswerMemory } from './limits/answer-memory.ts';
 import type { Client } from './limits/call-slots.ts';
 import { Permit } from './limits/permit.ts';
 import type { Params, RpcContext, Subscriber } from './method.ts';
+import { Scope } from './scope.ts';
 
 /**
  * A call's own requests to other nodes end this much before its deadline, so that their errors, which say more, arrive
@@ -64,6 +65,10 @@ export class CallContext implements RpcContext {
           ? request
           : { session: request.session, n: request.n, principal: this.principal };
     }
+  }
+
+  get scope(): Scope {
+    return new Scope(this.authorization.principal);
   }
 
   get authMode(): RpcContext['authMode'] {

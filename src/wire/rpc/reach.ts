@@ -19,6 +19,8 @@ interface Naming {
 type ReachOf = (params: Naming, state: StateView) => Reach;
 
 const nothing: ReachOf = () => [];
+/** The handler leaves out what is not in the caller's `Scope`. So do those of all lists. */
+const filtered: ReachOf = ({ resource }) => (resource === undefined ? [] : [keyOfResource(resource)]);
 /** Constraints could put its shards on the workers of another resource. A price is that of the whole cluster's next layout. */
 const named: ReachOf = ({ kind, name, constraints, price }) =>
   price === true
@@ -28,7 +30,7 @@ const ofShard: ReachOf = ({ shard = '' }) => [keyOfShard(shard)];
 const ofWorker: ReachOf = ({ id = '' }, { brokers }) => reachOfBroker(brokers.get(id)?.labels);
 /** Without a kind, a list has the stream and the cache of that name. */
 const listed: ReachOf = ({ kind, resource }, { resources }) => {
-  if (resource === undefined) return null;
+  if (resource === undefined) return [];
   if (kind !== undefined) return [`${kind}:${resource}`];
   const existing = [`stream:${resource}`, `cache:${resource}`].filter((key) => resources.has(key));
   return existing.length > 0 ? existing : [`stream:${resource}`];
@@ -63,13 +65,15 @@ export const METHOD_REACH: ReadonlyMap<string, ReachOf> = new Map(
     'broker.cordon': ofWorker,
     'broker.uncordon': ofWorker,
     'broker.undamp': ofWorker,
-    'history.list': ({ shard, resource }) =>
-      (shard ?? resource) === undefined
-        ? null
-        : [
-            ...(shard === undefined ? [] : [keyOfShard(shard)]),
-            ...(resource === undefined ? [] : [keyOfResource(resource)]),
-          ],
+    'history.list': ({ shard, resource }) => [
+      ...(shard === undefined ? [] : [keyOfShard(shard)]),
+      ...(resource === undefined ? [] : [keyOfResource(resource)]),
+    ],
+    'resource.list': filtered,
+    'broker.list': filtered,
+    'cluster.health': filtered,
+    'placement.replication': filtered,
+    'placement.shares': ({ resource }) => (resource === undefined ? null : [keyOfResource(resource)]),
     'session.open': nothing,
     'security.whoami': nothing,
   }),

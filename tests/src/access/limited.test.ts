@@ -99,13 +99,46 @@ function callsAbout(name: string): Record<string, object> {
     'broker.uncordon': { id },
     'broker.undamp': { id },
     'history.list': { resource: name },
+    'placement.replication': { resource: name },
+    'placement.shares': { resource: name },
   };
 }
-const ABOUT_NOTHING = ['session.open', 'security.whoami'];
+const ABOUT_NOTHING = ['session.open', 'security.whoami', 'resource.list', 'broker.list', 'cluster.health'];
 const RANKS = ['view', 'operate', 'admin'];
 
 it('the matrix has every method that limited credentials may call', () => {
   expect([...Object.keys(callsAbout('x')), ...ABOUT_NOTHING].sort()).toEqual([...METHOD_REACH.keys()].sort());
+});
+
+it('lists and health show only the resources of the caller', async () => {
+  const line = new Line(cluster.address(), '/rpc', await loginAs('token', 'view'));
+  const text = async (method: string, params = {}) => JSON.stringify(await line.call(method, params));
+  await cluster.admin.call('shard.park', { shard: 'carts/0' });
+  expect(await text('cluster.health')).toContain('"healthy":true');
+  await cluster.admin.call('shard.park', { shard: 'ads-a/0' });
+  expect(await text('cluster.health')).toContain('"healthy":false');
+  const lists = [
+    'resource.list',
+    'broker.list',
+    'shard.list',
+    'history.list',
+    'placement.replication',
+    'cluster.health',
+  ];
+  for (const answer of await Promise.all([
+    ...lists.map((method) => text(method)),
+    text('shard.list', { unhealthy: true }),
+    text('placement.shares', { resource: 'ads-a' }),
+  ])) {
+    expect(answer).toContain('ads-a');
+    expect(answer).not.toContain('carts');
+  }
+  expect(await text('shard.list', { leader: 'carts-1' })).toContain('"items":[]');
+  expect(await text('history.list', { broker: 'carts-1' })).toContain('"items":[]');
+  expect(await text('placement.shares')).toContain(DENIED);
+  for (const shard of ['carts/0', 'ads-a/0']) await cluster.admin.call('shard.resume', { shard });
+  await until('the shards', async () => workers.every((worker) => worker.shards().length === 2));
+  line.socket.close();
 });
 
 describe.each(KINDS)('a limited %s', (kind) => {
@@ -212,7 +245,6 @@ it.each([
   ['placement.pause', {}],
   ['placement.pause', { broker: 'carts-1' }],
   ['history.list', { resource: 'ads-a', shard: 'carts/0' }],
-  ['shard.list', { leader: 'carts-1' }],
   ['broker.show', { id: 'nobody' }],
 ])('%s %j reaches beyond the limit', async (method, params) => {
   const said = await http(cluster.address(), 'POST /rpc', await loginAs('token', 'admin'), {

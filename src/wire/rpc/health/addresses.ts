@@ -2,15 +2,15 @@ import { compareStrings, isServing } from '../../../../placement/model/index.ts'
 import { firstOf } from '../../../platform/text/lists.ts';
 import { SERVICE_ADDRESS, shareAddress } from '../../../protocol/index.ts';
 import type { BrokerRow } from '../../../state/index.ts';
-import type { Conditions } from '../../../views/conditions.ts';
 import { fact } from './facts.ts';
+import type { Observed } from './service.ts';
 import type { Finding } from './table.ts';
 
 /** A new worker may have the port of one whose closed connection does not count as an absence yet, ms. */
 const NEW_MS = 1_500;
 
 /** Fails while running workers of one resource have one address. */
-export function addressChecks({ state, observed }: Conditions): Finding[] {
+export function addressChecks({ state, observed }: Observed): Finding[] {
   if (observed === null) return [];
   const absent = new Set(observed.absent.map(({ broker }) => broker));
   const byAddress = new Map<string, BrokerRow[]>();

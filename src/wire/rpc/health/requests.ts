@@ -2,13 +2,13 @@ import { compareStrings } from '../../../../placement/model/index.ts';
 import { failingReleases } from '../../../../placement/service/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { SERVICE_ADDRESS } from '../../../protocol/index.ts';
-import type { Conditions } from '../../../views/conditions.ts';
 import { serviceReleaseText } from '../../../views/deploys.ts';
 import { fact } from './facts.ts';
+import type { Observed } from './service.ts';
 import type { Finding } from './table.ts';
 
 /** Fails while an owner is unreachable, or a release fails nearly all of its requests. */
-export function requestChecks({ state, observed }: Conditions): Finding[] {
+export function requestChecks({ state, observed }: Observed): Finding[] {
   const traffic = observed?.traffic ?? [];
   const unreachable = traffic
     .filter(({ isUnreachable }) => isUnreachable)

@@ -4,6 +4,7 @@ import {
   hasFailingHandlers,
   hasWorkerLabel,
   isServing,
+  type Observations,
   type ShardCause,
 } from '../../../../placement/model/index.ts';
 import { counted } from '../../../platform/text/counted.ts';
@@ -12,7 +13,6 @@ import type { StateView } from '../../../state/index.ts';
 import { maintenanceText } from '../../../views/broker-modes.ts';
 import { compareWaits, type CauseCount } from '../../../views/condition-counts.ts';
 import { causeText } from '../../../views/condition-text.ts';
-import type { Conditions } from '../../../views/conditions.ts';
 import { deployText, listDeploys, listTrials, trialText } from '../../../views/deploys.ts';
 import { durationText } from '../../../views/index.ts';
 import { fact } from './facts.ts';
@@ -20,14 +20,22 @@ import type { Finding } from './table.ts';
 
 const MAX_LINES = 5;
 
+type Rows = Pick<StateView, 'brokers' | 'assignments' | 'timeMs'>;
+
+/** What the checks of services read. */
+export interface Observed {
+  readonly state: Rows;
+  readonly observed: Observations | null;
+}
+
 const readTheLog = ({ broker }: CauseCount): string => `check the log of ${broker}`;
-const startOrWait = ({ broker }: CauseCount, { brokers }: StateView): string =>
+const startOrWait = ({ broker }: CauseCount, { brokers }: Rows): string =>
   hasWorkerLabel(brokers.get(broker ?? '')?.labels)
     ? 'another worker takes over, within seconds unless the nodes lack CPU'
     : `start ${broker}, or another broker with a copy in sync`;
 
 /** By cause: what to do. */
-const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: StateView) => string>> = {
+const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Rows) => string>> = {
   not_placed: () => 'evenkeel placement plan says what it waits for',
   no_worker: () => 'start a worker',
   awaits_disks: () => 'see the check restore',
@@ -45,7 +53,7 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: StateView) =
 };
 
 /** Returns the checks `leaders`, `appends`, `workers` and `deploy`. All but the first are listed only while they apply. */
-export function serviceChecks(conditions: Conditions, counts: readonly CauseCount[]): Finding[] {
+export function serviceChecks(conditions: Observed, counts: readonly CauseCount[]): Finding[] {
   const { state, observed } = conditions;
   const refusing = counts.filter(({ condition }) => condition === 'refusing_appends');
   const deploys = listDeploys(state.brokers.values(), observed?.nowMs ?? state.timeMs);
@@ -72,7 +80,7 @@ export function serviceChecks(conditions: Conditions, counts: readonly CauseCoun
   ];
 }
 
-function leadersCheck(counts: readonly CauseCount[], state: StateView): Finding {
+function leadersCheck(counts: readonly CauseCount[], state: Rows): Finding {
   const among = (...wanted: string[]): CauseCount[] =>
     counts.filter(({ condition }) => wanted.includes(condition));
   const [unserved, unknown, moving] = [
@@ -98,7 +106,7 @@ function leadersCheck(counts: readonly CauseCount[], state: StateView): Finding 
   };
 }
 
-function workersCheck({ state, observed }: Conditions, counts: readonly CauseCount[]): Finding {
+function workersCheck({ state, observed }: Observed, counts: readonly CauseCount[]): Finding {
   const errors = new Map(observed?.reports.map(({ broker, lastError }) => [broker, lastError]));
   const sick = [...state.brokers.values()]
     .filter((row) => isServing(row) && hasFailingHandlers(row))
@@ -132,7 +140,7 @@ function workersCheck({ state, observed }: Conditions, counts: readonly CauseCou
   };
 }
 
-function failingText({ resource, shards, shard, broker }: CauseCount, { assignments }: StateView): string {
+function failingText({ resource, shards, shard, broker }: CauseCount, { assignments }: Rows): string {
   if (shards > 1) return `the handlers of ${shards} shards of ${resource} fail`;
   const on = assignments.get(shard)?.failed?.on ?? [];
   return on.length > 1
@@ -141,7 +149,7 @@ function failingText({ resource, shards, shard, broker }: CauseCount, { assignme
 }
 
 /** Returns a line for each cause, which names the shard that has waited longest. */
-function linesOf(counts: readonly CauseCount[], state: StateView): string[] {
+function linesOf(counts: readonly CauseCount[], state: Rows): string[] {
   const longestFirst = counts.toSorted(compareWaits);
   // Each parked shard has evidence of its own.
   const lineOf = ({ cause, resource }: CauseCount): string => (cause === 'parked' ? resource : cause);

@@ -12,7 +12,7 @@ import {
   type Failure,
 } from '../../../../placement/model/index.ts';
 import type { Concerns } from '../../../node/index.ts';
-import type { AssignmentRow, BrokerRow, StateView } from '../../../state/index.ts';
+import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../../../state/index.ts';
 import { isMissing, maintenanceText } from '../../../views/broker-modes.ts';
 import {
   countCauses,
@@ -118,7 +118,7 @@ export async function shardChecks(
   ];
 }
 
-function copiesCheck(
+export function copiesCheck(
   { lacking, waiting, isLosing }: { lacking: readonly ReplicationRow[]; waiting: number; isLosing: boolean },
   state: StateView,
   loads: ReadonlyMap<string, Load>,
@@ -155,7 +155,9 @@ const shardsText = (count: number): string => (count === 1 ? '1 shard' : `${coun
 /** Names the missing brokers, since when they are missing, and when their copies are replaced. */
 function brokersCheck(state: StateView, concerns: Concerns | null, due: readonly DueRow[]): Finding {
   const gone = brokersWith(state, (row) => !isServing(row));
-  const needed = gone.filter((row) => isMissing(row) && state.copies.has(row.id));
+  const needed = gone.filter(
+    (row) => isMissing(row) && rowsWithCopyOn(state, row.id).some(({ parked }) => parked === undefined),
+  );
   const lines = needed.map((row) => {
     const isStuck = due.some(
       ({ event, name, copies }) => event === 'restore' && name === row.id && copies === 0,

@@ -29,6 +29,8 @@ const PLAN = 'evenkeel placement plan';
 
 /** Every check of `cluster health`. */
 export const CHECKS = {
+  // For limited credentials only. It always passes.
+  scope: { severity: 'planned', guide: 'secure', command: 'evenkeel resource list' },
   // The nodes
   leader: { severity: 'outage', guide: 'troubleshooting', command: STATUS },
   twins: { severity: 'outage', guide: 'recovery', command: STATUS },

@@ -105,7 +105,10 @@ const list = defineRead({
     const { state } = context.node;
     await context.admitLarge();
     const { revision } = state;
-    const rows = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
+    const { scope } = context;
+    const rows = [...state.brokers.values()]
+      .filter((row) => scope.hasBroker(row))
+      .sort((a, b) => compareStrings(a.id, b.id));
     return { revision, items: rows.map(await viewer(context, contacts)), nowMs: contacts?.nowMs ?? null };
   },
 });

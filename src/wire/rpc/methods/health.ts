@@ -20,6 +20,7 @@ import { clockChecks } from '../health/clocks.ts';
 import { cpuChecks } from '../health/cpu.ts';
 import { historyChecks } from '../health/history.ts';
 import { withRestoreWait } from '../health/restore.ts';
+import { limitedChecks } from '../health/limited.ts';
 import { loadChecks } from '../health/load.ts';
 import { askDisks, memberChecks } from '../health/members.ts';
 import { rulesChecks, zoneChecks } from '../health/rules.ts';
@@ -41,13 +42,18 @@ const health = defineRead({
   },
   http: { verb: 'GET', path: '/cluster/health' },
   async handler(context) {
-    const isFile = context.node.file !== undefined;
-    const checks = await (isFile
-      ? stateChecks(context, await askConcerns(context), await conditionsNow(context))
-      : clusterChecks(context));
+    const checks = await checksFor(context);
     return { healthy: checks.every(({ ok }) => ok), checks: checks.map(asCheck) };
   },
 });
+
+async function checksFor(context: RpcContext): Promise<Finding[]> {
+  const { node, scope, clock } = context;
+  if (scope.isLimited)
+    return limitedChecks(await conditionsNow(context), scope, clock, node.raftStatus().ready);
+  if (node.file === undefined) return clusterChecks(context);
+  return stateChecks(context, await askConcerns(context), await conditionsNow(context));
+}
 
 async function clusterChecks(context: RpcContext): Promise<Finding[]> {
   const { node } = context;

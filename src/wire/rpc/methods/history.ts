@@ -11,6 +11,7 @@ import {
   resourceKeySchema,
   shardSchema,
 } from '../schemas/common.ts';
+import type { Scope } from '../scope.ts';
 
 const MAX_PAGE_ROWS = 1_000;
 
@@ -51,13 +52,16 @@ const list = defineRead({
       .describe('some events before this one were dropped; `null`: none in the range that this page covers'),
   },
   http: { verb: 'GET', path: '/history' },
-  async handler({ node: { state }, clock, admitLarge }, params) {
+  async handler({ node: { state }, clock, admitLarge, scope }, params) {
     const { withinMs = Infinity, before = Infinity, after, limit } = params;
     await admitLarge();
     const rows = state.history.list();
-    checkNames(state, rows, params);
+    // The events of a named resource include those under its former names.
+    const isNamed = (params.resource ?? params.shard) !== undefined;
+    const visible = isNamed || !scope.isLimited ? rows : rows.filter((row) => isInScope(row, scope, state));
+    checkNames(state, visible, params);
     const fromMs = clock.wallNow() - withinMs;
-    const found = filterHistory(rows, params).filter(
+    const found = filterHistory(visible, params).filter(
       ({ id, wallMs }) => id < before && id > (after ?? 0) && wallMs >= fromMs,
     );
     const items = after === undefined ? found.slice(-limit) : found.slice(0, limit);
@@ -73,6 +77,11 @@ const list = defineRead({
     };
   },
 });
+
+function isInScope({ resource, brokers }: HistoryRow, scope: Scope, state: StateView): boolean {
+  if (resource !== null) return scope.hasResource(resource);
+  return brokers.length > 0 && brokers.every((id) => scope.hasBroker(state.brokers.get(id)));
+}
 
 /** Throws `not_found` for a name that neither the state nor the history has: an empty list would look like an answer. */
 function checkNames(

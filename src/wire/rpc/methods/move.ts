@@ -37,7 +37,7 @@ const list = defineRead({
   answer: { items: z.array(moveItem).describe('sorted by shard'), nowMs: nowSchema },
   http: { verb: 'GET', path: '/shard-moves' },
   async handler(context, { kind, resource }) {
-    const { node, clock, admitLarge } = context;
+    const { node, clock, admitLarge, scope } = context;
     const { state } = node;
     const [nowMs, catchUps] = await Promise.all([
       leaderHint(context, 'cluster.time'),
@@ -46,7 +46,7 @@ const list = defineRead({
     await admitLarge();
     const { revision } = state;
     const isWanted = resourceFilter(state, { kind, resource });
-    const moving = [...state.moving.values()].filter(({ shard }) => isWanted(shard));
+    const moving = [...state.moving.values()].filter(({ shard }) => isWanted(shard) && scope.hasShard(shard));
     const items: MoveItem[] = [];
     await inSlices(await inTurns(inShardOrder(moving), clock), clock, ({ shard, generation, move }) => {
       if (move === null) return;

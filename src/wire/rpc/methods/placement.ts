@@ -182,7 +182,14 @@ const replication = defineRead({
     ]);
     const causes = new Map<string, CauseCount[]>();
     for (const count of counts) causes.set(count.resource, [...(causes.get(count.resource) ?? []), count]);
-    const wanted = resource === undefined ? rows : rows.filter((row) => row.resource === resource);
+    const { scope } = context;
+    const wanted = rows.filter(
+      (row) => (resource ?? row.resource) === row.resource && scope.hasResource(row.resource),
+    );
+    const shown = (leaders: Readonly<Record<string, number>>): typeof leaders =>
+      scope.isLimited
+        ? Object.fromEntries(Object.entries(leaders).filter(([, count]) => count > 0))
+        : leaders;
     const rules = new Map(ruled.map((row) => [row.resource, row]));
     return {
       revision,
@@ -193,7 +200,7 @@ const replication = defineRead({
           state.resources.get(row.resource)?.shards ?? 0,
         ),
         ...(refusing.has(row.resource) && { refusingAppends: refusing.get(row.resource) }),
-        leaders: levels?.leaders[row.resource] ?? {},
+        leaders: shown(levels?.leaders[row.resource] ?? {}),
         ...rules.get(row.resource),
       })),
     };

@@ -50,9 +50,11 @@ const list = defineRead({
   },
   answer: { items: z.array(resourceItem).describe('sorted by kind and name') },
   http: { verb: 'GET', path: '/resources' },
-  async handler({ node: { state }, clock, admitLarge }, { kind = null, selector = null }) {
+  async handler({ node: { state }, clock, admitLarge, scope }, { kind = null, selector = null }) {
     await admitLarge();
-    const rows = [...state.resources.values()].filter(selects({ kind, selector }));
+    const rows = [...state.resources.values()]
+      .filter(selects({ kind, selector }))
+      .filter((row) => scope.hasResource(`${row.kind}:${row.name}`));
     rows.sort((a, b) => compareStrings(a.kind, b.kind) || compareStrings(a.name, b.name));
     return { revision: state.revision, items: await mapInSlices(rows, clock, resourceView) };
   },

@@ -127,16 +127,21 @@ const whoami = defineRead({
       )
       .optional()
       .describe('its roles that hold only for some resources; `role` may be one of them'),
+    scope: z
+      .array(z.string())
+      .optional()
+      .describe('present if its lists and health show only these resources'),
     authMode: z.enum(AUTH_MODES).describe('the `--auth` of this node'),
     nodeId: z.string().describe('the id of this node'),
     clusterId: z.string().describe('the id of the cluster'),
     file: z.string().nullable().describe('the cluster file that `evenkeel console` shows; `null` on a node'),
   },
   http: { verb: 'GET', path: '/security/whoami' },
-  handler: ({ node, principal, authorization, authMode }) => ({
+  handler: ({ node, principal, authorization, authMode, scope }) => ({
     principal,
     role: OPERATOR_ROLES.findLast((each) => hasRole(authorization.principal, each)) ?? 'admin',
     ...(authorization.principal?.limited && { limited: authorization.principal.limited }),
+    ...(scope.resources && { scope: scope.resources }),
     authMode,
     nodeId: node.nodeId,
     clusterId: node.clusterId,

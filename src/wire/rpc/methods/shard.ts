@@ -39,6 +39,7 @@ import { deprecatedOffsetFields } from '../schemas/deprecated.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { plannedMoveSchema, stepSchema, waitSchema } from '../schemas/plan.ts';
 import { mapInSlices, inSlices, inTurns } from '../../../platform/slices.ts';
+import type { Scope } from '../scope.ts';
 
 /** The most assignments in one result. `next` is then the shard after which the next call goes on. */
 export const MAX_SHARD_ROWS = 10_000;
@@ -65,6 +66,7 @@ const offsets = z.object({
 });
 
 interface Wanted {
+  readonly scope: Scope;
   readonly kind?: ResourceKind | undefined;
   readonly resource?: string | undefined;
   /** Begins after this shard. */
@@ -77,7 +79,8 @@ function* assignmentsInOrder(state: StateView, wanted: Wanted): Generator<Assign
   const start = after === undefined ? null : splitShard(after);
   for (const key of [...state.resources.keys()].sort(compareStrings)) {
     const row = state.resources.get(key);
-    if (row === undefined || (start !== null && key < start.resource)) continue;
+    if (row === undefined || !wanted.scope.hasResource(key) || (start !== null && key < start.resource))
+      continue;
     if ((kind !== undefined && row.kind !== kind) || (resource !== undefined && row.name !== resource))
       continue;
     for (let number = start?.resource === key ? start.number + 1 : 0; number < row.shards; number += 1) {
@@ -149,6 +152,7 @@ const list = defineRead({
       node: { state },
       clock,
       admitLarge,
+      scope,
     } = context;
     const { kind, resource, leader, broker, unhealthy, affected, withProblems, moving, top, limit, after } =
       params;
@@ -156,8 +160,9 @@ const list = defineRead({
     await admitLarge();
     const known = await conditionsNow(context);
     const { revision } = state;
-    const wanted = { kind, resource, after };
+    const wanted = { kind, resource, after, scope };
     const matches = (row: AssignmentRow): boolean => {
+      if (!scope.hasShard(row.shard)) return false;
       if (leader !== undefined && row.leader !== leader) return false;
       if (broker !== undefined && !row.replicas.includes(broker)) return false;
       if (moving && row.move === null && row.aim === undefined) return false;
@@ -186,10 +191,21 @@ const list = defineRead({
     const judged = withProblems || unhealthy ? problemsOf(state, page, conditions) : null;
     const answer = { revision, items, next, conditions, ...(withProblems && judged) };
     if (!unhealthy) return answer;
-    const shards = [...state.resources.values()].reduce((sum, each) => sum + each.shards, 0);
-    return { ...answer, problems: judged?.problems, unplaced: Math.max(0, shards - state.assignments.size) };
+    return { ...answer, problems: judged?.problems, unplaced: countUnplaced(state, scope) };
   },
 });
+
+function countUnplaced(state: StateView, scope: Scope): number {
+  const shards = [...state.resources].reduce(
+    (sum, [key, row]) => sum + (scope.hasResource(key) ? row.shards : 0),
+    0,
+  );
+  const all = { kind: undefined, resource: undefined, after: undefined, scope };
+  return Math.max(
+    0,
+    shards - (scope.isLimited ? [...assignmentsInOrder(state, all)].length : state.assignments.size),
+  );
+}
 
 function isUnhealthy(found: ShardCondition | undefined): boolean {
   return found !== undefined && found.condition !== 'unwanted';

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { SHARE_ROLES } from '../../../../placement/layout/index.ts';
+import { noResource } from '../../../errors.ts';
 import { rankShares } from '../../../views/index.ts';
 import { defineRead } from '../method.ts';
 import { counterSchema, resourceKeySchema } from '../schemas/common.ts';
@@ -45,7 +46,10 @@ const shares = defineRead({
     ...zoneFields,
   },
   http: { verb: 'GET', path: '/placement/shares' },
-  async handler({ node: { state }, clock, admitLarge }, { by, search = '', resource: only, offset, limit }) {
+  async handler(
+    { node: { state }, clock, admitLarge, scope },
+    { by, search = '', resource: only, offset, limit },
+  ) {
     await admitLarge();
     const { revision } = state;
     const { table, ranking } = await rankShares[by](state, clock);
@@ -53,17 +57,22 @@ const shares = defineRead({
     const found = ranking.filter(
       ({ resource }) => (only ?? resource) === resource && resource.toLowerCase().includes(text),
     );
+    // A limited caller has named one resource, and sees only its workers.
+    const isShown = table.brokers.map(({ id }) => scope.hasBroker(state.brokers.get(id)));
+    const shown = <T>(columns: readonly T[]): T[] => columns.filter((_, at) => isShown[at]);
+    const rowOf = (resource: string | null): z.output<typeof shareRow> => {
+      const { counts, floors, ceilings, distance } = table.row(by, resource);
+      return { counts: shown(counts), floors: shown(floors), ceilings: shown(ceilings), distance };
+    };
+    if (scope.isLimited && found.length === 0) throw noResource(only ?? '');
     return {
       revision,
-      brokers: table.brokers.map(({ id }) => id),
-      total: table.row(by, null),
-      items: found.slice(offset, offset + limit).map(({ resource }) => ({
-        resource,
-        ...table.row(by, resource),
-      })),
+      brokers: shown(table.brokers).map(({ id }) => id),
+      total: rowOf(scope.isLimited ? found[0]!.resource : null),
+      items: found.slice(offset, offset + limit).map(({ resource }) => ({ resource, ...rowOf(resource) })),
       matches: found.length,
       outOfLevel: found.filter(({ distance }) => distance > 0).length,
-      ...table.zoneFigures,
+      ...(!scope.isLimited && table.zoneFigures),
     };
   },
 });

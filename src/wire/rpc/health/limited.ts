@@ -1,0 +1,68 @@
+// Health for credentials that are limited to some resources.
+import { namedResources, workerLabel } from '../../../../placement/model/broker/workers.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { firstOf } from '../../../platform/text/lists.ts';
+import type { BrokerRow } from '../../../state/index.ts';
+import { WITHOUT_QUORUM } from '../../../views/condition-text.ts';
+import { countCauses, countReplication, lackingCopies, type Conditions } from '../../../views/index.ts';
+import type { Scope } from '../scope.ts';
+import { addressChecks } from './addresses.ts';
+import { crashChecks } from './crashes.ts';
+import { requestChecks } from './requests.ts';
+import { serviceChecks, type Observed } from './service.ts';
+import { copiesCheck } from './shards.ts';
+import type { Finding } from './table.ts';
+
+/** @param isCurrent whether this node has caught up with the Raft leader */
+export async function limitedChecks(
+  conditions: Conditions,
+  scope: Scope,
+  clock: Clock,
+  isCurrent: boolean,
+): Promise<Finding[]> {
+  const { state, observed } = conditions;
+  const note: Finding = {
+    name: 'scope',
+    ok: true,
+    detail: `these checks cover only ${firstOf(scope.resources ?? [])}`,
+  };
+  if (observed === null || !isCurrent) {
+    const detail = `unknown until this node follows a Raft leader: ${WITHOUT_QUORUM}`;
+    return [note, { name: 'leaders', ok: false, unknown: true, detail }];
+  }
+  const isOwn = ({ resource }: { readonly resource: string }): boolean => scope.hasResource(resource);
+  const own = narrowed(conditions, scope);
+  const lacking = lackingCopies(state, await countReplication(state, clock)).filter(isOwn);
+  return [
+    note,
+    ...serviceChecks(own, (await countCauses(conditions, clock)).filter(isOwn)),
+    copiesCheck({ lacking, waiting: 0, isLosing: false }, state, new Map()),
+    ...addressChecks(own),
+    ...crashChecks(own),
+    ...requestChecks(own),
+  ];
+}
+
+/** Returns the workers in scope, as if they had no other resources. */
+function narrowed({ state, observed }: Conditions, scope: Scope): Observed {
+  const brokers = new Map<string, BrokerRow>();
+  /** The last error of any other worker may come from a resource that is out of scope. */
+  const unshared = new Set<string>();
+  for (const row of state.brokers.values()) {
+    if (!scope.hasBroker(row)) continue;
+    const foreign = namedResources(row.labels)
+      .filter(({ resource }) => !scope.hasResource(resource))
+      .flatMap(({ resource }) => Object.keys(workerLabel(resource, 0)));
+    const labels = Object.fromEntries(Object.entries(row.labels).filter(([key]) => !foreign.includes(key)));
+    brokers.set(row.id, { ...row, labels });
+    if (foreign.length === 0) unshared.add(row.id);
+  }
+  return {
+    state: { brokers, assignments: state.assignments, timeMs: state.timeMs },
+    observed: observed && {
+      ...observed,
+      reports: observed.reports.filter(({ broker }) => unshared.has(broker)),
+      traffic: observed.traffic?.filter(({ broker }) => brokers.has(broker)) ?? [],
+    },
+  };
+}
