@@ -4,8 +4,11 @@ import type { SimWorld } from '../world/world.ts';
 import { Play, type Outcome } from './play.ts';
 import { drawScene, type Scene } from './scene.ts';
 
-/** With containment, healthy shards may be unserved for a quarter longer than without, and for one more failover. */
-const MARGIN = { factor: 1.25, ms: 10_000 };
+/**
+ * With containment, healthy shards may be unserved for a quarter longer than without, and for one failed trial: an activation,
+ * a failover and another activation. Without a trial, a broken release may by luck never get a singleton.
+ */
+const MARGIN = { factor: 1.25, ms: 10_000, activations: 2 };
 /** After its cause has ended, every shard works within the time that the cause has lasted, and this, ms. */
 const RECOVERY_MS = 30_000;
 const LONGEST_MS = 2_400_000;
@@ -28,7 +31,7 @@ async function compare(world: SimWorld, seed: number, scene: Scene): Promise<voi
   if (recoveryMs > lastedMs + RECOVERY_MS)
     throw new Error(`unserved: for ${seconds(recoveryMs)} after a cause that lasted ${seconds(lastedMs)}`);
   const without = await play(false);
-  if (unservedMs > MARGIN.factor * without.unservedMs + MARGIN.ms)
+  if (unservedMs > MARGIN.factor * without.unservedMs + MARGIN.ms + MARGIN.activations * scene.activationMs)
     throw new Error(
       `bound: healthy shards lose ${seconds(unservedMs)} with containment, and ${seconds(without.unservedMs)} without`,
     );

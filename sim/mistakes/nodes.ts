@@ -170,13 +170,10 @@ export class Nodes {
       else this.#machines.world.fail(error);
     };
     this.#running.set(nodeId, null);
-    startNode({ config, ...this.#machines.begin(nodeId), logger: SILENT_LOGGER, onFatal }).then(
-      ({ node, metricsText }) => {
-        this.#running.set(nodeId, node);
-        this.#metrics.set(node, metricsText);
-      },
-      onFatal,
-    );
+    startNode({ config, ...this.#machines.begin(nodeId), logger: SILENT_LOGGER, onFatal }).then((started) => {
+      this.#running.set(nodeId, started.node);
+      this.#metrics.set(started.node, () => started.metricsText());
+    }, onFatal);
   }
 
   #kill(id: string): ReturnType<Machines['kill']> {

@@ -24,7 +24,7 @@ async function start(resource: string, id: string, release: string, { status = 2
     resources: { [resource]: { shards: 4 } },
     onError() {},
   });
-  worker.serve(server, { resource, key: ({ url }) => url!.slice(1) });
+  worker.serve(server, { resource, key: ({ url }) => url.slice(1) });
   if (!listens) server.close();
   onTestFinished(async () => {
     await worker.close({ timeoutMs: 0 });

@@ -13,8 +13,8 @@ async function shop(mailShards: number) {
   const options: Options = {
     resources: { carts: { shards: 8 }, mail: { shards: mailShards } },
     async onShard({ resource, signal }) {
-      while (resource === 'mail' && !signal.aborted)
-        await sleep(clock, 100).then(() => mail.isDown && fail());
+      if (resource !== 'mail') return;
+      while (!signal.aborted) await sleep(clock, 100).then(() => mail.isDown && fail());
     },
   };
   const old = [];
