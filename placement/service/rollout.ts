@@ -8,10 +8,15 @@ const NEARLY_ALL = 0.9;
 /** Another release that fails this part of its requests shares the cause. */
 const SHARED = 0.5;
 
-/** The running workers of one release of a resource, and their last requests. */
-interface Release {
+export interface ServiceRelease {
   readonly resource: string;
   readonly release: string;
+}
+
+/** The running workers of one release of a resource, and their last requests. */
+interface Release extends ServiceRelease {
+  /** When its oldest worker registered, cluster time in ms. */
+  sinceMs: number;
   requests: number;
   failed: number;
   /** Its workers that have had requests and are reachable, and those that are unreachable. */
@@ -35,10 +40,22 @@ export function failingReleases(
   return all.flatMap((own) => {
     const failsRequests = own.requests >= LEAST_REQUESTS && own.failed >= NEARLY_ALL * own.requests;
     if (!failsRequests && !isUnreachable(own)) return [];
+    // A release without requests counts only if it is the older one, which has given its shards away.
     const doesBetter = (other: Release): boolean =>
-      other.resource === own.resource && other.failed <= SHARED * other.requests && !isUnreachable(other);
+      other.resource === own.resource &&
+      (other.requests > 0 || other.sinceMs < own.sinceMs) &&
+      other.failed <= SHARED * other.requests &&
+      !isUnreachable(other);
     return { ...own, failsRequests, isHalted: all.some(doesBetter) };
   });
+}
+
+/** Returns the releases that run beside an older one. */
+export function newerReleases(brokers: Iterable<Broker>): ServiceRelease[] {
+  const all = releasesOf(brokers, []);
+  return all.filter((own) =>
+    all.some(({ resource, sinceMs }) => resource === own.resource && sinceMs < own.sinceMs),
+  );
 }
 
 function isUnreachable({ reachable, unreachable }: Release): boolean {
@@ -55,12 +72,14 @@ function releasesOf(brokers: Iterable<Broker>, traffic: readonly WorkerTraffic[]
       const sum = releases.get(key) ?? {
         resource,
         release,
+        sinceMs: Infinity,
         requests: 0,
         failed: 0,
         reachable: 0,
         unreachable: 0,
       };
       releases.set(key, sum);
+      sum.sinceMs = Math.min(sum.sinceMs, worker.registeredAtMs);
       if (own === undefined) continue;
       sum.requests += own.requests;
       sum.failed += own.failed;

@@ -172,7 +172,7 @@ export class Nodes {
     this.#running.set(nodeId, null);
     startNode({ config, ...this.#machines.begin(nodeId), logger: SILENT_LOGGER, onFatal }).then((started) => {
       this.#running.set(nodeId, started.node);
-      this.#metrics.set(started.node, () => started.metricsText());
+      this.#metrics.set(started.node, started.metricsText?.bind(started));
     }, onFatal);
   }
 

@@ -243,7 +243,7 @@ export interface BrokerAnswers {
     readonly loadReportMs?: number;
     /** A `revivable` worker whose lease has ended takes a new one only once its watch has reached this revision. */
     readonly leaseFromRevision?: number;
-    /** For a worker that counts requests: whether the rollout of its release is halted. Absent: as last said. */
+    /** For a worker that counts requests: whether the rollout of its release is halted. */
     readonly halted?: boolean;
   };
   readonly watch: { readonly watchId: number; readonly revision: number };

@@ -86,8 +86,11 @@ export class WorkerSession<Name extends string, State> {
   #hadLease = false;
   /** Whether the rollout of the worker's release is halted, as the cluster last said. */
   #isHalted = false;
-  /** A latch: the release has passed its trial, and its rollout has let this worker in. */
-  #isAdmitted = false;
+  /**
+   * It only goes forward. A worker is `admitted` once its release has passed its trial, and its rollout lets it in. If all its
+   * shards fail from the start, it is `failing` until one works or leaves.
+   */
+  #readiness: 'waiting' | 'admitted' | 'failing' | 'ready' = 'waiting';
 
   constructor(options: WorkerOptions<Name, State>) {
     this.options = options;
@@ -117,7 +120,7 @@ export class WorkerSession<Name extends string, State> {
         onSharedAddress: (other) => this.monitor.report((this.addressConflict = sharedAddress(other))),
         onView: (update) => this.#update(update.kind === 'all' ? 'all' : update.shards),
         onHeartbeat: ({ leaseMs, loadReportMs, halted }) => {
-          this.#isHalted = halted ?? this.#isHalted;
+          this.#isHalted = halted === true;
           this.#renewed(leaseMs);
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);
         },
@@ -163,7 +166,7 @@ export class WorkerSession<Name extends string, State> {
 
   get isReady(): boolean {
     const isRefused = this.#trouble?.retriable === false && this.state === 'withoutLease';
-    return this.#phase.name === 'member' && !isRefused && this.#isAdmitted && !this.#shards.hasNeverWorked;
+    return this.#phase.name === 'member' && !isRefused && ['admitted', 'ready'].includes(this.#readiness);
   }
 
   /** Whether shards are loaded or saved, so that a change after a hand-over would be lost. */
@@ -318,9 +321,16 @@ export class WorkerSession<Name extends string, State> {
     }
     if (this.#hadLease && standing !== 'serving' && this.#phase.name === 'member') this.monitor.leaseLost();
     this.#hadLease = standing === 'serving';
-    this.#isAdmitted ||= standing === 'serving' && this.#shards.hasPassed && !this.#isHalted;
+    if (standing === 'serving') this.#advanceReadiness();
     this.monitor.stateIs(this.state);
     this.#shards.update(standing, shards);
+  }
+
+  #advanceReadiness(): void {
+    if (this.#readiness === 'waiting' && this.#shards.hasPassed && !this.#isHalted)
+      this.#readiness = 'admitted';
+    if (this.#readiness === 'admitted' && this.#shards.hasNeverWorked) this.#readiness = 'failing';
+    if (this.#readiness === 'failing' && !this.#shards.hasNeverWorked) this.#readiness = 'ready';
   }
 
   #renewed(leaseMs: number): void {

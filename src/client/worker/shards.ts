@@ -136,9 +136,10 @@ export class WorkerShards<Name extends string, State> {
 
   /** Whether all its shards fail, and none has ever worked here. A shard that has arrived failing does not count. */
   get hasNeverWorked(): boolean {
+    const { assignments } = this.#options.client.view;
+    for (const row of assignments.values()) if (!isFailing(row)) return false;
     for (const { hasWorked } of this.#runners.values()) if (hasWorked) return false;
-    const rows = [...this.#options.client.view.assignments.values()];
-    return rows.every(isFailing) && rows.some(({ failed }) => failed?.on[0] === this.#options.id);
+    return [...assignments.values()].some(({ failed }) => failed?.on[0] === this.#options.id);
   }
 
   get #own(): WatchedBroker | undefined {

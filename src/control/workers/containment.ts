@@ -1,6 +1,6 @@
 import { worksOn } from '../../../placement/model/broker/workers.ts';
 import { hasFeature, releaseOf, type Broker, type Reports } from '../../../placement/model/index.ts';
-import { failingReleases, type FailingRelease } from '../../../placement/service/index.ts';
+import { failingReleases, newerReleases, type ServiceRelease } from '../../../placement/service/index.ts';
 import type { Command } from '../../command/index.ts';
 import type { Change, StateView } from '../../state/index.ts';
 import type { UnservedShards } from '../brokers/unserved-shards.ts';
@@ -16,7 +16,7 @@ import { Trials } from './trials.ts';
 /** A look reads every shard that is not served, so the next one waits this long for each of them, ms. */
 const PAUSE_PER_SHARD_MS = 0.05;
 /** A new Raft leader counts requests for this long before it lets a halted rollout go on, ms. */
-const COUNTING_MS = 20_000;
+const COUNTING_MS = 10_000;
 
 interface Term extends Proposer, Heard {
   readonly unserved: UnservedShards;
@@ -37,12 +37,15 @@ export class Containment {
   readonly #trials: Trials;
   readonly #proposals: UpkeepProposals;
   #dueAtMs = 0;
-  #halted: readonly FailingRelease[] = [];
+  #halted: readonly ServiceRelease[] = [];
+  /** The rollouts that were under way when this term began. */
+  readonly #mayBeHalted: readonly ServiceRelease[];
   #hasCountedAtMs = Infinity;
 
   constructor(leaderTerm: Term, { node: { state }, log }: ControlOptions) {
     this.#leaderTerm = leaderTerm;
     this.#state = state;
+    this.#mayBeHalted = newerReleases(state.brokers.values());
     this.traffic = new Traffic(state);
     this.#failures = new HandlerFailures(leaderTerm, state);
     this.#suspects = new Suspects(state);
@@ -54,12 +57,12 @@ export class Containment {
     return this.#isOn ? { mayLeave: this.#failures.mayLeave, suspects: this.#suspects.repeated() } : {};
   }
 
-  /** Says whether the rollout of a worker's release is halted, if that is known. */
-  rolloutOf(worker: Broker): { halted?: boolean } {
-    const halted = this.#halted.some(
-      ({ resource, release }) => release === releaseOf(worker) && worksOn(worker.labels, resource),
-    );
-    return halted || this.#leaderTerm.nowMs() >= this.#hasCountedAtMs ? { halted } : {};
+  /** Says whether the rollout of a worker's release is halted. */
+  rolloutOf(worker: Broker): { halted: boolean } {
+    const isCounting = this.#leaderTerm.nowMs() < this.#hasCountedAtMs;
+    const isOwn = ({ resource, release }: ServiceRelease): boolean =>
+      release === releaseOf(worker) && worksOn(worker.labels, resource);
+    return { halted: this.#halted.some(isOwn) || (isCounting && this.#mayBeHalted.some(isOwn)) };
   }
 
   /** Call this for every change, before the planner hears of it. A shard is then parked before it can get its next owner. */

@@ -10,7 +10,7 @@ import {
   splitShard,
   type Blame,
 } from '../../../placement/model/index.ts';
-import { isSound, backOffMs, FIRST_BACK_OFF_MS } from '../../../placement/service/index.ts';
+import { isSound, backOffMs, FIRST_BACK_OFF_MS, suitsTrial } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../../state/index.ts';
 import type { Unserved } from '../brokers/unserved-shards.ts';
@@ -84,7 +84,7 @@ export class HandlerFailures {
       ids.size > than.filter((id) => ids.has(id)).length;
     return blameFor({
       kind: 'handler',
-      isUntried: owner.untried === true,
+      isUntried: owner.untried === true && suitsTrial(row, this.#state.brokers),
       // Without damping, nothing would record the outcome of an experiment.
       isOwnerAtFault: isProven || hasFailingHandlers(owner) || !this.#damps,
       failedOn: failedOn.length,

@@ -21,8 +21,8 @@ import { workersOf } from './service-rows.ts';
 
 /** How long a spare may take to hand its shards over, ms. The shard is then tried all the same. */
 const EMPTYING_MS = 20_000;
-/** How long the shard has the spare to itself, ms. */
-const TRYING_MS = 20_000;
+/** The shard has the spare to itself for twice as long as it was parked, within these bounds, ms. Its crash may take time. */
+const TRYING_MS = { least: 20_000, most: 120_000 };
 
 type Step = CommandOf<'setMode' | 'unparkShard'>;
 
@@ -33,8 +33,10 @@ export function retriesOf(state: StateView, parked: readonly string[], nowMs: nu
     .filter((row) => typeof row.parked?.untilMs === 'number')
     .sort((a, b) => a.parked!.untilMs! - b.parked!.untilMs!);
   const busy = new Set<BrokerRow>();
+  const resources = new Set(rows.map(({ shard }) => splitShard(shard).resource));
+  const byResource = new Map(Array.from(resources, (resource) => [resource, workersOf(state, resource)]));
   return rows.flatMap((row) => {
-    const workers = workersOf(state, splitShard(row.shard).resource);
+    const workers = byResource.get(splitShard(row.shard).resource)!;
     const isDue = row.parked!.untilMs! <= nowMs || ofNewReleases(workers, row.parked!).length > 0;
     if (!isDue || workers.some((worker) => busy.has(worker))) return [];
     for (const worker of workers) busy.add(worker);
@@ -66,9 +68,10 @@ function nextSteps(
   const emptying = running.find((worker) => isSpare(worker, 'emptying'));
   const spare = emptying ?? chooseSpare(state, row.parked!, workers);
   if (spare === undefined) return [resume];
-  const isOverdue = emptying !== undefined && nowMs >= emptying.damping!.untilMs - TRYING_MS;
-  if (isOverdue || loadOf(state, spare) === 0) return [enter(spare, 'trying', TRYING_MS), resume];
-  return emptying === undefined ? [enter(spare, 'emptying', EMPTYING_MS + TRYING_MS)] : [];
+  const tryingMs = Math.min(Math.max(2 * (nowMs - row.parked!.atMs), TRYING_MS.least), TRYING_MS.most);
+  const isOverdue = emptying !== undefined && nowMs >= emptying.damping!.untilMs - EMPTYING_MS;
+  if (isOverdue || loadOf(state, spare) === 0) return [enter(spare, 'trying', tryingMs), resume];
+  return emptying === undefined ? [enter(spare, 'emptying', 2 * EMPTYING_MS)] : [];
 }
 
 /** A worker can be spared if others can take all its shards, and no operator holds moves back. */

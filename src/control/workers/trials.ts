@@ -59,7 +59,9 @@ export class Trials {
     const toTry = resources.filter((resource) =>
       hasShard(this.#state, resource, (row) => suitsTrial(row, this.#state.brokers)),
     );
-    if (toTry.length === 0) return 'nothingToTry';
+    // An outage must not let in a release that has failed its trial.
+    const hasFailed = workers.some(({ downsAtMs }) => downsAtMs !== undefined);
+    if (toTry.length === 0) return hasFailed ? null : 'nothingToTry';
     const served = new Set(workers.flatMap((worker) => this.#servedBy(worker)));
     if (toTry.length < resources.length && toTry.every((resource) => served.has(resource)))
       return 'servesTheRest';

@@ -28,6 +28,10 @@ it('a release that fails its requests halts, also through an election, until the
   });
   const { leaderId } = await world.call('cluster.status', {});
   world.kill(world.nodes[['n1', 'n2', 'n3'].indexOf(leaderId!)]!);
+  const third = await world.worker('new2', { release: 'v2' });
+  await run(1);
+  expect(third.ready).toBe(false);
+  await world.outcome(third.close());
   await run(30);
   expect([first.ready, second.ready, first.shards().length]).toEqual([true, false, 1]);
   isBroken = false;
@@ -53,4 +57,11 @@ it('a failure that all releases share fails health, and halts nothing', async ()
 it('a release that fails half of its requests goes on', async () => {
   const { world, second } = await rollout((id, request) => id.startsWith('new') && request % 2 === 0);
   expect([second.ready, await failingChecks(world)]).toEqual([true, {}]);
+});
+
+it('a new release without requests does not halt the old one', async () => {
+  const { world, run } = await rollout(() => true);
+  await world.worker('idle', { release: 'v3', onActivate: fail });
+  await run(5);
+  expect((await failingChecks(world))['requests']).not.toContain('halted');
 });

@@ -78,3 +78,27 @@ it('releases that start together share the shards at once', async () => {
   await world.advance(10_000);
   expect(counts(workers)).toEqual([8, 8, 8, 8, 8, 8]);
 });
+
+it('an outage does not let in a release that has failed its trial', async () => {
+  const world = await ServiceWorld.start();
+  const { clock } = world.process('handlers');
+  let isDown = false;
+  await world.workers(ids('old', 2), {
+    release: 'v1',
+    async onShard({ signal }) {
+      while (!signal.aborted) await sleep(clock, 100).then(() => isDown && fail());
+    },
+  });
+  await world.advance(20_000);
+  const broken = await world.worker('new', { release: 'v2', onActivate: fail });
+  for (isDown of [false, true, false]) await world.advance(25_000);
+  expect(broken.ready).toBe(false);
+});
+
+it('a sick worker of a working release does not flap', async () => {
+  const world = await ServiceWorld.start();
+  await world.workers(['good']);
+  const sick = await world.worker('sick', { onActivate: fail });
+  await world.advance(10_000);
+  await expect(world.until('its relapse', () => !sick.ready, 40_000)).rejects.toThrow('in vain');
+});
