@@ -38,7 +38,7 @@ export function failingReleases(
   if (!traffic.some((each) => each.failed > 0 || each.isUnreachable)) return [];
   const all = releasesOf(brokers, traffic);
   return all.flatMap((own) => {
-    const failsRequests = own.requests >= LEAST_REQUESTS && own.failed >= NEARLY_ALL * own.requests;
+    const failsRequests = failsNearlyAll(own);
     if (!failsRequests && !isUnreachable(own)) return [];
     // A release without requests counts only if it is the older one, which has given its shards away.
     const doesBetter = (other: Release): boolean =>
@@ -48,6 +48,10 @@ export function failingReleases(
       !isUnreachable(other);
     return { ...own, failsRequests, isHalted: all.some(doesBetter) };
   });
+}
+
+export function failsNearlyAll({ requests, failed }: Pick<WorkerTraffic, 'requests' | 'failed'>): boolean {
+  return requests >= LEAST_REQUESTS && failed >= NEARLY_ALL * requests;
 }
 
 /** Returns the releases that run beside an older one. */

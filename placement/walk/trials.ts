@@ -15,6 +15,8 @@ import { Successors } from './successors.ts';
 
 /** With this many of its workers damped, a release gets no further trial. One could be a bad machine. */
 const DAMPED_TO_HALT = 2;
+/** A failed trial is not repeated while this many shards fail. In an outage, each would cost a shard that nobody can load again. */
+const FAILING_TO_HALT = 2;
 
 /**
  * Gives one shard of each resource to a release that has not served any. A rollout waits for the outcome, so no pause,
@@ -34,6 +36,8 @@ export function startTrials(pass: Pass): void {
 function startTrial(pass: Pass, service: Service, untried: readonly Broker[]): void {
   const damped = untried.filter((worker) => isServing(worker) && worker.damping !== undefined);
   if (damped.length >= DAMPED_TO_HALT || untried.some(({ id }) => service.shardsOf(id) > 0)) return;
+  const hasFailed = untried.some((worker) => isServing(worker) && worker.downsAtMs !== undefined);
+  if (hasFailed && countFailed(pass, service.resource) >= FAILING_TO_HALT) return;
   const able = untried.filter(
     (worker) => pass.isHeard(worker.id) && whyNoNewLeaders(worker) === null && pass.hasCapacity(worker.id),
   );
@@ -42,6 +46,15 @@ function startTrial(pass: Pass, service: Service, untried: readonly Broker[]): v
   if (row === undefined || to === undefined) return;
   const why = byRule('trial', `the release of ${to.id} has not served a shard yet`);
   handOver(pass, row, { to: to.id, reason: 'balance' }, why);
+}
+
+/** Counts the shards that have failed in an old release, and have not proved to work since. */
+function countFailed({ cluster }: Pass, resource: string): number {
+  const isOld = (id: string): boolean => cluster.brokers.get(id)?.untried !== true;
+  const { shards: length = 0 } = cluster.resources.get(resource) ?? {};
+  return Array.from({ length }, (_, number) => cluster.assignments.get(`${resource}/${number}`)).filter(
+    (row) => row?.failed?.on.some(isOld),
+  ).length;
 }
 
 /** A release on trial gets further shards while no other worker runs. They go back once one does. */

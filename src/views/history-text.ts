@@ -12,7 +12,7 @@ const WORDS: Readonly<Partial<Record<string, Wording>>> = {
   emptyIncarnation: (number) => `incarnation ${number}, with no copy in sync`,
   layout: (id) => `layout ${id}`,
   omitted: (count) => `${count} more changes of this revision are not listed`,
-  downs: (count) => downsText(Number(count)),
+  downs: (count) => (count === '0' ? '' : downsText(Number(count))),
   handlersFail: () => 'its handlers failed',
   crashes: (count) => `its workers have crashed or fallen silent ${count} times`,
   silent: (ms) => `it was silent for ${spanText(ms)}`,

@@ -314,7 +314,7 @@ function grantLease(
     ...(heartbeatMs > timings.heartbeatMs && { heartbeatMs }),
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
-    ...(requests && leaderTerm.containment.rolloutOf(row)),
+    ...(requests && { halted: leaderTerm.containment.halts.has(row) }),
     // It may have been revived, and the shards that it lost before that are older than its row.
     ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),
   };

@@ -1,11 +1,10 @@
-import { worksOn } from '../../../placement/model/broker/workers.ts';
-import { hasFeature, releaseOf, type Broker, type Reports } from '../../../placement/model/index.ts';
-import { failingReleases, newerReleases, type ServiceRelease } from '../../../placement/service/index.ts';
+import { hasFeature, type Reports } from '../../../placement/model/index.ts';
 import type { Command } from '../../command/index.ts';
 import type { Change, StateView } from '../../state/index.ts';
 import type { UnservedShards } from '../brokers/unserved-shards.ts';
 import type { ControlOptions } from '../options.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
+import { Halts } from './halts.ts';
 import { HandlerFailures } from './handler-failures.ts';
 import type { Heard } from './heard.ts';
 import { retriesOf } from './retries.ts';
@@ -15,8 +14,6 @@ import { Trials } from './trials.ts';
 
 /** A look reads every shard that is not served, so the next one waits this long for each of them, ms. */
 const PAUSE_PER_SHARD_MS = 0.05;
-/** A new Raft leader counts requests for this long before it lets a halted rollout go on, ms. */
-const COUNTING_MS = 10_000;
 
 interface Term extends Proposer, Heard {
   readonly unserved: UnservedShards;
@@ -30,6 +27,7 @@ interface Term extends Proposer, Heard {
  */
 export class Containment {
   readonly traffic: Traffic;
+  readonly halts: Halts;
   readonly #leaderTerm: Term;
   readonly #state: StateView;
   readonly #failures: HandlerFailures;
@@ -37,15 +35,11 @@ export class Containment {
   readonly #trials: Trials;
   readonly #proposals: UpkeepProposals;
   #dueAtMs = 0;
-  #halted: readonly ServiceRelease[] = [];
-  /** The rollouts that were under way when this term began. */
-  readonly #mayBeHalted: readonly ServiceRelease[];
-  #hasCountedAtMs = Infinity;
 
   constructor(leaderTerm: Term, { node: { state }, log }: ControlOptions) {
     this.#leaderTerm = leaderTerm;
     this.#state = state;
-    this.#mayBeHalted = newerReleases(state.brokers.values());
+    this.halts = new Halts(state, leaderTerm.nowMs());
     this.traffic = new Traffic(state);
     this.#failures = new HandlerFailures(leaderTerm, state);
     this.#suspects = new Suspects(state);
@@ -55,14 +49,6 @@ export class Containment {
 
   get reports(): Pick<Reports, 'mayLeave' | 'suspects'> {
     return this.#isOn ? { mayLeave: this.#failures.mayLeave, suspects: this.#suspects.repeated() } : {};
-  }
-
-  /** Says whether the rollout of a worker's release is halted. */
-  rolloutOf(worker: Broker): { halted: boolean } {
-    const isCounting = this.#leaderTerm.nowMs() < this.#hasCountedAtMs;
-    const isOwn = ({ resource, release }: ServiceRelease): boolean =>
-      release === releaseOf(worker) && worksOn(worker.labels, resource);
-    return { halted: this.#halted.some(isOwn) || (isCounting && this.#mayBeHalted.some(isOwn)) };
   }
 
   /** Call this for every change, before the planner hears of it. A shard is then parked before it can get its next owner. */
@@ -75,10 +61,7 @@ export class Containment {
     const { unserved, passes } = this.#leaderTerm;
     const nowMs = this.#leaderTerm.nowMs();
     if (nowMs < this.#dueAtMs) return;
-    this.#hasCountedAtMs = Math.min(this.#hasCountedAtMs, nowMs + COUNTING_MS);
-    this.#halted = failingReleases(this.#state.brokers.values(), this.traffic.list(nowMs)).filter(
-      ({ isHalted }) => isHalted,
-    );
+    this.#propose(this.halts.judge(this.traffic.list(nowMs), nowMs));
     const before = this.#failures.mayLeave;
     const waiting = [...unserved.list()];
     this.#dueAtMs = nowMs + waiting.length * PAUSE_PER_SHARD_MS;

@@ -23,6 +23,8 @@ import { workersOf } from './service-rows.ts';
 const EMPTYING_MS = 20_000;
 /** The shard has the spare to itself for twice as long as it was parked, within these bounds, ms. Its crash may take time. */
 const TRYING_MS = { least: 20_000, most: 120_000 };
+/** A deploy needs its new workers, ms. */
+const HOTFIX_TRYING_MS = 5_000;
 
 type Step = CommandOf<'setMode' | 'unparkShard'>;
 
@@ -68,7 +70,9 @@ function nextSteps(
   const emptying = running.find((worker) => isSpare(worker, 'emptying'));
   const spare = emptying ?? chooseSpare(state, row.parked!, workers);
   if (spare === undefined) return [resume];
-  const tryingMs = Math.min(Math.max(2 * (nowMs - row.parked!.atMs), TRYING_MS.least), TRYING_MS.most);
+  const tryingMs = ofNewReleases(workers, row.parked!).includes(spare)
+    ? HOTFIX_TRYING_MS
+    : Math.min(Math.max(2 * (nowMs - row.parked!.atMs), TRYING_MS.least), TRYING_MS.most);
   const isOverdue = emptying !== undefined && nowMs >= emptying.damping!.untilMs - EMPTYING_MS;
   if (isOverdue || loadOf(state, spare) === 0) return [enter(spare, 'trying', tryingMs), resume];
   return emptying === undefined ? [enter(spare, 'emptying', 2 * EMPTYING_MS)] : [];

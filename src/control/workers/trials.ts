@@ -65,7 +65,7 @@ export class Trials {
     const served = new Set(workers.flatMap((worker) => this.#servedBy(worker)));
     if (toTry.length < resources.length && toTry.every((resource) => served.has(resource)))
       return 'servesTheRest';
-    return workers.some((worker) => this.#isOnTrial(worker)) ? null : 'stalled';
+    return hasFailed || workers.some((worker) => this.#isOnTrial(worker)) ? null : 'stalled';
   }
 
   /** Returns the resource of each shard that the worker serves. */

@@ -302,6 +302,8 @@ it.each([
   'broker undrain ads-a-1',
   'placement pause --resource ads-a',
   'placement resume --resource ads-a',
+  ...['move', 'shard', 'broker', 'resource'].map((noun) => `${noun} list`),
+  'history',
 ])('a limited admin can run evenkeel %s', async (line) => {
   const { token = '' } = await loginAs('token', 'admin');
   const { code, note } = await runCli(line.split(' '), {

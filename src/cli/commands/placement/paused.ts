@@ -3,6 +3,7 @@ import { stopText } from '../../../../placement/model/layout/stop.ts';
 import type { AdminClient } from '../../../client/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import type { Session } from '../../framework/cluster-command.ts';
+import { unlessDenied } from '../../framework/denied.ts';
 import { paint } from '../../framework/output/colour.ts';
 import type { View } from '../../framework/output/output.ts';
 
@@ -22,7 +23,9 @@ async function pausesOf(
 
 /** Adds the pauses to a view that people open when they wonder why nothing moves. */
 export async function withPause(client: AdminClient, view: View): Promise<View> {
-  const { paused, lines } = await pausesOf(client);
+  const pauses = await pausesOf(client).catch(unlessDenied);
+  if (pauses === null) return view;
+  const { paused, lines } = pauses;
   const ending = lines.length === 0 ? '' : `\n\n${lines.map((line) => paint('warning', line)).join('\n')}`;
   return { ...view, data: { ...view.data, paused }, text: (wide) => view.text(wide) + ending };
 }

@@ -21,7 +21,8 @@ export function crashChecks({ state }: Observed): Finding[] {
     }
   }
   if (loops.size === 0) return [];
-  const detail = `workers of ${firstOf([...loops.keys()])} keep crashing: read their logs`;
+  const examples = new Set(Array.from(loops.values(), ({ broker }) => broker));
+  const detail = `workers of ${firstOf([...loops.keys()])} keep crashing: read the log of ${firstOf([...examples])}`;
   return [
     {
       name: 'crashes',

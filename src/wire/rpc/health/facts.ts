@@ -42,6 +42,7 @@ export const FACTS = {
   address_shared: ['broker', 'address'],
   owner_unreachable: ['broker', 'address'],
   requests_fail: ['resource', 'release', 'requests', 'failed'],
+  worker_requests_fail: ['broker', 'requests', 'failed'],
   release_crashing: ['resource', 'release', 'broker'],
   rollout_halted: ['resource', 'release'],
   deploy: ['resource', 'release', 'arrived', 'replaced', 'leftMs'],

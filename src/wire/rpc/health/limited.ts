@@ -30,6 +30,16 @@ export async function limitedChecks(
     const detail = `unknown until this node follows a Raft leader: ${WITHOUT_QUORUM}`;
     return [note, { name: 'leaders', ok: false, unknown: true, detail }];
   }
+  if (![...state.resources.keys()].some((key) => scope.hasResource(key)))
+    return [
+      {
+        ...note,
+        ok: false,
+        unknown: true,
+        guide: 'secure',
+        detail: `${note.detail}, and no such resource exists`,
+      },
+    ];
   const isOwn = ({ resource }: { readonly resource: string }): boolean => scope.hasResource(resource);
   const own = narrowed(conditions, scope);
   const lacking = lackingCopies(state, await countReplication(state, clock)).filter(isOwn);

@@ -1,5 +1,5 @@
 import { compareStrings } from '../../../../placement/model/index.ts';
-import { failingReleases } from '../../../../placement/service/index.ts';
+import { failingReleases, failsNearlyAll } from '../../../../placement/service/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { SERVICE_ADDRESS } from '../../../protocol/index.ts';
 import { serviceReleaseText } from '../../../views/deploys.ts';
@@ -7,7 +7,7 @@ import { fact } from './facts.ts';
 import type { Observed } from './service.ts';
 import type { Finding } from './table.ts';
 
-/** Fails while an owner is unreachable, or a release fails nearly all of its requests. */
+/** Fails while an owner is unreachable, or a worker or release fails nearly all of its requests. */
 export function requestChecks({ state, observed }: Observed): Finding[] {
   const traffic = observed?.traffic ?? [];
   const unreachable = traffic
@@ -17,17 +17,19 @@ export function requestChecks({ state, observed }: Observed): Finding[] {
   const releases = failingReleases(state.brokers.values(), traffic);
   const failing = releases.filter(({ failsRequests }) => failsRequests);
   const halted = releases.filter(({ isHalted }) => isHalted);
+  const sick = traffic.filter(failsNearlyAll).sort((a, b) => compareStrings(a.broker, b.broker));
+  const places = [...failing.map(serviceReleaseText), ...sick.map(({ broker }) => `worker ${broker}`)];
   const lines = [
     unreachable.length > 0 &&
       `no other worker can reach ${firstOf(unreachable)}: check the address of each, and the network`,
-    failing.length > 0 &&
-      `nearly all requests fail on ${firstOf(failing.map(serviceReleaseText))}: read the workers' logs`,
+    places.length > 0 && `nearly all requests fail on ${firstOf(places)}: read the workers' logs`,
     halted.length > 0 &&
       `the rollout of ${firstOf(halted.map(serviceReleaseText))} is halted: roll back, or deploy a fix`,
   ].filter(Boolean);
   const facts = [
     ...halted.map((row) => fact('rollout_halted', row)),
     ...failing.map((row) => fact('requests_fail', row)),
+    ...sick.map((row) => fact('worker_requests_fail', row)),
     ...unreachable.map((broker) =>
       fact('owner_unreachable', {
         broker,

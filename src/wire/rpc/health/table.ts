@@ -29,7 +29,7 @@ const PLAN = 'evenkeel placement plan';
 
 /** Every check of `cluster health`. */
 export const CHECKS = {
-  // For limited credentials only. It always passes.
+  // For limited credentials only
   scope: { severity: 'planned', guide: 'secure', command: 'evenkeel resource list' },
   // The nodes
   leader: { severity: 'outage', guide: 'troubleshooting', command: STATUS },

@@ -28,15 +28,20 @@ it('a release that fails its requests halts, also through an election, until the
   });
   const { leaderId } = await world.call('cluster.status', {});
   world.kill(world.nodes[['n1', 'n2', 'n3'].indexOf(leaderId!)]!);
-  const third = await world.worker('new2', { release: 'v2' });
-  await run(1);
-  expect(third.ready).toBe(false);
-  await world.outcome(third.close());
   await run(30);
   expect([first.ready, second.ready, first.shards().length]).toEqual([true, false, 1]);
   isBroken = false;
   await run(5);
   expect(second.ready).toBe(true);
+});
+
+it('a worker that joins during an election does not escape the halt', async () => {
+  const { world, run } = await rollout((id) => id.startsWith('new'));
+  const { leaderId } = await world.call('cluster.status', {});
+  world.kill(world.nodes[['n1', 'n2', 'n3'].indexOf(leaderId!)]!);
+  const third = await world.worker('new2', { release: 'v2' });
+  await run(15);
+  expect(third.ready).toBe(false);
 });
 
 it('a hotfix of a halted release becomes ready', async () => {
@@ -64,4 +69,22 @@ it('a new release without requests does not halt the old one', async () => {
   await world.worker('idle', { release: 'v3', onActivate: fail });
   await run(5);
   expect((await failingChecks(world))['requests']).not.toContain('halted');
+});
+
+it('a halted release is passed over when an old worker stops, and for balance', async () => {
+  const { world, run, first, second } = await rollout((id) => id.startsWith('new'));
+  await run(1);
+  await world.outcome(world.joined.get('old0')!.close());
+  await run(3);
+  const before = first.shards().length;
+  await world.worker('old2', { release: 'v1' });
+  await world.outcome(world.joined.get('old1')!.close());
+  await run(130);
+  expect(first.shards().length).toBeLessThanOrEqual(before);
+  expect(second.shards()).toEqual([]);
+});
+
+it('health names one worker that fails its requests', async () => {
+  const { world } = await rollout((id) => id === 'old0');
+  expect((await failingChecks(world))['requests']).toContain('fail on worker old0');
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { sleep } from '../../../../src/platform/waits.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';
-import { counts, fail, ids, jobs, type Options } from '../../../support/worlds/supervised.ts';
+import { counts, fail, ids, jobs, total, type Options } from '../../../support/worlds/supervised.ts';
 
 const hang = () => new Promise<undefined>(() => {});
 
@@ -101,4 +101,21 @@ it('a sick worker of a working release does not flap', async () => {
   const sick = await world.worker('sick', { onActivate: fail });
   await world.advance(10_000);
   await expect(world.until('its relapse', () => !sick.ready, 40_000)).rejects.toThrow('in vain');
+});
+
+it('trials end while no release can load a shard, and begin again afterwards', async () => {
+  const world = await ServiceWorld.start();
+  let isDown = false;
+  const onActivate = () => (isDown ? fail() : undefined);
+  const old = await world.workers(ids('old', 4), { release: 'v1', onActivate });
+  await world.advance(20_000);
+  isDown = true;
+  const fresh = await world.worker('new', { release: 'v2', onActivate });
+  await world.advance(30_000);
+  const left = total(old);
+  expect(left).toBeGreaterThan(4);
+  await world.advance(100_000);
+  expect([total(old), fresh.ready]).toEqual([left, false]);
+  isDown = false;
+  await world.until('the trial', () => fresh.ready, 60_000);
 });
