@@ -130,6 +130,7 @@ export class VirtualCluster {
     if (host.process?.alive !== true) return;
     this.world.trace.text(`kill ${id}`);
     if (options.powerCut) this.network.setPower(id, false);
+    else if (host.process.random.chance(0.5)) host.process.beginExit('a bug');
     host.process.kill();
     host.disk.settle(options.powerCut);
     host.process = null;

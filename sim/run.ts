@@ -12,6 +12,7 @@ import { revertsOf } from './faults/operator.ts';
 import {
   BUSY_STREAMS,
   CONTAINMENT_COMPARED,
+  WORKER_DEATHS,
   NODES_OVERLOADED,
   OPERATOR_MISTAKES,
   QUORUM_RESTORED,
@@ -36,6 +37,7 @@ import { PROBE, Witness } from './workload/witness.ts';
 import type { SimRandom } from './world/random.ts';
 import { SimWorld } from './world/world.ts';
 import { compareContainment } from './containment/compare.ts';
+import { playDeaths } from './services/deaths.ts';
 
 /** The shortest run. */
 const LEAST_MS = 60_000;
@@ -121,6 +123,7 @@ class Run {
     }
     if (this.#plan.faults.includes(SERVICE_TROUBLES)) return playService(world, this.#plan.seed);
     if (this.#plan.faults.includes(CONTAINMENT_COMPARED)) return compareContainment(world, this.#plan.seed);
+    if (this.#plan.faults.includes(WORKER_DEATHS)) return playDeaths(world, this.#plan.seed);
     if (this.#plan.faults.includes(NODES_OVERLOADED)) return playOverload(world, this.#plan.seed);
     if (this.#plan.faults.includes(WRONG_CLOCKS)) return playWrongClocks(world, this.#plan.seed);
     if (this.#plan.faults.includes(BUSY_STREAMS)) {

@@ -38,7 +38,7 @@ import {
 } from './node/index.ts';
 import { serveBackups } from './backup/index.ts';
 import type { ServeConfig } from './config.ts';
-import { Control, InlinePlanner, type PlannerHost } from './control/index.ts';
+import { failoverMsAt, Control, InlinePlanner, type PlannerHost } from './control/index.ts';
 import type { EvenkeelError } from './errors.ts';
 import type { Disk } from './platform/disk/disk.ts';
 import { openDataDirectory, voidIfOld, type DataDirectory } from './log/index.ts';
@@ -322,7 +322,12 @@ function startSurfaces(
   stoppers.add(() => guard.stop());
   const { keys } = parts.listeners;
   if (keys !== null) node.serve('node.keys', async () => ({ problems: keys.problems }));
-  const brokers = createBrokerSurface({ node, guard, clock: shared });
+  const brokers = createBrokerSurface({
+    node,
+    guard,
+    clock: shared,
+    failoverMs: () => failoverMsAt(node.clusterTimeMs(), config.broker, node.state),
+  });
   stoppers.add(() => brokers.drain());
   const metrics = createMetrics({
     node,

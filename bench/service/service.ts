@@ -2,7 +2,7 @@
  * What the callers of a sharded service see when workers or nodes start, stop and fail, beside Effect cluster.
  *   npm run bench -- service [--effect DIR] [--jobs 1] [--away-s 60] [--limit-s 45]
  *     [--systems evenkeel,non-exclusive,effect,effect-tuned,brokers]
- *     [--scenes start,join,sigterm,kill,sigstop,deploy,away,database,throws,hangs,poison,node,forward]
+ *     [--scenes start,join,sigterm,crash,restart,kill,sigstop,deploy,away,database,throws,hangs,poison,node,forward]
  *     [--workers 4] [--shards 24] [--crowd 200]
  * `--effect` names the folder in which Effect is installed, and `--jobs` says how many systems run side by side.
  * docs/reference/benchmarks.md explains the scenes and the columns.
@@ -16,7 +16,7 @@ import { parseArgs } from 'node:util';
 import { missingForEffect, TUNED } from '../support/service/effect.ts';
 import { measureForwarding } from '../support/service/forwarding.ts';
 import { DEPLOY } from '../support/service/scenes.ts';
-import { JOIN_MS, type Options, type Result } from '../support/service/system.ts';
+import { JOIN_MS, REQUEST_MS, type Options, type Result } from '../support/service/system.ts';
 
 const { values } = parseArgs({
   options: {
@@ -43,6 +43,8 @@ const SCENES: Readonly<Record<string, string>> = {
   start: `${values.workers} workers start`,
   join: 'a worker joins',
   sigterm: 'SIGTERM of an owner',
+  crash: 'an owner throws',
+  restart: 'an owner is killed and restarted',
   kill: 'kill -9 of an owner',
   sigstop: 'SIGSTOP of an owner',
   deploy: `deploy, ${DEPLOY.loadMs / 1_000} s to load a shard`,
@@ -155,7 +157,7 @@ function printTable(): void {
   console.log(`
 Settings that are not the default:
 
-- evenkeel: \`send\` has \`idempotent: true\`. Workers have \`timeoutMs: ${JOIN_MS}\` and a \`release\`, and those of the deploy have \`onPrepare\`.
+- evenkeel: \`send\` has \`idempotent: true\` and \`timeoutMs: ${REQUEST_MS}\`. Workers have \`timeoutMs: ${JOIN_MS}\` and a \`release\`, and those of the deploy have \`onPrepare\`.
 - Effect cluster: \`shardsPerGroup: ${options.shards}\`.
 - Effect cluster, tuned: also ${tuned.join(', ')}.`);
 }

@@ -167,6 +167,12 @@ export const FEATURES = {
     enables: 'a back-off from 10 s for a worker whose handlers fail',
     changes: '`forMs` of the entry that judges a worker',
   },
+  quickFailovers: {
+    since: 6,
+    enables: 'quick failovers after a crash',
+    changes:
+      '`leaseOver` of a broker, and of the entry that declares it down; the entry that notes a stall; the events `owner_died` and `lease_lost`',
+  },
 } as const satisfies Record<string, FeatureRow>;
 
 export type Feature = keyof typeof FEATURES;

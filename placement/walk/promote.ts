@@ -24,10 +24,24 @@ export function vacancies(pass: Pass): Map<string, Assignment> {
     // A drained leader hands over even if its broker is gone: the move finishes in this pass.
     if (row === undefined || row.parked !== undefined || canCutOver(pass, row)) continue;
     if (cluster.leaderServes(row) && !mayReplace(pass, row)) continue;
+    if (backsOff(pass, row)) continue;
     const hasDrained = row.move?.step === 'fenced' && pass.report(row)?.drained === true;
     if (hasDrained || !isLeased(pass, row, row.leader)) vacant.set(shard, row);
   }
   return vacant;
+}
+
+/** Without this wait, a shard that crashes its workers could end them all within a second. */
+function backsOff(pass: Pass, row: Assignment): boolean {
+  const { waitsUntilMs = 0, crashes } = pass.reports.suspects?.get(row.shard) ?? {};
+  if (waitsUntilMs <= pass.nowMs) return false;
+  pass.wakeAt(waitsUntilMs);
+  pass.wait(
+    row,
+    'backing_off',
+    `it was in ${crashes} crashes, and waits until ${waitsUntilMs} ms of cluster time`,
+  );
+  return true;
 }
 
 /**

@@ -17,6 +17,8 @@ export const WRONG_CLOCKS = 'wrongClocks';
 export const BUSY_STREAMS = 'busyStreams';
 /** One trouble of a service, with containment and without (`sim/containment/`). */
 export const CONTAINMENT_COMPARED = 'containmentCompared';
+/** Workers that die, or only seem to (`sim/services/deaths.ts`). */
+export const WORKER_DEATHS = 'workerDeaths';
 const OWN_RUNS = [
   OPERATOR_MISTAKES,
   SERVICE_TROUBLES,
@@ -24,6 +26,7 @@ const OWN_RUNS = [
   WRONG_CLOCKS,
   BUSY_STREAMS,
   CONTAINMENT_COMPARED,
+  WORKER_DEATHS,
 ];
 /** By then the founder's directory is written. */
 const DOWN_MS = 1_000;

@@ -35,6 +35,12 @@ export class Machines {
     return { clock, random, net: this.network.netOf(process), disk: disk.diskOf(process) };
   }
 
+  /** Ends the host's process as an uncaught error does. */
+  exit(host: string): void {
+    this.#processes.get(host)?.beginExit('a bug');
+    this.kill(host);
+  }
+
   kill(host: string): SimDisk {
     this.#processes.get(host)?.kill();
     const disk = this.disk(host);

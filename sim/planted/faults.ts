@@ -400,8 +400,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/control/brokers/liveness.ts',
-        find: "if (gone && row.shutdown !== 'stopped')",
-        replace: "if (gone && row.shutdown !== 'stopped' && !row.evicted)",
+        find: "if (gone && row.shutdown !== 'stopped'",
+        replace: "if (gone && row.shutdown !== 'stopped' && !row.evicted",
       },
     ],
   },
@@ -723,6 +723,42 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
         file: 'src/control/brokers/session-service.ts',
         find: 'if (rise !== null) await leaderTerm.propose(rise);',
         replace: '',
+      },
+    ],
+  },
+  {
+    name: 'death-keeps-lease',
+    fault: 'a process sends its last message without giving its lease up',
+    target: 'server',
+    seeds: 30,
+    only: 'workerDeaths',
+    edits: [{ file: 'src/client/session/broker-client.ts', find: 'this.#lease.giveUp();', replace: '' }],
+  },
+  {
+    name: 'death-of-any-predecessor',
+    fault: 'the lock of another machine passes for proof of a death',
+    target: 'server',
+    seeds: 30,
+    only: 'workerDeaths',
+    edits: [
+      {
+        file: 'src/control/brokers/deaths.ts',
+        find: ' && predecessor === liveness.processOf(row)',
+        replace: '',
+      },
+    ],
+  },
+  {
+    name: 'death-before-lease-ends',
+    fault: 'after a closed connection, only half of the lease is waited for',
+    target: 'server',
+    seeds: 30,
+    only: 'workerDeaths',
+    edits: [
+      {
+        file: 'src/control/brokers/liveness.ts',
+        find: '>= leaseWithMarginsMs(this.#timings)',
+        replace: '>= leaseWithMarginsMs(this.#timings) / 2',
       },
     ],
   },

@@ -52,6 +52,7 @@ export class Fleet {
   readonly #random: SimRandom;
   readonly #endpoints: readonly string[];
   readonly #keepsIds: boolean;
+  readonly #crashesBy: 'exit' | 'kill';
   readonly #loads = new OwnerChecks();
   #ids = 0;
 
@@ -60,6 +61,7 @@ export class Fleet {
     this.#random = random;
     this.#endpoints = nodes.map((id) => `${id}:7401`);
     this.#keepsIds = random.chance(0.5);
+    this.#crashesBy = random.pick(['exit', 'kill'] as const);
   }
 
   /** The pods that have a process, and are not stopping. */
@@ -86,7 +88,7 @@ export class Fleet {
   crash(pod: Pod): void {
     if (pod.worker === null) return;
     const { world } = this.#machines;
-    this.#machines.kill(pod.id);
+    this.#machines[this.#crashesBy](pod.id);
     pod.worker = null;
     world.schedule(RESTART_MS, 'supervisor', () => {
       if (pod.isStopping) return;

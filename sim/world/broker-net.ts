@@ -45,6 +45,7 @@ export type OnServed = (type: 'append' | 'read', shard: string) => void;
  */
 export function brokerNet(net: Net, process: SimProcess, line: BrokerLine, onServed: OnServed): Net {
   return {
+    lifetime: net.lifetime,
     async connect(address, options) {
       const connection = await net.connect(address, options);
       return options.path === BROKER_PATH ? onLine(connection, process, line) : connection;

@@ -4,6 +4,7 @@ import { SilenceDetector, PING_EVERY_MS } from '../../src/platform/net/silence.t
 import { copyOf } from './bytes.ts';
 import type { SimRandom } from './random.ts';
 import type { SimProcess, SimWorld } from './world.ts';
+import { SimLifetimes } from './lifetimes.ts';
 
 /** One direction between two hosts. The fields named `…Part` are probabilities for each frame. */
 export interface Link {
@@ -79,6 +80,7 @@ export class SimNetwork {
   #nextPort = FIRST_EPHEMERAL_PORT;
   /** No frame that keeps its order arrives later. */
   #busyUntilMs = 0;
+  readonly #lifetimes = new SimLifetimes();
 
   constructor(world: SimWorld, options: { lossyPaths: readonly string[] }) {
     this.world = world;
@@ -91,6 +93,7 @@ export class SimNetwork {
     return {
       connect: (address, options) => this.#connect(process, address, options),
       listen: (address, options) => this.#listen(process, address, options),
+      lifetime: this.#lifetimes.of(process),
     };
   }
 

@@ -215,6 +215,7 @@ export class SimProcess {
   #stalled = false;
   #held: Pick<ScheduledEvent, 'kind' | 'run' | 'cancelled'>[] = [];
   readonly #endings: (() => void)[] = [];
+  readonly exitHandlers = new Set<(cause: string) => void>();
 
   constructor(
     world: SimWorld,
@@ -238,6 +239,11 @@ export class SimProcess {
   /** Called when the process dies, for what the operating system then does with its sockets and locks. */
   onEnd(callback: () => void): void {
     this.#endings.push(callback);
+  }
+
+  /** Runs the exit handlers, as an uncaught error does. The process lives until `kill`. */
+  beginExit(cause: string): void {
+    if (this.#alive && !this.#stalled) for (const handler of [...this.exitHandlers]) handler(cause);
   }
 
   kill(): void {

@@ -226,6 +226,7 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'raiseVersion':
     case 'widenEpochs':
     case 'noteReplaced':
+    case 'noteStall':
     case 'allowLongLeases':
     case 'setDrain':
     case 'setMode':
@@ -361,6 +362,7 @@ function* dispatch(state: ClusterState, command: Command): Sliced<Outcome> {
     case 'rebalance':
       return rebalance(state);
     case 'noteGroup':
+    case 'noteStall':
       return noteGroup(state);
     case 'raiseVersion':
       return raiseVersion(state, command);

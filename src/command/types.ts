@@ -159,7 +159,16 @@ const SINGLE_COMMANDS = {
     unplanned: { ...flag, optional: true },
     /** The broker has said that it serves nothing any more. */
     leaseEnded: { ...flag, optional: true },
+    /** It has not stopped cleanly, but its lease is known to be over (docs/internals/crashes.md). */
+    leaseOver: {
+      type: 'record',
+      of: { proof: { type: 'oneOf', of: ['died', 'restarted', 'ranOut'] }, error: text },
+      optional: true,
+      since: versionOf('quickFailovers'),
+    },
   },
+  /** It has no effect but its event. */
+  noteStall: since(versionOf('quickFailovers'), { broker, stalledMs: counter }),
   /** What a broker's process says about itself. */
   setCondition: {
     broker,

@@ -121,6 +121,8 @@ export function commandProblem(command: Command): Problem | null {
         tooMany('bytes of a store id', utf8Bytes(command.storeId ?? ''), limits.MAX_STORE_ID_BYTES) ??
         tooMany('characters of a reason', command.refusal.why.length, limits.MAX_DETAIL_CHARS)
       );
+    case 'noteStall':
+      return wrap(idProblem('broker id', command.broker));
     case 'noteReplaced':
       return (
         wrap(idProblem('broker id', command.broker)) ??

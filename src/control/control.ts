@@ -130,7 +130,7 @@ export class Control {
     node.serve('broker.shutdown', (params) => shutdown(this.leaderTerm(), state, params));
     node.serve('broker.refused', async () => this.leaderTerm().refusedBrokers.list());
     node.serve('broker.disconnected', async (params) => {
-      disconnected(this.leaderTerm(), params);
+      disconnected(this.leaderTerm(), state, params);
       return {};
     });
   }

@@ -13,3 +13,4 @@ export {
 } from './brokers/timings.ts';
 export { SplitPlanner } from './planner/split-planner.ts';
 export { WorkerPlanner, type WorkerPlannerOptions } from './planner/worker-planner.ts';
+export { failoverMsAt } from './brokers/long-leases.ts';

@@ -28,6 +28,8 @@ import { Recovery } from './brokers/recovery.ts';
 import { RefusedBrokers } from './brokers/refused-brokers.ts';
 import { Unresponsive } from './brokers/unresponsive.ts';
 import { FreeSpace } from './brokers/free-space.ts';
+import type { LeaseOver } from './brokers/deaths.ts';
+import { Stalls } from './brokers/stalls.ts';
 
 /** Pause before `proposalsResolved` tries again, ms. */
 const RESOLVE_RETRY_MS = 1_000;
@@ -68,6 +70,7 @@ export class LeaderTerm {
   readonly freeSpace = new FreeSpace();
   readonly returns = new Returns();
   readonly containment: Containment;
+  readonly stalls: Stalls;
   readonly #batcher: Batcher;
   readonly #restartLoops: RestartLoops;
   readonly #options: ControlOptions;
@@ -94,6 +97,7 @@ export class LeaderTerm {
     );
     this.unserved = new UnservedShards(node.state, clock, () => this.nowMs());
     this.containment = new Containment(this, options);
+    this.stalls = new Stalls(this, options);
     this.reports = new ReportBook(this.nowMs());
     this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
     this.rounds = new QuorumRounds(clock, () => node.confirmLeadership(timings.leaseMs));
@@ -251,10 +255,12 @@ export class LeaderTerm {
     broker: string,
     incarnation: number,
     lifecycle: 'down' | 'left',
-    { leaseEnded = false } = {},
+    { leaseEnded = false, leaseOver }: { leaseEnded?: boolean; leaseOver?: LeaseOver | undefined } = {},
   ): Promise<void> {
     const silentSinceMs =
-      lifecycle === 'left' ? Math.ceil(this.nowMs()) : this.silentSinceMs(broker, incarnation);
+      lifecycle === 'left' || leaseOver?.proof === 'died'
+        ? Math.ceil(this.nowMs())
+        : this.silentSinceMs(broker, incarnation);
     const unheard = this.#unheardBut(broker);
     const others = unheard.length === 0 ? {} : { unheard };
     const command = {
@@ -266,6 +272,7 @@ export class LeaderTerm {
       ...others,
       ...(lifecycle === 'down' && !leaseEnded && { unplanned: true }),
       ...(leaseEnded && { leaseEnded }),
+      ...(leaseOver && { leaseOver }),
     } as const;
     await this.proposeEnding(broker, command);
   }

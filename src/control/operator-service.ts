@@ -25,7 +25,7 @@ import { observe } from './observations.ts';
 import { rowOf } from './placement-rows.ts';
 import { progressOf, statusOf } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
-import { restoreWaitMs } from './brokers/long-leases.ts';
+import { failoverMsAt, restoreWaitMs } from './brokers/long-leases.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './brokers/timings.ts';
 
 /** Reasons to wait that do not pass without an operator. */
@@ -48,6 +48,10 @@ export function serveOperators(
   node.serve('placement.progress', async () => progressOf(leaderTerm(), state));
   node.serve('cluster.concerns', async () => concerns(leaderTerm(), state, timings));
   node.serve('cluster.time', async () => leaderTerm().nowMs());
+  node.serve('cluster.lease', async () => ({
+    leaseMs: leaderTerm().lease().leaseMs,
+    failoverMs: failoverMsAt(leaderTerm().nowMs(), timings, state),
+  }));
   node.serve('placement.plan', async () => leaderTerm().passes.planNow());
   node.serve('placement.price', async (intent) => leaderTerm().passes.ask('preview', intent));
   node.serve('move.start', async (params) => startMove(leaderTerm(), state, params));

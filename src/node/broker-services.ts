@@ -17,6 +17,8 @@ export interface SessionRef {
   readonly n: number;
   /** The broker understands `exclusive: false`. Each request repeats this, so a new Raft leader learns it too. */
   readonly nonExclusive?: true;
+  /** The token of its process, by which a successor can prove its death. */
+  readonly process?: string;
 }
 
 /** The ends of a shard's logs, reported by its leader. Offsets count records. */
@@ -48,6 +50,9 @@ export interface RegisterParams {
   readonly revivable?: true;
   /** The worker reports when a shard works while its own row has `untried`. */
   readonly trials?: true;
+  /** The token of this process, and that of a dead one whose lock it has. */
+  readonly process?: string;
+  readonly predecessor?: string;
   /** Its credentials are limited to resources, so its refusal says nothing about the whole cluster. */
   readonly isLimited?: true;
 }
@@ -102,6 +107,8 @@ export interface HeartbeatParams extends SessionParams {
   readonly unserved?: readonly UnservedMessage[];
   readonly moreUnserved?: true;
   readonly freeBytes?: number;
+  /** Its process has not run for this long, which has cost it its lease. */
+  readonly stalledMs?: number;
   readonly requests?: RequestCountsMessage;
 }
 
@@ -169,8 +176,8 @@ export interface BrokerServices {
   'broker.leave': (params: LeaveParams) => Promise<LeaveAnswer>;
   'broker.shutdown': (params: ShutdownParams) => Promise<{ readonly revision: number }>;
   'broker.refused': (params: Record<string, never>) => Promise<readonly RefusedBroker[]>;
-  /** `byBroker`: the node did not close the connection itself. */
+  /** `byBroker`: the node did not close the connection itself. `diedOf`: the error of the broker's last message. */
   'broker.disconnected': (
-    params: SessionParams & { readonly byBroker?: true },
+    params: SessionParams & { readonly byBroker?: true; readonly diedOf?: string },
   ) => Promise<Record<string, never>>;
 }

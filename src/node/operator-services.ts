@@ -222,6 +222,7 @@ export interface OperatorServices {
   'cluster.concerns': (params: NoParams) => Promise<Concerns>;
   /** Cluster time, whole ms. */
   'cluster.time': (params: NoParams) => Promise<number>;
+  'cluster.lease': (params: NoParams) => Promise<{ readonly leaseMs: number; readonly failoverMs: number }>;
   'move.start': (params: MoveParams) => Promise<MoveAnswer>;
   'move.cancel': (params: ShardParams) => Promise<MoveAnswer & { readonly detail: string }>;
   'move.cancelAll': (params: CancelAllParams) => Promise<CancelAllAnswer>;

@@ -3,3 +3,4 @@ export * from './messages.ts';
 export * from './admin.ts';
 export { shareAddress } from './shared-address.ts';
 export * from './request-counts.ts';
+export { deadlineFor, DEFAULT_FAILOVER_MS } from './failover.ts';

@@ -113,6 +113,8 @@ export type BrokerPush =
     }
   | {
       readonly type: 'watch.progress';
+      /** For a router: how long the shards of a silent owner wait, if that is longer than by default. */
+      readonly failoverMs?: number;
       readonly watchId: number;
       readonly revision: number;
       readonly stamp?: string;
@@ -246,7 +248,7 @@ export interface BrokerAnswers {
     /** For a worker that counts requests: whether the rollout of its release is halted. */
     readonly halted?: boolean;
   };
-  readonly watch: { readonly watchId: number; readonly revision: number };
+  readonly watch: { readonly watchId: number; readonly revision: number; readonly failoverMs?: number };
   readonly unwatch: Readonly<Record<string, never>>;
   readonly report: BrokerAnswers['confirm'] & {
     /** The shards of `discards` whose copies the broker must keep aside. */
@@ -264,6 +266,7 @@ export interface BrokerAnswers {
     readonly revision: number;
   };
   readonly leave: { readonly lifecycle: Lifecycle };
+  readonly dying?: Readonly<Record<string, never>>;
   readonly shutdown: {
     readonly revision: number;
     /** Only for a worker at the step `stopping`: whether some shard is still to be handed over from or to it. */

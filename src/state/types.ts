@@ -63,6 +63,12 @@ export const brokerRowFields = {
     meaning:
       'when an earlier process that may still have a lease was last heard; 0: there is none. Absent: at the registration',
   },
+  leaseOver: {
+    type: 'boolean',
+    optional: true,
+    since: versionOf('quickFailovers'),
+    meaning: 'it is down, and its own lease is known to be over',
+  },
   revision,
 } as const satisfies FieldTable;
 

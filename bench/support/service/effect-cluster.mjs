@@ -44,6 +44,9 @@ async function runWorker({ ids: [id], loadMs, port, ...settings }) {
   const jobs = Job.toLayer(Effect.as(Effect.sleep(loadMs), { Owner: () => Effect.succeed(id) }));
   const runnerAddress = Option.some(RunnerAddress.make('127.0.0.1', port));
   const runner = Layer.provide(jobs, clusterLayer({ clientOnly: false, runnerAddress }));
+  process.on('SIGHUP', () => {
+    throw new Error('a bug');
+  });
   const told = once(process, 'SIGUSR2');
   // A signal handler alone does not keep a process alive.
   const alive = setInterval(() => {}, 60_000);

@@ -47,10 +47,14 @@ export async function startEffect({ effect, shards }: Options, timings: object =
     config: { shardsPerGroup: shards, ...timings },
   };
   const caller = await connectCaller(cluster, REQUEST_MS);
+  /** Effect knows a runner by its address, so one that restarts keeps it. */
+  const ports = new Map<string, number | undefined>();
   return {
     keys: keysOf(shards, caller.shardOf),
     async spawnWorker(settings) {
-      const [port] = await freePorts(1);
+      const id = settings.ids.join();
+      const port = ports.get(id) ?? (await freePorts(1))[0];
+      ports.set(id, port);
       return spawnProgram('effect-cluster.mjs', { ...settings, ...cluster, port });
     },
     request: caller.request,

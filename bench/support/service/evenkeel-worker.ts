@@ -57,6 +57,9 @@ async function serve(id: string, server: Server): Promise<Client.Worker<'jobs', 
 }
 
 const servers = ids.map(() => createServer().listen(0, '127.0.0.1'));
+process.on('SIGHUP', () => {
+  throw new Error('a bug');
+});
 const told = once(process, 'SIGUSR2');
 console.log('loaded');
 await told;

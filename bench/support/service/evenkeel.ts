@@ -2,7 +2,7 @@ import { request } from 'undici';
 import type * as Client from '../../../src/client/index.ts';
 import { Cluster } from '../../../tests/support/processes/cluster.ts';
 import { built } from '../built.ts';
-import { keysOf, spawnProgram, type System } from './system.ts';
+import { keysOf, REQUEST_MS, spawnProgram, type System } from './system.ts';
 
 const { connectRouter, shardOf } = await built<typeof Client>('src/client/index.js');
 
@@ -32,7 +32,7 @@ export async function startEvenkeel(
         'jobs',
         key,
         ({ address }, signal) => request(`${address}/${key}`, { signal }),
-        { idempotent: true },
+        { idempotent: true, timeoutMs: REQUEST_MS },
       );
       const text = await body.text();
       if (statusCode !== 200) throw new Error(text);

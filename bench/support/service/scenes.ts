@@ -33,6 +33,25 @@ function signalled(signal: NodeJS.Signals): Scene {
   });
 }
 
+/** A supervisor starts the worker again at once, under its id. */
+const restarted = whenLevel(async (service) => {
+  const victim = service.members[0]!;
+  const prepared = await service.prepare(1, { ids: victim.ids });
+  return service.measure(0, async () => {
+    await service.signalOldest('SIGKILL').exited;
+    await service.join(prepared);
+  });
+});
+
+/** How long a crash takes depends on where it falls between two heartbeats. Returns the run with the median gap. */
+function medianOfThree(scene: Scene): Scene {
+  return async (service, options) => {
+    const results: Result[] = [];
+    while (results.length < 3) results.push(await scene(service, options));
+    return results.sort((a, b) => a.gapMs - b.gapMs)[1]!;
+  };
+}
+
 /** The scenes of a few workers. They are played in this order, on one cluster. */
 export const SCENES: Readonly<Record<string, Scene>> = {
   start: fill,
@@ -41,7 +60,9 @@ export const SCENES: Readonly<Record<string, Scene>> = {
     return service.measure(Math.floor(shards / (service.members.length + 1)), () => service.join(prepared));
   }),
   sigterm: signalled('SIGTERM'),
-  kill: signalled('SIGKILL'),
+  crash: medianOfThree(signalled('SIGHUP')),
+  restart: medianOfThree(restarted),
+  kill: medianOfThree(signalled('SIGKILL')),
   sigstop: signalled('SIGSTOP'),
   deploy: whenLevel(async (service, { shards }) => {
     const prepared = await service.prepare(service.members.length, { release: 'v2', loadMs: DEPLOY.loadMs });

@@ -36,10 +36,11 @@ export class Service {
       release = 'v1',
       loadMs = 0,
       fault,
+      ids: givenIds,
     }: { workersEach?: number } & Partial<WorkerSettings> = {},
   ): Promise<WorkerProcess[]> {
     const prepareOne = async (): Promise<WorkerProcess> => {
-      const ids = Array.from({ length: workersEach }, () => `w${this.#nextId++}`);
+      const ids = givenIds ?? Array.from({ length: workersEach }, () => `w${this.#nextId++}`);
       const process = await this.system.spawnWorker({ ids, release, loadMs, fault });
       this.#spawned.push(process);
       await process.line(/^loaded$/);

@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Process } from '../../../tests/support/processes/cluster.ts';
 
-/** How long a request may take, with all its attempts. It is the default of `send`. */
+/** How long a request may take, with all its attempts. */
 export const REQUEST_MS = 15_000;
 /** How long a worker of evenkeel may take to join. Many start at once, on a machine that may be busy. */
 export const JOIN_MS = 60_000;
@@ -22,7 +22,7 @@ export interface WorkerSettings {
 export interface System {
   /** One key of each shard. */
   readonly keys: readonly string[];
-  /** Starts a process that prints `loaded`, joins on SIGUSR2, prints `joined`, and leaves on SIGTERM. */
+  /** Starts a process that prints `loaded`, joins on SIGUSR2, prints `joined`, leaves on SIGTERM, and throws on SIGHUP. */
   spawnWorker(settings: WorkerSettings): Promise<Process>;
   /** Sends a request for a key, and returns the id of the worker that has answered. */
   request(key: string): Promise<string>;

@@ -19,6 +19,7 @@ export const WAITS = {
   earlier_move: 'another move of the shard comes first',
   leader: 'the leader does not serve the shard yet',
   leased: 'the broker that left may still serve on its lease',
+  backing_off: 'its last owners have crashed one after the other',
   unheard: 'a broker that the move needs was not heard within its lease',
   no_room: 'the destination is at maxShards',
   no_space: 'the disk of the destination lacks the space',

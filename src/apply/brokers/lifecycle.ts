@@ -121,7 +121,7 @@ function earlierLease(
   if (before === undefined) return { earlierHeardAtMs: 0 };
   if (before.imported) return {};
   const { downSinceMs, earlierHeardAtMs = before.registeredAtMs } = before;
-  if (before.shutdown === 'stopped') return { earlierHeardAtMs };
+  if (before.shutdown === 'stopped' || before.leaseOver === true) return { earlierHeardAtMs };
   const heardAtMs = isServing(before) ? silentSinceMs : (downSinceMs ?? undefined);
   return heardAtMs === undefined ? {} : { earlierHeardAtMs: Math.max(heardAtMs, earlierHeardAtMs) };
 }
@@ -189,6 +189,8 @@ export function* setLifecycle(state: ClusterState, command: CommandOf<'setLifecy
     );
   }
   if (lifecycle === 'live') return yield* revive(state, row);
+  const leaseOver = command.leaseOver && { leaseOver: true };
+  if (row.lifecycle === 'down' && leaseOver) state.putBroker({ ...row, ...leaseOver });
   if (row.lifecycle === lifecycle || row.lifecycle === 'left') return done({ lifecycle: row.lifecycle });
   const downSinceMs = row.downSinceMs ?? Math.min(command.silentSinceMs, state.timeMs);
   const isStopped = command.leaseEnded === true;
@@ -198,6 +200,7 @@ export function* setLifecycle(state: ClusterState, command: CommandOf<'setLifecy
     lifecycle,
     downSinceMs,
     ...(isStopped && { shutdown: 'stopped' }),
+    ...leaseOver,
   });
   yield* silenceCopies(state, command, { mayStillCopy: isStopped });
   return done({ lifecycle });
@@ -207,7 +210,7 @@ export function* setLifecycle(state: ClusterState, command: CommandOf<'setLifecy
  * Lets a worker that was only silent go on as the same incarnation, with the shards that nobody has taken. Their rows get
  * a new generation, which makes every failover stale that was decided meanwhile.
  */
-function* revive(state: ClusterState, row: BrokerRow): Sliced<Outcome> {
+function* revive(state: ClusterState, { leaseOver: _over, ...row }: BrokerRow): Sliced<Outcome> {
   if (isServing(row)) return done({ lifecycle: row.lifecycle });
   if (!mayRevive(row)) return refuse('must_register', `broker ${row.id} has stopped: register again`);
   const lifecycle = row.drain ? 'draining' : 'live';

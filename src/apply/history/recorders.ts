@@ -1,4 +1,6 @@
+import { compareShards } from '../../../placement/model/index.ts';
 import { commandsOf, type BatchedResult, type Command } from '../../command/index.ts';
+import { rowsWithCopyOn } from '../../state/index.ts';
 import type { AppliedCommand, Fact, Recorder } from './fact.ts';
 import { inventoryFacts, resumeFacts } from './restore.ts';
 import { renameFacts, rowChanges } from './rows.ts';
@@ -13,7 +15,10 @@ const onlyStops = (): [] => [];
  */
 export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } = {
   registerBroker: rowChanges,
-  setLifecycle: rowChanges,
+  setLifecycle: lifecycleFacts,
+  noteStall: ({ command: { broker, stalledMs } }) => [
+    { event: 'lease_lost', brokers: [broker], because: ['stalled', stalledMs] },
+  ],
   setMode: rowChanges,
   endModes: rowChanges,
   overrideBroker: rowChanges,
@@ -91,6 +96,19 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
   revokeToken: null,
   useTokens: null,
 };
+
+/** A death is also an event of each shard that the broker led, so that the shard's history has the error. */
+function* lifecycleFacts(applied: AppliedCommand<'setLifecycle'>): Iterable<Fact> {
+  const { broker, leaseOver } = applied.command;
+  if (leaseOver === undefined || leaseOver.proof === 'ranOut') return yield* rowChanges(applied);
+  const because = [leaseOver.proof, leaseOver.error] as const;
+  for (const fact of rowChanges(applied)) yield fact.event === 'broker_down' ? { ...fact, because } : fact;
+  const led = rowsWithCopyOn(applied.state, broker).filter(
+    ({ leader, parked }) => leader === broker && !parked,
+  );
+  for (const shard of led.map((row) => row.shard).sort(compareShards))
+    yield { event: 'owner_died', shard, brokers: [broker], because };
+}
 
 /** Records each command of a batch as if it had an entry of its own. */
 function* batchFacts({ command: batch, value, changes, state }: AppliedCommand<'batch'>): Iterable<Fact> {

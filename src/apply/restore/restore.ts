@@ -115,7 +115,11 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
  * A broker that was down may have returned since, and one that has left may have the last copy in sync. They get the same
  * time to register as the others.
  */
-function awaitingRegistration(row: BrokerRow, floor: number, hasCopyInSync: boolean): BrokerRow {
+function awaitingRegistration(
+  { leaseOver: _over, ...row }: BrokerRow,
+  floor: number,
+  hasCopyInSync: boolean,
+): BrokerRow {
   const broker = { ...row, incarnation: floor, imported: true, revision: floor };
   // A worker that is gone has nothing to bring back. It must get no shards, and not count as crashed later.
   if (!keepsRecords(row) && !isServing(row)) return broker;

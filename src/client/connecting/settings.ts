@@ -97,6 +97,7 @@ function secured(net: Net, keys: () => TlsKeys, serverName: string | undefined):
     connect: async (...args) =>
       (await import('../../platform/tls/tls.ts')).withTls(net, keys, serverName).connect(...args),
     listen: (...args) => net.listen(...args),
+    lifetime: net.lifetime,
   };
 }
 

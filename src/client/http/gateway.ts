@@ -25,9 +25,10 @@ import {
 import { Exchange } from './exchange.ts';
 import { Forwarder } from './forwarder.ts';
 import { HOP_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
-import { DEFAULT_KEPT_BODY_BYTES, DEFAULT_WAIT_MS, type HandleOptions } from './options.ts';
+import { DEFAULT_KEPT_BODY_BYTES, type HandleOptions } from './options.ts';
 import { originOf } from './origin.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
+import { deadlineFor } from '../../protocol/index.ts';
 
 /** Many requests fail for one cause. */
 const REPORT_EVERY_MS = 10_000;
@@ -138,7 +139,7 @@ export class Gateway<Name extends string, State> {
       // Work that passes its headers to another service must not pass the mark on.
       delete headers[HOP_HEADER];
     }
-    const { timeoutMs = DEFAULT_WAIT_MS } = options;
+    const { timeoutMs = deadlineFor(this.#session.failoverMs) } = options;
     const endMs = clock.now() + (mark === undefined ? timeoutMs : Math.min(timeoutMs, waitOf(mark)));
     do {
       const outcome = await this.#runHere(call, endMs);

@@ -11,12 +11,11 @@ import {
 } from '../connecting/option-checks.ts';
 import { RUN_RULES, type RunOptions, type ServedShard } from '../worker/options.ts';
 
-export const DEFAULT_WAIT_MS = 15_000;
 export const DEFAULT_KEPT_BODY_BYTES = 1024 * 1024;
 
 /** What `handleUpgrade` takes. */
 export interface UpgradeOptions extends RunOptions {
-  /** How long a request may wait for its work to begin, ms; 15,000 by default. It does not limit the work or the answer. */
+  /** How long a request may wait for its work to begin, ms; by default 18,000, or more under longer leases. It does not limit the work or the answer. */
   readonly timeoutMs?: number | undefined;
   /** The request may take effect twice. It is then sent again if the owner fails before it answers. */
   readonly idempotent?: boolean | undefined;

@@ -54,6 +54,7 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
   readonly net: Net;
   /** Reaches the control plane instead of `net`, for example with TLS. Records always travel over `net`. */
   readonly controlNet?: Net;
+  readonly reportDeath?: boolean | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: BrokerLog;

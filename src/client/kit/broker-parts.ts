@@ -130,6 +130,7 @@ export class BrokerParts {
       token,
       clusterId,
       nonExclusive: true,
+      reportDeath: this.#options.reportDeath ?? true,
       unserved: () => stalledAmong(this.keeper.led),
       freeBytes: () => this.#options.storage.freeBytes?.() ?? null,
       registration: registrationOf(this.#options, address),

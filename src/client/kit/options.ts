@@ -21,6 +21,8 @@ export interface BrokerOptions extends ConnectionOptions {
   readonly id: string;
   /** The broker joins no cluster of another id. That of `npm start` is `dev`. */
   readonly clusterId: string;
+  /** `false`: after a crash, the shards wait for the lease. Set it if work can outlive the process, as in a child process. */
+  readonly reportDeath?: boolean | undefined;
   readonly storage: BrokerStorage;
   /** Where it listens for other brokers; `127.0.0.1:0` by default. Without `tlsDir` it asks for no credentials. */
   readonly listen?: string | undefined;
@@ -57,6 +59,7 @@ export interface BrokerOptions extends ConnectionOptions {
 const RULES: Rules<BrokerOptions> = {
   id: required(TEXT),
   clusterId: required(TEXT),
+  reportDeath: FLAG,
   storage: required(withMethods('open', 'create', 'load', 'save')),
   listen: TEXT,
   advertise: {

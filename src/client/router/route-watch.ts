@@ -3,6 +3,7 @@ import type { Random } from '../../platform/random.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import {
   ALL_RESOURCES,
+  DEFAULT_FAILOVER_MS,
   MSGPACK_SUBPROTOCOL,
   type BrokerPush,
   type HistoryPosition,
@@ -48,6 +49,8 @@ type State =
 /** Keeps the routes of the wanted resources current, over one connection to any node. It keeps them while there is none. */
 export class RouteWatch {
   routes = new Routes();
+  /** As the node has last said. */
+  failoverMs = DEFAULT_FAILOVER_MS;
   readonly #options: RouteWatchOptions;
   readonly #wanted: Set<string>;
   readonly #link: ReconnectingConnection;
@@ -124,7 +127,12 @@ export class RouteWatch {
       fromRevision: position.revision,
       ...(position.stamp && { stamp: position.stamp }),
     };
-    await connection.request('watch', { filter: { resources, runs: true }, ...from }, REQUEST_TIMEOUT_MS);
+    const answer = await connection.request(
+      'watch',
+      { filter: { resources, runs: true }, ...from },
+      REQUEST_TIMEOUT_MS,
+    );
+    this.failoverMs = answer.failoverMs ?? DEFAULT_FAILOVER_MS;
     this.#link.accepted();
     this.#failures = 0;
   }
@@ -145,6 +153,7 @@ export class RouteWatch {
       case 'watch.snapshot':
         return this.#gather(push);
       case 'watch.progress':
+        this.failoverMs = push.failoverMs ?? DEFAULT_FAILOVER_MS;
         return this.#reach(positionOf(push));
       case 'watch.changes':
         for (const change of push.changes) this.routes.apply(change);

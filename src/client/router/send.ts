@@ -1,16 +1,15 @@
 import { SHARD_CAUSES } from '../../../placement/model/shard/condition.ts';
 import { EvenkeelError, noResource } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
-import type { Clock } from '../../platform/clock.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import { deadlineFor } from '../../protocol/index.ts';
 import { mayHaveBegun } from '../begun.ts';
 import type { Owner } from '../owner.ts';
 import { discard, hasCode, misdirected, ownerInError, ownerInResponse } from './answers.ts';
 import type { RouteWatch } from './route-watch.ts';
 import type { Target } from './routes.ts';
 
-/** Longer than a failover, at the default timings. */
-const DEFAULT_SEND_MS = 15_000;
 /** The pauses before the same target is tried again. A change of the route ends a pause. */
 const BACKOFF = { firstMs: 5, maxMs: 250 };
 /** After this long without success, the view may be out of date. */
@@ -26,7 +25,7 @@ const NEVER_ABORTED = new AbortController();
 
 /** How `send` tries. */
 export interface SendOptions {
-  /** How long all attempts together may take, ms; 15,000 by default. */
+  /** How long all attempts together may take, ms; by default 18,000, or more under longer leases. */
   readonly timeoutMs?: number | undefined;
   /**
    * The request may take effect twice. It is then also repeated if its connection breaks, or if the shard gets another
@@ -64,6 +63,8 @@ export class Sending {
   /** Checks whether the present wait is over. */
   #recheck = (): void => {};
   #isLate = false;
+  #timeoutMs = 0;
+  #deadline: Timer | null = null;
 
   constructor(host: SendHost, resource: string, key: string, options: SendingOptions) {
     this.#host = host;
@@ -74,21 +75,30 @@ export class Sending {
 
   async run<T>(attempt: Attempt<T>): Promise<T> {
     const { clock, listeners } = this.#host;
-    const { timeoutMs = DEFAULT_SEND_MS, signal } = this.#options;
+    const { signal } = this.#options;
     const recheck = (): void => this.#recheck();
-    const deadline = clock.setTimeout(() => {
-      this.#isLate = true;
-      recheck();
-    }, timeoutMs);
+    this.#extendDeadline();
     listeners.add(recheck);
     signal?.addEventListener('abort', recheck);
     try {
       return await this.#retry(attempt);
     } finally {
-      clock.clearTimeout(deadline);
+      if (this.#deadline !== null) clock.clearTimeout(this.#deadline);
       listeners.delete(recheck);
       signal?.removeEventListener('abort', recheck);
     }
+  }
+
+  /** Leases may grow during a call, and the default deadline with them. */
+  #extendDeadline(): void {
+    const { clock, watch } = this.#host;
+    const moreMs = (this.#options.timeoutMs ?? deadlineFor(watch.failoverMs)) - this.#timeoutMs;
+    if (moreMs <= 0 && this.#deadline !== null) {
+      this.#isLate = true;
+      return this.#recheck();
+    }
+    this.#timeoutMs += moreMs;
+    this.#deadline = clock.setTimeout(() => this.#extendDeadline(), moreMs);
   }
 
   async #retry<T>(attempt: Attempt<T>): Promise<T> {
@@ -192,10 +202,9 @@ export class Sending {
   }
 
   #late({ why, isUncertain, cause }: Failure): EvenkeelError {
-    const { timeoutMs = DEFAULT_SEND_MS } = this.#options;
     const shardCause = this.#host.watch.routes.causeOf(this.#resource, this.#key);
     const because = shardCause === null ? '' : `; ${SHARD_CAUSES[shardCause].says}`;
-    const message = `the request for a key of ${this.#resource} did not succeed within ${timeoutMs} ms: ${why}${because}`;
+    const message = `the request for a key of ${this.#resource} did not succeed within ${this.#timeoutMs} ms: ${why}${because}`;
     const data = { ...(isUncertain && { outcome: 'unknown' }), ...(shardCause && { shardCause }) };
     const error = new EvenkeelError('deadline_exceeded', message, data);
     if (cause !== undefined) error.cause = cause;

@@ -25,6 +25,8 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly revivable?: boolean | undefined;
   /** A worker reports `failing: false` for a shard that works while its own row has `untried`, so its release can be tried. */
   readonly trials?: boolean | undefined;
+  /** Tells the cluster when this process has died, so that its shards need not wait for its lease. All serving must end with the process. */
+  readonly reportDeath?: boolean | undefined;
   /** Called before each heartbeat. Returns the shards that the broker leads and does not serve. */
   readonly unserved?: (() => Iterable<UnservedShard>) | undefined;
   /** Called before each heartbeat. Returns the disk space that new copies may take, or `null` if that is unknown. */
@@ -47,6 +49,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   nonExclusive: FLAG,
   revivable: FLAG,
   trials: FLAG,
+  reportDeath: FLAG,
   unserved: FUNCTION,
   freeBytes: FUNCTION,
   requests: FUNCTION,

@@ -4,6 +4,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { createSystemRandom } from '../../platform/random.ts';
 import {
+  DEFAULT_FAILOVER_MS,
   JSON_SUBPROTOCOL,
   MSGPACK_SUBPROTOCOL,
   type BrokerAnswers,
@@ -22,12 +23,13 @@ import {
 } from './broker-client-options.ts';
 import { REQUEST_TIMEOUT_MS, SHARDS_PER_REQUEST, type BrokerConnection } from './broker-connection.ts';
 import { BrokerView } from './broker-view.ts';
+import { DeathReporter } from './death-reporter.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { Lease } from './lease.ts';
 import { ReconnectingConnection, type ConnectionFailure } from './reconnecting-connection.ts';
 import { Registrar } from './registrar.ts';
 import { Shutdown, type Closed, type CloseOptions } from './shutdown.ts';
-import { unservedFields } from './unserved-report.ts';
+import { firstLineOf, unservedFields } from './unserved-report.ts';
 
 /**
  * A broker's connection to the cluster, through any node. It registers the broker or resumes its registration, sends the
@@ -44,6 +46,11 @@ export class BrokerClient {
   readonly #lease: Lease;
   readonly #link: ReconnectingConnection;
   readonly #registrar: Registrar;
+  readonly #newDeathReporter: () => DeathReporter | undefined;
+  #deathReporter: DeathReporter | undefined;
+  /** A stall that has cost the lease, until a heartbeat has told of it. */
+  #stall: { stalledMs?: number } = {};
+  #failoverMs = DEFAULT_FAILOVER_MS;
   /** Invariant: not `null` exactly while the broker is registered on the open connection. */
   #heartbeats: Heartbeats | null = null;
   #lifecycle: Lifecycle = 'live';
@@ -63,7 +70,12 @@ export class BrokerClient {
       ...unservedFields(given.unserved?.() ?? []),
       ...spaceFields(given.freeBytes?.()),
       ...(given.requests && { requests: given.requests() }),
+      ...this.#stall,
     });
+    const lifetime = given.reportDeath === true ? connecting.net.lifetime : undefined;
+    const lockName = [this.#id, ...connecting.endpoints.toSorted()].join();
+    this.#newDeathReporter = () =>
+      lifetime && new DeathReporter(lifetime, lockName, (cause) => this.#dying(cause));
     this.view = new BrokerView(this.#id);
     this.#lease = new Lease(this.#clock);
     this.#link = new ReconnectingConnection(
@@ -80,6 +92,7 @@ export class BrokerClient {
       clock: this.#clock,
       lease: this.#lease,
       view: this.view,
+      proofs: () => this.#deathReporter?.fields(),
       isCurrent: (connection) => this.#link.current === connection,
       onRegistered: ({ incarnation, revision, lifecycle, heartbeatMs, sharesAddressWith }, resumed) => {
         this.#lifecycle = lifecycle;
@@ -100,6 +113,7 @@ export class BrokerClient {
 
   /** Starts to connect. `onRegistered` reports success. */
   start(): void {
+    if (!this.#link.isClosed) this.#deathReporter ??= this.#newDeathReporter();
     this.#link.start();
   }
 
@@ -117,6 +131,7 @@ export class BrokerClient {
   stop(): void {
     this.#lease.end();
     this.#link.close('the broker stops');
+    this.#deathReporter?.close();
   }
 
   /** The number of the current registration; `null` before the first. */
@@ -138,6 +153,11 @@ export class BrokerClient {
 
   get heartbeatMs(): number {
     return this.#heartbeatMs;
+  }
+
+  /** How long the shards of a silent broker wait under the lease in force, ms. */
+  get failoverMs(): number {
+    return this.#failoverMs;
   }
 
   /** Whether the broker is registered on an open connection. */
@@ -275,6 +295,20 @@ export class BrokerClient {
     return { stillLed, leaseEnded, ...(gaveUp.length > 0 && { gaveUp }) };
   }
 
+  #dying(cause: string): void {
+    const { incarnation } = this;
+    this.#lease.giveUp();
+    if (incarnation !== null)
+      this.#link.current?.sendLast('dying', { incarnation, error: firstLineOf(cause) });
+    // A later exit handler can throw, and so keep the process alive. Its shards must still move.
+    this.#clock.setTimeout(() => {
+      this.stop();
+      this.#handlers.onRefused?.(
+        new EvenkeelError('refused', 'the process began to exit, and has given its lease up for good'),
+      );
+    }, 0);
+  }
+
   async #reportList(field: 'copies' | 'loads', items: readonly object[]): Promise<void> {
     const incarnation = this.incarnation;
     for (let at = 0; at < items.length; at += SHARDS_PER_REQUEST) {
@@ -321,10 +355,17 @@ export class BrokerClient {
       lease: this.#lease,
       registered,
       registerMs: this.#clock.now() - askedAtMs,
-      fields: this.#heartbeatFields,
+      fields: () => {
+        const fields = this.#heartbeatFields();
+        this.#stall = {};
+        return fields;
+      },
+      onStall: (stalledMs) => (this.#stall = { stalledMs }),
       lags: (revision) => this.#isRevivable && this.view.revision < revision,
       onAnswer: (answer) => {
         this.#lifecycle = answer.lifecycle;
+        this.#failoverMs =
+          ((registered.expiryMs + registered.marginMs) * answer.leaseMs) / registered.leaseMs;
         this.#handlers.onHeartbeat?.(answer);
       },
       onUseless: () => this.#link.drop(),

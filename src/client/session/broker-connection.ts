@@ -63,6 +63,12 @@ export class BrokerConnection {
     return answer as Promise<BrokerAnswers[T]>;
   }
 
+  /** Sends a request in this turn, and expects no answer. */
+  sendLast(type: BrokerRequestType, fields: Readonly<Record<string, unknown>>): void {
+    this.request(type, fields, REQUEST_TIMEOUT_MS).catch(() => {});
+    this.#connection.flush?.();
+  }
+
   close(code: number, reason: string): void {
     this.#fail('the broker closed the connection');
     this.#connection.close(code, reason);

@@ -4,7 +4,7 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { BrokerAnswers } from '../../protocol/index.ts';
 import { REQUEST_TIMEOUT_MS, type BrokerConnection } from './broker-connection.ts';
-import type { Lease } from './lease.ts';
+import { LEASE_RESERVE, type Lease } from './lease.ts';
 
 /** With this many heartbeats unanswered on a connection, the client sends no more on it. */
 const MAX_BEATS_UNANSWERED = 4;
@@ -28,6 +28,8 @@ interface HeartbeatOptions {
   /** Whether the broker's view is too old for a lease from this revision on. */
   readonly lags: (revision: number) => boolean;
   readonly onAnswer: (answer: BrokerAnswers['heartbeat']) => void;
+  /** The process has not run for at least this long, and its lease is over or nearly so. */
+  readonly onStall?: (stalledMs: number) => void;
   /** This connection renews no lease any more. */
   readonly onUseless: () => void;
 }
@@ -37,6 +39,8 @@ export class Heartbeats {
   readonly #options: HeartbeatOptions;
   #unanswered = 0;
   #renewedAtMs: number;
+  /** When the next heartbeat is due at the latest. */
+  #dueAtMs = Infinity;
   /** Of the latest answer. Nodes that lack CPU grant longer leases, and ask for fewer heartbeats. */
   #pace: { readonly leaseMs: number; readonly heartbeatMs: number };
   /** `null` until the first answer. Until then the time of `register` counts, which an election can also make long. */
@@ -58,6 +62,7 @@ export class Heartbeats {
   }
 
   stop(): void {
+    this.#noteStall();
     this.#timer.clear();
   }
 
@@ -68,10 +73,19 @@ export class Heartbeats {
     this.#beat();
   }
 
+  #noteStall(): void {
+    const { clock, lease, onStall } = this.#options;
+    const lateMs = clock.now() - this.#dueAtMs;
+    if (lateMs >= this.#pace.heartbeatMs && lease.leftMs() <= LEASE_RESERVE.inOrder * this.#pace.leaseMs)
+      onStall?.(Math.round(lateMs));
+  }
+
   #beat(): void {
     const { clock, connection, lease, registered, lags, onAnswer, onUseless } = this.#options;
     const { incarnation, marginMs } = registered;
     const { heartbeatMs, leaseMs } = this.#pace;
+    this.#noteStall();
+    this.#dueAtMs = clock.now() + heartbeatMs;
     this.#timer.set(() => this.#beat(), heartbeatMs);
     // Change to another node if this one is silent, or has brought no renewal for a whole lease.
     const nowMs = clock.now();

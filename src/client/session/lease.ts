@@ -1,5 +1,8 @@
 import type { Clock } from '../../platform/clock.ts';
 
+/** A worker's shards begin to end in order when the first of these parts of the lease is left. At the second, all signals abort. */
+export const LEASE_RESERVE = { inOrder: 1 / 8, atOnce: 1 / 64 };
+
 /** One moment, read from both of the machine's clocks. */
 export interface Moment {
   readonly monotonicMs: number;

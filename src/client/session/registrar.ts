@@ -19,6 +19,8 @@ interface RegistrarOptions extends Pick<
   readonly clock: Clock;
   readonly lease: Lease;
   readonly view: BrokerView;
+  /** Returns further fields of `register`, if there are any. */
+  readonly proofs?: () => Promise<object> | undefined;
   /** Returns whether the client still uses this connection. */
   readonly isCurrent: (connection: BrokerConnection) => boolean;
   /** Called in the turn in which the state changes, so that no row is handled in between. */
@@ -111,6 +113,8 @@ export class Registrar {
     inventoryFor?: number,
   ): Promise<BrokerAnswers['register'] | null> {
     const { clusterId, registration, store, lease, view, isCurrent } = this.#options;
+    const pending = this.#options.proofs?.();
+    const proofs = pending && (await pending);
     const resumes = this.incarnation;
     if (resumes === null && lease.isGivenUp) throw new Error('a closing broker does not register');
     const counted = resumes === null ? await this.#countStart(connection) : {};
@@ -121,6 +125,7 @@ export class Registrar {
       ...(clusterId !== undefined && { clusterId }),
       lineage,
       broker,
+      ...proofs,
       ...(resumes !== null && { incarnation: resumes }),
       ...(this.#seen !== null && { seen: this.#seen }),
       ...(resumes === null && view.highestEpoch > 0 && { highestEpoch: view.highestEpoch }),

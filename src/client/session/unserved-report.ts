@@ -38,7 +38,7 @@ export function unservedFields(shards: Iterable<UnservedShard>): {
   return count === 0 ? {} : { unserved: [...groups.values()] };
 }
 
-function firstLineOf(text: string): string {
+export function firstLineOf(text: string): string {
   const [line = ''] = text.trimStart().split(/[\r\n]/, 1);
   // A cut must not leave half of a surrogate pair.
   return line.length <= MAX_ERROR_CHARS

@@ -160,6 +160,8 @@ export interface WorkerOptions<
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** With it, the worker joins no cluster of another id. */
   readonly clusterId?: string | undefined;
+  /** `false`: after a crash, the shards wait for the lease. Set it if work can outlive the process, as in a child process. */
+  readonly reportDeath?: boolean | undefined;
   /** Replaces the system's randomness. */
   readonly random?: Random | undefined;
 }
@@ -189,6 +191,7 @@ const RULES: Rules<WorkerOptions> = {
   weight: wholeNumber(1, 1_000),
   labels: OBJECT,
   clusterId: TEXT,
+  reportDeath: FLAG,
   random: OBJECT,
   ...CONNECTION_RULES,
 };

@@ -12,6 +12,7 @@ import { connectingOf, type Connecting } from '../connecting/connection-options.
 import { checkOptions } from '../connecting/option-checks.ts';
 import { sharedAddress } from '../http/origin.ts';
 import type { Owner } from '../owner.ts';
+import { LEASE_RESERVE } from '../session/lease.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
 import { statesNonExclusive } from './exclusivity.ts';
 import { WorkerMonitor, type WorkerMetric, type WorkerState } from './monitor.ts';
@@ -32,8 +33,6 @@ import { WorkerShards, type Standing } from './shards.ts';
 import { timesOf } from './times.ts';
 
 const DEFAULT_JOIN_MS = 10_000;
-/** Shards begin to end in order when the first of these parts of the lease is left. At the second, all signals abort. */
-const LEASE_RESERVE = { inOrder: 1 / 8, atOnce: 1 / 64 };
 /** How long a closing worker waits for a connection before it ends its shards by itself, ms. */
 const RECONNECT_MS = 500;
 /** A timer that is this late shows that the process did not run, ms. */
@@ -109,6 +108,7 @@ export class WorkerSession<Name extends string, State> {
       nonExclusive: statesNonExclusive(this.#resources),
       revivable: true,
       trials: true,
+      reportDeath: options.reportDeath ?? true,
       unserved: () => this.#shards.unserved(),
       requests: () => this.monitor.requests.take(),
       otherBrokers: false,
@@ -167,6 +167,10 @@ export class WorkerSession<Name extends string, State> {
   get isReady(): boolean {
     const isRefused = this.#trouble?.retriable === false && this.state === 'withoutLease';
     return this.#phase.name === 'member' && !isRefused && ['admitted', 'ready'].includes(this.#readiness);
+  }
+
+  get failoverMs(): number {
+    return this.#client.failoverMs;
   }
 
   /** Whether shards are loaded or saved, so that a change after a hand-over would be lost. */

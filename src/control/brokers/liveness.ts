@@ -4,7 +4,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { SessionParams, SessionRef } from '../../node/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
 import { freeAtMs, LONG_LEASE_FACTOR, longestSilenceUntilFreeMs } from './long-leases.ts';
-import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
+import { leaseWithMarginsMs, silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 
 export function isOlderSession(a: SessionRef, b: SessionRef): boolean {
   return a.term < b.term || (a.term === b.term && a.n < b.n);
@@ -152,6 +152,21 @@ export class Liveness {
     return this.#awakeNowMs() - contact.heardAwakeMs >= limitMs;
   }
 
+  /** Whether the broker's connection has closed, and its lease has run out, unless that was a long one. */
+  hasRunOut({ id, incarnation }: BrokerRow): boolean {
+    const contact = this.#contacts.get(id);
+    if (contact?.incarnation !== incarnation || !contact.disconnected) return false;
+    const awakeMs = this.#awakeNowMs();
+    // An earlier leader may have had another `leaseMs`.
+    if (awakeMs < silenceUntilFreeMs(this.#timings)) return false;
+    return awakeMs - contact.heardAwakeMs >= leaseWithMarginsMs(this.#timings);
+  }
+
+  /** Returns the token of the registered process, if this leader has heard one. */
+  processOf({ id, incarnation }: BrokerRow): string | undefined {
+    return this.#contact(id, incarnation).session?.process;
+  }
+
   hasSuccessor({ id, incarnation }: BrokerRow): boolean {
     return this.#contact(id, incarnation).hasSuccessor;
   }
@@ -258,7 +273,7 @@ export function leaseEndMs(
 ): number {
   const gone = row.lifecycle === 'down' || row.lifecycle === 'left';
   // A process ends only its own lease: the one that it replaced may still have one.
-  if (gone && row.shutdown !== 'stopped')
+  if (gone && row.shutdown !== 'stopped' && row.leaseOver !== true)
     return freeAtMs(row.downSinceMs ?? row.registeredAtMs, timings, state);
   const { earlierHeardAtMs = row.registeredAtMs } = row;
   return earlierHeardAtMs === 0 ? 0 : freeAtMs(earlierHeardAtMs, timings, state);

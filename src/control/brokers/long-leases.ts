@@ -23,6 +23,11 @@ export function freeAtMs(heardAtMs: number, timings: BrokerTimings, state: LongL
   return Math.max(heardAtMs + silenceUntilFreeMs(timings), longMs);
 }
 
+/** Returns how long the shards of a broker wait that falls silent now, at the most, ms. */
+export function failoverMsAt(nowMs: number, timings: BrokerTimings, state: LongLeases): number {
+  return nowMs < state.longLeasesUntilMs ? longestSilenceUntilFreeMs(timings) : silenceUntilFreeMs(timings);
+}
+
 /** Returns how much longer a restored cluster lets nobody register, since a lease of the lost cluster can run, ms. */
 export function restoreWaitMs(
   nowMs: number,

@@ -13,6 +13,7 @@ import type {
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
 import { takeCrashedPredecessor } from './crashes.ts';
+import { proofByLastMessage, proofBySuccessor } from './deaths.ts';
 import { riseAboveKnown } from './known-epochs.ts';
 import { restoreWaitMs } from './long-leases.ts';
 import type { BrokerTimings } from './timings.ts';
@@ -60,6 +61,7 @@ export async function register(
   if (rise !== null) await leaderTerm.propose(rise);
   const pending = await adoptPending(leaderTerm, state, broker);
   if (pending !== null) return openSession(leaderTerm, { row: pending, params }, timings, state);
+  await endDeadPredecessor(leaderTerm, state, params);
   const known = state.brokers.get(broker.id);
   // An evicted broker keeps trying, and its tries must not fill the log.
   const barred = evictionProblem(known, leaderTerm.nowMs());
@@ -107,6 +109,17 @@ export async function register(
   leaderTerm.leaving.delete(broker.id);
   const answer = openSession(leaderTerm, { row, params }, timings, { revision, origin: state.origin });
   return { ...answer, ...addressConflict(leaderTerm, state, row) };
+}
+
+async function endDeadPredecessor(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  params: RegisterParams,
+): Promise<void> {
+  const row = state.brokers.get(params.broker.id);
+  const leaseOver = row && proofBySuccessor(state, leaderTerm.liveness, row, params);
+  // If this fails, the shards wait for the lease.
+  if (leaseOver) await leaderTerm.declare(row.id, row.incarnation, 'down', { leaseOver }).catch(() => {});
 }
 
 /** This refuses nobody: the cluster cannot know whether anything calls that address. */
@@ -292,6 +305,7 @@ function unlessRefused<T>(step: () => T): T | null {
 function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: HeartbeatParams): void {
   recordContact(leaderTerm, state, params);
   leaderTerm.freeSpace.note(params);
+  leaderTerm.stalls.note(params);
   leaderTerm.ownerReports.note(params, leaderTerm.nowMs());
   leaderTerm.containment.traffic.note(params, leaderTerm.nowMs());
 }
@@ -337,9 +351,16 @@ export async function shutdown(
 }
 
 /** Records that the connection of a session closed, as the node that had it reports. */
-export function disconnected(leaderTerm: LeaderTerm, params: ParamsOf<'broker.disconnected'>): void {
-  if (params.byBroker === true) leaderTerm.lostConnections.note(params);
-  leaderTerm.liveness.disconnected(params.broker, params.incarnation, params.session);
+export function disconnected(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  params: ParamsOf<'broker.disconnected'>,
+): void {
+  const { broker, incarnation, session, byBroker } = params;
+  const leaseOver = proofByLastMessage(state, params);
+  if (byBroker === true && !leaseOver) leaderTerm.lostConnections.note(params);
+  leaderTerm.liveness.disconnected(broker, incarnation, session);
+  if (leaseOver) leaderTerm.declare(broker, incarnation, 'down', { leaseOver }).catch(() => {});
 }
 
 /**
@@ -388,11 +409,15 @@ function currentRow(state: StateView, broker: string, incarnation: number): Brok
 /** Opens a session of a registered broker, and returns what the broker needs to know. */
 function openSession(
   leaderTerm: LeaderTerm,
-  { row, params: { nonExclusive } }: { readonly row: BrokerRow; readonly params: RegisterParams },
+  { row, params: { nonExclusive, process } }: { readonly row: BrokerRow; readonly params: RegisterParams },
   timings: BrokerTimings,
   { revision, origin }: Pick<StateView, 'revision' | 'origin'>,
 ): RegisterAnswer {
-  const session = { ...leaderTerm.nextSession(), ...(nonExclusive && { nonExclusive }) };
+  const session = {
+    ...leaderTerm.nextSession(),
+    ...(nonExclusive && { nonExclusive }),
+    ...(process && { process }),
+  };
   leaderTerm.refusedBrokers.forget(row.id);
   leaderTerm.liveness.heard(row.id, row.incarnation, session);
   const { heartbeatMs, leaseMs, expiryMs, marginMs } = timings;

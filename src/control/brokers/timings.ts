@@ -38,7 +38,7 @@ export function checkTimings(timings: BrokerTimings): void {
   for (const [name, value] of Object.entries({ heartbeatMs, leaseMs, expiryMs, marginMs })) {
     if (!Number.isFinite(value) || value <= 0) throw new Error(`${name} must be above 0, not ${value}`);
   }
-  if ((leaseMs + marginMs) * (1 + MAX_CLOCK_DRIFT) >= expiryMs + marginMs) {
+  if (leaseWithMarginsMs(timings) >= expiryMs + marginMs) {
     throw new Error(
       `leaseMs ${leaseMs} + marginMs ${marginMs}, plus 1 % for clock drift, must be below expiryMs ${expiryMs} + marginMs ${marginMs}: ` +
         'lower leaseMs or raise expiryMs',
@@ -56,4 +56,9 @@ export function checkTimings(timings: BrokerTimings): void {
 /** Returns how long after its last sign of life a broker may still serve shards, ms. */
 export function silenceUntilFreeMs(timings: BrokerTimings): number {
   return timings.expiryMs + timings.marginMs;
+}
+
+/** Returns how long after a heartbeat its lease is over on any clock, ms. */
+export function leaseWithMarginsMs({ leaseMs, marginMs }: BrokerTimings): number {
+  return (leaseMs + marginMs) * (1 + MAX_CLOCK_DRIFT);
 }

@@ -179,12 +179,15 @@ export class Passes {
       this.#changed = false;
       const beganAtMs = clock.now();
       try {
+        const brokersUp = idsOfBrokersUp(state).length;
         const { planned, accepted } = await this.#pass();
         this.#failing = null;
         stats.passes++;
         stats.lastPassMs = clock.now() - beganAtMs;
-        // If every row was refused, wait one interval for the state to change. Else rest as long as planning took.
-        const restMs = planned > 0 && accepted === 0 ? state.policy.passIntervalMs : stats.lastPassMs;
+        // If every row was refused, wait one interval for the state to change, unless a broker has come or gone.
+        // Else rest as long as planning took.
+        const isStuck = planned > 0 && accepted === 0 && idsOfBrokersUp(state).length === brokersUp;
+        const restMs = isStuck ? state.policy.passIntervalMs : stats.lastPassMs;
         this.#notBeforeMs = accepted > 0 ? 0 : clock.now() + restMs;
       } catch (error) {
         this.#changed = true;

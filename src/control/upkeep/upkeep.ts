@@ -6,6 +6,7 @@ import {
 } from '../../../placement/model/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { EvenkeelError } from '../../errors.ts';
+import { proofByTime, type LeaseOver } from '../brokers/deaths.ts';
 import { longLeasesEntry } from '../brokers/long-leases.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
@@ -72,12 +73,14 @@ export class BrokerUpkeep {
     const { state } = this.#options.node;
     const lacksCpu = this.#options.lacksCpu?.() === true;
     if (lacksCpu && this.#options.longLeases !== false) this.#allowLongLeases();
-    liveness.tick({ areNodesSlow: lacksCpu || this.#leaderTerm.nowMs() < state.longLeasesUntilMs });
+    const nowMs = this.#leaderTerm.nowMs();
+    liveness.tick({ areNodesSlow: lacksCpu || nowMs < state.longLeasesUntilMs });
     for (const row of state.brokers.values()) {
       const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';
-      const isSilent = serves && liveness.isSilent(row);
+      const leaseOver = proofByTime(state, liveness, row, nowMs);
+      const isSilent = leaseOver !== undefined || (serves && liveness.isSilent(row));
       if (isSilent || row.downsAtMs !== undefined) this.#storeDampingDefault();
-      if (isSilent) this.#declare(row.id, row.incarnation, 'down');
+      if (isSilent) this.#declare(row.id, row.incarnation, 'down', leaseOver);
     }
     this.#endLongShutdowns();
     this.#silence.tick();
@@ -92,14 +95,14 @@ export class BrokerUpkeep {
     this.#ticker.set(() => this.#tick(), liveness.tickMs);
   }
 
-  #declare(broker: string, incarnation: number, lifecycle: 'down' | 'left'): void {
+  #declare(broker: string, incarnation: number, lifecycle: 'down' | 'left', leaseOver?: LeaseOver): void {
     const { log } = this.#options;
     const { leaving } = this.#leaderTerm;
     if (this.#declaring.has(broker)) return;
     this.#declaring.add(broker);
     log.info({ broker, incarnation, lifecycle }, 'declaring a broker gone');
     this.#leaderTerm
-      .declare(broker, incarnation, lifecycle)
+      .declare(broker, incarnation, lifecycle, { leaseOver })
       .then(() => {
         leaving.delete(broker);
         this.#failsToDeclare = false;

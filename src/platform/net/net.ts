@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import type { Lifetime } from '../process/lifetime.ts';
 
 /**
  * The interface to the network: full-duplex connections that carry messages. WebSockets in production,
@@ -13,6 +14,8 @@ export interface Net {
   connect(address: string, options: ConnectOptions): Promise<Connection>;
   /** Binds `host:port`, and accepts connections on the given routes. */
   listen(address: string, options: ListenOptions): Promise<Listener>;
+  /** Of the process that owns the connections. Without it, no death is reported. */
+  readonly lifetime?: Lifetime | undefined;
 }
 
 /** What `Net.connect` takes. */
@@ -152,6 +155,8 @@ export interface Connection {
    * of a turn leaves alone. Simulated connections do not have it.
    */
   gather?(): void;
+  /** Writes what is gathered now, for a process that has no further turn. */
+  flush?(): void;
   /** Ends the connection, and tells the other end the WebSocket close code and the reason. */
   close(code: number, reason: string): void;
   /** Drops the connection at once, without a close message. */

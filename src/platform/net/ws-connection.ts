@@ -85,6 +85,10 @@ export class WebSocketConnection implements Connection {
     });
   }
 
+  flush(): void {
+    if (this.#gathering) this.#stream.uncork();
+  }
+
   close(code: number, reason: string): void {
     this.#socket.close(code, clipped(reason));
     const drop = setTimeout(() => this.#socket.terminate(), CLOSE_GRACE_MS);

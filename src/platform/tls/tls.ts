@@ -28,6 +28,7 @@ export function withTls(net: Net, keys: TlsKeys | (() => TlsKeys), serverName?: 
         },
       }),
     listen: (address, options) => net.listen(address, options),
+    lifetime: net.lifetime,
   };
 }
 

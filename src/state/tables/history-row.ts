@@ -69,6 +69,8 @@ export const HISTORY_EVENTS = [
   'copy_dropped',
   'out_of_sync',
   'in_sync',
+  'owner_died',
+  'lease_lost',
   'omitted',
 ] as const;
 
@@ -79,6 +81,8 @@ export const ADDED_EVENTS = {
   shard_parked: versionOf('containment'),
   shard_resumed: versionOf('containment'),
   epochs_raised: versionOf('epochControl'),
+  owner_died: versionOf('quickFailovers'),
+  lease_lost: versionOf('quickFailovers'),
 } as const;
 
 /**
@@ -92,7 +96,8 @@ export type Phrase =
   | readonly ['fields', ...triples: string[]]
   | readonly ['incarnation' | 'emptyIncarnation' | 'layout' | 'omitted', number: number]
   | readonly ['downs' | 'crashes', count: number]
-  | readonly ['silent' | 'lasts', ms: number]
+  | readonly ['silent' | 'lasts' | 'stalled', ms: number]
+  | readonly ['died' | 'restarted', error: string]
   | readonly ['expired' | 'unresponsive' | 'notStopped' | 'emptied' | 'handlersFail']
   | readonly ['renamedTo' | 'renamedFrom' | 'replaced', name: string]
   | readonly ['move' | 'copyingMove', role: string, from: string, to: string, drops: string]

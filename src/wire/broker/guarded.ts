@@ -84,6 +84,7 @@ export const BROKER_REQUEST_ROLES = {
   confirm: 'broker',
   leave: 'broker',
   shutdown: 'broker',
+  dying: 'broker',
   watch: 'view',
   'watch (own shards)': 'broker',
   'watch (routes of services)': 'any',

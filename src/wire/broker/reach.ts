@@ -40,6 +40,7 @@ export function reachOfRequest(request: BrokerRequest, state: StateView): Reach 
     case 'lastStart':
     case 'leave':
     case 'shutdown':
+    case 'dying':
     case 'unwatch':
       return [];
   }

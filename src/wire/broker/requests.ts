@@ -45,6 +45,8 @@ export type BrokerRequest =
       readonly nonExclusive?: true;
       readonly revivable?: true;
       readonly trials?: true;
+      readonly process?: string;
+      readonly predecessor?: string;
       readonly broker: BrokerRegistration;
     }
   | { readonly type: 'lastStart'; readonly broker: string; readonly storeId: string }
@@ -90,6 +92,7 @@ export type BrokerRequest =
       readonly drain: boolean;
       readonly leaseEnded?: boolean;
     }
+  | { readonly type: 'dying'; readonly incarnation: number; readonly error: string }
   | { readonly type: 'shutdown'; readonly incarnation: number; readonly step: 'stopping' | 'stopped' };
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -123,16 +126,8 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
       return readInventory(f);
     case 'replaced':
       return readReplaced(f);
-    case 'heartbeat': {
-      const freeBytes = optional(f, 'freeBytes', integer);
-      return {
-        type,
-        incarnation: integer(f, 'incarnation'),
-        ...readUnserved(f),
-        ...readRequestCounts(f),
-        ...(freeBytes !== null && { freeBytes }),
-      };
-    }
+    case 'heartbeat':
+      return readHeartbeat(f);
     case 'watch': {
       const filter = optional(f, 'filter', map);
       return {
@@ -173,6 +168,8 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
       return readResolve(f);
     case 'leave':
       return readLeave(f);
+    case 'dying':
+      return { type, incarnation: integer(f, 'incarnation'), error: readError(f) ?? '' };
     case 'shutdown':
       return {
         type,
@@ -203,6 +200,8 @@ function readRegister(f: Fields): BrokerRequest {
     ...(inventoryFor !== null && { inventoryFor }),
     ...(highestEpoch !== null && { highestEpoch }),
     ...(optional(f, 'nonExclusive', boolean) === true && { nonExclusive: true }),
+    ...readProcessToken(f, 'process'),
+    ...readProcessToken(f, 'predecessor'),
     ...(optional(f, 'revivable', boolean) === true && { revivable: true }),
     ...(optional(f, 'trials', boolean) === true && { trials: true }),
     broker: readBroker(map(f, 'broker')),
@@ -248,6 +247,30 @@ function readInventoryResource(f: Fields): InventoryResource {
   };
 }
 
+function readHeartbeat(f: Fields): BrokerRequest {
+  const freeBytes = optional(f, 'freeBytes', integer);
+  const stalledMs = optional(f, 'stalledMs', integer);
+  return {
+    type: 'heartbeat',
+    incarnation: integer(f, 'incarnation'),
+    ...readUnserved(f),
+    ...readRequestCounts(f),
+    ...(freeBytes !== null && { freeBytes }),
+    ...(stalledMs !== null && { stalledMs }),
+  };
+}
+
+function readError(f: Fields): string | undefined {
+  const error = optional(f, 'error', string)?.slice(0, MAX_ERROR_CHARS);
+  return error && printable(withoutSecrets(error));
+}
+
+function readProcessToken(f: Fields, key: 'process' | 'predecessor'): Record<string, string> {
+  const token = optional(f, key, string);
+  if (token !== null && !/^[\w-]{16,64}$/.test(token)) throw invalid(key, '16 to 64 letters, digits, _ or -');
+  return token === null ? {} : { [key]: token };
+}
+
 function readUnserved(f: Fields): Pick<HeartbeatParams, 'unserved' | 'moreUnserved'> {
   const groups = optional(f, 'unserved', shards);
   if (groups === null) return {};
@@ -263,10 +286,10 @@ function readUnserved(f: Fields): Pick<HeartbeatParams, 'unserved' | 'moreUnserv
       if (!isShardId(id)) throw invalid('unserved.shards', 'a map from ids of shards to times');
       integer(times, id);
     }
-    const error = optional(group, 'error', string)?.slice(0, MAX_ERROR_CHARS);
+    const error = readError(group);
     return {
       cause: oneOf(group, 'cause', REPORTED_CAUSES),
-      ...(error !== undefined && { error: printable(withoutSecrets(error)) }),
+      ...(error !== undefined && { error }),
       shards: times as UnservedMessage['shards'],
     };
   });

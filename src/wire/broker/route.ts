@@ -1,6 +1,11 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { Guard } from '../../access/index.ts';
-import { JSON_SUBPROTOCOL, MAX_BROKER_REQUEST_BYTES, MSGPACK_SUBPROTOCOL } from '../../protocol/index.ts';
+import {
+  DEFAULT_FAILOVER_MS,
+  JSON_SUBPROTOCOL,
+  MAX_BROKER_REQUEST_BYTES,
+  MSGPACK_SUBPROTOCOL,
+} from '../../protocol/index.ts';
 import type { ControlNode } from '../../node/index.ts';
 import type { Connection, Route } from '../../platform/net/net.ts';
 import { Semaphore } from '../../platform/semaphore.ts';
@@ -23,13 +28,17 @@ export interface BrokerSurface {
   drain(): void;
 }
 
-/** Serves brokers on this node, which need not be the Raft leader. */
-export function createBrokerSurface(options: {
+interface SurfaceOptions {
   readonly node: ControlNode;
   readonly clock: Clock;
   readonly guard: Guard;
-}): BrokerSurface {
-  return new Surface(options.node, options.clock, options.guard);
+  /** Returns how long the shards of a silent owner wait now, ms. */
+  readonly failoverMs?: () => number;
+}
+
+/** Serves brokers on this node, which need not be the Raft leader. */
+export function createBrokerSurface(options: SurfaceOptions): BrokerSurface {
+  return new Surface(options);
 }
 
 class Surface implements BrokerSurface {
@@ -37,6 +46,7 @@ class Surface implements BrokerSurface {
   readonly #node: ControlNode;
   readonly #clock: Clock;
   readonly #guard: Guard;
+  readonly #failoverMs: () => number;
   /** Each session with its broker; `null` until one has registered. */
   readonly #sessions = new Map<BrokerSession, string | null>();
   readonly #byBroker = new Map<string, Set<BrokerSession>>();
@@ -50,7 +60,8 @@ class Surface implements BrokerSurface {
   #draining = false;
   #unsubscribe: () => void = () => {};
 
-  constructor(node: ControlNode, clock: Clock, guard: Guard) {
+  constructor({ node, clock, guard, failoverMs = () => DEFAULT_FAILOVER_MS }: SurfaceOptions) {
+    this.#failoverMs = failoverMs;
     this.#guard = guard;
     this.#node = node;
     this.#clock = clock;
@@ -96,6 +107,7 @@ class Surface implements BrokerSurface {
       fanOut: this.#fanOut,
       shared: this.#shared,
       heartbeats: this.#heartbeats,
+      failoverMs: this.#failoverMs,
       registered: (session: BrokerSession, broker: string) => this.#registered(session, broker),
       ended: (session: BrokerSession) => this.#ended(session),
     };

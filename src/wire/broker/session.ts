@@ -4,6 +4,7 @@ import type { Guard, Authorization } from '../../access/index.ts';
 import {
   ALL_RESOURCES,
   brokerCodec,
+  DEFAULT_FAILOVER_MS,
   type BrokerAnswers,
   type BrokerCodec,
   type BrokerErrorBody,
@@ -55,6 +56,7 @@ export interface SessionHost {
   readonly fanOut: FanOut;
   readonly shared: SharedPushes;
   readonly heartbeats: HeartbeatGatherer;
+  readonly failoverMs: () => number;
   /** Called whenever the connection has registered its broker. */
   registered(session: BrokerSession, broker: string): void;
   /** Called once, when the connection has closed. */
@@ -86,6 +88,8 @@ export class BrokerSession {
   #seen: Request<'register'>['seen'];
   #closed = false;
   #isClosedByNode = false;
+  /** The broker's last message. It counts once the broker's end has closed, after its exit handlers. */
+  #dying: Request<'dying'> | null = null;
 
   constructor(host: SessionHost, connection: Connection) {
     this.#host = host;
@@ -183,6 +187,10 @@ export class BrokerSession {
       }
       case 'shutdown':
         return this.#shutdown(request);
+      case 'dying':
+        this.#signed(request.incarnation);
+        this.#dying = request;
+        return {};
       case 'lastStart':
         return lastStart(node, request);
       case 'inventory': {
@@ -286,12 +294,17 @@ export class BrokerSession {
     const release = quota.take('watches');
     quota.throttle?.chargeReplay(node.state.revision - (request.fromRevision ?? 0));
     const watchId = ++this.#lastWatchId;
+    const failover = (): { failoverMs?: number } => {
+      const failoverMs = this.#host.failoverMs();
+      return request.resources !== undefined && failoverMs > DEFAULT_FAILOVER_MS ? { failoverMs } : {};
+    };
     const watch = new BrokerWatch(
       {
         node,
         clock,
         fanOut,
         shared,
+        failover,
         gate: inSeries(quota.turns, request.broker === null ? gates.routers : gates.brokers),
         push: (message) => this.#sendFrame(shared.frame(message, this.#codec)),
         unreadBytes: () => this.#connection.bufferedBytes,
@@ -316,7 +329,7 @@ export class BrokerSession {
       throw error;
     }
     if (this.#closed) throw new EvenkeelError('unavailable', 'the connection has closed');
-    return { watchId, revision: watch.start(request.fromRevision) };
+    return { watchId, revision: watch.start(request.fromRevision), ...failover() };
   }
 
   #unwatch(watchId: number): BrokerAnswers['unwatch'] {
@@ -356,9 +369,10 @@ export class BrokerSession {
   /** Lets another process register the id at once. If the message is lost, the leader notices the silence later. */
   #tellDisconnected(): void {
     if (this.#self === null) return;
+    const hasDied = this.#dying?.incarnation === this.#self.incarnation;
     this.#ask('broker.disconnected', {
       ...this.#self,
-      ...(!this.#isClosedByNode && { byBroker: true }),
+      ...(!this.#isClosedByNode && { byBroker: true, ...(hasDied && { diedOf: this.#dying?.error ?? '' }) }),
     }).catch(() => {});
   }
 }

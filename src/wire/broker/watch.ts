@@ -34,6 +34,8 @@ export interface WatchHost {
   readonly clock: Clock;
   readonly fanOut: FanOut;
   readonly shared: SharedPushes;
+  /** Returns further fields of `watch.progress`. */
+  failover?(): { failoverMs?: number };
   push(message: BrokerPush): void;
   unreadBytes(): number;
   /** Called when the watcher has read too little for `UNREAD_TIMEOUT_MS`. */
@@ -245,7 +247,12 @@ export class BrokerWatch implements OpenWatch {
   #armProgress(): void {
     this.#progress = this.#host.clock.setTimeout(() => {
       if (this.#unsubscribe !== null && !this.#mayMislead()) {
-        this.#push({ type: 'watch.progress', watchId: this.#id, revision: this.sentRevision });
+        this.#push({
+          type: 'watch.progress',
+          watchId: this.#id,
+          revision: this.sentRevision,
+          ...this.#host.failover?.(),
+        });
       }
       this.#armProgress();
     }, PROGRESS_MS);

@@ -27,3 +27,9 @@ it.each(seeds(20))('containment does no more harm than the failure, in seed %i',
   expect(result.failure).toBeNull();
   expect(result.virtualMs).toBeGreaterThan(120_000);
 });
+
+it.each(seeds(10))('a shard has one owner however its workers die, in seed %i', async (seed) => {
+  const result = await runPlan(drawPlan(seed, { brokers: true, only: ['workerDeaths'] }), SERVER_TARGET);
+  expect(result.failure).toBeNull();
+  expect(result.virtualMs).toBeGreaterThan(60_000);
+});

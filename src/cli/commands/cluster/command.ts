@@ -15,6 +15,7 @@ interface ClusterStatus {
   readonly applicants: readonly WaitingMember[];
   readonly placement: PlacementStatus;
   readonly deploys?: readonly DeployRow[] | undefined;
+  readonly lease?: { readonly leaseMs: number; readonly failoverMs: number } | undefined;
   readonly state: { readonly bytes: number; readonly maxBytes: number };
 }
 
@@ -56,12 +57,15 @@ function statusText(
   status: ClusterStatus & { revision: number; term: number; leaderId: string | null },
   wide: boolean,
 ): string {
-  const { clusterId, revision, term, leaderId, members, applicants, placement, state } = status;
+  const { clusterId, revision, term, leaderId, members, applicants, placement, state, lease } = status;
   return [
     `cluster ${clusterId}  revision ${revision}  term ${term}  leader ${leaderId ?? 'none'}  client ${VERSION}`,
     placementText(placement),
     ...(status.deploys ?? []).map(deployText),
     `state ${Math.ceil((100 * state.bytes) / state.maxBytes)} % full`,
+    ...(lease
+      ? [`lease ${lease.leaseMs / 1_000} s  failover of a silent owner ${lease.failoverMs / 1_000} s`]
+      : []),
     '',
     table(MEMBER_COLUMNS, members, wide),
     ...applicants.map((each) => applicantText(each, leaderId)),

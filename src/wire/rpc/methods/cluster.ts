@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { ControlNode, NodeStatus, PlacementStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
-import { deploysNow } from '../leader-hint.ts';
+import { deploysNow, leaderHint } from '../leader-hint.ts';
 import { counterSchema } from '../schemas/common.ts';
 import { defineRead, type RpcContext } from '../method.ts';
 import { deploysSchema } from '../schemas/conditions.ts';
@@ -108,6 +108,13 @@ const status = defineRead({
     applicants: z.array(applicantSchema).describe('nodes that wait to become members'),
     placement: placementStatus.describe('the progress of placement'),
     deploys: deploysSchema.describe('the deploys under way, if there are any'),
+    lease: z
+      .object({
+        leaseMs: z.number().describe('how long a lease lasts now'),
+        failoverMs: z.number().describe('how long the shards of a silent owner wait'),
+      })
+      .optional()
+      .describe('the lease in force, if the Raft leader answers'),
     state: z
       .object({
         bytes: counterSchema.describe('the size of its rows'),
@@ -117,10 +124,11 @@ const status = defineRead({
   },
   http: { verb: 'GET', path: '/cluster/status' },
   async handler(context) {
-    const [members, placement, deploys] = await Promise.all([
+    const [members, placement, deploys, lease] = await Promise.all([
       askMembers(context),
       askPlacement(context),
       deploysNow(context),
+      leaderHint(context, 'cluster.lease'),
     ]);
     const { clusterId, state } = context.node;
     const { applicants } = context.node.raftStatus();
@@ -130,6 +138,7 @@ const status = defineRead({
       applicants,
       placement,
       ...deploys,
+      ...(lease && { lease }),
       state: { bytes: state.bytes - state.history.bytes, maxBytes: context.node.maxStateBytes },
     };
   },

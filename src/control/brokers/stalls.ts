@@ -1,0 +1,24 @@
+import { hasFeature } from '../../../placement/model/index.ts';
+import type { HeartbeatParams } from '../../node/index.ts';
+import type { ControlOptions } from '../options.ts';
+import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
+
+/** Records the stalls that have cost a broker its lease. One that ends before the broker is declared down leaves no other trace. */
+export class Stalls {
+  readonly #options: ControlOptions;
+  readonly #proposals: UpkeepProposals;
+
+  constructor(proposer: Proposer, options: ControlOptions) {
+    this.#options = options;
+    this.#proposals = new UpkeepProposals(proposer, options.log, 'could not record a stall');
+  }
+
+  note({ broker, stalledMs }: HeartbeatParams): void {
+    if (stalledMs === undefined) return;
+    const { log, node } = this.#options;
+    log.info({ broker, stalledMs }, 'a stall has cost a broker its lease');
+    // If a whole fleet has stalled, its leases come before its history.
+    if (hasFeature(node.state, 'quickFailovers') && !this.#proposals.isBusy)
+      this.#proposals.propose({ type: 'noteStall', broker, stalledMs }, { broker });
+  }
+}

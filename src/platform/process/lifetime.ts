@@ -1,0 +1,58 @@
+import { describeThrown } from '../thrown.ts';
+
+/** How a process lets others know of its death (docs/internals/crashes.md). */
+export interface Lifetime {
+  /** Calls back while the process exits, with the cause. Returns a function that removes the callback. */
+  onExit(callback: (cause: string) => void): () => void;
+  /** Takes a lock that the kernel frees when the process dies. Returns `null` if it is taken, or if the system has none. */
+  lock(name: string): Promise<LifeLock | null>;
+}
+
+/** A lock that a process keeps for life. */
+export interface LifeLock {
+  /** Names this process. */
+  readonly token: string;
+  /** The token of the last process that had the lock, if that has died with it. */
+  readonly predecessor: string | null;
+  /** Frees the lock, so that it proves no death. */
+  release(): void;
+}
+
+/** A program may catch an error, log it and then exit. An older error is not the cause of the exit, ms. */
+const CAUSE_WITHIN_MS = 10_000;
+
+const callbacks = new Set<(cause: string) => void>();
+let uncaught: { readonly error: unknown; readonly atMs: number } | null = null;
+
+/** Its listeners only observe: they change neither whether the process exits, nor its code. */
+export const SYSTEM_LIFETIME: Lifetime = {
+  onExit(callback) {
+    if (callbacks.size === 0) process.on('uncaughtExceptionMonitor', noteUncaught).on('exit', exiting);
+    callbacks.add(callback);
+    return () => {
+      callbacks.delete(callback);
+      if (callbacks.size === 0) process.off('uncaughtExceptionMonitor', noteUncaught).off('exit', exiting);
+    };
+  },
+  lock: async (name) => (await import('./life-lock.ts')).takeLifeLock(name),
+};
+
+function noteUncaught(error: unknown): void {
+  uncaught = { error, atMs: performance.now() };
+}
+
+function exiting(code: number): void {
+  const cause = uncaughtText() || `exit code ${code}`;
+  for (const callback of [...callbacks]) callback(cause);
+}
+
+function uncaughtText(): string {
+  try {
+    return uncaught !== null && performance.now() - uncaught.atMs < CAUSE_WITHIN_MS
+      ? describeThrown(uncaught.error)
+      : '';
+  } catch {
+    // A program can throw a value that has no text.
+    return '';
+  }
+}
