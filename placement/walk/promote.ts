@@ -33,13 +33,13 @@ export function vacancies(pass: Pass): Map<string, Assignment> {
 
 /** Without this wait, a shard that crashes its workers could end them all within a second. */
 function backsOff(pass: Pass, row: Assignment): boolean {
-  const { waitsUntilMs = 0, crashes } = pass.reports.suspects?.get(row.shard) ?? {};
+  const waitsUntilMs = pass.reports.backsOffUntilMs?.get(row.shard) ?? 0;
   if (waitsUntilMs <= pass.nowMs) return false;
   pass.wakeAt(waitsUntilMs);
   pass.wait(
     row,
     'backing_off',
-    `it was in ${crashes} crashes, and waits until ${waitsUntilMs} ms of cluster time`,
+    `its last two owners have died, so it waits until ${waitsUntilMs} ms of cluster time`,
   );
   return true;
 }

@@ -45,7 +45,7 @@ class Deaths {
     const admin = new AdminClient({ endpoints: ENDPOINTS, net, clock });
     const nodes = new Nodes(this.#machines, NODES, admin);
     await nodes.formEmpty();
-    // A back-off would hide a failover that comes too early.
+    // Else most workers would soon be damped, and have no shard to lose.
     await admin.call('placement.policy.set', { dampForMs: 0 });
     for (let round = 0; round < ROUNDS; round++) {
       await this.#recover();
@@ -97,11 +97,13 @@ class Deaths {
 
   /** Leaves one process for each id, and waits until all shards are served. */
   async #recover(): Promise<void> {
-    for (const { worker, process } of this.#running)
-      if (worker?.state !== 'serving' && process.exitHandlers.size === 0) process.kill();
     for (const id of IDS) if (!this.#running.some((life) => life.id === id)) this.#start(id);
     const endMs = this.#world.nowMs + 40_000;
-    for (await this.#world.pause(2_000); this.#look() < SHARDS; await this.#world.pause(250))
+    for (
+      await this.#world.pause(this.#random.pick([2_000, 12_000]));
+      this.#look() < SHARDS;
+      await this.#world.pause(250)
+    )
       if (this.#world.nowMs > endMs) throw new Error('no progress: some shard has no owner');
   }
 

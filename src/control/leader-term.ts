@@ -30,6 +30,7 @@ import { Unresponsive } from './brokers/unresponsive.ts';
 import { FreeSpace } from './brokers/free-space.ts';
 import type { LeaseOver } from './brokers/deaths.ts';
 import { Stalls } from './brokers/stalls.ts';
+import { CrashWaits } from './brokers/crash-waits.ts';
 
 /** Pause before `proposalsResolved` tries again, ms. */
 const RESOLVE_RETRY_MS = 1_000;
@@ -72,6 +73,7 @@ export class LeaderTerm {
   readonly containment: Containment;
   readonly stalls: Stalls;
   readonly #batcher: Batcher;
+  readonly #crashWaits: CrashWaits;
   readonly #restartLoops: RestartLoops;
   readonly #options: ControlOptions;
   #sessions = 0;
@@ -85,6 +87,7 @@ export class LeaderTerm {
     this.liveness = new Liveness(clock, timings);
     this.#batcher = new Batcher({ clock, state: node.state, propose: (command) => this.propose(command) });
     this.#restartLoops = new RestartLoops(node.state, timings);
+    this.#crashWaits = new CrashWaits(node.state, timings.expiryMs);
     this.recovery = new Recovery(node.state);
     this.refusedBrokers = new RefusedBrokers(node.state, () => this.nowMs());
     this.lostConnections = new LostConnections(
@@ -308,6 +311,7 @@ export class LeaderTerm {
       patience: this.liveness.patience,
       late: this.unresponsive.late(unconfirmed.keys(), nowMs),
       freeBytes: this.freeSpace.view(state.brokers.values()),
+      backsOffUntilMs: this.#crashWaits.at(nowMs),
       ...this.containment.reports,
     });
   }
@@ -343,6 +347,7 @@ export class LeaderTerm {
 
   #note(change: Change): void {
     this.#restartLoops.note(change);
+    this.#crashWaits.note(change);
     this.containment.note(change);
     if (change.kind === 'assignment') {
       const row = change.assignment;

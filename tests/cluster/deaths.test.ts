@@ -12,8 +12,8 @@ process.on('SIGHUP', () => {
   if (resource === 'rejects') return Promise.reject(new Error('a bug'));
   throw resource === 'textless' ? Object.create(null) : new Error('a bug\\nits second line');
 });
-await joinCluster({ endpoints, id, timeoutMs: 60_000, resources: { [resource]: { shards: 1 } }, onShard: () => console.log('owns') });
-console.log('joined');
+const worker = await joinCluster({ endpoints, id, timeoutMs: 60_000, resources: { [resource]: { shards: 1 } }, onShard: () => console.log('owns') });
+process.on('exit', () => console.log('saves ' + worker.shards().length));
 `;
 
 let cluster: Cluster;
@@ -43,6 +43,7 @@ it.each([
   const victim = start(resource, 'a');
   await victim.line(/^owns$/);
   expect((await victim.kill('SIGHUP')).code).toBe(code);
+  expect(await victim.line(/^saves/)).toBe('saves 1');
   await start(resource, 'b').line(/^owns$/);
   await until('the error', async () =>
     (await cluster.cli('shard', 'explain', `${resource}/0`)).stdout.includes(error),

@@ -43,8 +43,6 @@ export interface Suspicion {
   readonly on: readonly string[];
   /** Cluster time of the last crash, ms. */
   readonly atMs: number;
-  /** It gets no new owner before this cluster time, ms. */
-  readonly waitsUntilMs?: number;
 }
 
 /** A crash, as it concerns one shard of the worker. */

@@ -190,7 +190,7 @@ export function* setLifecycle(state: ClusterState, command: CommandOf<'setLifecy
   }
   if (lifecycle === 'live') return yield* revive(state, row);
   const leaseOver = command.leaseOver && { leaseOver: true };
-  if (row.lifecycle === 'down' && leaseOver) state.putBroker({ ...row, ...leaseOver });
+  if (row.lifecycle === 'down' && leaseOver && !row.leaseOver) state.putBroker({ ...row, ...leaseOver });
   if (row.lifecycle === lifecycle || row.lifecycle === 'left') return done({ lifecycle: row.lifecycle });
   const downSinceMs = row.downSinceMs ?? Math.min(command.silentSinceMs, state.timeMs);
   const isStopped = command.leaseEnded === true;

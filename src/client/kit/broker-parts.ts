@@ -200,7 +200,9 @@ export class BrokerParts {
       onRefused: (error) => {
         onTrouble?.(error);
         // It keeps asking a cluster that went back: health then names it, and it resumes if the newest disks return.
-        if (PERMANENT_REFUSALS.has(error.code) && error.data['reason'] !== 'went_back') fail(error);
+        const { reason } = error.data;
+        if (reason === 'exiting' || (PERMANENT_REFUSALS.has(error.code) && reason !== 'went_back'))
+          fail(error);
         else log.warn({ code: error.code }, error.message);
       },
       onReplaced: () => {

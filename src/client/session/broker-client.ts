@@ -302,10 +302,9 @@ export class BrokerClient {
       this.#link.current?.sendLast('dying', { incarnation, error: firstLineOf(cause) });
     // A later exit handler can throw, and so keep the process alive. Its shards must still move.
     this.#clock.setTimeout(() => {
+      const message = 'the process began to exit, and has given its lease up for good';
+      this.#handlers.onRefused?.(new EvenkeelError('refused', message, { reason: 'exiting' }));
       this.stop();
-      this.#handlers.onRefused?.(
-        new EvenkeelError('refused', 'the process began to exit, and has given its lease up for good'),
-      );
     }, 0);
   }
 

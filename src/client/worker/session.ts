@@ -366,6 +366,7 @@ export class WorkerSession<Name extends string, State> {
     const missing = error.code === 'not_found' && error.data['resources'];
     if (Array.isArray(missing)) unawaited(this.#create(missing));
     else this.#failed(error);
+    if (error.data['reason'] === 'exiting') this.stop(error);
   }
 
   async #create(keys: readonly unknown[]): Promise<void> {

@@ -1,19 +1,23 @@
 // The three proofs that a lease is over before its broker counts as silent (docs/internals/crashes.md). Nothing here is a guess.
-import { hasDeparted, hasFeature, isServing } from '../../../placement/model/index.ts';
+import { hasDeparted, hasFeature, isServing, splitShard } from '../../../placement/model/index.ts';
 import type { CommandOf } from '../../command/index.ts';
-import type { ParamsOf, RegisterParams } from '../../node/index.ts';
-import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
+import type { RegisterParams } from '../../node/index.ts';
+import { rowsWithCopyOn, storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type { Liveness } from './liveness.ts';
 
 export type LeaseOver = NonNullable<CommandOf<'setLifecycle'>['leaseOver']>;
 
-export function proofByLastMessage(
+/** Returns the proof for a broker whose connection has closed: its last message, or the time that has passed. */
+export function proofAfterClose(
   state: StateView,
-  { broker, incarnation, diedOf }: ParamsOf<'broker.disconnected'>,
+  liveness: Liveness,
+  row: BrokerRow,
+  nowMs: number,
 ): LeaseOver | undefined {
-  const row = state.brokers.get(broker);
-  if (diedOf === undefined || row?.incarnation !== incarnation || !needsProof(state, row)) return undefined;
-  return { proof: 'died', error: diedOf };
+  const error = liveness.diedOf(row);
+  const isProven = error !== undefined || (liveness.hasRunOut(row) && nowMs >= state.longLeasesUntilMs);
+  if (!isProven || !needsProof(state, row) || !isOutlived(state, liveness, row)) return undefined;
+  return error === undefined ? { proof: 'ranOut', error: '' } : { proof: 'died', error };
 }
 
 export function proofBySuccessor(
@@ -28,14 +32,17 @@ export function proofBySuccessor(
   return isProven ? { proof: 'restarted', error: '' } : undefined;
 }
 
-export function proofByTime(
-  state: StateView,
-  liveness: Liveness,
-  row: BrokerRow,
-  nowMs: number,
-): LeaseOver | undefined {
-  const isProven = liveness.hasRunOut(row) && nowMs >= state.longLeasesUntilMs;
-  return isProven && needsProof(state, row) ? { proof: 'ranOut', error: '' } : undefined;
+/** A broker that is down leaves the in-sync sets. If another copy has failed with it, it may be the only one to return. */
+function isOutlived(state: StateView, liveness: Liveness, dead: BrokerRow): boolean {
+  const others = new Set(
+    rowsWithCopyOn(state, dead.id).flatMap(({ shard, inSync }) =>
+      state.resources.get(splitShard(shard).resource)?.durable === false ? [] : inSync,
+    ),
+  );
+  return [...others].every((id) => {
+    const row = state.brokers.get(id);
+    return id === dead.id || row === undefined || !isServing(row) || liveness.hasOutlived(row, dead);
+  });
 }
 
 /** A broker may be down already, for the sake of its non-exclusive shards, while its other shards wait. */

@@ -16,6 +16,10 @@ interface Contact {
   session: SessionRef | null;
   /** The node that had its connection reported it closed. */
   disconnected: boolean;
+  /** When that was, on the real monotonic clock. */
+  closedAtMs: number;
+  /** The error of its last message. */
+  diedOf?: string;
   /** Since it was last heard, a worker of another id has taken its place. */
   hasSuccessor: boolean;
   /** When it was last heard, on the clock that stops while this process is stalled. */
@@ -98,12 +102,14 @@ export class Liveness {
    * Records that the connection of a session closed. The broker still counts as live until it has been silent for
    * long enough.
    */
-  disconnected(broker: string, incarnation: number, session: SessionRef): void {
+  disconnected(broker: string, incarnation: number, session: SessionRef, diedOf?: string): void {
     const contact = this.#contact(broker, incarnation);
     if (contact.incarnation !== incarnation) return;
     if (contact.session !== null && isOlderSession(session, contact.session)) return;
     contact.session = session;
     contact.disconnected = true;
+    contact.closedAtMs = this.#clock.now();
+    if (diedOf !== undefined) contact.diedOf = diedOf;
   }
 
   /**
@@ -160,6 +166,18 @@ export class Liveness {
     // An earlier leader may have had another `leaseMs`.
     if (awakeMs < silenceUntilFreeMs(this.#timings)) return false;
     return awakeMs - contact.heardAwakeMs >= leaseWithMarginsMs(this.#timings);
+  }
+
+  /** Returns the error of the broker's last message, once its connection has closed. */
+  diedOf({ id, incarnation }: BrokerRow): string | undefined {
+    const contact = this.#contacts.get(id);
+    return contact?.incarnation === incarnation ? contact.diedOf : undefined;
+  }
+
+  /** Whether a broker is connected, and was heard after the connection of another had closed. */
+  hasOutlived(row: BrokerRow, dead: BrokerRow): boolean {
+    const { closedAtMs } = this.#contact(dead.id, dead.incarnation);
+    return this.isConnected(row) && this.#contact(row.id, row.incarnation).heardAtMs > closedAtMs;
   }
 
   /** Returns the token of the registered process, if this leader has heard one. */
@@ -235,6 +253,7 @@ export class Liveness {
       incarnation,
       session: null,
       disconnected: false,
+      closedAtMs: 0,
       hasSuccessor: false,
       heardAwakeMs: this.#awakeNowMs(),
       heardAtMs: this.#clock.now(),

@@ -13,7 +13,7 @@ import type {
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
 import { takeCrashedPredecessor } from './crashes.ts';
-import { proofByLastMessage, proofBySuccessor } from './deaths.ts';
+import { proofAfterClose, proofBySuccessor } from './deaths.ts';
 import { riseAboveKnown } from './known-epochs.ts';
 import { restoreWaitMs } from './long-leases.ts';
 import type { BrokerTimings } from './timings.ts';
@@ -356,11 +356,13 @@ export function disconnected(
   state: StateView,
   params: ParamsOf<'broker.disconnected'>,
 ): void {
-  const { broker, incarnation, session, byBroker } = params;
-  const leaseOver = proofByLastMessage(state, params);
-  if (byBroker === true && !leaseOver) leaderTerm.lostConnections.note(params);
-  leaderTerm.liveness.disconnected(broker, incarnation, session);
-  if (leaseOver) leaderTerm.declare(broker, incarnation, 'down', { leaseOver }).catch(() => {});
+  const { broker, incarnation, session, byBroker, diedOf } = params;
+  if (byBroker === true) leaderTerm.lostConnections.note(params);
+  leaderTerm.liveness.disconnected(broker, incarnation, session, diedOf);
+  const row = state.brokers.get(broker);
+  const leaseOver = row && proofAfterClose(state, leaderTerm.liveness, row, leaderTerm.nowMs());
+  // If this fails, the next tick tries again.
+  if (leaseOver) leaderTerm.declare(broker, row.incarnation, 'down', { leaseOver }).catch(() => {});
 }
 
 /**

@@ -17,8 +17,7 @@ export class Stalls {
     if (stalledMs === undefined) return;
     const { log, node } = this.#options;
     log.info({ broker, stalledMs }, 'a stall has cost a broker its lease');
-    // If a whole fleet has stalled, its leases come before its history.
-    if (hasFeature(node.state, 'quickFailovers') && !this.#proposals.isBusy)
+    if (hasFeature(node.state, 'quickFailovers') && !this.#proposals.has(broker))
       this.#proposals.propose({ type: 'noteStall', broker, stalledMs }, { broker });
   }
 }

@@ -6,7 +6,7 @@ import {
 } from '../../../placement/model/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { proofByTime, type LeaseOver } from '../brokers/deaths.ts';
+import { proofAfterClose, type LeaseOver } from '../brokers/deaths.ts';
 import { longLeasesEntry } from '../brokers/long-leases.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
@@ -77,7 +77,7 @@ export class BrokerUpkeep {
     liveness.tick({ areNodesSlow: lacksCpu || nowMs < state.longLeasesUntilMs });
     for (const row of state.brokers.values()) {
       const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';
-      const leaseOver = proofByTime(state, liveness, row, nowMs);
+      const leaseOver = proofAfterClose(state, liveness, row, nowMs);
       const isSilent = leaseOver !== undefined || (serves && liveness.isSilent(row));
       if (isSilent || row.downsAtMs !== undefined) this.#storeDampingDefault();
       if (isSilent) this.#declare(row.id, row.incarnation, 'down', leaseOver);

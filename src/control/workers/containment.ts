@@ -36,13 +36,13 @@ export class Containment {
   readonly #proposals: UpkeepProposals;
   #dueAtMs = 0;
 
-  constructor(leaderTerm: Term, { node: { state }, log, timings }: ControlOptions) {
+  constructor(leaderTerm: Term, { node: { state }, log }: ControlOptions) {
     this.#leaderTerm = leaderTerm;
     this.#state = state;
     this.halts = new Halts(state, leaderTerm.nowMs());
     this.traffic = new Traffic(state);
     this.#failures = new HandlerFailures(leaderTerm, state);
-    this.#suspects = new Suspects(state, timings.expiryMs);
+    this.#suspects = new Suspects(state);
     this.#trials = new Trials(leaderTerm, state);
     this.#proposals = new UpkeepProposals(leaderTerm, log, 'could not contain a failure');
   }

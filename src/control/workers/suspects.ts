@@ -35,15 +35,12 @@ interface Suspect extends Suspicion {
 /** Finds the shard that the crashes of workers have in common. */
 export class Suspects {
   readonly #state: StateView;
-  readonly #waitMs: number;
   /** By shard, the least recent first. */
   readonly #suspects = new Map<string, Suspect>();
   /** By resource: how many of its workers have crashed. */
   readonly #serials = new Map<string, number>();
 
-  /** @param expiryMs after a quick failover, no shard waits longer than it would have for a silent worker */
-  constructor(state: StateView, expiryMs: number) {
-    this.#waitMs = Math.min(FIRST_BACK_OFF_MS, expiryMs);
+  constructor(state: StateView) {
     this.#state = state;
   }
 
@@ -101,8 +98,6 @@ export class Suspects {
         const before = this.#suspects.get(shard);
         const isIndependent = before === undefined || isIndependentOf(before, worker);
         const serial = this.#serialOf(shard);
-        const isRelapse =
-          before !== undefined && atMs - before.atMs < backOffMs(FIRST_BACK_OFF_MS, before.crashes - 1);
         const suspicion: Suspect = {
           serial,
           missed: before === undefined ? 0 : before.missed + serial - before.serial - 1,
@@ -111,7 +106,6 @@ export class Suspects {
           on: [...(before?.on ?? []), worker.id].slice(-MOST_NAMED_CRASHES),
           atMs,
           parkedMs: before?.parkedMs,
-          waitsUntilMs: isRelapse ? atMs + this.#waitMs : 0,
         };
         return { shard, suspicion, isIndependent, lastAtMs: before?.atMs };
       })

@@ -22,20 +22,34 @@ export interface LifeLock {
 const CAUSE_WITHIN_MS = 10_000;
 
 const callbacks = new Set<(cause: string) => void>();
+/** Each is passed once, or two copies of this library would pass each other for ever. */
+const passed = new WeakSet<object>([exiting]);
 let uncaught: { readonly error: unknown; readonly atMs: number } | null = null;
 
 /** Its listeners only observe: they change neither whether the process exits, nor its code. */
 export const SYSTEM_LIFETIME: Lifetime = {
   onExit(callback) {
-    if (callbacks.size === 0) process.on('uncaughtExceptionMonitor', noteUncaught).on('exit', exiting);
+    if (callbacks.size === 0)
+      process.on('uncaughtExceptionMonitor', noteUncaught).on('exit', exiting).on('newListener', stayLast);
     callbacks.add(callback);
     return () => {
       callbacks.delete(callback);
-      if (callbacks.size === 0) process.off('uncaughtExceptionMonitor', noteUncaught).off('exit', exiting);
+      if (callbacks.size === 0)
+        process
+          .off('uncaughtExceptionMonitor', noteUncaught)
+          .off('exit', exiting)
+          .off('newListener', stayLast);
     };
   },
   lock: async (name) => (await import('./life-lock.ts')).takeLifeLock(name),
 };
+
+/** The program's own exit handlers come first, because they may still save the shards that it owns. */
+function stayLast(event: string | symbol, listener: object): void {
+  if (event !== 'exit' || passed.has(listener)) return;
+  passed.add(listener);
+  queueMicrotask(() => callbacks.size > 0 && process.off('exit', exiting).on('exit', exiting));
+}
 
 function noteUncaught(error: unknown): void {
   uncaught = { error, atMs: performance.now() };

@@ -4,6 +4,8 @@ import { resource } from '../../support/rows.ts';
 import { RestoredWorld } from '../backup/restored-world.ts';
 
 const [LOOSE, STRICT] = ['stream:loose/0', 'stream:strict/0'];
+/** A lease and its margin, less the time since the last heartbeat. */
+const LEASE_LEFT_MS = 3_500;
 const named = { kind: 'stream', name: 'loose', expectedRevision: null } as const;
 
 /** A non-exclusive stream, which became so while it ran, and an exclusive one. Both have a copy on every broker. */
@@ -105,7 +107,7 @@ describe('a closed connection', () => {
     await appendAt(w, owners(w, LOOSE)[0]!);
     expect(w.world.nowMs - diedAtMs).toBeLessThan(500);
     await w.until('a successor', () => owners(w, strict.shard).length === 1);
-    expect(w.world.nowMs - diedAtMs).toBeGreaterThan(5_000);
+    expect(w.world.nowMs - diedAtMs).toBeGreaterThan(LEASE_LEFT_MS);
   });
 
   it('moves nothing if the broker returns at once', async () => {
@@ -146,7 +148,7 @@ describe('a closed connection', () => {
     await w.advance(3_000);
     expect([old!.view.assignments.size, old!.mayServeWithoutLease]).toEqual([1, false]);
     old!.stop();
-    await w.advance(4_000);
+    await w.advance(LEASE_LEFT_MS);
     expect(w.state.brokers.get('old')!.lifecycle).toBe('live');
   });
 });

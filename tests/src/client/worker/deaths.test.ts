@@ -47,18 +47,22 @@ it('with reportDeath off, a closed connection waits for the lease and no longer'
   expect(ms).toBeLessThan(5_000);
 });
 
-it('a shard that ends each owner at once ends two, and then waits alone', async () => {
-  const world = await ServiceWorld.start();
-  const workers = await world.workers(ids('w', 8));
-  const alive = () => workers.filter(({ process }) => process.alive);
-  for (let ms = 0; ms < 5_000; ms += 50) {
-    const owner = alive().find((worker) => worker.owns('jobs', keyOf(3, 8)));
-    owner?.process.beginExit('a bad record');
-    owner?.process.kill();
-    await world.advance(50);
-  }
-  expect([alive().length, total(alive())]).toEqual([6, 7]);
-});
+it.each([0, 120_000])(
+  'a shard that ends each owner ends two, and then waits alone (dampForMs %i)',
+  async (dampForMs) => {
+    const world = await ServiceWorld.start();
+    await world.call('placement.policy.set', { dampForMs });
+    const workers = await world.workers(ids('w', 8));
+    const alive = () => workers.filter(({ process }) => process.alive);
+    for (let ms = 0; ms < 5_000; ms += 50) {
+      const owner = alive().find((worker) => worker.owns('jobs', keyOf(3, 8)));
+      owner?.process.beginExit('a bad record');
+      owner?.process.kill();
+      await world.advance(50);
+    }
+    expect([alive().length, total(alive())]).toEqual([6, 7]);
+  },
+);
 
 it.each([
   [2_000, 0],
@@ -89,4 +93,10 @@ it('a caller outlasts an election at the end of a failover', async () => {
   await world.advance(5_400);
   world.kill(world.nodes[['n1', 'n2', 'n3'].indexOf(leaderId!)]!);
   expect(await world.outcome(sent)).toBe('other');
+});
+
+it('a process that outlives its exit handlers stops', async () => {
+  const { world, victim } = await pair();
+  victim.process.beginExit('a bug');
+  expect((await world.outcome(victim.stopped))?.message).toContain('began to exit');
 });

@@ -1,0 +1,36 @@
+import { FIRST_BACK_OFF_MS } from '../../../placement/service/index.ts';
+import { rowsWithCopyOn, type Change, type StateView } from '../../state/index.ts';
+
+/** Delays the quick failover of a shard whose last owner died a moment ago too. It may be what ends them. */
+export class CrashWaits {
+  readonly #state: StateView;
+  readonly #waitMs: number;
+  /** By shard whose owner has died: from when it may have another; cluster time in ms. */
+  readonly #freeAtMs = new Map<string, number>();
+
+  /** @param expiryMs no shard waits longer than it would for a silent owner */
+  constructor(state: StateView, expiryMs: number) {
+    this.#state = state;
+    this.#waitMs = Math.min(FIRST_BACK_OFF_MS, expiryMs);
+  }
+
+  note(change: Change): void {
+    if (change.kind !== 'broker' || !change.broker.leaseOver || change.previous?.leaseOver) return;
+    const { id, downSinceMs } = change.broker;
+    const atMs = downSinceMs ?? 0;
+    for (const { shard, leader } of rowsWithCopyOn(this.#state, id)) {
+      const isRelapse = atMs - (this.#freeAtMs.get(shard) ?? -Infinity) < FIRST_BACK_OFF_MS;
+      if (leader === id) this.#freeAtMs.set(shard, isRelapse ? atMs + this.#waitMs : atMs);
+    }
+  }
+
+  /** Returns the shards that wait, each with the end of its wait. */
+  at(nowMs: number): Map<string, number> {
+    const waits = new Map<string, number>();
+    for (const [shard, freeAtMs] of this.#freeAtMs) {
+      if (freeAtMs > nowMs) waits.set(shard, freeAtMs);
+      else if (nowMs - freeAtMs > FIRST_BACK_OFF_MS + this.#waitMs) this.#freeAtMs.delete(shard);
+    }
+    return waits;
+  }
+}
