@@ -49,7 +49,7 @@ const SLOW = [
   'tests/src/backup/new-group.test.ts',
   'tests/src/broker/{hanging-leader,import,repetition}.test.ts',
   'tests/src/cli/{commands/broker/modes,commands/console/command,commands/placement/stop,framework/output/standard-output}.test.ts',
-  'tests/src/client/{kit/in-sync-model,session/shutdown,worker/back-off,worker/containment,worker/deploys,worker/rollout,worker/sick,worker/trials}.test.ts',
+  'tests/src/client/{kit/in-sync-model,session/shutdown,worker/back-off,worker/containment,worker/deaths,worker/deploys,worker/experiments,worker/rollout,worker/sick,worker/trials}.test.ts',
   'tests/src/control/{brokers/unresponsive,fleet,operator-service,planner/layouts,planner/live-plan,planner/open-plan,planner/worker-planner}.test.ts',
   'tests/src/kafka/properties.test.ts',
   'tests/src/log/crash-points.test.ts',

@@ -85,6 +85,10 @@ export class CliWorld extends ServerWorld {
     this.disk(id).settle(false);
   }
 
+  processOf(broker: string): SimProcess {
+    return this.#brokers.get(broker)!;
+  }
+
   /** Calls back after some virtual time. */
   after(ms: number, callback: () => void): void {
     this.process('timer').clock.setTimeout(callback, ms);
