@@ -1,4 +1,5 @@
 import { AdminClient } from '../../src/client/index.ts';
+import type { HistoryRow } from '../../src/state/index.ts';
 import { askStatements } from '../checks/statements.ts';
 import { TruthChecks } from '../checks/truth.ts';
 import { Machines } from '../mistakes/machines.ts';
@@ -22,6 +23,7 @@ export interface Outcome {
   /** How long the cause has lasted, and how long after its end all shards worked. */
   readonly lastedMs: number;
   readonly recoveryMs: number;
+  readonly history: readonly HistoryRow[];
 }
 
 /** Plays a scene on a cluster of its own. Without containment, `dampForMs` is 0 and all workers name one release. */
@@ -63,12 +65,13 @@ export class Play {
       this.#watchTruth(),
       this.#elect(),
     ]);
+    const history = this.#nodes.node.state.history.list();
     for (const host of [...NODES, 'operator', ...this.#fleet.pods.map(({ id }) => id)])
       this.#machines.kill(host);
-    return { ...times, unservedMs };
+    return { ...times, unservedMs, history };
   }
 
-  async #trouble(): Promise<Omit<Outcome, 'unservedMs'>> {
+  async #trouble(): Promise<Pick<Outcome, 'lastedMs' | 'recoveryMs'>> {
     const [world, service, beganAtMs] = [this.#world, this.#service, this.#world.nowMs];
     service.isTroubled = true;
     const { cause, lastsMs, needsHotfix } = this.#scene;
