@@ -311,13 +311,13 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 10,
     edits: [
       {
-        file: 'src/control/brokers/liveness.ts',
+        file: 'src/control/leases/liveness.ts',
         find: 'const enoughMs = silenceUntilFreeMs(this.#timings);',
         replace:
           'if (contact.session === null) return true;\n    const enoughMs = silenceUntilFreeMs(this.#timings);',
       },
       {
-        file: 'src/control/brokers/liveness.ts',
+        file: 'src/control/leases/liveness.ts',
         find: 'if (!row.imported && untilMs > nowMs) until.set(row.id, untilMs);',
         replace: 'if (!row.imported && untilMs > nowMs + 1e9) until.set(row.id, untilMs);',
       },
@@ -399,7 +399,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'brokerEvicted',
     edits: [
       {
-        file: 'src/control/brokers/liveness.ts',
+        file: 'src/control/leases/liveness.ts',
         find: "if (gone && row.shutdown !== 'stopped'",
         replace: "if (gone && row.shutdown !== 'stopped' && !row.evicted",
       },
@@ -486,7 +486,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'operatorMistakes',
     edits: [
       {
-        file: 'src/control/brokers/continuity.ts',
+        file: 'src/control/registration/continuity.ts',
         find: 'return { isBehind: false, seenRevision: seen?.revision ?? 0 };',
         replace: 'return { isBehind: true, seenRevision: seen?.revision ?? 0 };',
       },
@@ -609,7 +609,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
         replace: 'pass.cluster.resourceOf(row.shard) !== undefined',
       },
       {
-        file: 'src/control/brokers/lost-connections.ts',
+        file: 'src/control/outages/lost-connections.ts',
         find: 'export const RETURN_MS = 250;',
         replace: 'export const RETURN_MS = 2;',
       },
@@ -697,7 +697,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'serviceTroubles',
     edits: [
       {
-        file: 'src/control/brokers/session-service.ts',
+        file: 'src/control/leases/heartbeats.ts',
         find: 'leaseFromRevision: row.revision',
         replace: 'leaseFromRevision: 0',
       },
@@ -720,7 +720,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'wrongClocks',
     edits: [
       {
-        file: 'src/control/brokers/session-service.ts',
+        file: 'src/control/registration/register.ts',
         find: 'if (rise !== null) await leaderTerm.propose(rise);',
         replace: '',
       },
@@ -742,7 +742,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'workerDeaths',
     edits: [
       {
-        file: 'src/control/brokers/deaths.ts',
+        file: 'src/control/leases/proofs-of-death.ts',
         find: ' && predecessor === liveness.processOf(row)',
         replace: '',
       },
@@ -756,7 +756,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'workerDeaths',
     edits: [
       {
-        file: 'src/control/brokers/liveness.ts',
+        file: 'src/control/leases/liveness.ts',
         find: '>= leaseWithMarginsMs(this.#timings)',
         replace: '>= leaseWithMarginsMs(this.#timings) / 2',
       },
@@ -905,7 +905,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'nodesOverloaded',
     edits: [
       {
-        file: 'src/control/brokers/long-leases.ts',
+        file: 'src/control/leases/long-leases.ts',
         find: 'silenceUntilFreeMs(timings), longMs);',
         replace: 'silenceUntilFreeMs(timings), 0 * longMs);',
       },

@@ -11,7 +11,7 @@ import { EvenkeelError } from '../errors.ts';
 import type { AdoptAnswer, AdoptParams, ControlNode } from '../node/index.ts';
 import { counted } from '../platform/text/counted.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
-import type { ReportedCopy } from './brokers/recovery.ts';
+import type { ReportedCopy } from './reports/recovery.ts';
 import type { LeaderTerm } from './leader-term.ts';
 
 type Copies = ReadonlyMap<string, ReportedCopy>;

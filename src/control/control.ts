@@ -1,23 +1,18 @@
 import { hasFeature } from '../../placement/model/index.ts';
 import { EvenkeelError } from '../errors.ts';
 import { unawaited } from '../platform/unawaited.ts';
-import {
-  disconnected,
-  heartbeat,
-  heartbeats,
-  inventory,
-  register,
-  shutdown,
-} from './brokers/session-service.ts';
-import { noteReplaced } from './brokers/displaced.ts';
-import { leave } from './brokers/leave.ts';
+import { disconnected } from './leases/contact.ts';
+import { heartbeat, heartbeats } from './leases/heartbeats.ts';
+import { inventory, register } from './registration/register.ts';
+import { leave, shutdown } from './registration/leave.ts';
+import { noteReplaced } from './reports/displaced.ts';
 import type { LastPlan } from './passes/passes.ts';
 import { newPassStats, type PassStats } from './passes/stats.ts';
 import { serveOperators } from './operator-service.ts';
 import type { ControlOptions } from './options.ts';
-import { confirm, report } from './brokers/report-service.ts';
+import { confirm, report } from './reports/report-service.ts';
 import { LeaderTerm } from './leader-term.ts';
-import { checkTimings } from './brokers/timings.ts';
+import { checkTimings } from './leases/timings.ts';
 import { BrokerUpkeep } from './upkeep/upkeep.ts';
 
 /**

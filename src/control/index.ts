@@ -10,7 +10,7 @@ export {
   DEFAULT_BROKER_TIMINGS,
   DEFAULT_LOAD_WINDOW_MS,
   type BrokerTimings,
-} from './brokers/timings.ts';
+} from './leases/timings.ts';
 export { SplitPlanner } from './planner/split-planner.ts';
 export { WorkerPlanner, type WorkerPlannerOptions } from './planner/worker-planner.ts';
-export { failoverMsAt } from './brokers/long-leases.ts';
+export { failoverMsAt } from './leases/long-leases.ts';

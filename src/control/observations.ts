@@ -1,7 +1,7 @@
 import { isServing, type Observations } from '../../placement/model/index.ts';
 import type { ParamsOf } from '../node/index.ts';
 import { assignmentWithId, type BrokerRow, type StateView } from '../state/index.ts';
-import type { Unserved } from './brokers/unserved-shards.ts';
+import type { Unserved } from './outages/unserved-shards.ts';
 import type { LeaderTerm } from './leader-term.ts';
 
 /** The most waits in an answer. The oldest are among them, so a shard that waits too long is never overlooked. */

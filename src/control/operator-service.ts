@@ -25,8 +25,8 @@ import { observe } from './observations.ts';
 import { rowOf } from './placement-rows.ts';
 import { progressOf, statusOf } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
-import { failoverMsAt, restoreWaitMs } from './brokers/long-leases.ts';
-import { silenceUntilFreeMs, type BrokerTimings } from './brokers/timings.ts';
+import { failoverMsAt, restoreWaitMs } from './leases/long-leases.ts';
+import { silenceUntilFreeMs, type BrokerTimings } from './leases/timings.ts';
 
 /** Reasons to wait that do not pass without an operator. */
 const BLOCKING: ReadonlySet<string> = new Set([

@@ -1,7 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
 import type { ControlNode } from '../node/index.ts';
 import type { PlannerHost } from './planner/host.ts';
-import type { BrokerTimings } from './brokers/timings.ts';
+import type { BrokerTimings } from './leases/timings.ts';
 
 /** What `Control` needs from the node that it runs on. */
 export interface ControlOptions {

@@ -6,7 +6,7 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { sleep } from '../../platform/waits.ts';
 import type { LoadReportMessage } from '../../protocol/index.ts';
 import { assignmentWithId } from '../../state/index.ts';
-import { DEFAULT_LOAD_WINDOW_MS } from '../brokers/timings.ts';
+import { DEFAULT_LOAD_WINDOW_MS } from '../leases/timings.ts';
 import type { ControlOptions } from '../options.ts';
 import { LoadBook, reportIntervalMs } from './book.ts';
 import { survey, type NewLoad } from './survey.ts';

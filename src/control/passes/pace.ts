@@ -1,6 +1,6 @@
 import { sleep } from '../../platform/waits.ts';
 import { nextTurn } from '../../platform/slices.ts';
-import type { QuorumRounds } from '../brokers/rounds.ts';
+import type { QuorumRounds } from '../leases/rounds.ts';
 import type { ControlOptions } from '../options.ts';
 
 /** How many entries of a pass may be proposed and not yet applied. */

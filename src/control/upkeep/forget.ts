@@ -1,7 +1,7 @@
 import { isAbsent, keepsRecords, MAX_BROKERS } from '../../command/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
-import { longestSilenceUntilFreeMs } from '../brokers/long-leases.ts';
-import type { BrokerTimings } from '../brokers/timings.ts';
+import { longestSilenceUntilFreeMs } from '../leases/long-leases.ts';
+import type { BrokerTimings } from '../leases/timings.ts';
 
 /** How long a broker that is down or has left stays listed once no assignment names it, ms of cluster time. */
 export const FORGET_BROKER_AFTER_MS = 3_600_000;

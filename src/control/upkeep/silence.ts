@@ -1,6 +1,6 @@
 import { unawaited } from '../../platform/unawaited.ts';
 import { messageOf } from '../../platform/thrown.ts';
-import type { Suspect } from '../brokers/unresponsive.ts';
+import type { Suspect } from '../outages/unresponsive.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
 import { UpkeepProposals } from './proposals.ts';

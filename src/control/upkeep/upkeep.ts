@@ -6,8 +6,8 @@ import {
 } from '../../../placement/model/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { EvenkeelError } from '../../errors.ts';
-import { proofAfterClose, type LeaseOver } from '../brokers/deaths.ts';
-import { longLeasesEntry } from '../brokers/long-leases.ts';
+import { proofAfterClose, type LeaseOver } from '../leases/proofs-of-death.ts';
+import { longLeasesEntry } from '../leases/long-leases.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
 import { brokersToForget } from './forget.ts';

@@ -1,7 +1,7 @@
 import { hasFeature, type Reports } from '../../../placement/model/index.ts';
 import type { Command } from '../../command/index.ts';
 import type { Change, StateView } from '../../state/index.ts';
-import type { UnservedShards } from '../brokers/unserved-shards.ts';
+import type { UnservedShards } from '../outages/unserved-shards.ts';
 import type { ControlOptions } from '../options.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
 import { Halts } from './halts.ts';

@@ -13,7 +13,7 @@ import {
 import { isSound, backOffMs, FIRST_BACK_OFF_MS, suitsTrial } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../../state/index.ts';
-import type { Unserved } from '../brokers/unserved-shards.ts';
+import type { Unserved } from '../outages/unserved-shards.ts';
 import { Experiments, type Experiment } from './experiments.ts';
 import { isHeard, outcomeOf, type Heard } from './heard.ts';
 import { workersOf } from './service-rows.ts';

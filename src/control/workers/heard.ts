@@ -1,7 +1,7 @@
 import { isFailing } from '../../../placement/model/index.ts';
 import { shardIdOf, type AssignmentRow, type BrokerRow } from '../../state/index.ts';
-import type { Liveness } from '../brokers/liveness.ts';
-import type { OwnerReports } from '../brokers/owner-reports.ts';
+import type { Liveness } from '../leases/liveness.ts';
+import type { OwnerReports } from '../reports/owner-reports.ts';
 
 /** What the Raft leader has heard from workers. */
 export interface Heard {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LAYOUT_PATIENCE_MS } from '../../../src/control/failover.ts';
+import { LAYOUT_PATIENCE_MS } from '../../../src/control/outages/failover.ts';
 import { DEFAULT_BROKER_TIMINGS, InlinePlanner, type PlannerHost } from '../../../src/control/index.ts';
 import { Conditions } from '../../../src/views/index.ts';
 import { shardChecks } from '../../../src/wire/rpc/health/shards.ts';

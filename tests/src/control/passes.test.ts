@@ -7,7 +7,7 @@ import { Passes } from '../../../src/control/passes/passes.ts';
 import { newPassStats, type PassStats } from '../../../src/control/passes/stats.ts';
 import type { PlacementCommand } from '../../../src/control/placement-rows.ts';
 import { SimProcess, SimWorld } from '../../../sim/index.ts';
-import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/brokers/timings.ts';
+import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/leases/timings.ts';
 import { Pace } from '../../../src/control/passes/pace.ts';
 import { QUIET } from '../../support/worlds/broker-world.ts';
 import { brokersOf, Fixture, input, wholePlan } from './planner/fixture.ts';

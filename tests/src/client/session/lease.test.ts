@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Lease } from '../../../../src/client/index.ts';
 import { checkTimings, type BrokerTimings } from '../../../../src/control/index.ts';
-import { MAX_CLOCK_DRIFT, silenceUntilFreeMs } from '../../../../src/control/brokers/timings.ts';
+import { MAX_CLOCK_DRIFT, silenceUntilFreeMs } from '../../../../src/control/leases/timings.ts';
 
 /** The clocks of a machine after some real time, during a part of which it slept. */
 class Machine {

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { isServing, type ClusterFile, type Plan, type Policy } from '../../../../placement/index.ts';
 import { exportCluster } from '../../../../src/cluster-file/index.ts';
 import type { Command, PlacementRow } from '../../../../src/command/index.ts';
-import { ReportBook } from '../../../../src/control/brokers/reports.ts';
+import { ReportBook } from '../../../../src/control/reports/report-book.ts';
 import { InlinePlanner, type PlanInput } from '../../../../src/control/index.ts';
 import { entriesOf } from '../../../../src/control/placement-rows.ts';
 import { CLUSTER_VERSIONS } from '../../../../src/version.ts';

@@ -6,7 +6,7 @@ import {
   MAX_FORGOTTEN_AT_ONCE,
 } from '../../../../src/control/upkeep/forget.ts';
 import { DEFAULT_BROKER_TIMINGS as timings } from '../../../../src/control/index.ts';
-import { longestSilenceUntilFreeMs } from '../../../../src/control/brokers/long-leases.ts';
+import { longestSilenceUntilFreeMs } from '../../../../src/control/leases/long-leases.ts';
 import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
 import { RawBroker } from '../../../support/clients/raw-broker.ts';
 import { Harness } from '../../apply/harness.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { BrokerRegistration } from '../../../../placement/index.ts';
-import { PendingRegistrations } from '../../../../src/control/brokers/pending-registrations.ts';
+import { PendingRegistrations } from '../../../../src/control/registration/pending-registrations.ts';
 import { registration } from '../../../support/rows.ts';
 
 /** A broker whose store counts its starts. */

@@ -1,13 +1,13 @@
-import { failover } from '../../placement/index.ts';
-import { splitShard, type Step } from '../../placement/model/index.ts';
-import type { RowResult } from '../command/index.ts';
-import type { AssignmentRow } from '../state/index.ts';
-import { nextTurn } from '../platform/slices.ts';
-import { isVacant, type UnservedShards } from './brokers/unserved-shards.ts';
-import type { PassesOptions } from './passes/passes.ts';
-import { countRows } from './passes/stats.ts';
-import { ROWS_PER_ENTRY, stepEntriesOf } from './placement-rows.ts';
-import { factsOf } from './planner/host.ts';
+import { failover } from '../../../placement/index.ts';
+import { splitShard, type Step } from '../../../placement/model/index.ts';
+import type { RowResult } from '../../command/index.ts';
+import type { AssignmentRow } from '../../state/index.ts';
+import { nextTurn } from '../../platform/slices.ts';
+import { isVacant, type UnservedShards } from './unserved-shards.ts';
+import type { PassesOptions } from '../passes/passes.ts';
+import { countRows } from '../passes/stats.ts';
+import { ROWS_PER_ENTRY, stepEntriesOf } from '../placement-rows.ts';
+import { factsOf } from '../planner/host.ts';
 
 /** How long a shard that could serve again waits for the planner, ms. */
 export const LAYOUT_PATIENCE_MS = 2_000;

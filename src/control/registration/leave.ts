@@ -1,11 +1,11 @@
 import { delaysShutdown } from '../../../placement/model/index.ts';
-import type { LeaveAnswer, LeaveParams } from '../../node/index.ts';
+import type { LeaveAnswer, LeaveParams, ParamsOf } from '../../node/index.ts';
 import { logGiveUp, timedOut } from '../../platform/give-up.ts';
 import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlLog } from '../options.ts';
 import { firstOf } from '../../platform/text/lists.ts';
-import { recordContact, shutdown } from './session-service.ts';
+import { recordContact } from '../leases/contact.ts';
 
 /** How long a `leave` waits for its hand-overs, ms: half the time after which the calling node gives up. */
 const HAND_OVER_MS = 5_000;
@@ -69,4 +69,20 @@ async function handOver(
     afterwards: 'it leaves, and its leaderships fail over',
   };
   logGiveUp(log, timedOut(wait, HAND_OVER_MS));
+}
+
+/** Takes a step of a controlled shutdown. A repeated step writes nothing. */
+export async function shutdown(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  params: ParamsOf<'broker.shutdown'>,
+): Promise<{ revision: number }> {
+  const { broker, incarnation, step } = params;
+  const row = state.brokers.get(broker);
+  if (row?.incarnation !== incarnation || row.shutdown !== step) {
+    recordContact(leaderTerm, state, params);
+    if (step === 'stopped') await leaderTerm.declare(broker, incarnation, 'down', { leaseEnded: true });
+    else await leaderTerm.proposeShared({ type: 'setCondition', broker, incarnation, stopping: true });
+  }
+  return { revision: state.revision };
 }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { SimRandom } from '../../../../sim/world/random.ts';
 import type { WorkerOptions } from '../../../../src/client/index.ts';
-import { freeAtMs, leaseAt, longLeasesEntry } from '../../../../src/control/brokers/long-leases.ts';
-import { checkTimings, MAX_CLOCK_DRIFT } from '../../../../src/control/brokers/timings.ts';
+import { freeAtMs, leaseAt, longLeasesEntry } from '../../../../src/control/leases/long-leases.ts';
+import { checkTimings, MAX_CLOCK_DRIFT } from '../../../../src/control/leases/timings.ts';
 import { DEFAULT_BROKER_TIMINGS as timings } from '../../../../src/control/index.ts';
 import { sleep } from '../../../../src/platform/waits.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
-import { leasedUntil, Liveness } from '../../../../src/control/brokers/liveness.ts';
+import { leasedUntil, Liveness } from '../../../../src/control/leases/liveness.ts';
 import type { BrokerRow } from '../../../../src/state/index.ts';
 import { checkTimings, DEFAULT_BROKER_TIMINGS } from '../../../../src/control/index.ts';
 import { importedBroker } from '../../../support/rows.ts';

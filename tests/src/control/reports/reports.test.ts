@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY } from '../../../../placement/index.ts';
-import { ReportBook } from '../../../../src/control/brokers/reports.ts';
+import { ReportBook } from '../../../../src/control/reports/report-book.ts';
 import type { AssignmentRow, BrokerRow } from '../../../../src/state/index.ts';
 import { assignmentRow, staged } from '../../../support/rows.ts';
 

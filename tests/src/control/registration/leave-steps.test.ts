@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { leave } from '../../../../src/control/brokers/leave.ts';
+import { leave } from '../../../../src/control/registration/leave.ts';
 import type { LeaveParams } from '../../../../src/node/index.ts';
 import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
 import { staged } from '../../../support/rows.ts';

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { commandProblem, type Batchable, type Command } from '../../../../src/command/index.ts';
-import { Batcher, MAX_WAIT_MS } from '../../../../src/control/brokers/batcher.ts';
-import { EvenkeelError } from '../../../../src/errors.ts';
-import { errorOf } from '../../../../src/state/index.ts';
-import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
-import { registration } from '../../../support/rows.ts';
-import { Harness } from '../../apply/harness.ts';
+import { commandProblem, type Batchable, type Command } from '../../../src/command/index.ts';
+import { Batcher, MAX_WAIT_MS } from '../../../src/control/batcher.ts';
+import { EvenkeelError } from '../../../src/errors.ts';
+import { errorOf } from '../../../src/state/index.ts';
+import { VirtualClock } from '../../support/fakes/virtual-clock.ts';
+import { registration } from '../../support/rows.ts';
+import { Harness } from '../apply/harness.ts';
 
 const register = (id: string): Batchable => ({ type: 'registerBroker', broker: registration(id) });
 

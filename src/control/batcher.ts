@@ -1,4 +1,4 @@
-import { hasFeature } from '../../../placement/model/features.ts';
+import { hasFeature } from '../../placement/model/features.ts';
 import {
   batchOf,
   MAX_BATCHED_COMMANDS,
@@ -6,11 +6,11 @@ import {
   type BatchedResult,
   type Command,
   type Proposed,
-} from '../../command/index.ts';
-import { EvenkeelError } from '../../errors.ts';
-import type { Clock, Timer } from '../../platform/clock.ts';
-import { unawaited } from '../../platform/unawaited.ts';
-import { errorOf, type StateView } from '../../state/index.ts';
+} from '../command/index.ts';
+import { EvenkeelError } from '../errors.ts';
+import type { Clock, Timer } from '../platform/clock.ts';
+import { unawaited } from '../platform/unawaited.ts';
+import { errorOf, type StateView } from '../state/index.ts';
 
 /** The longest that a command waits for the entry before it, ms. So a slow quorum adds little to any deadline. */
 export const MAX_WAIT_MS = 20;

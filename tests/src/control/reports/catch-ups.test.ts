@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { CatchUps } from '../../../../src/control/brokers/catch-ups.ts';
+import { CatchUps } from '../../../../src/control/reports/catch-ups.ts';
 import { assignmentRow } from '../../../support/rows.ts';
 
 const SHARD = 'stream:s/0';

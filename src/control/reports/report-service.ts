@@ -2,10 +2,10 @@ import { hasOwnPace, splitShard } from '../../../placement/model/index.ts';
 import type { ShardResult } from '../../protocol/index.ts';
 import type { Batchable, RowResult } from '../../command/index.ts';
 import { assignmentWithId, type AssignmentRow, type StateView } from '../../state/index.ts';
-import { recordContact } from './session-service.ts';
+import { recordContact } from '../leases/contact.ts';
 import { displacedAmong, noteKept } from './displaced.ts';
-import { release } from './release.ts';
-import { sameCopies } from './reports.ts';
+import { release } from '../workers/give-up-shard.ts';
+import { sameCopies } from './report-book.ts';
 import type {
   AnswerOf,
   ConfirmParams,

@@ -1,8 +1,8 @@
 import { isServing, policyInForce, type Assignment } from '../../../placement/model/index.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
-import type { Liveness } from './liveness.ts';
-import type { ReportBook } from './reports.ts';
-import type { BrokerTimings } from './timings.ts';
+import type { Liveness } from '../leases/liveness.ts';
+import type { ReportBook } from '../reports/report-book.ts';
+import type { BrokerTimings } from '../leases/timings.ts';
 
 /** A broker is unresponsive after this many missed deadlines, or after one if it says that its disk has failed. */
 const MOST_MISSES = 3;

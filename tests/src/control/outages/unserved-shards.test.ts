@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { UnservedShards } from '../../../../src/control/brokers/unserved-shards.ts';
+import { UnservedShards } from '../../../../src/control/outages/unserved-shards.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 

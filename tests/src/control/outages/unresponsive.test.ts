@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY } from '../../../../placement/index.ts';
-import type { Liveness } from '../../../../src/control/brokers/liveness.ts';
-import { ReportBook } from '../../../../src/control/brokers/reports.ts';
-import { DEFAULT_BROKER_TIMINGS } from '../../../../src/control/brokers/timings.ts';
-import { Unresponsive } from '../../../../src/control/brokers/unresponsive.ts';
+import type { Liveness } from '../../../../src/control/leases/liveness.ts';
+import { ReportBook } from '../../../../src/control/reports/report-book.ts';
+import { DEFAULT_BROKER_TIMINGS } from '../../../../src/control/leases/timings.ts';
+import { Unresponsive } from '../../../../src/control/outages/unresponsive.ts';
 import type { StateView } from '../../../../src/state/index.ts';
 import { assignmentRow, staged } from '../../../support/rows.ts';
 import { LoadedWorld } from '../../../support/worlds/loaded-world.ts';

@@ -1,10 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import {
-  heartbeat,
-  heartbeats,
-  register,
-  shutdown,
-} from '../../../../src/control/brokers/session-service.ts';
+import { heartbeat, heartbeats } from '../../../../src/control/leases/heartbeats.ts';
+import { register } from '../../../../src/control/registration/register.ts';
+import { shutdown } from '../../../../src/control/registration/leave.ts';
 import { DEFAULT_BROKER_TIMINGS as timings } from '../../../../src/control/index.ts';
 import type { RegisterParams } from '../../../../src/node/index.ts';
 import type { BrokerRow } from '../../../../src/state/index.ts';

@@ -3,7 +3,7 @@ import type { SessionParams } from '../../node/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
-import type { Liveness } from './liveness.ts';
+import type { Liveness } from '../leases/liveness.ts';
 
 /** How long a broker has to come back through any node, ms. Its first attempt comes after 50 ms at most. */
 export const RETURN_MS = 250;

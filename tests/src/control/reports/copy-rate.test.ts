@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, type ShardReport } from '../../../../placement/index.ts';
-import { ReportBook } from '../../../../src/control/brokers/reports.ts';
+import { ReportBook } from '../../../../src/control/reports/report-book.ts';
 import { Harness } from '../../apply/harness.ts';
 import { decided, staged } from '../../../support/rows.ts';
 

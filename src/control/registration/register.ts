@@ -1,27 +1,17 @@
-import { hasFeature, hasWorkerLabel, mayRevive } from '../../../placement/model/index.ts';
+import { hasFeature, mayRevive } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
-import type {
-  HeartbeatAnswer,
-  HeartbeatParams,
-  InventoryParams,
-  ParamsOf,
-  RegisterAnswer,
-  RegisterParams,
-  SessionParams,
-} from '../../node/index.ts';
+import type { InventoryParams, RegisterAnswer, RegisterParams } from '../../node/index.ts';
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
-import { takeCrashedPredecessor } from './crashes.ts';
-import { proofAfterClose, proofBySuccessor } from './deaths.ts';
+import { takeCrashedPredecessor } from '../workers/crashes.ts';
+import { proofBySuccessor } from '../leases/proofs-of-death.ts';
 import { riseAboveKnown } from './known-epochs.ts';
-import { restoreWaitMs } from './long-leases.ts';
-import type { BrokerTimings } from './timings.ts';
+import { restoreWaitMs } from '../leases/long-leases.ts';
+import type { BrokerTimings } from '../leases/timings.ts';
 import { awaitedBrokers, evictionProblem, keepsRecords, knowsDisks } from '../../command/index.ts';
 import { shareAddress } from '../../protocol/index.ts';
-
-/** `error.data` for a connection that a newer one of the same registration has replaced. */
-const REPLACED = { replaced: true } as const;
+import { currentRow } from '../leases/contact.ts';
 
 /**
  * How long a retry waits for the pending entry, ms. It is shorter than the deadline of the calling node, which else
@@ -258,153 +248,6 @@ async function adoptPending(
     row.lifecycle !== 'left';
   if (!isIt) return null;
   leaderTerm.leaving.delete(broker.id);
-  return row;
-}
-
-/**
- * Records a heartbeat and grants a lease. Before that, it waits for a quorum round that starts after the heartbeat
- * arrived, which proves that this node still leads. It grants no lease while an entry that ends the broker's
- * incarnation is proposed.
- */
-export async function heartbeat(
-  leaderTerm: LeaderTerm,
-  state: StateView,
-  timings: BrokerTimings,
-  params: HeartbeatParams,
-): Promise<HeartbeatAnswer> {
-  noteHeartbeat(leaderTerm, state, params);
-  await leaderTerm.rounds.join();
-  leaderTerm.assertLeading();
-  return grantLease(leaderTerm, state, timings, params);
-}
-
-/** Like `heartbeat` for each session, with one quorum round for all. A refusal is `null`. */
-export async function heartbeats(
-  leaderTerm: LeaderTerm,
-  state: StateView,
-  timings: BrokerTimings,
-  sessions: readonly HeartbeatParams[],
-): Promise<(HeartbeatAnswer | null)[]> {
-  const noted = sessions.map((params) => unlessRefused(() => noteHeartbeat(leaderTerm, state, params)));
-  await leaderTerm.rounds.join();
-  leaderTerm.assertLeading();
-  return sessions.map((params, i) =>
-    noted[i] === null ? null : unlessRefused(() => grantLease(leaderTerm, state, timings, params)),
-  );
-}
-
-function unlessRefused<T>(step: () => T): T | null {
-  try {
-    return step();
-  } catch (error) {
-    if (error instanceof EvenkeelError) return null;
-    throw error;
-  }
-}
-
-function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: HeartbeatParams): void {
-  recordContact(leaderTerm, state, params);
-  leaderTerm.freeSpace.note(params);
-  leaderTerm.stalls.note(params);
-  leaderTerm.ownerReports.note(params, leaderTerm.nowMs());
-  leaderTerm.containment.traffic.note(params, leaderTerm.nowMs());
-}
-
-function grantLease(
-  leaderTerm: LeaderTerm,
-  state: StateView,
-  timings: BrokerTimings,
-  { broker, incarnation, requests }: HeartbeatParams,
-): HeartbeatAnswer {
-  const row = currentRow(state, broker, incarnation);
-  if (!leaderTerm.liveness.mayLease(broker)) {
-    throw new EvenkeelError('unavailable', `broker ${broker} is being registered or declared gone; retry`);
-  }
-  const { reportMs } = leaderTerm.loads;
-  const { leaseMs, heartbeatMs } = leaderTerm.lease();
-  return {
-    lifecycle: row.lifecycle,
-    leaseMs,
-    ...(heartbeatMs > timings.heartbeatMs && { heartbeatMs }),
-    term: leaderTerm.term,
-    ...(reportMs !== undefined && { loadReportMs: reportMs }),
-    ...(requests && { halted: leaderTerm.containment.halts.has(row) }),
-    // It may have been revived, and the shards that it lost before that are older than its row.
-    ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),
-  };
-}
-
-/** Takes a step of a controlled shutdown. A repeated step writes nothing. */
-export async function shutdown(
-  leaderTerm: LeaderTerm,
-  state: StateView,
-  params: ParamsOf<'broker.shutdown'>,
-): Promise<{ revision: number }> {
-  const { broker, incarnation, step } = params;
-  const row = state.brokers.get(broker);
-  if (row?.incarnation !== incarnation || row.shutdown !== step) {
-    recordContact(leaderTerm, state, params);
-    if (step === 'stopped') await leaderTerm.declare(broker, incarnation, 'down', { leaseEnded: true });
-    else await leaderTerm.proposeShared({ type: 'setCondition', broker, incarnation, stopping: true });
-  }
-  return { revision: state.revision };
-}
-
-/** Records that the connection of a session closed, as the node that had it reports. */
-export function disconnected(
-  leaderTerm: LeaderTerm,
-  state: StateView,
-  params: ParamsOf<'broker.disconnected'>,
-): void {
-  const { broker, incarnation, session, byBroker, diedOf } = params;
-  if (byBroker === true) leaderTerm.lostConnections.note(params);
-  leaderTerm.liveness.disconnected(broker, incarnation, session, diedOf);
-  const row = state.brokers.get(broker);
-  const leaseOver = row && proofAfterClose(state, leaderTerm.liveness, row, leaderTerm.nowMs());
-  // If this fails, the next tick tries again.
-  if (leaseOver) leaderTerm.declare(broker, row.incarnation, 'down', { leaseOver }).catch(() => {});
-}
-
-/**
- * Counts a broker's request as a sign of life.
- *
- * @returns the row of the incarnation that sent it
- * @throws EvenkeelError `broker_connected` if a newer connection has replaced this one
- */
-export function recordContact(leaderTerm: LeaderTerm, state: StateView, params: SessionParams): BrokerRow {
-  const row = currentRow(state, params.broker, params.incarnation);
-  if (!leaderTerm.liveness.heard(params.broker, params.incarnation, params.session)) {
-    throw new EvenkeelError(
-      'broker_connected',
-      `a newer connection of broker ${params.broker} has replaced this one`,
-      REPLACED,
-    );
-  }
-  return row;
-}
-
-/** Returns the broker's row. Throws unless that incarnation is the newest and neither down nor left. */
-function currentRow(state: StateView, broker: string, incarnation: number): BrokerRow {
-  const row = state.brokers.get(broker);
-  // An imported row comes from a cluster file: no process has registered for it yet.
-  if (row === undefined || row.incarnation < incarnation || row.imported) {
-    throw new EvenkeelError(
-      'must_register',
-      `incarnation ${incarnation} of broker ${broker} is unknown; register without an incarnation`,
-    );
-  }
-  if (row.incarnation > incarnation) {
-    throw new EvenkeelError(
-      'stale_incarnation',
-      `broker ${broker} has registered again: incarnation ${row.incarnation} replaced ${incarnation}`,
-    );
-  }
-  if (row.lifecycle === 'down' || row.lifecycle === 'left') {
-    throw new EvenkeelError(
-      'must_register',
-      `incarnation ${incarnation} of broker ${broker} is ${row.lifecycle}; register without an incarnation`,
-    );
-  }
   return row;
 }
 

@@ -6,8 +6,8 @@ import { countRows } from '../passes/stats.ts';
 import type { PassesOptions } from '../passes/passes.ts';
 import { stepEntriesOf } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
-import type { Liveness } from './liveness.ts';
-import type { ReportBook } from './reports.ts';
+import type { Liveness } from '../leases/liveness.ts';
+import type { ReportBook } from './report-book.ts';
 
 interface CutOversOptions extends Pick<PassesOptions, 'state' | 'nowMs' | 'stats' | 'log'> {
   readonly liveness: Liveness;

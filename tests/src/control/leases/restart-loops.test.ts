@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { RestartLoops } from '../../../../src/control/brokers/restart-loops.ts';
-import { DEFAULT_BROKER_TIMINGS, silenceUntilFreeMs } from '../../../../src/control/brokers/timings.ts';
+import { RestartLoops } from '../../../../src/control/leases/restart-loops.ts';
+import { DEFAULT_BROKER_TIMINGS, silenceUntilFreeMs } from '../../../../src/control/leases/timings.ts';
 import type { AssignmentRow, BrokerRow } from '../../../../src/state/index.ts';
 import { BrokerWorld } from '../../../support/worlds/broker-world.ts';
 import { brokerRow } from '../../../support/fakes/hand-state.ts';

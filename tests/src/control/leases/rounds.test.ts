@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { QuorumRounds } from '../../../../src/control/brokers/rounds.ts';
+import { QuorumRounds } from '../../../../src/control/leases/rounds.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 interface Round {

@@ -6,7 +6,7 @@ import {
   type BrokerRegistration,
 } from '../../../placement/model/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
-import type { Liveness } from './liveness.ts';
+import type { Liveness } from '../leases/liveness.ts';
 
 /** A crash that no worker has followed within this time is not part of a loop, ms. Kubernetes waits five minutes at most. */
 const RESTART_WITHIN_MS = 360_000;

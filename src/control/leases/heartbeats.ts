@@ -1,0 +1,80 @@
+import { hasFeature, hasWorkerLabel } from '../../../placement/model/index.ts';
+import { EvenkeelError } from '../../errors.ts';
+import type { StateView } from '../../state/index.ts';
+import type { HeartbeatAnswer, HeartbeatParams } from '../../node/index.ts';
+import type { LeaderTerm } from '../leader-term.ts';
+import type { BrokerTimings } from './timings.ts';
+import { currentRow, recordContact } from './contact.ts';
+
+/**
+ * Records a heartbeat and grants a lease. Before that, it waits for a quorum round that starts after the heartbeat
+ * arrived, which proves that this node still leads. It grants no lease while an entry that ends the broker's
+ * incarnation is proposed.
+ */
+export async function heartbeat(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  timings: BrokerTimings,
+  params: HeartbeatParams,
+): Promise<HeartbeatAnswer> {
+  noteHeartbeat(leaderTerm, state, params);
+  await leaderTerm.rounds.join();
+  leaderTerm.assertLeading();
+  return grantLease(leaderTerm, state, timings, params);
+}
+
+/** Like `heartbeat` for each session, with one quorum round for all. A refusal is `null`. */
+export async function heartbeats(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  timings: BrokerTimings,
+  sessions: readonly HeartbeatParams[],
+): Promise<(HeartbeatAnswer | null)[]> {
+  const noted = sessions.map((params) => unlessRefused(() => noteHeartbeat(leaderTerm, state, params)));
+  await leaderTerm.rounds.join();
+  leaderTerm.assertLeading();
+  return sessions.map((params, i) =>
+    noted[i] === null ? null : unlessRefused(() => grantLease(leaderTerm, state, timings, params)),
+  );
+}
+
+function unlessRefused<T>(step: () => T): T | null {
+  try {
+    return step();
+  } catch (error) {
+    if (error instanceof EvenkeelError) return null;
+    throw error;
+  }
+}
+
+function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: HeartbeatParams): void {
+  recordContact(leaderTerm, state, params);
+  leaderTerm.freeSpace.note(params);
+  leaderTerm.stalls.note(params);
+  leaderTerm.ownerReports.note(params, leaderTerm.nowMs());
+  leaderTerm.containment.traffic.note(params, leaderTerm.nowMs());
+}
+
+function grantLease(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  timings: BrokerTimings,
+  { broker, incarnation, requests }: HeartbeatParams,
+): HeartbeatAnswer {
+  const row = currentRow(state, broker, incarnation);
+  if (!leaderTerm.liveness.mayLease(broker)) {
+    throw new EvenkeelError('unavailable', `broker ${broker} is being registered or declared gone; retry`);
+  }
+  const { reportMs } = leaderTerm.loads;
+  const { leaseMs, heartbeatMs } = leaderTerm.lease();
+  return {
+    lifecycle: row.lifecycle,
+    leaseMs,
+    ...(heartbeatMs > timings.heartbeatMs && { heartbeatMs }),
+    term: leaderTerm.term,
+    ...(reportMs !== undefined && { loadReportMs: reportMs }),
+    ...(requests && { halted: leaderTerm.containment.halts.has(row) }),
+    // It may have been revived, and the shards that it lost before that are older than its row.
+    ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),
+  };
+}
