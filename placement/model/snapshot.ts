@@ -32,6 +32,8 @@ export interface Reports {
   readonly shards: ReadonlyMap<string, ShardReport>;
   /** By broker: the cluster time (ms) until which it may still serve on its lease. Absent: it may not. */
   readonly leasedUntilMs: ReadonlyMap<string, number>;
+  /** By silent worker that is likely to return: until which cluster time its shards wait for it. */
+  readonly awaitedUntilMs?: ReadonlyMap<string, number>;
   /** By shard whose owners have died one after the other: it gets no new one before this cluster time. */
   readonly backsOffUntilMs?: ReadonlyMap<string, number>;
   /**

@@ -26,9 +26,17 @@ export function vacancies(pass: Pass): Map<string, Assignment> {
     if (cluster.leaderServes(row) && !mayReplace(pass, row)) continue;
     if (backsOff(pass, row)) continue;
     const hasDrained = row.move?.step === 'fenced' && pass.report(row)?.drained === true;
-    if (hasDrained || !isLeased(pass, row, row.leader)) vacant.set(shard, row);
+    if (hasDrained || !(isLeased(pass, row, row.leader) || isAwaited(pass, row))) vacant.set(shard, row);
   }
   return vacant;
+}
+
+function isAwaited(pass: Pass, row: Assignment): boolean {
+  const untilMs = pass.reports.awaitedUntilMs?.get(row.leader) ?? 0;
+  if (untilMs <= pass.nowMs) return false;
+  pass.wakeAt(untilMs);
+  pass.wait(row, 'leased', `${row.leader} led it and may return until ${untilMs} ms of cluster time`);
+  return true;
 }
 
 /** Without this wait, a shard that crashes its workers could end them all within a second. */

@@ -30,18 +30,18 @@ export async function adopt(
   const { state } = node;
   let row = adoptableRow(state, params);
   for (let tick = 0; tick < REPORT_TICKS && lacksReport(leaderTerm, state, row); tick++) {
-    await leaderTerm.sleep(leaderTerm.liveness.tickMs);
+    await leaderTerm.sleep(leaderTerm.leases.liveness.tickMs);
     row = adoptableRow(state, params);
   }
   const { incarnation } = state.brokers.get(from) as BrokerRow;
   // The last leader must have no lease any more, as for an abandonment.
   const refused = await leaderTerm.passes.ask('abandon', shard);
   if (refused !== null) throw new EvenkeelError('refused', refused);
-  const copies = leaderTerm.recovery.copies(row);
+  const copies = leaderTerm.reports.recovery.copies(row);
   refuseLesserCopy(leaderTerm, state, params, copies);
   const { generation } = row;
   const { lastEpoch, end } = copies.get(from) ?? NO_RECORDS;
-  const leaderRecords = leaderTerm.reports.offsets(shard)?.leaderOffset ?? null;
+  const leaderRecords = leaderTerm.reports.shards.offsets(shard)?.leaderOffset ?? null;
   const isExclusive = state.resources.get(splitShard(shard).resource)?.exclusive !== false;
   const loss =
     lossText(row, from, copies, leaderRecords) +
@@ -74,13 +74,13 @@ function adoptableRow(state: StateView, { shard, from, expectedGeneration }: Ado
   throw new EvenkeelError('stale', `${shard} is at generation ${row.generation}, not ${expectedGeneration}`);
 }
 
-function isConnected({ liveness }: LeaderTerm, state: StateView, id: string): boolean {
+function isConnected({ leases: { liveness } }: LeaderTerm, state: StateView, id: string): boolean {
   const broker = state.brokers.get(id);
   return broker !== undefined && isServing(broker) && liveness.sessionLives(broker);
 }
 
 function lacksReport(leaderTerm: LeaderTerm, state: StateView, row: AssignmentRow): boolean {
-  const copies = leaderTerm.recovery.copies(row);
+  const copies = leaderTerm.reports.recovery.copies(row);
   return row.replicas.some((id) => !copies.has(id) && isConnected(leaderTerm, state, id));
 }
 

@@ -123,7 +123,7 @@ export class Control {
     node.serve('broker.confirm', (params) => confirm(this.leaderTerm(), state, params));
     node.serve('broker.leave', (params) => leave(this.leaderTerm(), state, params, this.#options.log));
     node.serve('broker.shutdown', (params) => shutdown(this.leaderTerm(), state, params));
-    node.serve('broker.refused', async () => this.leaderTerm().refusedBrokers.list());
+    node.serve('broker.refused', async () => this.leaderTerm().registrations.refused.list());
     node.serve('broker.disconnected', async (params) => {
       disconnected(this.leaderTerm(), state, params);
       return {};

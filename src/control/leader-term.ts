@@ -1,36 +1,22 @@
 import type { Reports } from '../../placement/model/index.ts';
 import type { Batchable, Command, CommandOf, Proposed, RequestRef } from '../command/index.ts';
 import { EvenkeelError } from '../errors.ts';
-import type { Change, ChangeSet, Served } from '../state/index.ts';
+import type { Change, ChangeSet } from '../state/index.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import { sleep, within } from '../platform/waits.ts';
 import { Batcher } from './batcher.ts';
-import { CutOvers } from './reports/cut-over.ts';
-import { leasedUntil, Liveness } from './leases/liveness.ts';
 import { leaseAt, type Lease } from './leases/long-leases.ts';
-import { OwnerReports } from './reports/owner-reports.ts';
-import { Returns } from './outages/returns.ts';
-import { UnservedShards } from './outages/unserved-shards.ts';
 import { Containment } from './workers/containment.ts';
-import { Failover } from './outages/failover.ts';
-import { LoadRecorder } from './load/recorder.ts';
 import type { ControlOptions } from './options.ts';
 import { Pace } from './passes/pace.ts';
 import { Passes, type PassesOptions } from './passes/passes.ts';
 import type { PassStats } from './passes/stats.ts';
 import { affectsPlan } from './planner/affects-plan.ts';
-import { ReportBook } from './reports/report-book.ts';
-import { RestartLoops } from './leases/restart-loops.ts';
-import { QuorumRounds } from './leases/rounds.ts';
-import { PendingRegistrations } from './registration/pending-registrations.ts';
-import { LostConnections } from './outages/lost-connections.ts';
-import { Recovery } from './reports/recovery.ts';
-import { RefusedBrokers } from './registration/refused-brokers.ts';
-import { Unresponsive } from './outages/unresponsive.ts';
-import { FreeSpace } from './reports/free-space.ts';
 import type { LeaseOver } from './leases/proofs-of-death.ts';
-import { Stalls } from './leases/stalls.ts';
-import { CrashWaits } from './outages/crash-waits.ts';
+import { Leases } from './leases/leases.ts';
+import { Outages } from './outages/outages.ts';
+import { Registrations } from './registration/registrations.ts';
+import { BrokerReports } from './reports/broker-reports.ts';
 
 /** Pause before `proposalsResolved` tries again, ms. */
 const RESOLVE_RETRY_MS = 1_000;
@@ -50,61 +36,27 @@ interface Caller {
  */
 export class LeaderTerm {
   readonly term: number;
-  readonly liveness: Liveness;
-  readonly reports: ReportBook;
-  readonly loads: LoadRecorder;
-  readonly rounds: QuorumRounds;
-  readonly pace: Pace;
+  readonly leases: Leases;
+  readonly registrations: Registrations;
+  readonly reports: BrokerReports;
+  readonly outages: Outages;
+  readonly workers: Containment;
   readonly passes: Passes;
-  readonly failover: Failover;
-  /** `null` in a dry run, which takes no step of a move. */
-  readonly cutOvers: CutOvers | null;
-  readonly unserved: UnservedShards;
-  readonly unresponsive: Unresponsive;
-  readonly recovery: Recovery;
-  readonly lostConnections: LostConnections;
-  /** Brokers that leave once no assignment names them, with the incarnation that asked to leave. */
-  readonly leaving = new Map<string, number>();
-  readonly pendingRegistrations = new PendingRegistrations();
-  readonly refusedBrokers: RefusedBrokers;
-  readonly ownerReports = new OwnerReports();
-  readonly freeSpace = new FreeSpace();
-  readonly returns = new Returns();
-  readonly containment: Containment;
-  readonly stalls: Stalls;
+  readonly pace: Pace;
   readonly #batcher: Batcher;
-  readonly #crashWaits: CrashWaits;
-  readonly #restartLoops: RestartLoops;
   readonly #options: ControlOptions;
   #sessions = 0;
   #closed = false;
   #unsubscribe: () => void = () => {};
 
   constructor(options: ControlOptions, term: number, stats: PassStats) {
-    const { node, clock, timings } = options;
+    const { node, clock } = options;
     this.#options = options;
     this.term = term;
-    this.liveness = new Liveness(clock, timings);
     this.#batcher = new Batcher({ clock, state: node.state, propose: (command) => this.propose(command) });
-    this.#restartLoops = new RestartLoops(node.state, timings);
-    this.#crashWaits = new CrashWaits(node.state, timings.expiryMs);
-    this.recovery = new Recovery(node.state);
-    this.refusedBrokers = new RefusedBrokers(node.state, () => this.nowMs());
-    this.lostConnections = new LostConnections(
-      { state: node.state, liveness: this.liveness, clock },
-      (broker, incarnation) => {
-        options.log.info({ broker, incarnation }, 'declaring a broker down whose connection has closed');
-        // If this fails, the broker's silence ends its incarnation later.
-        this.declare(broker, incarnation, 'down').catch(() => {});
-      },
-    );
-    this.unserved = new UnservedShards(node.state, clock, () => this.nowMs());
-    this.containment = new Containment(this, options);
-    this.stalls = new Stalls(this, options);
-    this.reports = new ReportBook(this.nowMs());
-    this.unresponsive = new Unresponsive(node.state, this.liveness, this.reports, timings);
-    this.rounds = new QuorumRounds(clock, () => node.confirmLeadership(timings.leaseMs));
-    this.pace = new Pace(options, this.rounds);
+    this.leases = new Leases(this, options);
+    this.registrations = new Registrations(node.state, () => this.nowMs());
+    this.pace = new Pace(options, this.leases.rounds);
     const writing: PassesOptions = {
       clock,
       state: node.state,
@@ -117,16 +69,9 @@ export class LeaderTerm {
       propose: async (command) => (await this.propose(command)).value,
     };
     this.passes = new Passes(writing);
-    this.failover = new Failover(writing, this.unserved);
-    const { liveness, reports } = this;
-    const propose = (command: Batchable): Promise<Proposed> => this.proposeShared(command);
-    this.cutOvers =
-      options.isDryRun === true ? null : new CutOvers({ ...writing, liveness, reports, propose });
-    this.loads = new LoadRecorder({
-      ...options,
-      propose: (command) => this.propose(command),
-      onWritten: () => this.passes.wake(),
-    });
+    this.reports = new BrokerReports(this, options, writing);
+    this.outages = new Outages(this, options, writing);
+    this.workers = new Containment(this, options);
   }
 
   get isOver(): boolean {
@@ -158,9 +103,8 @@ export class LeaderTerm {
     this.#unsubscribe();
     this.#batcher.flush();
     this.passes.close();
-    this.failover.close();
-    this.lostConnections.close();
-    this.loads.close();
+    this.outages.close();
+    this.reports.close();
   }
 
   /** Two clusters with one id do not get their first broker in the same millisecond, so wall time tells them apart. */
@@ -233,7 +177,7 @@ export class LeaderTerm {
     command: CommandOf<'registerBroker' | 'setLifecycle' | 'evictBroker'>,
     { onUnknown = () => {}, request, by }: Caller & { onUnknown?: (resolved: Promise<void>) => void } = {},
   ): Promise<Proposed> {
-    const release = this.liveness.withholdLeases(broker);
+    const release = this.leases.liveness.withholdLeases(broker);
     try {
       const proposed = await (command.type === 'evictBroker'
         ? this.propose(command, request, by)
@@ -250,7 +194,7 @@ export class LeaderTerm {
 
   /** When an incarnation was last heard, or this leader started to listen, cluster time in ms. */
   silentSinceMs(broker: string, incarnation: number): number {
-    return Math.max(0, Math.ceil(this.nowMs() - this.liveness.silentForMs(broker, incarnation)));
+    return Math.max(0, Math.ceil(this.nowMs() - this.leases.liveness.silentForMs(broker, incarnation)));
   }
 
   /** Declares an incarnation gone. The entry carries its last sign of life, from which the end of its lease follows. */
@@ -291,33 +235,19 @@ export class LeaderTerm {
 
   /** Returns what the planner needs beyond the state. */
   #reportsAt(nowMs: number): Reports {
-    const { node, timings } = this.#options;
-    const { state } = node;
-    const leasedUntilMs = leasedUntil(state, nowMs, timings);
-    const nonExclusive = new Set(
-      [...leasedUntilMs.keys()].filter((id) => this.liveness.understandsNonExclusive(id)),
-    );
-    for (const [id, untilMs] of this.returns.awaited(state, nowMs)) {
-      leasedUntilMs.set(id, Math.max(untilMs, leasedUntilMs.get(id) ?? 0));
-      nonExclusive.delete(id);
-    }
-    const unconfirmed = this.overdue();
-    return this.reports.view(state.moving.values(), state.brokers, {
-      leasedUntilMs,
-      leaderLeasedUntilMs: this.#restartLoops.leases(state),
-      nonExclusive,
-      unheard: new Set(this.liveness.unheard(state.brokers.values())),
-      unconfirmed,
-      patience: this.liveness.patience,
-      late: this.unresponsive.late(unconfirmed.keys(), nowMs),
-      freeBytes: this.freeSpace.view(state.brokers.values()),
-      backsOffUntilMs: this.#crashWaits.at(nowMs),
-      ...this.containment.reports,
+    const { brokers, moving } = this.#options.node.state;
+    return this.reports.shards.view(moving.values(), brokers, {
+      ...this.leases.forPlanner(nowMs),
+      ...this.outages.forPlanner(nowMs),
+      ...this.workers.forPlanner(),
+      freeBytes: this.reports.freeSpace.view(brokers.values()),
     });
   }
 
   #unheardBut(broker: string): string[] {
-    return this.liveness.unheard(this.#options.node.state.brokers.values()).filter((id) => id !== broker);
+    return this.leases.liveness
+      .unheard(this.#options.node.state.brokers.values())
+      .filter((id) => id !== broker);
   }
 
   /** Whether an assignment names the broker, as a copy or as the destination of a move. */
@@ -327,9 +257,9 @@ export class LeaderTerm {
 
   #follow(): void {
     const { node } = this.#options;
-    this.#restartLoops.clear();
-    this.unserved.rescan();
-    unawaited(this.unserved.scan());
+    this.leases.restartLoops.clear();
+    this.outages.unserved.rescan();
+    unawaited(this.outages.unserved.scan());
     this.#unsubscribe = node.feed.subscribe(
       node.state.revision,
       (set) => this.#take(set),
@@ -346,30 +276,10 @@ export class LeaderTerm {
   }
 
   #note(change: Change): void {
-    this.#restartLoops.note(change);
-    this.#crashWaits.note(change);
-    this.containment.note(change);
-    if (change.kind === 'assignment') {
-      const row = change.assignment;
-      if (change.previous !== null) this.unresponsive.changed(change.previous, row, this.nowMs());
-      this.reports.catchUps.changed(row);
-      this.freeSpace.changed(row, change.previous);
-      this.unserved.note(row, { restarted: this.#restartLoops.has(row.shard) });
-    } else if (change.kind === 'removed') {
-      this.unserved.forget(change.shard);
-      this.reports.forget(change.shard, change.renamedTo);
-      this.loads.forget(change.shard, change.renamedTo);
-    } else if (change.kind === 'brokerRemoved') {
-      this.liveness.forget(change.id);
-      this.ownerReports.forget(change.id);
-      this.containment.traffic.forget(change.id);
-      this.freeSpace.forget(change.id);
-      this.leaving.delete(change.id);
-    }
-  }
-
-  /** Shards whose leader has not confirmed in time. The next pass names another leader. */
-  overdue(): Map<string, Served> {
-    return this.unserved.unconfirmed(this.liveness.patience * this.#options.node.state.policy.fenceTimeoutMs);
+    this.leases.note(change);
+    this.workers.note(change);
+    this.outages.note(change);
+    this.reports.note(change);
+    this.registrations.note(change);
   }
 }

@@ -30,14 +30,14 @@ export function observe(
     reports.push(report);
     room -= report.unserved.reduce((sum, { shards }) => sum + shards.length, 0);
   }
-  const { unserved } = leaderTerm;
+  const { unserved } = leaderTerm.outages;
   const waits = waitsOf(shard === undefined ? unserved.list() : [unserved.get(shard) ?? []].flat(), nowMs);
   return {
     nowMs,
     absent: owners.flatMap((owner) => absenceOf(leaderTerm, owner)),
     reports,
     waits,
-    ...(shard === undefined && { traffic: leaderTerm.containment.traffic.list(nowMs) }),
+    ...(shard === undefined && { traffic: leaderTerm.workers.traffic.list(nowMs) }),
   };
 }
 
@@ -55,7 +55,7 @@ function waitsOf(unserved: Iterable<Unserved>, nowMs: number): [string, number][
 }
 
 function absenceOf(leaderTerm: LeaderTerm, row: BrokerRow): Observations['absent'] {
-  const { liveness } = leaderTerm;
+  const { liveness } = leaderTerm.leases;
   if (row.imported || liveness.sessionLives(row)) return [];
   const forMs = Math.round(liveness.silentForMs(row.id, row.incarnation));
   const { heartbeatMs, leaseMs } = leaderTerm.lease();
@@ -69,7 +69,7 @@ function reportOf(
   owner: BrokerRow,
   hasRoom: boolean,
 ): Report | null {
-  const report = leaderTerm.ownerReports.of(owner);
+  const report = leaderTerm.reports.owners.of(owner);
   if (report === undefined) return null;
   const ageMs = leaderTerm.nowMs() - report.atMs;
   const unserved = (hasRoom ? report.unserved : []).map(({ shards, ...why }) => ({

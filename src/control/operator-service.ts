@@ -60,7 +60,7 @@ export function serveOperators(
   node.serve('shard.explain', async ({ shard }) => explain(leaderTerm(), state, shard));
   node.serve('shard.observations', async (params) => observe(leaderTerm(), state, params));
   node.serve('shard.catchUps', async ({ shard }) =>
-    leaderTerm().reports.catchUps.of(
+    leaderTerm().reports.shards.catchUps.of(
       shard === undefined ? state.moving.keys() : [shard],
       leaderTerm().nowMs(),
     ),
@@ -86,15 +86,15 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const { leaseMs } = leaderTerm.lease();
   const unheard = [...state.brokers.values()].flatMap(({ id, incarnation, lifecycle, imported }) => {
     const serves = (lifecycle === 'live' || lifecycle === 'draining') && !imported;
-    const forMs = serves ? leaderTerm.liveness.silentForMs(id, incarnation) : 0;
+    const forMs = serves ? leaderTerm.leases.liveness.silentForMs(id, incarnation) : 0;
     return forMs > leaseMs ? [{ broker: id, forMs }] : [];
   });
-  const { spared } = leaderTerm.unresponsive;
+  const { spared } = leaderTerm.outages.unresponsive;
   const { plan, layout } = leaderTerm.passes.last ?? {};
   const moves = plan?.hold === 'awaits_approval' ? plan.left.optional : 0;
   const { trouble } = leaderTerm.passes;
   const admitsInMs = restoreWaitMs(leaderTerm.nowMs(), timings, state);
-  const losing = leaderTerm.reports.catchUps.losing(state, leaderTerm.nowMs());
+  const losing = leaderTerm.reports.shards.catchUps.losing(state, leaderTerm.nowMs());
   return {
     ...(losing && { losing }),
     ...(trouble && { planner: trouble }),
@@ -106,13 +106,13 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     blocked: blocked(leaderTerm),
     stuck: stuck(leaderTerm, state),
     unheard,
-    downAfterMs: leaderTerm.liveness.patience * silenceUntilFreeMs(timings),
+    downAfterMs: leaderTerm.leases.liveness.patience * silenceUntilFreeMs(timings),
   };
 }
 
 function stuck(leaderTerm: LeaderTerm, { brokers, policy }: StateView): Concerns['stuck'] {
   const nowMs = leaderTerm.nowMs();
-  const found = [...leaderTerm.unserved.list()].filter(
+  const found = [...leaderTerm.outages.unserved.list()].filter(
     ({ cause, leader, sinceMs }) =>
       cause === 'opening' && nowMs - sinceMs >= fenceTimeoutOf(brokers.get(leader), policy),
   );
@@ -230,7 +230,7 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
   const answer = await leaderTerm.passes.ask('explain', shard);
   if (answer === null) throw notFound('shard', shard);
   const row = state.assignments.get(shard);
-  const copies = row === undefined ? [] : [...leaderTerm.recovery.copies(row).values()];
+  const copies = row === undefined ? [] : [...leaderTerm.reports.recovery.copies(row).values()];
   return {
     revision: state.revision,
     shard,
@@ -238,7 +238,7 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
     decision: row?.decision ?? null,
     place: [...answer.place, ...(row ? keptCopiesOf(state, row) : [])],
     moves: answer.moves,
-    offsets: leaderTerm.reports.offsets(shard),
+    offsets: leaderTerm.reports.shards.offsets(shard),
     ...(copies.length > 0 && { copies: Object.fromEntries(copies.map(({ broker, end }) => [broker, end])) }),
     next: answer.next.map(({ step, role, from, to, reason, why }) => ({ step, role, from, to, reason, why })),
     waiting: answer.waiting.map(({ reason, detail }) => ({ reason, detail })),
@@ -264,9 +264,10 @@ async function abandon(
 
 /** Returns what this leader has heard of the brokers that should be running. */
 function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContacts {
-  const { liveness, containment } = leaderTerm;
+  const { liveness } = leaderTerm.leases;
+  const { workers } = leaderTerm;
   const traffic = new Map(
-    containment.traffic
+    workers.traffic
       .list(leaderTerm.nowMs())
       .map(({ broker, requests: count, failed }) => [broker, { requests: { count, failed } }]),
   );

@@ -14,10 +14,10 @@ export function disconnected(
   params: ParamsOf<'broker.disconnected'>,
 ): void {
   const { broker, incarnation, session, byBroker, diedOf } = params;
-  if (byBroker === true) leaderTerm.lostConnections.note(params);
-  leaderTerm.liveness.disconnected(broker, incarnation, session, diedOf);
+  if (byBroker === true) leaderTerm.outages.lostConnections.note(params);
+  leaderTerm.leases.liveness.disconnected(broker, incarnation, session, diedOf);
   const row = state.brokers.get(broker);
-  const leaseOver = row && proofAfterClose(state, leaderTerm.liveness, row, leaderTerm.nowMs());
+  const leaseOver = row && proofAfterClose(state, leaderTerm.leases.liveness, row, leaderTerm.nowMs());
   // If this fails, the next tick tries again.
   if (leaseOver) leaderTerm.declare(broker, row.incarnation, 'down', { leaseOver }).catch(() => {});
 }
@@ -30,7 +30,7 @@ export function disconnected(
  */
 export function recordContact(leaderTerm: LeaderTerm, state: StateView, params: SessionParams): BrokerRow {
   const row = currentRow(state, params.broker, params.incarnation);
-  if (!leaderTerm.liveness.heard(params.broker, params.incarnation, params.session)) {
+  if (!leaderTerm.leases.liveness.heard(params.broker, params.incarnation, params.session)) {
     throw new EvenkeelError(
       'broker_connected',
       `a newer connection of broker ${params.broker} has replaced this one`,

@@ -18,7 +18,7 @@ export async function heartbeat(
   params: HeartbeatParams,
 ): Promise<HeartbeatAnswer> {
   noteHeartbeat(leaderTerm, state, params);
-  await leaderTerm.rounds.join();
+  await leaderTerm.leases.rounds.join();
   leaderTerm.assertLeading();
   return grantLease(leaderTerm, state, timings, params);
 }
@@ -31,7 +31,7 @@ export async function heartbeats(
   sessions: readonly HeartbeatParams[],
 ): Promise<(HeartbeatAnswer | null)[]> {
   const noted = sessions.map((params) => unlessRefused(() => noteHeartbeat(leaderTerm, state, params)));
-  await leaderTerm.rounds.join();
+  await leaderTerm.leases.rounds.join();
   leaderTerm.assertLeading();
   return sessions.map((params, i) =>
     noted[i] === null ? null : unlessRefused(() => grantLease(leaderTerm, state, timings, params)),
@@ -49,10 +49,10 @@ function unlessRefused<T>(step: () => T): T | null {
 
 function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: HeartbeatParams): void {
   recordContact(leaderTerm, state, params);
-  leaderTerm.freeSpace.note(params);
-  leaderTerm.stalls.note(params);
-  leaderTerm.ownerReports.note(params, leaderTerm.nowMs());
-  leaderTerm.containment.traffic.note(params, leaderTerm.nowMs());
+  leaderTerm.reports.freeSpace.note(params);
+  leaderTerm.leases.stalls.note(params);
+  leaderTerm.reports.owners.note(params, leaderTerm.nowMs());
+  leaderTerm.workers.traffic.note(params, leaderTerm.nowMs());
 }
 
 function grantLease(
@@ -62,10 +62,10 @@ function grantLease(
   { broker, incarnation, requests }: HeartbeatParams,
 ): HeartbeatAnswer {
   const row = currentRow(state, broker, incarnation);
-  if (!leaderTerm.liveness.mayLease(broker)) {
+  if (!leaderTerm.leases.liveness.mayLease(broker)) {
     throw new EvenkeelError('unavailable', `broker ${broker} is being registered or declared gone; retry`);
   }
-  const { reportMs } = leaderTerm.loads;
+  const { reportMs } = leaderTerm.reports.loads;
   const { leaseMs, heartbeatMs } = leaderTerm.lease();
   return {
     lifecycle: row.lifecycle,
@@ -73,7 +73,7 @@ function grantLease(
     ...(heartbeatMs > timings.heartbeatMs && { heartbeatMs }),
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
-    ...(requests && { halted: leaderTerm.containment.halts.has(row) }),
+    ...(requests && { halted: leaderTerm.workers.halts.has(row) }),
     // It may have been revived, and the shards that it lost before that are older than its row.
     ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),
   };

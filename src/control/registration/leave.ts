@@ -28,7 +28,7 @@ export async function leave(
   const isNamed = leaderTerm.isNamed(broker);
   if (params.drain && isNamed) {
     if (!row.drain) await leaderTerm.propose({ type: 'setDrain', broker, drain: true });
-    leaderTerm.leaving.set(broker, incarnation);
+    leaderTerm.registrations.leaving.set(broker, incarnation);
   } else {
     if (isNamed && params.leaseEnded !== true) await handOver(leaderTerm, state, params, log);
     await leaderTerm.declare(broker, incarnation, 'left', params);
@@ -55,7 +55,7 @@ async function handOver(
   };
   const isConnected = (): boolean => {
     const row = state.brokers.get(broker);
-    return row?.incarnation === params.incarnation && leaderTerm.liveness.sessionLives(row);
+    return row?.incarnation === params.incarnation && leaderTerm.leases.liveness.sessionLives(row);
   };
   while (leaderTerm.nowMs() < untilMs && isConnected() && led.some(isAwaited)) {
     await leaderTerm.sleep(LOOK_MS);

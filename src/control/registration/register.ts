@@ -56,14 +56,14 @@ export async function register(
   // An evicted broker keeps trying, and its tries must not fill the log.
   const barred = evictionProblem(known, leaderTerm.nowMs());
   if (barred !== null) throw new EvenkeelError(barred.code, barred.message);
-  if (known !== undefined && leaderTerm.liveness.sessionLives(known)) {
+  if (known !== undefined && leaderTerm.leases.liveness.sessionLives(known)) {
     const store = storeOf(known, broker);
     if (store !== 'same') {
       const which = store === 'other' ? 'another store' : 'a newer copy of this store';
       throw new EvenkeelError(
         'broker_connected',
         `broker ${broker.id} is connected (incarnation ${known.incarnation}) with ${which}: stop that process, ` +
-          `use another id, or wait ${timings.leaseMs * leaderTerm.liveness.patience} ms after it was last heard`,
+          `use another id, or wait ${timings.leaseMs * leaderTerm.leases.liveness.patience} ms after it was last heard`,
       );
     }
   }
@@ -87,7 +87,7 @@ export async function register(
       ...(hasFeature(state, 'failingWorkers') && predecessorOf(leaderTerm, state, broker)),
       ...(params.trials === true && hasFeature(state, 'containment') && { trials: true }),
     },
-    { onUnknown: (resolved) => leaderTerm.pendingRegistrations.add({ broker, before, resolved }) },
+    { onUnknown: (resolved) => leaderTerm.registrations.pending.add({ broker, before, resolved }) },
   );
   leaderTerm.assertLeading();
   const row = state.brokers.get(broker.id);
@@ -96,7 +96,7 @@ export async function register(
   // One entry can carry the registrations of two processes with this id. They must not share an incarnation.
   if (row.incarnation !== (value as { incarnation: number }).incarnation)
     throw new EvenkeelError('unavailable', `another process has just registered as ${broker.id}; retry`);
-  leaderTerm.leaving.delete(broker.id);
+  leaderTerm.registrations.leaving.delete(broker.id);
   const answer = openSession(leaderTerm, { row, params }, timings, { revision, origin: state.origin });
   return { ...answer, ...addressConflict(leaderTerm, state, row) };
 }
@@ -107,14 +107,14 @@ async function endDeadPredecessor(
   params: RegisterParams,
 ): Promise<void> {
   const row = state.brokers.get(params.broker.id);
-  const leaseOver = row && proofBySuccessor(state, leaderTerm.liveness, row, params);
+  const leaseOver = row && proofBySuccessor(state, leaderTerm.leases.liveness, row, params);
   // If this fails, the shards wait for the lease.
   if (leaseOver) await leaderTerm.declare(row.id, row.incarnation, 'down', { leaseOver }).catch(() => {});
 }
 
 /** This refuses nobody: the cluster cannot know whether anything calls that address. */
 function addressConflict(
-  { liveness }: LeaderTerm,
+  { leases: { liveness } }: LeaderTerm,
   state: StateView,
   row: BrokerRow,
 ): Pick<RegisterAnswer, 'sharesAddressWith'> {
@@ -135,9 +135,9 @@ async function revive(leaderTerm: LeaderTerm, state: StateView, params: Register
   const row = state.brokers.get(params.broker.id)!;
   const { id: broker, incarnation } = row;
   const nowMs = leaderTerm.nowMs();
-  leaderTerm.returns.note(state, row, leaderTerm.liveness.heartbeatMs, nowMs);
+  leaderTerm.outages.returns.note(state, row, leaderTerm.leases.liveness.heartbeatMs, nowMs);
   // Else the next tick would find it silent.
-  leaderTerm.liveness.heard(broker, incarnation, leaderTerm.nextSession());
+  leaderTerm.leases.liveness.heard(broker, incarnation, leaderTerm.nextSession());
   await leaderTerm.proposeShared({
     type: 'setLifecycle',
     broker,
@@ -155,7 +155,7 @@ function predecessorOf(
   broker: RegisterParams['broker'],
 ): { silentSinceMs?: number; follows?: string } {
   const known = state.brokers.get(broker.id);
-  const follows = takeCrashedPredecessor(state, leaderTerm.liveness, broker, leaderTerm.nowMs());
+  const follows = takeCrashedPredecessor(state, leaderTerm.leases.liveness, broker, leaderTerm.nowMs());
   return {
     ...(known && { silentSinceMs: leaderTerm.silentSinceMs(known.id, known.incarnation) }),
     ...(follows !== null && { follows }),
@@ -188,7 +188,7 @@ export async function inventory(
     ...part,
     resources,
   });
-  leaderTerm.refusedBrokers.forget(part.broker);
+  leaderTerm.registrations.refused.forget(part.broker);
   return value as { readonly keep: readonly string[] };
 }
 
@@ -203,7 +203,7 @@ async function refuseUnknown(
   const found = breakOf(state, params);
   if (found === null) return;
   // The broker may exit at the answer. If this write fails, the next tick tries again.
-  const entry = params.isLimited ? null : leaderTerm.refusedBrokers.add(params, found);
+  const entry = params.isLimited ? null : leaderTerm.registrations.refused.add(params, found);
   if (entry !== null) await leaderTerm.propose(entry).catch(() => {});
   if (
     found.reason === 'other_lineage' &&
@@ -226,10 +226,10 @@ async function adoptPending(
   state: StateView,
   broker: RegisterParams['broker'],
 ): Promise<BrokerRow | null> {
-  const pending = leaderTerm.pendingRegistrations.take(broker);
+  const pending = leaderTerm.registrations.pending.take(broker);
   if (pending === null) return null;
   if (!(await leaderTerm.within(pending.resolved, ADOPT_MS))) {
-    leaderTerm.pendingRegistrations.add(pending);
+    leaderTerm.registrations.pending.add(pending);
     throw new EvenkeelError(
       'deadline_exceeded',
       `an earlier registration of broker ${broker.id} is not applied yet; retry to adopt it`,
@@ -247,7 +247,7 @@ async function adoptPending(
     row.lifecycle !== 'down' &&
     row.lifecycle !== 'left';
   if (!isIt) return null;
-  leaderTerm.leaving.delete(broker.id);
+  leaderTerm.registrations.leaving.delete(broker.id);
   return row;
 }
 
@@ -263,8 +263,8 @@ function openSession(
     ...(nonExclusive && { nonExclusive }),
     ...(process && { process }),
   };
-  leaderTerm.refusedBrokers.forget(row.id);
-  leaderTerm.liveness.heard(row.id, row.incarnation, session);
+  leaderTerm.registrations.refused.forget(row.id);
+  leaderTerm.leases.liveness.heard(row.id, row.incarnation, session);
   const { heartbeatMs, leaseMs, expiryMs, marginMs } = timings;
   return {
     incarnation: row.incarnation,

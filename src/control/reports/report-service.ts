@@ -42,9 +42,10 @@ export async function report(
 ): Promise<AnswerOf<'broker.report'>> {
   const { disk: known = 'ok' } = recordContact(leaderTerm, state, params);
   const { broker, incarnation, disk = known } = params;
-  if (params.shards.some(({ drained }) => drained)) leaderTerm.unresponsive.responded(broker, 'drain');
+  if (params.shards.some(({ drained }) => drained))
+    leaderTerm.outages.unresponsive.responded(broker, 'drain');
   if (disk !== known) await leaderTerm.proposeShared({ type: 'setCondition', broker, incarnation, disk });
-  if (params.loads !== undefined) leaderTerm.loads.note(broker, params.loads);
+  if (params.loads !== undefined) leaderTerm.reports.loads.note(broker, params.loads);
   if (params.kept !== undefined) await noteKept(leaderTerm, state, params, params.kept);
   const { copies = [], prepared = [], discards } = params;
   if ([params.shards, copies, prepared].some((shards) => isAhead(state, shards)))
@@ -52,7 +53,7 @@ export async function report(
   for (const copy of copies) {
     const row = assignmentWithId(state, copy.shard);
     if (row?.generation !== copy.generation || !row.replicas.includes(broker)) continue;
-    leaderTerm.recovery.note(row, broker, copy);
+    leaderTerm.reports.recovery.note(row, broker, copy);
   }
   const results = new Map<number, ShardResult>();
   const changes: ReportedChange[] = [];
@@ -75,7 +76,7 @@ export async function report(
       nowMs: leaderTerm.nowMs(),
       policy: state.policy,
     };
-    if (leaderTerm.reports.note(shard, checked, options)) affectsPlan = true;
+    if (leaderTerm.reports.shards.note(shard, checked, options)) affectsPlan = true;
     const changesSet = shard.inSync !== null && !sameCopies(shard.inSync, checked.inSync);
     if (changesSet || isAboutHandler || (shard.drained && !checked.drained))
       changes.push({ at, shard, row: checked, onlyDrains: !changesSet && !isAboutHandler });
@@ -98,7 +99,7 @@ function notePrepared(
   for (const { shard, generation } of prepared) {
     const row = assignmentWithId(state, shard);
     if (row?.generation !== generation || row.move?.to !== broker) continue;
-    leaderTerm.reports.notePrepared(row.shard, row.move);
+    leaderTerm.reports.shards.notePrepared(row.shard, row.move);
     isAwaited = true;
   }
   return isAwaited;
@@ -110,7 +111,7 @@ async function writeChanges(
   { broker, incarnation }: ReportParams,
   changes: readonly ReportedChange[],
 ): Promise<Map<number, ShardResult>> {
-  const { cutOvers } = leaderTerm;
+  const { cutOvers } = leaderTerm.reports;
   const drained = new Set(
     changes.flatMap(({ row, onlyDrains }) => (onlyDrains && cutOvers?.suits(row) === true ? [row] : [])),
   );
@@ -148,7 +149,7 @@ export async function confirm(
 ): Promise<ShardResults> {
   recordContact(leaderTerm, state, params);
   const { broker, incarnation } = params;
-  if (params.shards.length > 0) leaderTerm.unresponsive.responded(broker, 'confirm');
+  if (params.shards.length > 0) leaderTerm.outages.unresponsive.responded(broker, 'confirm');
   if (isAhead(state, params.shards)) await leaderTerm.readBarrier();
   const results = new Map<number, ShardResult>();
   const waiting: { at: number; row: AssignmentRow }[] = [];

@@ -23,19 +23,21 @@ export class SilenceWatch {
   }
 
   tick(): void {
-    const { liveness, passes } = this.#leaderTerm;
+    const { liveness } = this.#leaderTerm.leases;
+    const { passes } = this.#leaderTerm;
     const { state } = this.#options.node;
     const nowMs = this.#leaderTerm.nowMs();
-    const overdue = this.#leaderTerm.overdue();
+    const overdue = this.#leaderTerm.outages.overdue();
     const silence = JSON.stringify([liveness.unheard(state.brokers.values()), [...overdue.keys()]]);
     // No log entry says that a broker falls silent or is heard again, or that a confirmation is overdue.
     if (silence !== this.#silence) {
       this.#silence = silence;
       passes.wake();
     }
-    unawaited(this.#leaderTerm.failover.tick(overdue));
+    unawaited(this.#leaderTerm.outages.failover.tick(overdue));
     this.#placeAgain([...overdue].flatMap(([shard, served]) => (served === 'never' ? shard : [])));
-    for (const suspect of this.#leaderTerm.unresponsive.takeDue(overdue.keys(), nowMs)) this.#evict(suspect);
+    for (const suspect of this.#leaderTerm.outages.unresponsive.takeDue(overdue.keys(), nowMs))
+      this.#evict(suspect);
   }
 
   #evict(suspect: Suspect): void {

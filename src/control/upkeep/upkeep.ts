@@ -69,7 +69,8 @@ export class BrokerUpkeep {
   }
 
   #tick(): void {
-    const { liveness, leaving } = this.#leaderTerm;
+    const { liveness } = this.#leaderTerm.leases;
+    const { leaving } = this.#leaderTerm.registrations;
     const { state } = this.#options.node;
     const lacksCpu = this.#options.lacksCpu?.() === true;
     if (lacksCpu && this.#options.longLeases !== false) this.#allowLongLeases();
@@ -84,7 +85,7 @@ export class BrokerUpkeep {
     }
     this.#endLongShutdowns();
     this.#silence.tick();
-    this.#leaderTerm.containment.tick();
+    this.#leaderTerm.workers.tick();
     for (const [broker, incarnation] of leaving) {
       if (!this.#leaderTerm.isNamed(broker)) this.#declare(broker, incarnation, 'left');
     }
@@ -97,7 +98,7 @@ export class BrokerUpkeep {
 
   #declare(broker: string, incarnation: number, lifecycle: 'down' | 'left', leaseOver?: LeaseOver): void {
     const { log } = this.#options;
-    const { leaving } = this.#leaderTerm;
+    const { leaving } = this.#leaderTerm.registrations;
     if (this.#declaring.has(broker)) return;
     this.#declaring.add(broker);
     log.info({ broker, incarnation, lifecycle }, 'declaring a broker gone');
@@ -148,14 +149,14 @@ export class BrokerUpkeep {
 
   #resumeShards(): void {
     if (this.#resuming.isBusy) return;
-    const shards = this.#leaderTerm.recovery.due();
+    const shards = this.#leaderTerm.reports.recovery.due();
     if (shards.length === 0) return;
     this.#resuming.propose({ type: 'resumeShards', shards });
   }
 
   /** A new cluster refuses brokers even before its version has risen. */
   #storeRefusal(): void {
-    const entry = this.#storingRefusal.isBusy ? null : this.#leaderTerm.refusedBrokers.due();
+    const entry = this.#storingRefusal.isBusy ? null : this.#leaderTerm.registrations.refused.due();
     if (entry !== null) this.#storingRefusal.propose(entry, { broker: entry.broker });
   }
 

@@ -15,8 +15,10 @@ import { Trials } from './trials.ts';
 /** A look reads every shard that is not served, so the next one waits this long for each of them, ms. */
 const PAUSE_PER_SHARD_MS = 0.05;
 
-interface Term extends Proposer, Heard {
-  readonly unserved: UnservedShards;
+interface Term extends Proposer {
+  readonly leases: Pick<Heard, 'liveness'>;
+  readonly reports: { readonly owners: Heard['ownerReports'] };
+  readonly outages: { readonly unserved: UnservedShards };
   readonly passes: { wake(): void };
   nowMs(): number;
 }
@@ -39,26 +41,29 @@ export class Containment {
   constructor(leaderTerm: Term, { node: { state }, log }: ControlOptions) {
     this.#leaderTerm = leaderTerm;
     this.#state = state;
+    const heard = { liveness: leaderTerm.leases.liveness, ownerReports: leaderTerm.reports.owners };
     this.halts = new Halts(state, leaderTerm.nowMs());
     this.traffic = new Traffic(state);
-    this.#failures = new HandlerFailures(leaderTerm, state);
+    this.#failures = new HandlerFailures(heard, state);
     this.#suspects = new Suspects(state);
-    this.#trials = new Trials(leaderTerm, state);
+    this.#trials = new Trials(heard, state);
     this.#proposals = new UpkeepProposals(leaderTerm, log, 'could not contain a failure');
   }
 
-  get reports(): Pick<Reports, 'mayLeave' | 'suspects'> {
+  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects'> {
     return this.#isOn ? { mayLeave: this.#failures.mayLeave, suspects: this.#suspects.repeated() } : {};
   }
 
   /** Call this for every change, before the planner hears of it. A shard is then parked before it can get its next owner. */
   note(change: Change): void {
+    if (change.kind === 'brokerRemoved') this.traffic.forget(change.id);
     if (this.#isOn) this.#propose(this.#suspects.note(change, this.#leaderTerm.nowMs()));
   }
 
   tick(): void {
     if (!this.#isOn) return;
-    const { unserved, passes } = this.#leaderTerm;
+    const { unserved } = this.#leaderTerm.outages;
+    const { passes } = this.#leaderTerm;
     const nowMs = this.#leaderTerm.nowMs();
     if (nowMs < this.#dueAtMs) return;
     this.#propose(this.halts.judge(this.traffic.list(nowMs), nowMs));

@@ -16,7 +16,7 @@ const down = (id: string, downSinceMs = 0) => l.state.broker(id, { lifecycle: 'd
 async function tickAfter(ms: number, ...unconfirmed: string[]): Promise<string[]> {
   await l.run(ms);
   const before = l.proposed.length;
-  void l.term.failover.tick(new Map(unconfirmed.map((shard) => [shard, 'before'])));
+  void l.term.outages.failover.tick(new Map(unconfirmed.map((shard) => [shard, 'before'])));
   await l.run();
   return l.commands('placement').flatMap(({ rows }, n) => (n < before ? [] : rows.map(({ shard }) => shard)));
 }

@@ -139,7 +139,7 @@ export class HandLeader {
   keepHearing(...brokers: string[]): void {
     for (const id of brokers) {
       const { incarnation, session } = sessionOf(id, this.state.view.brokers.get(id)?.incarnation);
-      this.term.liveness.heard(id, incarnation, session);
+      this.term.leases.liveness.heard(id, incarnation, session);
     }
     this.clock.setTimeout(() => this.keepHearing(...brokers), 1_000);
   }

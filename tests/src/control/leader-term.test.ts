@@ -13,7 +13,7 @@ beforeEach(() => {
   l = new HandLeader();
 });
 
-const disconnect = (id: string): void => l.term.liveness.disconnected(id, 1, sessionOf(id).session);
+const disconnect = (id: string): void => l.term.leases.liveness.disconnected(id, 1, sessionOf(id).session);
 
 describe('a leader term', () => {
   it.each<[string, () => unknown]>([
@@ -53,7 +53,7 @@ describe('a leader term', () => {
     await l.pass();
     l.term.close();
     l.state.shard(S0, ['b1', 'b2'], { state: 'assigning' });
-    expect([l.term.unserved.get(S0), l.clock.timers]).toEqual([undefined, 0]);
+    expect([l.term.outages.unserved.get(S0), l.clock.timers]).toEqual([undefined, 0]);
   });
 
   it('tells the planner of old leases, unheard brokers, overdue leaders and the moves in flight', async () => {
@@ -85,12 +85,19 @@ describe('what a leader term knows of the shards', () => {
 
   async function known() {
     await l.run(10_000);
-    return [[...l.term.unserved.list()].map(({ shard }) => shard), [...l.term.overdue().keys()]];
+    return [
+      [...l.term.outages.unserved.list()].map(({ shard }) => shard),
+      [...l.term.outages.overdue().keys()],
+    ];
   }
 
   function report(row: AssignmentRow): void {
     const options = { destination: undefined, nowMs: l.nowMs, policy: l.state.view.policy };
-    l.term.reports.note({ shard: row.shard, generation: 1, leaderOffset: 9, followers: {} }, row, options);
+    l.term.reports.shards.note(
+      { shard: row.shard, generation: 1, leaderOffset: 9, followers: {} },
+      row,
+      options,
+    );
   }
 
   it('includes the rows from before its election', async () => {
@@ -110,16 +117,16 @@ describe('what a leader term knows of the shards', () => {
   it('ends when a shard is removed, so that a new shard of that name starts from zero', async () => {
     report(l.state.shard(S0, ['b1', 'b2'], waiting));
     l.state.write((state) => state.deleteAssignment(S0));
-    expect([await known(), l.term.reports.offsets(S0)]).toEqual([[[], []], null]);
+    expect([await known(), l.term.reports.shards.offsets(S0)]).toEqual([[[], []], null]);
     l.state.shard(S0, ['b1', 'b2'], waiting);
-    expect(l.term.overdue().size).toBe(0);
+    expect(l.term.outages.overdue().size).toBe(0);
   });
 
   it('keeps the offsets of a renamed shard under its new name', () => {
     const row = l.state.shard(S0, ['b1', 'b2'], waiting);
     report(row);
     l.state.write((state) => state.putAssignment({ ...row, shard: 'stream:t/0' }, row));
-    expect([S0, 'stream:t/0'].map((shard) => l.term.reports.offsets(shard)?.leaderOffset)).toEqual([
+    expect([S0, 'stream:t/0'].map((shard) => l.term.reports.shards.offsets(shard)?.leaderOffset)).toEqual([
       undefined,
       9,
     ]);
@@ -139,10 +146,13 @@ describe('what a leader term knows of the shards', () => {
 });
 
 it('a removed broker is no longer leaving, and one that takes its id is heard at any incarnation', () => {
-  l.term.liveness.heard('b1', 5, sessionOf('b1').session);
-  l.term.leaving.set('b1', 5);
+  l.term.leases.liveness.heard('b1', 5, sessionOf('b1').session);
+  l.term.registrations.leaving.set('b1', 5);
   l.state.write((state) => state.deleteBroker('b1'));
-  expect([l.term.leaving.size, l.term.liveness.heard('b1', 1, sessionOf('b1').session)]).toEqual([0, true]);
+  expect([
+    l.term.registrations.leaving.size,
+    l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session),
+  ]).toEqual([0, true]);
 });
 
 describe('the entry that declares a broker gone', () => {
@@ -154,7 +164,7 @@ describe('the entry that declares a broker gone', () => {
   ] as const)(
     'as %s (lease ended: %s) dates its last lease %i ms back',
     async (lifecycle, leaseEnded, ms, rest) => {
-      l.term.liveness.heard('b1', 1, sessionOf('b1').session);
+      l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session);
       await l.run(3_000);
       await l.term.declare('b1', 1, lifecycle, { leaseEnded });
       expect(l.commands()).toStrictEqual([
@@ -171,7 +181,7 @@ describe('the entry that declares a broker gone', () => {
   );
 
   it('rounds the last sign of life up, so that a lease never seems to end early', async () => {
-    l.term.liveness.heard('b1', 1, sessionOf('b1').session);
+    l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session);
     const heardAtMs = l.nowMs;
     await l.run(0.75);
     await l.term.declare('b1', 1, 'down');
@@ -190,7 +200,7 @@ describe.each<[string, () => Promise<unknown>]>([
   ['declared down', () => l.term.declare('b1', 1, 'down')],
   ['evicted', () => l.term.evict({ broker: 'b1', unresponsive: null, force: false })],
 ])('a broker that is being %s', (_, end) => {
-  const mayLease = (): boolean => l.term.liveness.mayLease('b1');
+  const mayLease = (): boolean => l.term.leases.liveness.mayLease('b1');
 
   it.each([
     ['applied', () => l.open[0]!.apply()],
@@ -198,7 +208,7 @@ describe.each<[string, () => Promise<unknown>]>([
   ])('gets no lease until the entry is %s', async (_how, finish) => {
     l.isSlow = true;
     outcomeOf(end());
-    expect([mayLease(), l.term.liveness.mayLease('b2')]).toEqual([false, true]);
+    expect([mayLease(), l.term.leases.liveness.mayLease('b2')]).toEqual([false, true]);
     finish();
     await l.run();
     expect([mayLease(), l.proposed.length]).toEqual([true, 1]);

@@ -36,7 +36,7 @@ describe('the concerns of a leader', () => {
     l.state.broker('b2', { lifecycle: 'draining' });
     l.state.broker('b3', { lifecycle: 'down' });
     l.state.broker('b4', { imported: true });
-    for (const id of l.state.view.brokers.keys()) l.term.liveness.heard(id, 1, sessionOf(id).session);
+    for (const id of l.state.view.brokers.keys()) l.term.leases.liveness.heard(id, 1, sessionOf(id).session);
     await l.run(4_000);
     expect((await concerns()).unheard).toEqual([]);
     await l.run(1);
@@ -85,9 +85,9 @@ it('the leader says how long ago it heard each broker that should run, and wheth
   l.state.broker('b2', { lifecycle: 'draining' });
   l.state.broker('b3', { lifecycle: 'left' });
   l.state.broker('b4', { imported: true });
-  l.term.liveness.heard('b1', 1, sessionOf('b1').session);
+  l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session);
   await l.run(200);
-  l.term.liveness.disconnected('b2', 1, sessionOf('b2').session);
+  l.term.leases.liveness.disconnected('b2', 1, sessionOf('b2').session);
   await l.run(99.6);
   expect(await l.ask('broker.contacts', {})).toEqual({
     nowMs: await l.ask('cluster.time', {}),
@@ -102,7 +102,7 @@ it('the explanation of a shard has its row, its last offsets, and the answer of 
   const row = l.state.view.assignments.get(S0)!;
   const offsets = { generation: 6, leaderOffset: 9, followers: { b2: 8 } };
   const options = { destination: undefined, nowMs: 0, policy: l.state.view.policy };
-  l.term.reports.note({ shard: S0, ...offsets }, row, options);
+  l.term.reports.shards.note({ shard: S0, ...offsets }, row, options);
   const wait = { reason: 'leased', detail: 'b1 may serve' };
   l.onQuestion = () => ({
     place: ['here'],

@@ -325,7 +325,7 @@ describe('a pass', () => {
   ])('waits for a slow quorum round, for a lease at most: %j', async ({ lacksCpu, entries }) => {
     l.lacksCpu = lacksCpu;
     l.onRound = () => new Promise(() => {});
-    void l.term.rounds.join();
+    void l.term.leases.rounds.join();
     await l.run(500);
     await run(3_900, steps(300));
     const before = l.proposed.length;

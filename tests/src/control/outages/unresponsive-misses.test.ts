@@ -15,16 +15,16 @@ beforeEach(() => {
 /** Returns the brokers to evict at a time at which these brokers are overdue with a confirmation. */
 function dueAt(nowMs: number, ...late: string[]): string[] {
   const overdue = late.map((id) => `stream:${id}/0`);
-  return l.term.unresponsive.takeDue(overdue, nowMs).map(({ broker }) => broker);
+  return l.term.outages.unresponsive.takeDue(overdue, nowMs).map(({ broker }) => broker);
 }
 
 /** b1 misses a confirmation at each time. Returns the times at which it is to be evicted. */
 const evictedAt = (...timesMs: number[]): number[] => timesMs.filter((ms) => dueAt(ms, 'b1').length > 0);
-const disconnect = (id: string): void => l.term.liveness.disconnected(id, 1, sessionOf(id).session);
+const disconnect = (id: string): void => l.term.leases.liveness.disconnected(id, 1, sessionOf(id).session);
 
 function giveUp(before: Partial<AssignmentRow>, after: Partial<AssignmentRow> = {}, nowMs = 0): void {
   const row = assignmentRow(S0, ['b1', 'b2'], { generation: 5, epoch: 5, ...before });
-  l.term.unresponsive.changed(row, { ...row, epoch: 6, failedMoves: 1, ...after }, nowMs);
+  l.term.outages.unresponsive.changed(row, { ...row, epoch: 6, failedMoves: 1, ...after }, nowMs);
 }
 
 describe('a leader that misses its deadlines', () => {
@@ -66,17 +66,17 @@ describe('a leader that misses its deadlines', () => {
   it('adds up missed drains and confirmations, and a response clears only those of its kind', () => {
     giveUp({ state: 'draining' });
     evictedAt(10_000);
-    l.term.unresponsive.responded('b1', 'confirm');
+    l.term.outages.unresponsive.responded('b1', 'confirm');
     expect(evictedAt(20_000, 30_000)).toEqual([30_000]);
   });
 
   it('is no longer shown as spared once it has responded', () => {
     l.state.policy({ evictUnresponsive: false });
     evictedAt(0, 10_000);
-    expect(l.term.unresponsive.spared).toEqual([]);
-    expect([evictedAt(20_000), l.term.unresponsive.spared.length]).toEqual([[], 1]);
-    l.term.unresponsive.responded('b1', 'confirm');
-    expect(l.term.unresponsive.spared).toEqual([]);
+    expect(l.term.outages.unresponsive.spared).toEqual([]);
+    expect([evictedAt(20_000), l.term.outages.unresponsive.spared.length]).toEqual([[], 1]);
+    l.term.outages.unresponsive.responded('b1', 'confirm');
+    expect(l.term.outages.unresponsive.spared).toEqual([]);
   });
 
   it.each([
@@ -85,7 +85,7 @@ describe('a leader that misses its deadlines', () => {
   ])('is spared for three periods after the miss of another broker: %i ms', (atMs, spared) => {
     dueAt(500, 'b2');
     expect(evictedAt(0, 10_000, 500 + atMs)).toHaveLength(1 - spared.length);
-    expect(l.term.unresponsive.spared).toEqual(spared);
+    expect(l.term.outages.unresponsive.spared).toEqual(spared);
   });
 });
 
@@ -125,7 +125,7 @@ describe('a write that gives up on a shard', () => {
       const fenced = { state: 'draining', replicas: ['b1', 'b2', 'b3'], move: staged({ to: 'b3' }) } as const;
       const options = { destination: undefined, nowMs: 0, policy: l.state.view.policy };
       const report = { shard: S0, generation, leaderOffset: 9, followers };
-      l.term.reports.note(report, assignmentRow(S0, fenced.replicas), options);
+      l.term.reports.shards.note(report, assignmentRow(S0, fenced.replicas), options);
       unheard.forEach(disconnect);
       giveUp(fenced);
       // So that one miss shows.

@@ -40,13 +40,13 @@ describe('a request to leave', () => {
     expect([await leaves('b1', { drain: true }), await leaves('b1', { drain: true })]).toEqual(
       Array.from({ length: 2 }, () => ({ value: { lifecycle: 'draining' } })),
     );
-    expect([written(), [...l.term.leaving]]).toEqual([['setDrain'], [['b1', 1]]]);
+    expect([written(), [...l.term.registrations.leaving]]).toEqual([['setDrain'], [['b1', 1]]]);
   });
 
   it('with drain is remembered if an operator has drained the broker already', async () => {
     l.state.broker('b1', { lifecycle: 'draining', drain: true });
     await leaves('b1', { drain: true });
-    expect([...l.term.leaving]).toEqual([['b1', 1]]);
+    expect([...l.term.registrations.leaving]).toEqual([['b1', 1]]);
   });
 
   it.each([true, false])('of a broker without copies takes one entry (drain: %s)', async (drain) => {

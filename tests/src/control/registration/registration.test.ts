@@ -45,7 +45,7 @@ function stalledLeader() {
     1,
     null as never,
   );
-  leaderTerm.liveness.disconnected('b1', incarnation, { term: 1, n: 0 });
+  leaderTerm.leases.liveness.disconnected('b1', incarnation, { term: 1, n: 0 });
   const registerAs = (storeId: string | null, weight = 1, starts: number | null = null) => {
     return register(leaderTerm, h.state, timings, {
       broker: registration('b1', { weight, storeId, starts }),

@@ -58,7 +58,11 @@ describe('a heartbeat', () => {
 
   it.each<[string, () => unknown, string]>([
     ['the term ends', () => l.leadership.term++, 'no_leader'],
-    ['the end of its incarnation is proposed', () => l.term.liveness.withholdLeases('b1'), 'unavailable'],
+    [
+      'the end of its incarnation is proposed',
+      () => l.term.leases.liveness.withholdLeases('b1'),
+      'unavailable',
+    ],
   ])('gets no lease if %s during its quorum round', async (_, event, code) => {
     l.onRound = async () => void event();
     await expect(beats()).rejects.toMatchObject({ code });
@@ -69,7 +73,7 @@ describe('a heartbeat', () => {
     await l.run(3_000);
     l.onRound = () => Promise.reject(new Error('no quorum'));
     await expect(beats()).rejects.toThrow('no quorum');
-    expect(l.term.liveness.silentForMs('b1', 2)).toBe(0);
+    expect(l.term.leases.liveness.silentForMs('b1', 2)).toBe(0);
   });
 
   it('of a session is refused as replaced as soon as the broker has opened another', async () => {
@@ -86,7 +90,7 @@ describe('gathered heartbeats', () => {
     let rounds = 0;
     l.onRound = async () => {
       rounds++;
-      l.term.liveness.withholdLeases('b2');
+      l.term.leases.liveness.withholdLeases('b2');
     };
     const sessions = ['b1', 'b2', 'unknown', 'b3'].map((id) => sessionOf(id, 2));
     const lease = { lifecycle: 'live', leaseMs: 4_000, term: TERM };
@@ -104,18 +108,21 @@ describe('gathered heartbeats', () => {
 describe('a registration', () => {
   it('returns the timings, the lineage and a session, and ends the wish of the last process to leave', async () => {
     l.state.write((state) => state.noteOrigin({ lineage: 77 }));
-    l.term.leaving.set('b1', 2);
+    l.term.registrations.leaving.set('b1', 2);
     expect(await registers()).toEqual({
       ...{ ...timings, incarnation: 3, lifecycle: 'live', lineage: 77 },
       ...{ revision: l.state.view.revision, session: { term: TERM, n: 1 } },
     });
-    expect([l.term.leaving.size, l.commands('registerBroker')[0]?.lineage]).toEqual([0, undefined]);
+    expect([l.term.registrations.leaving.size, l.commands('registerBroker')[0]?.lineage]).toEqual([
+      0,
+      undefined,
+    ]);
   });
 
   it('that only resumes a session keeps the wish to leave', async () => {
-    l.term.leaving.set('b1', 2);
+    l.term.registrations.leaving.set('b1', 2);
     await registers({ incarnation: 2 });
-    expect([l.term.leaving.size, l.proposed]).toEqual([1, []]);
+    expect([l.term.registrations.leaving.size, l.proposed]).toEqual([1, []]);
   });
 
   it('proposes the wall time as the lineage of a cluster that has none', async () => {
@@ -131,9 +138,9 @@ describe('a registration', () => {
     'with the store %j is refused until the connected process has been silent for a lease',
     async (store, text) => {
       await expect(registers({}, store)).rejects.toThrow(text);
-      for (let ms = 0; ms < timings.leaseMs; ms += l.term.liveness.tickMs) {
-        l.clock.jump(l.term.liveness.tickMs);
-        l.term.liveness.tick();
+      for (let ms = 0; ms < timings.leaseMs; ms += l.term.leases.liveness.tickMs) {
+        l.clock.jump(l.term.leases.liveness.tickMs);
+        l.term.leases.liveness.tick();
       }
       expect(await registers({}, store)).toMatchObject({ incarnation: 3 });
     },
@@ -184,7 +191,7 @@ describe('the retry of a registration with an unknown outcome', () => {
   /** Retries, and lets the first entry turn out to have written this row. */
   async function retry(written: Partial<BrokerRow>) {
     const outcome = outcomeOf(registers({}, { starts: 9 }));
-    l.term.liveness.disconnected('b1', written.incarnation ?? 3, { term: TERM, n: 0 });
+    l.term.leases.liveness.disconnected('b1', written.incarnation ?? 3, { term: TERM, n: 0 });
     put({ incarnation: 3, starts: 3, ...written });
     l.open[1]!.apply();
     await l.run();
@@ -192,14 +199,14 @@ describe('the retry of a registration with an unknown outcome', () => {
   }
 
   it('gives up after nine seconds, and the next retry can still adopt the entry', async () => {
-    l.term.leaving.set('b1', 2);
+    l.term.registrations.leaving.set('b1', 2);
     const first = outcomeOf(registers({}, { starts: 4 }));
     await l.run(8_999);
     expect(first).toEqual({});
     await l.run(1);
     expect(first.error).toMatchObject({ code: 'deadline_exceeded', data: { outcome: 'unknown' } });
     expect((await retry({})).value?.incarnation).toBe(3);
-    expect([l.commands('registerBroker').length, l.term.leaving.size]).toEqual([1, 0]);
+    expect([l.commands('registerBroker').length, l.term.registrations.leaving.size]).toEqual([1, 0]);
   });
 
   it.each<[string, Partial<BrokerRow>]>([

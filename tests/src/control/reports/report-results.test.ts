@@ -72,7 +72,7 @@ describe.each([
     await sends([]);
     await l.run(3_000);
     await sends([]);
-    expect([l.term.liveness.silentForMs('b1', 1), l.proposed]).toEqual([0, []]);
+    expect([l.term.leases.liveness.silentForMs('b1', 1), l.proposed]).toEqual([0, []]);
     l.state.broker('b1', { incarnation: 2 });
     await expect(sends([said(S0)])).rejects.toMatchObject({ code: 'stale_incarnation' });
   });
@@ -114,7 +114,10 @@ describe('a report', () => {
 
   it('of another generation leaves no offsets', async () => {
     await reports([said(S0, { generation: 5 }), said(S1)]);
-    expect([S0, S1].map((shard) => l.term.reports.offsets(shard)?.leaderOffset)).toEqual([undefined, 9]);
+    expect([S0, S1].map((shard) => l.term.reports.shards.offsets(shard)?.leaderOffset)).toEqual([
+      undefined,
+      9,
+    ]);
   });
 
   it('starts a pass if any of its shards has caught up, not only the last', async () => {
@@ -152,6 +155,6 @@ describe('a missed deadline of a leader', () => {
     l.state.shard(S0, ['b1', 'b2'], { state });
     l.state.shard(S0, ['b1', 'b2'], { epoch: 2, failedMoves: 1 });
     await respond();
-    expect(l.term.unresponsive.takeDue([], l.nowMs)).toHaveLength(isForgiven ? 0 : 1);
+    expect(l.term.outages.unresponsive.takeDue([], l.nowMs)).toHaveLength(isForgiven ? 0 : 1);
   });
 });

@@ -165,7 +165,7 @@ it.each([
 });
 
 describe('a broker that waits to leave', () => {
-  beforeEach(() => void l.term.leaving.set('b1', 1));
+  beforeEach(() => void l.term.registrations.leaving.set('b1', 1));
 
   it('is declared left once, when no assignment names it any more', async () => {
     l.state.shard(S0, ['b1']);
@@ -233,7 +233,7 @@ describe('a pass runs without any entry', () => {
     await run(0);
     await l.pass();
     for (const event of ['disconnected', 'heard', 'disconnected'] as const) {
-      l.term.liveness[event]('b1', 1, session);
+      l.term.leases.liveness[event]('b1', 1, session);
       await l.run(1_000);
     }
     expect(l.plannedAtMs).toEqual([0, 250, 1_250, 2_250]);
@@ -284,7 +284,7 @@ describe('a leader with a failed disk that misses a confirmation', () => {
   it('is shown as spared, with the reason, if the eviction is refused', async () => {
     l.onPropose = throwing(new EvenkeelError('refused', 'it has the last copy'));
     await run(11_000);
-    expect(l.term.unresponsive.spared).toEqual([{ broker: 'b1', why: 'it has the last copy' }]);
+    expect(l.term.outages.unresponsive.spared).toEqual([{ broker: 'b1', why: 'it has the last copy' }]);
     expect(l.warnings).toEqual(['did not evict an unresponsive broker']);
   });
 });
@@ -312,9 +312,9 @@ describe('a leader that lacks CPU', () => {
     l.lacksCpu = false;
     l.state.write((state) => state.allowLongLeases(l.nowMs + 10_000));
     await run(9_999);
-    expect(l.term.liveness.patience).toBe(3);
+    expect(l.term.leases.liveness.patience).toBe(3);
     await l.run(1);
-    expect(l.term.liveness.patience).toBe(1);
+    expect(l.term.leases.liveness.patience).toBe(1);
   });
 
   it('waits three times as long for a confirmation', async () => {

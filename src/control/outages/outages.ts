@@ -1,0 +1,75 @@
+import type { Reports } from '../../../placement/model/index.ts';
+import type { Change, Served, StateView } from '../../state/index.ts';
+import type { Leases } from '../leases/leases.ts';
+import type { ControlOptions } from '../options.ts';
+import type { PassesOptions } from '../passes/passes.ts';
+import type { BrokerReports } from '../reports/broker-reports.ts';
+import { CrashWaits } from './crash-waits.ts';
+import { Failover } from './failover.ts';
+import { LostConnections } from './lost-connections.ts';
+import { Returns } from './returns.ts';
+import { Unresponsive } from './unresponsive.ts';
+import { UnservedShards } from './unserved-shards.ts';
+
+interface Term {
+  readonly leases: Leases;
+  readonly reports: BrokerReports;
+  nowMs(): number;
+  declare(broker: string, incarnation: number, lifecycle: 'down'): Promise<void>;
+}
+
+/** The shards that nobody serves, and one term's guesses about their brokers. A wrong guess costs time, but never shortens a lease. */
+export class Outages {
+  readonly unserved: UnservedShards;
+  readonly unresponsive: Unresponsive;
+  readonly lostConnections: LostConnections;
+  readonly returns = new Returns();
+  readonly failover: Failover;
+  readonly #crashWaits: CrashWaits;
+  readonly #term: Term;
+  readonly #state: StateView;
+
+  constructor(term: Term, { node: { state }, clock, timings, log }: ControlOptions, writing: PassesOptions) {
+    const { liveness } = term.leases;
+    this.#term = term;
+    this.#state = state;
+    this.unserved = new UnservedShards(state, clock, () => term.nowMs());
+    this.unresponsive = new Unresponsive(state, liveness, term.reports.shards, timings);
+    this.failover = new Failover(writing, this.unserved);
+    this.#crashWaits = new CrashWaits(state, timings.expiryMs);
+    this.lostConnections = new LostConnections({ state, liveness, clock }, (broker, incarnation) => {
+      log.info({ broker, incarnation }, 'declaring a broker down whose connection has closed');
+      // If this fails, the broker's silence ends its incarnation later.
+      term.declare(broker, incarnation, 'down').catch(() => {});
+    });
+  }
+
+  note(change: Change): void {
+    this.#crashWaits.note(change);
+    if (change.kind === 'removed') this.unserved.forget(change.shard);
+    if (change.kind !== 'assignment') return;
+    const row = change.assignment;
+    if (change.previous !== null) this.unresponsive.changed(change.previous, row, this.#term.nowMs());
+    this.unserved.note(row, { restarted: this.#term.leases.restartLoops.has(row.shard) });
+  }
+
+  /** Shards whose leader has not confirmed in time. The next pass names another leader. */
+  overdue(): Map<string, Served> {
+    return this.unserved.unconfirmed(this.#term.leases.liveness.patience * this.#state.policy.fenceTimeoutMs);
+  }
+
+  forPlanner(nowMs: number): Pick<Reports, 'unconfirmed' | 'late' | 'awaitedUntilMs' | 'backsOffUntilMs'> {
+    const unconfirmed = this.overdue();
+    return {
+      unconfirmed,
+      late: this.unresponsive.late(unconfirmed.keys(), nowMs),
+      awaitedUntilMs: new Map(this.returns.awaited(this.#state, nowMs)),
+      backsOffUntilMs: this.#crashWaits.at(nowMs),
+    };
+  }
+
+  close(): void {
+    this.failover.close();
+    this.lostConnections.close();
+  }
+}

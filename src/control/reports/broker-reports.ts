@@ -1,0 +1,65 @@
+import type { Batchable, Command, Proposed } from '../../command/index.ts';
+import type { Change } from '../../state/index.ts';
+import type { Leases } from '../leases/leases.ts';
+import { LoadRecorder } from '../load/recorder.ts';
+import type { ControlOptions } from '../options.ts';
+import type { PassesOptions } from '../passes/passes.ts';
+import { CutOvers } from './cut-over.ts';
+import { FreeSpace } from './free-space.ts';
+import { OwnerReports } from './owner-reports.ts';
+import { Recovery } from './recovery.ts';
+import { ReportBook } from './report-book.ts';
+
+interface Term {
+  readonly leases: Leases;
+  readonly passes: { wake(): void };
+  propose(command: Command): Promise<Proposed>;
+  proposeShared(command: Batchable): Promise<Proposed>;
+}
+
+/** What brokers have reported in one term. */
+export class BrokerReports {
+  readonly shards: ReportBook;
+  readonly owners = new OwnerReports();
+  readonly freeSpace = new FreeSpace();
+  readonly loads: LoadRecorder;
+  readonly recovery: Recovery;
+  /** `null` in a dry run, which takes no step of a move. */
+  readonly cutOvers: CutOvers | null;
+
+  constructor(term: Term, options: ControlOptions, writing: PassesOptions) {
+    this.shards = new ReportBook(writing.nowMs());
+    this.recovery = new Recovery(options.node.state);
+    this.loads = new LoadRecorder({
+      ...options,
+      propose: (command) => term.propose(command),
+      onWritten: () => term.passes.wake(),
+    });
+    this.cutOvers =
+      options.isDryRun === true
+        ? null
+        : new CutOvers({
+            ...writing,
+            liveness: term.leases.liveness,
+            reports: this.shards,
+            propose: (command) => term.proposeShared(command),
+          });
+  }
+
+  note(change: Change): void {
+    if (change.kind === 'assignment') {
+      this.shards.catchUps.changed(change.assignment);
+      this.freeSpace.changed(change.assignment, change.previous);
+    } else if (change.kind === 'removed') {
+      this.shards.forget(change.shard, change.renamedTo);
+      this.loads.forget(change.shard, change.renamedTo);
+    } else if (change.kind === 'brokerRemoved') {
+      this.owners.forget(change.id);
+      this.freeSpace.forget(change.id);
+    }
+  }
+
+  close(): void {
+    this.loads.close();
+  }
+}
