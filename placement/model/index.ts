@@ -1,6 +1,5 @@
 export * from './broker/broker.ts';
 export * from './broker/damping.ts';
-export * from './broker/deploy.ts';
 export * from './broker/eligibility.ts';
 export * from './broker/eviction.ts';
 export * from './broker/modes.ts';
@@ -30,7 +29,7 @@ export * from './resource/arrivals.ts';
 export * from './resource/pace.ts';
 export * from './resource/resource.ts';
 export * from './shard/assignment.ts';
-export * from './shard/blame.ts';
+export * from './shard/suspicion.ts';
 export * from './shard/condition.ts';
 export * from './shard/failing.ts';
 export * from './shard/failures.ts';

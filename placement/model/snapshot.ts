@@ -5,7 +5,7 @@ import type { LayoutHeader } from './layout/layout.ts';
 import type { Policy } from './policy.ts';
 import type { Resource } from './resource/resource.ts';
 import type { Stop } from './layout/stop.ts';
-import type { Suspicion } from './shard/blame.ts';
+import type { Suspicion } from './shard/suspicion.ts';
 
 /** The state that the planner reads. The order of rows does not matter. All times are cluster time, ms. */
 export interface PlacementSnapshot {

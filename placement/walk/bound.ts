@@ -1,5 +1,5 @@
 import { isFailing, type Broker } from '../model/index.ts';
-import { bestOf, holdOf, isSound, successorRank, type Rank } from '../service/index.ts';
+import { bestOf, standingOf, isSound, successorRank, type Rank } from '../service/index.ts';
 import { handOver } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import type { Service } from './service.ts';
@@ -27,7 +27,7 @@ export function keepBound(pass: Pass, settlingSinceMs: number): void {
         : settlingSinceMs;
     const isSettling = (to: Broker): boolean =>
       to.registeredAtMs >= sinceMs || service.balancesAtMs(to) > pass.nowMs;
-    if (workers.some((worker) => holdOf(worker, service.deploy) !== null || isSettling(worker)))
+    if (workers.some((worker) => standingOf(worker, service.deploy) !== 'ready' || isSettling(worker)))
       relieve(pass, service, isSettling);
   }
 }
@@ -66,7 +66,7 @@ function relieve(pass: Pass, service: Service, isSettling: (to: Broker) => boole
     const from = pass.cluster.brokers.get(row.leader)!;
     if (stuck.has(from.id) || isFailing(row) || !isOver(from) || watchedUntilMs(pass, row) > pass.nowMs)
       continue;
-    const isHeld = deploy !== null || holdOf(from, deploy) !== null;
+    const isHeld = deploy !== null || standingOf(from, deploy) !== 'ready';
     const mayTake = (to: Broker): boolean =>
       (isHeld || isSettling(to)) && isUnder(to) && hasSlot(from.id, to.id) && pass.mayHold(row, to.id);
     const to = bestOf(takers.filter(mayTake), rankOf);

@@ -1,4 +1,3 @@
-import { namedResources } from '../model/broker/workers.ts';
 import {
   afterMove,
   compareShards,
@@ -15,6 +14,7 @@ import {
   type Resource,
 } from '../model/index.ts';
 import { MoveQueue } from './queue.ts';
+import { servicesAmong } from '../service/index.ts';
 
 /** The parts of a snapshot that are neither rows nor the time. */
 export type Facts = Omit<PlacementSnapshot, 'nowMs' | 'brokers' | 'resources' | 'assignments'>;
@@ -106,10 +106,7 @@ export class Cluster {
   /** By resource: the workers that name it, including those that are gone. Both are sorted. */
   get workersOf(): ReadonlyMap<string, readonly Broker[]> {
     if (this.#workersOf !== null) return this.#workersOf;
-    const found = new Map<string, Broker[]>();
-    for (const worker of [...this.#brokers.values()].sort((a, b) => compareStrings(a.id, b.id)))
-      for (const { resource } of namedResources(worker.labels))
-        if (found.get(resource)?.push(worker) === undefined) found.set(resource, [worker]);
+    const found = servicesAmong([...this.#brokers.values()].sort((a, b) => compareStrings(a.id, b.id)));
     return (this.#workersOf = new Map([...found].sort(([a], [b]) => compareStrings(a, b))));
   }
 

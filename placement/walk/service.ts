@@ -1,13 +1,5 @@
-import {
-  arrivalsOf,
-  deployAmong,
-  isLive,
-  type Arrivals,
-  type Assignment,
-  type Broker,
-  type Deploy,
-} from '../model/index.ts';
-import { isSound } from '../service/index.ts';
+import { arrivalsOf, isLive, type Arrivals, type Assignment, type Broker } from '../model/index.ts';
+import { deployAmong, isSound, type Deploy } from '../service/index.ts';
 import type { Cluster } from './cluster.ts';
 
 /** No hold lets a worker keep more than this many equal shares. */

@@ -5,23 +5,16 @@ import {
   hasOwnPace,
   hasWorkerLabel,
   isOutdated,
-  isServing,
   paceOf,
   policyInForce,
-  releaseOf,
-  replacedAmong,
   resourceKey,
   splitShard,
   type Cause,
   type PendingEvent,
   type Resource,
 } from '../model/index.ts';
+import { endsDeploy, joinWaitMs, resourcesOf } from '../service/index.ts';
 import type { Cluster } from './cluster.ts';
-
-/** A worker that left within this many times the policy's `settleMs` is a sign of a deploy. */
-const DEPLOY_SETTLES = 3;
-/** Each such worker makes a join wait this part of the policy's `settleMs` longer, up to all of it. */
-const WAIT_PER_DEPARTURE = 0.2;
 
 /** What the pending events mean for a pass. */
 export interface Settling {
@@ -72,13 +65,11 @@ function isJoin({ event }: Cause): boolean {
  */
 function isEmptyDeparture(cluster: Cluster, { event, broker = '' }: Cause): boolean {
   const row = cluster.brokers.get(broker);
-  if ((event !== 'broker_left' && event !== 'broker_stopped') || !hasWorkerLabel(row?.labels)) return false;
+  const resources = resourcesOf(row);
+  if ((event !== 'broker_left' && event !== 'broker_stopped') || resources.length === 0) return false;
   if (cluster.copiesOn(broker) > 0 || cluster.queue.lanes.handOvers.some(({ to }) => to === broker))
     return false;
-  return !namedResources(row?.labels).some(({ resource }) => {
-    const releases = (cluster.workersOf.get(resource) ?? []).filter(isServing).map(releaseOf);
-    return releases.length > 0 && !releases.includes(releaseOf(row));
-  });
+  return !resources.some((resource) => endsDeploy(row!, cluster.workersOf.get(resource) ?? []));
 }
 
 /** The state keeps only a few events of a kind, so the join of a worker can displace that of another broker. */
@@ -108,14 +99,12 @@ function ownSettleMs(cluster: Cluster, cause: Cause, nowMs: number): number | nu
       isJoin(cause) && typeof resource.settleMs !== 'number'
         ? cluster.workersOf.get(resourceKey(resource))
         : [];
-    // In a deploy the next old worker will stop soon, and its shards should go to the new one, not those of balance.
-    const departures = replacedAmong(workers ?? [], nowMs - DEPLOY_SETTLES * policy.settleMs, {
-      returns: cause.event === 'broker_registered',
+    const inDeploy = joinWaitMs(workers ?? [], {
+      nowMs,
+      leastMs: settleMs,
+      mostMs: policy.settleMs,
+      isReturn: cause.event === 'broker_registered',
     });
-    const inDeploy = Math.min(
-      policy.settleMs,
-      settleMs + Math.ceil(departures * WAIT_PER_DEPARTURE * policy.settleMs),
-    );
     longest = Math.max(longest ?? 0, settleMs, inDeploy);
   }
   return longest;

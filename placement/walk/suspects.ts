@@ -1,12 +1,5 @@
-import {
-  compareShards,
-  isIndependentOf,
-  splitShard,
-  whyNoNewCopies,
-  type Assignment,
-  type Broker,
-} from '../model/index.ts';
-import { bestOf, isSpare } from '../service/index.ts';
+import { compareShards, splitShard, whyNoNewCopies, type Assignment, type Broker } from '../model/index.ts';
+import { bestOf, isIndependentOf, isSpare } from '../service/index.ts';
 import { byRule, type Pass } from './pass.ts';
 import { mayLead, promote } from './promote.ts';
 

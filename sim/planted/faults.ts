@@ -770,7 +770,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'serviceTroubles',
     edits: [
       {
-        file: 'placement/model/shard/blame.ts',
+        file: 'placement/service/blame.ts',
         find: "if (!failure.hasHealthyWorker) return 'nobody';",
         replace: "if (!failure.hasHealthyWorker) return 'release';",
       },
@@ -784,7 +784,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'serviceTroubles',
     edits: [
       {
-        file: 'placement/model/shard/blame.ts',
+        file: 'placement/service/blame.ts',
         find: "return isEnough && isIndependent && isAlone ? 'shard' : 'worker';",
         replace: "return 'worker';",
       },
@@ -798,7 +798,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'serviceTroubles',
     edits: [
       {
-        file: 'placement/model/shard/blame.ts',
+        file: 'placement/service/blame.ts',
         find: "return isEnough && isIndependent && isAlone ? 'shard' : 'worker';",
         replace: "return suspicion.crashes > 1 ? 'shard' : 'worker';",
       },

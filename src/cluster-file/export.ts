@@ -2,13 +2,13 @@ import {
   afterEndedModes,
   assignmentRow,
   clusterFile,
-  deployAmong,
   layoutToExport,
   MODES,
   withAim,
   type Assignment,
   type ClusterFile,
 } from '../../placement/model/index.ts';
+import { deployAmong } from '../../placement/service/index.ts';
 import { inShardOrder, type AssignmentRow, type BrokerRow, type StateView } from '../state/index.ts';
 import { aimCheck } from './aims.ts';
 

@@ -1,7 +1,6 @@
 import { releaseOf } from '../../placement/model/broker/traits.ts';
-import { namedResources } from '../../placement/model/broker/workers.ts';
 import { isServing, type Broker } from '../../placement/model/broker/broker.ts';
-import { deployAmong, isReplacedBy } from '../../placement/model/broker/deploy.ts';
+import { deployAmong, isReplacedBy, servicesAmong } from '../../placement/service/index.ts';
 import { compareStrings } from '../../placement/model/fields/order.ts';
 import { printable } from '../platform/text/printable.ts';
 import { durationText } from './duration.ts';
@@ -24,14 +23,7 @@ export interface DeployRow {
  * @param nowMs cluster time
  */
 export function listDeploys(brokers: Iterable<Broker>, nowMs: number): DeployRow[] {
-  const services = new Map<string, Broker[]>();
-  for (const worker of brokers) {
-    for (const { resource } of namedResources(worker.labels)) {
-      if (!services.has(resource)) services.set(resource, []);
-      services.get(resource)!.push(worker);
-    }
-  }
-  return [...services]
+  return [...servicesAmong(brokers)]
     .sort(([a], [b]) => compareStrings(a, b))
     .flatMap(([resource, workers]) => {
       const deploy = deployAmong(workers, nowMs);

@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
-import { deployAmong, releaseOf } from '../../../placement/model/index.ts';
+import { releaseOf } from '../../../placement/model/index.ts';
+import { deployAmong } from '../../../placement/service/index.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { isGone, type BrokerItem } from '../brokers/state.ts';
 import { Bar } from '../plan/progress.tsx';

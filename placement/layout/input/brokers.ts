@@ -2,7 +2,6 @@ import {
   brokenConstraint,
   compareStrings,
   constraintsRow,
-  deployAmong,
   hashText,
   hasWorkerLabel,
   isLive,
@@ -12,12 +11,11 @@ import {
   whyNoNewCopies,
   whyNoNewLeaders,
   type Broker,
-  type Deploy,
   type Lifecycle,
   type Policy,
   type Ruled,
 } from '../../model/index.ts';
-import { holdOf, LAST_PLACE, placeOf } from '../../service/index.ts';
+import { deployAmong, LAST_PLACE, placeOf, standingOf, type Deploy } from '../../service/index.ts';
 import { NO_CAP, shares, type Shares } from './shares.ts';
 
 /** The group of all brokers that do not share their zone with another live broker. */
@@ -28,10 +26,11 @@ export const VACANT = 1;
 /** The order in which brokers are chosen to lead. Below these, a rank is a position in `leaderZones`. Late brokers have a rank for each place. */
 export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 20 + LAST_PLACE } as const;
 
-const HOLD_WORDS = {
-  untried: 'of a release that has not served a shard yet',
-  damping: 'damping',
-  deploy: 'of the release that a deploy replaces',
+const STANDING_WORDS = {
+  ready: null,
+  onTrial: 'of a release that has not served a shard yet',
+  damped: 'damping',
+  outgoing: 'of the release that a deploy replaces',
 } as const;
 
 /** What ranks brokers besides their rows. */
@@ -71,7 +70,7 @@ export class BrokerTable {
   readonly takes: Uint8Array;
   /**
    * The broker's place in the order of preference. Above 0 it keeps what it has, and is among the last to get more: it is a
-   * worker with a hold, or has missed a deadline to confirm.
+   * worker that is not ready, or has missed a deadline to confirm.
    */
   readonly late: Uint8Array;
   readonly open: readonly number[];
@@ -251,7 +250,6 @@ export class BrokerTable {
 
   #whyLate(row: Broker): string | null {
     if (this.#circumstances.late?.has(row.id) === true) return 'late to confirm';
-    const hold = holdOf(row, this.deploy);
-    return hold && HOLD_WORDS[hold];
+    return STANDING_WORDS[standingOf(row, this.deploy)];
   }
 }

@@ -29,7 +29,7 @@ import {
 } from './options.ts';
 import type { Outcome, ScopedWork } from './scopes.ts';
 import { createResource } from './resources.ts';
-import { WorkerShards, type Standing } from './shards.ts';
+import { WorkerShards, type Permission } from './shards.ts';
 import { timesOf } from './times.ts';
 
 const DEFAULT_JOIN_MS = 10_000;
@@ -158,9 +158,9 @@ export class WorkerSession<Name extends string, State> {
   get state(): WorkerState {
     const { name } = this.#phase;
     if (name !== 'member') return name === 'quiescing' ? 'closing' : name;
-    const standing = this.#standing();
+    const permission = this.#permission();
     const servesAll =
-      standing === 'serving' || (standing === 'nonExclusiveOnly' && this.#shards.needLease === 'none');
+      permission === 'serving' || (permission === 'nonExclusiveOnly' && this.#shards.needLease === 'none');
     return servesAll ? 'serving' : 'withoutLease';
   }
 
@@ -180,7 +180,7 @@ export class WorkerSession<Name extends string, State> {
 
   /** Whether the worker is a member, with a lease and an open connection. */
   get isInTouch(): boolean {
-    return this.#phase.name === 'member' && this.#client.isReady && this.#standing() === 'serving';
+    return this.#phase.name === 'member' && this.#client.isReady && this.#permission() === 'serving';
   }
 
   /** Resolves once the worker is registered and has a lease. If it rejects, the worker has stopped. */
@@ -309,7 +309,7 @@ export class WorkerSession<Name extends string, State> {
     this.#update([]);
   }
 
-  #standing(): Standing {
+  #permission(): Permission {
     const { view, incarnation, isViewCurrent, leaseLeftMs } = this.#client;
     const isCurrent = isViewCurrent && view.brokers.get(this.options.id)?.incarnation === incarnation;
     if (!isCurrent || this.#phase.name === 'stopped') return 'outdated';
@@ -318,16 +318,16 @@ export class WorkerSession<Name extends string, State> {
   }
 
   #update(shards: readonly string[] | 'all'): void {
-    const standing = this.#standing();
-    if (standing === 'serving' && this.#phase.name === 'joining') {
+    const permission = this.#permission();
+    if (permission === 'serving' && this.#phase.name === 'joining') {
       this.#phase.resolve();
       this.#phase = { name: 'member' };
     }
-    if (this.#hadLease && standing !== 'serving' && this.#phase.name === 'member') this.monitor.leaseLost();
-    this.#hadLease = standing === 'serving';
-    if (standing === 'serving') this.#advanceReadiness();
+    if (this.#hadLease && permission !== 'serving' && this.#phase.name === 'member') this.monitor.leaseLost();
+    this.#hadLease = permission === 'serving';
+    if (permission === 'serving') this.#advanceReadiness();
     this.monitor.stateIs(this.state);
-    this.#shards.update(standing, shards);
+    this.#shards.update(permission, shards);
   }
 
   #advanceReadiness(): void {
@@ -357,7 +357,7 @@ export class WorkerSession<Name extends string, State> {
       lateMs >= BLOCKED_MS
         ? 'the process was paused, or some code has blocked its event loop'
         : (this.#trouble?.message ?? 'no heartbeat was answered in time');
-    const stopped = this.#standing() === 'nonExclusiveOnly' ? this.#shards.needLease : 'all';
+    const stopped = this.#permission() === 'nonExclusiveOnly' ? this.#shards.needLease : 'all';
     const message = `the lease was not renewed, so the worker ${WITHOUT_LEASE[stopped]}: ${why}`;
     this.monitor.report(new EvenkeelError('unreachable', message));
   }

@@ -27,14 +27,14 @@ interface ShardsOptions<Name extends string, State> extends Omit<
   readonly resources: readonly WorkerResource<Name>[];
   readonly client: BrokerClient;
   readonly prepareMs: number;
-  /** The lease has turned out to be over. The callback must change the standing. */
+  /** The lease has turned out to be over. The callback must change the permission. */
   readonly onLeaseOver: () => void;
   /** Whether enough of a lease that is no longer renewed is left to end shards in order. */
   readonly isLeaseEnding: () => boolean;
 }
 
 /** What the worker may do with the rows of its view. */
-export type Standing =
+export type Permission =
   /** Nothing: they may be meant for an earlier registration. */
   | 'outdated'
   /** Confirm and drain them, but serve none: the lease is over, or about to be. */
@@ -65,7 +65,7 @@ export class WorkerShards<Name extends string, State> {
   readonly #prepared: SendQueue;
   readonly #preparations: Preparations<Name> | null;
   readonly #starts: StartQueue;
-  #standing: Standing = 'outdated';
+  #permission: Permission = 'outdated';
   #isClosing = false;
   #isQuiescing = false;
   #onIdle = (): void => {};
@@ -177,10 +177,10 @@ export class WorkerShards<Name extends string, State> {
     );
   }
 
-  /** Acts on the rows of these shards, or on all rows. A new standing concerns all. */
-  update(standing: Standing, shards: readonly string[] | 'all'): void {
-    const isAll = shards === 'all' || standing !== this.#standing;
-    this.#standing = standing;
+  /** Acts on the rows of these shards, or on all rows. A new permission concerns all. */
+  update(permission: Permission, shards: readonly string[] | 'all'): void {
+    const isAll = shards === 'all' || permission !== this.#permission;
+    this.#permission = permission;
     const { assignments } = this.#options.client.view;
     const all = (): Set<string> =>
       new Set([...this.#runners.keys(), ...(this.#preparations?.ids ?? []), ...assignments.keys()]);
@@ -196,7 +196,7 @@ export class WorkerShards<Name extends string, State> {
   quiesce(): void {
     if (this.#isQuiescing) return;
     this.#isQuiescing = true;
-    this.update(this.#standing, 'all');
+    this.update(this.#permission, 'all');
   }
 
   /** Sends what could not be sent while the worker had no connection. */
@@ -206,7 +206,7 @@ export class WorkerShards<Name extends string, State> {
   }
 
   #follow(id: string): void {
-    const mayTake = this.#standing !== 'outdated' && !this.#isQuiescing;
+    const mayTake = this.#permission !== 'outdated' && !this.#isQuiescing;
     const seen = mayTake ? this.#options.client.view.assignments.get(id) : undefined;
     this.#preparations?.follow(id, seen, () => (seen && this.#placeOf(seen)) ?? null);
     const row = this.#led(id);
@@ -219,7 +219,7 @@ export class WorkerShards<Name extends string, State> {
       (!this.#isClosing || (row !== undefined && runner?.hasServed(row.epoch) === true));
     if (row === undefined || table === undefined || !this.#stands(table)) {
       // No other worker can have a shard that is parked, or for which the lease still lasts.
-      if (row === undefined && seen?.parked !== undefined && this.#standing === 'serving')
+      if (row === undefined && seen?.parked !== undefined && this.#permission === 'serving')
         runner?.serve(null);
       else if (row !== undefined && this.#options.isLeaseEnding())
         runner?.hurry(this.#options.client.leaseLeftMs * REQUESTS_PART);
@@ -248,7 +248,7 @@ export class WorkerShards<Name extends string, State> {
   /** Returns the row if this registration leads the shard. A new one is not in sync until the old lease is over. */
   #led(shard: string): WatchedAssignment | undefined {
     const { id, client } = this.#options;
-    const row = this.#standing === 'outdated' ? undefined : client.view.assignments.get(shard);
+    const row = this.#permission === 'outdated' ? undefined : client.view.assignments.get(shard);
     return row?.leader === id && row.inSync.includes(id) && row.resourceRevision !== null ? row : undefined;
   }
 
@@ -263,12 +263,14 @@ export class WorkerShards<Name extends string, State> {
     throw new EvenkeelError('invalid_argument', `this worker works on ${known}, not on ${resource}`);
   }
 
-  /** Whether the standing lets the worker serve a resource. */
+  /** Whether the permission lets the worker serve a resource. */
   #stands({ exclusivity }: Table<Name, State>): boolean {
-    return this.#standing === 'serving' || (this.#standing === 'nonExclusiveOnly' && !exclusivity.needsLease);
+    return (
+      this.#permission === 'serving' || (this.#permission === 'nonExclusiveOnly' && !exclusivity.needsLease)
+    );
   }
 
-  /** Timers run late after a pause of the process, so the standing may be out of date. This reads the clock. */
+  /** Timers run late after a pause of the process, so the permission may be out of date. This reads the clock. */
   #mayServe({ exclusivity }: Table<Name, State>): boolean {
     const { client } = this.#options;
     return client.hasLease() || (!exclusivity.needsLease && client.mayServeWithoutLease);

@@ -1,16 +1,21 @@
 import {
-  blameFor,
   countDown,
-  hasFeature,
   hasFailingHandlers,
+  hasFeature,
   isFailing,
   isLive,
   isServing,
   policyInForce,
   splitShard,
-  type Blame,
 } from '../../../placement/model/index.ts';
-import { isSound, backOffMs, FIRST_BACK_OFF_MS, suitsTrial } from '../../../placement/service/index.ts';
+import {
+  backOffMs,
+  blameFor,
+  FIRST_BACK_OFF_MS,
+  isSound,
+  suitsTrial,
+  type Blame,
+} from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../../state/index.ts';
 import type { Unserved } from '../outages/unserved-shards.ts';

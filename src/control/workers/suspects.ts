@@ -1,12 +1,8 @@
 import { namedResources, worksOn } from '../../../placement/model/broker/workers.ts';
 import {
-  blameFor,
-  CRASHES_TO_PARK,
   hasDeparted,
   hasFailingHandlers,
   hasWorkerLabel,
-  INDEPENDENT_TO_PARK,
-  isIndependentOf,
   isServing,
   MOST_NAMED_CRASHES,
   policyInForce,
@@ -14,7 +10,15 @@ import {
   type Parked,
   type Suspicion,
 } from '../../../placement/model/index.ts';
-import { backOffMs, FIRST_BACK_OFF_MS, isSpare } from '../../../placement/service/index.ts';
+import {
+  backOffMs,
+  blameFor,
+  CRASHES_TO_PARK,
+  FIRST_BACK_OFF_MS,
+  INDEPENDENT_TO_PARK,
+  isIndependentOf,
+  isSpare,
+} from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import { rowsWithCopyOn, type BrokerRow, type Change, type StateView } from '../../state/index.ts';
 import { ofNewReleases } from './retries.ts';

@@ -14,7 +14,7 @@ import { ToolFailure, unlessToolFailure } from './failures.ts';
 import { Observer } from './observer.ts';
 import { Pace } from './pace.ts';
 import { ByteMeter } from './progress.ts';
-import { flightOf, hasTopic, standingOf, type Standing } from './standing.ts';
+import { flightOf, hasTopic, standingOf, type PartitionStanding } from './standing.ts';
 import { StepRun } from './step.ts';
 import { Throttles } from './throttles.ts';
 import { tidy } from './tidy.ts';
@@ -160,7 +160,7 @@ export class Run {
     const { plan, admin, meter, traffic, clock, options, noteOnce } = this.#context;
     traffic.noteForeignLists(cluster, this.#claims);
     const moves = steps.flatMap((step) => (step.kind === 'election' ? [] : step.moves));
-    const having = (...wanted: Standing[]): Move[] =>
+    const having = (...wanted: PartitionStanding[]): Move[] =>
       moves.filter((move) => wanted.includes(standingOf(move, cluster, plan)));
     const changed = having('changed').map(nameOf);
     if (changed.length > 0 && options.keepGoing !== true)

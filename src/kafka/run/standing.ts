@@ -13,9 +13,9 @@ const BELOW_MINIMUM =
  * - `gone`: its topic was deleted, created again, or hidden.
  * - `changed`: somebody else has given it replicas that the plan does not know, or is doing so.
  */
-export type Standing = 'pending' | 'moving' | 'done' | 'opposite' | 'gone' | 'changed';
+export type PartitionStanding = 'pending' | 'moving' | 'done' | 'opposite' | 'gone' | 'changed';
 
-export function standingOf(move: Move, cluster: Cluster, plan: Pick<Steps, 'topics'>): Standing {
+export function standingOf(move: Move, cluster: Cluster, plan: Pick<Steps, 'topics'>): PartitionStanding {
   const { from, to } = move;
   const present = partitionIn(cluster, move)?.replicas;
   if (present === undefined || !hasTopic(cluster, move.topic, plan)) return 'gone';

@@ -14,7 +14,7 @@ import {
   whyNotCancel,
   whyNotEnd,
   whyNotStart,
-  type Standing,
+  type PartitionStanding,
 } from './standing.ts';
 import { Submitter } from './submitter.ts';
 import { StepWatch, type Sight } from './watch.ts';
@@ -81,7 +81,7 @@ export class StepRun {
     const context = this.#context;
     const isOpen = (move: Move): boolean => !context.outcomes.has(move);
     const by = groupBy(this.#step.moves.filter(isOpen), (move) => this.#standingOf(move, cluster));
-    const of = (standing: Standing): Move[] => by.get(standing) ?? [];
+    const of = (standing: PartitionStanding): Move[] => by.get(standing) ?? [];
     const moving = of('moving');
     this.#submitter.sawInFlight(moving);
     for (const move of of('done')) this.#end(move, this.#submitter.submitted.has(move) ? 'moved' : 'found');
@@ -145,7 +145,7 @@ export class StepRun {
   }
 
   /** A move that is back at its start was cancelled by somebody, and starting it again would overrule them. */
-  #standingOf(move: Move, cluster: Cluster): Standing {
+  #standingOf(move: Move, cluster: Cluster): PartitionStanding {
     const standing = standingOf(move, cluster, this.#context.plan);
     return standing === 'pending' && this.#submitter.started.has(move) ? 'changed' : standing;
   }

@@ -1,6 +1,6 @@
 // Which releases fail their callers, and whose rollout halts for that.
-import { namedResources } from '../model/broker/workers.ts';
 import { isServing, releaseOf, type Broker, type WorkerTraffic } from '../model/index.ts';
+import { resourcesOf } from './services.ts';
 
 /** Fewer requests say nothing about a release. */
 const LEAST_REQUESTS = 10;
@@ -71,7 +71,7 @@ function releasesOf(brokers: Iterable<Broker>, traffic: readonly WorkerTraffic[]
   const releases = new Map<string, Release>();
   for (const worker of [...brokers].filter(isServing)) {
     const [release, own] = [releaseOf(worker), byWorker.get(worker.id)];
-    for (const { resource } of namedResources(worker.labels)) {
+    for (const resource of resourcesOf(worker)) {
       const key = `${resource} ${release}`;
       const sum = releases.get(key) ?? {
         resource,

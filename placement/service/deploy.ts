@@ -1,12 +1,17 @@
-import { hasDeparted } from './shutdown.ts';
-import { isServing, type Broker } from './broker.ts';
-import { releaseOf } from './traits.ts';
-import { compareStrings } from '../fields/order.ts';
+import { hasDeparted } from '../model/broker/shutdown.ts';
+import { isServing, type Broker } from '../model/broker/broker.ts';
+import { releaseOf } from '../model/broker/traits.ts';
+import { compareStrings } from '../model/fields/order.ts';
 
 /** Once no worker of the new release has taken the place of another for this long, all releases share the shards, ms. */
 const CANARY_MS = 120_000;
 /** Releases have started together if each appeared this soon after the first worker, and while the others were joining, ms. */
 const TOGETHER_MS = { sinceFirstJoin: 10_000, sinceLastJoin: 1_000 };
+
+/** A worker that left within this many times the policy's `settleMs` is a sign of a deploy. */
+const DEPLOY_SETTLES = 3;
+/** Each such worker makes a join wait this part of the policy's `settleMs` longer, up to all of it. */
+const WAIT_PER_DEPARTURE = 0.2;
 
 /** Workers of one release are taking the place of others. Shards go only to these, and moves for balance wait. */
 export interface Deploy {
@@ -86,21 +91,33 @@ function timesOf(workers: readonly Broker[], nowMs: number): Times[] {
   return [...byRelease.values()];
 }
 
+interface Join {
+  readonly nowMs: number;
+  /** The settle times of the resource and of the policy. */
+  readonly leastMs: number;
+  readonly mostMs: number;
+  /** The worker has returned under its id. Such a replacement leaves no trace but its registration. */
+  readonly isReturn: boolean;
+}
+
 /**
- * Counts the workers that have gone since this time. Where all state the same release, nothing else tells of a deploy.
- *
- * @param returns whether to count a worker that has returned under its id, which leaves no trace but its registration
+ * Returns how long balance waits after a worker has joined, ms. Where all state the same release, only recent departures tell of a
+ * deploy. The next old worker will then stop soon, and the new one should get its shards.
  */
-export function replacedAmong(
-  workers: readonly Broker[],
-  sinceMs: number,
-  { returns }: { returns: boolean },
-): number {
-  return workers.filter((worker) =>
+export function joinWaitMs(workers: readonly Broker[], { nowMs, leastMs, mostMs, isReturn }: Join): number {
+  const sinceMs = nowMs - DEPLOY_SETTLES * mostMs;
+  const replaced = workers.filter((worker) =>
     isServing(worker)
-      ? returns && worker.incarnation > 1 && worker.registeredAtMs > sinceMs
+      ? isReturn && worker.incarnation > 1 && worker.registeredAtMs > sinceMs
       : (worker.downSinceMs ?? -Infinity) > sinceMs,
-  ).length;
+  );
+  return Math.min(mostMs, leastMs + Math.ceil(replaced.length * WAIT_PER_DEPARTURE * mostMs));
+}
+
+/** Whether a worker that has gone was the last of its release, while another runs. */
+export function endsDeploy(gone: Broker, workers: readonly Broker[]): boolean {
+  const releases = workers.filter(isServing).map(releaseOf);
+  return releases.length > 0 && !releases.includes(releaseOf(gone));
 }
 
 /** Whether a deploy is about to replace this worker. */

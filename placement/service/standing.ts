@@ -1,29 +1,32 @@
 // Which workers get shards, and which are preferred. Layouts, hand-overs and the views all ask here.
-import { hasWorkerLabel, isReplacedBy, whyNoNewLeaders, type Broker, type Deploy } from '../model/index.ts';
+import { whyNoNewLeaders, type Broker } from '../model/index.ts';
+import { isReplacedBy, type Deploy } from './deploy.ts';
+import { resourcesOf } from './services.ts';
 
-/** Why a worker gets only the shards that no better one can take. The order of preference is none, and then this one. */
-const WORKER_HOLDS = ['deploy', 'damping', 'untried'] as const;
-type WorkerHold = (typeof WORKER_HOLDS)[number];
+/**
+ * The order of preference. Unless a worker is ready, it gets only the shards that no better one can take. Whether it can take any
+ * depends on what it shares with other brokers: it may be cordoned, stopping or gone.
+ */
+const STANDINGS = ['ready', 'outgoing', 'damped', 'onTrial'] as const;
+export type Standing = (typeof STANDINGS)[number];
 
 /** @param deploy that of the resource in question */
-export function holdOf(worker: Broker, deploy: Deploy | null): WorkerHold | null {
-  if (worker.untried === true) return 'untried';
-  if (worker.damping !== undefined && hasWorkerLabel(worker.labels)) return 'damping';
-  return isReplacedBy(deploy, worker) ? 'deploy' : null;
+export function standingOf(worker: Broker, deploy: Deploy | null): Standing {
+  if (worker.untried === true) return 'onTrial';
+  if (worker.damping !== undefined && resourcesOf(worker).length > 0) return 'damped';
+  return isReplacedBy(deploy, worker) ? 'outgoing' : 'ready';
 }
 
-const DAMPED_PLACE = WORKER_HOLDS.indexOf('damping') + 1;
-/** The place of a broker that has missed a deadline to confirm. It may be dead, so it comes after every hold. */
-export const LAST_PLACE = WORKER_HOLDS.length + 1;
+const DAMPED_PLACE = STANDINGS.indexOf('damped');
+/** The place of a broker that has missed a deadline to confirm. It may be dead, so it comes after every standing. */
+export const LAST_PLACE = STANDINGS.length;
 
 /** Returns a broker's place in the order of preference, from 0 to `LAST_PLACE`. */
 export function placeOf(
   broker: Broker,
   { deploy, isLate }: Pick<Circumstances, 'deploy' | 'isLate'>,
 ): number {
-  if (isLate === true) return LAST_PLACE;
-  const hold = holdOf(broker, deploy);
-  return hold === null ? 0 : WORKER_HOLDS.indexOf(hold) + 1;
+  return isLate === true ? LAST_PLACE : STANDINGS.indexOf(standingOf(broker, deploy));
 }
 
 /** Whether nothing is known against a worker, and no operator keeps shards from it. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { blameFor } from '../../../placement/model/index.ts';
+import { blameFor } from '../../../placement/service/index.ts';
 
 const handler = {
   kind: 'handler',

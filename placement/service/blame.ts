@@ -1,5 +1,6 @@
 // Whom a failure of a worker's shard counts against (docs/guides/workers.md). The Raft leader gathers the evidence.
-import { MOST_FAILED_OWNERS } from './assignment.ts';
+import { MOST_FAILED_OWNERS } from '../model/shard/assignment.ts';
+import type { Suspicion } from '../model/shard/suspicion.ts';
 
 /**
  * - `shard`: it fails wherever it goes. It stays, or is parked if it crashes its workers.
@@ -30,19 +31,6 @@ export interface HandlerFailure {
   readonly hasHealthyWorker: boolean;
   /** Whether other workers have shards, and serve none of them. */
   readonly othersFail: boolean;
-}
-
-/** The crashes of the workers that had a shard. A worker that is blocked or cut off looks the same. */
-export interface Suspicion {
-  readonly crashes: number;
-  /** Those that cannot be the same machine again: another worker, which ran before the last crash. */
-  readonly independent: number;
-  /** The crashes of other workers of its resource in between. */
-  readonly missed: number;
-  /** The workers of the last few crashes, the latest last. */
-  readonly on: readonly string[];
-  /** Cluster time of the last crash, ms. */
-  readonly atMs: number;
 }
 
 /** A crash, as it concerns one shard of the worker. */

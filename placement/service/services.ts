@@ -1,0 +1,27 @@
+import { namedResources } from '../model/broker/workers.ts';
+import type { Broker } from '../model/index.ts';
+
+type Labelled = Pick<Broker, 'labels'>;
+
+const NONE: readonly never[] = [];
+const byLabels = new WeakMap<object, readonly string[]>();
+
+/** Returns the resources of a worker, and none for any other broker. The labels of a registration are read once. */
+export function resourcesOf({ labels }: Labelled = {}): readonly string[] {
+  if (labels === undefined) return NONE;
+  if (!byLabels.has(labels))
+    byLabels.set(
+      labels,
+      namedResources(labels).map(({ resource }) => resource),
+    );
+  return byLabels.get(labels)!;
+}
+
+/** Returns the workers by resource, in their given order. Those that are gone are among them. */
+export function servicesAmong<Row extends Labelled>(brokers: Iterable<Row>): Map<string, Row[]> {
+  const services = new Map<string, Row[]>();
+  for (const worker of brokers)
+    for (const resource of resourcesOf(worker))
+      if (services.get(resource)?.push(worker) === undefined) services.set(resource, [worker]);
+  return services;
+}
