@@ -1,4 +1,4 @@
-import { replan, besideStanding, causesOf, overlooksLate, type Replanned } from './replan.ts';
+import { besideStanding, causesOf, overlooksLate, replan, type Replanned } from './replan.ts';
 import { layout, PLACED, reasons, type ComputedLayout, type Reasons } from './layout/index.ts';
 import {
   compareShards,
@@ -12,16 +12,14 @@ import {
   type Hold,
   type LayoutHeader,
   type PassResult,
-  type Reports,
   type PlacementSnapshot,
+  type Reports,
   type WaitingRow,
 } from './model/index.ts';
 import {
   advanceMove,
-  emptySpares,
-  handOverFailing,
+  handOverAll,
   handOverForShutdown,
-  keepBound,
   mayLead,
   Pass,
   place,
@@ -29,11 +27,11 @@ import {
   settlingOf,
   spreadSuspects,
   startMoves,
-  startTrials,
   vacancies,
   type Cluster,
   type MoveQueue,
 } from './walk/index.ts';
+import { failingMoves, overQuotaMoves, spareMoves, trialMoves } from './service/index.ts';
 
 /** What the planner remembers of the last layout that it computed. Forgetting it costs only time. */
 interface Memo {
@@ -118,12 +116,12 @@ export class Planner {
     const events = adopted === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
     const { dueAtMs: atMs, isOutdated } = settlingOf(cluster, events, pass.nowMs);
     const hold = holdOn(pass, header, isOutdated);
-    startTrials(pass);
+    handOverAll(pass, trialMoves(pass));
     handOverForShutdown(pass, adopted?.decided.aims ?? []);
-    handOverFailing(pass);
-    emptySpares(pass);
+    handOverAll(pass, failingMoves(pass));
+    handOverAll(pass, spareMoves(pass));
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
-    keepBound(pass, events[0]?.atMs ?? Infinity);
+    handOverAll(pass, overQuotaMoves(pass, events[0]?.atMs ?? Infinity));
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
     const stops = pass.stopped.count(queue);
     const result = {

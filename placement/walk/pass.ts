@@ -20,7 +20,7 @@ import {
 } from '../model/index.ts';
 import { comingLeader, type Cluster } from './cluster.ts';
 import { EphemeralSlots } from './ephemeral-slots.ts';
-import { Service } from './service.ts';
+import { Service } from '../service/index.ts';
 import { Stopped } from './stopped.ts';
 
 /** A step without the parts that follow from its row. */

@@ -8,7 +8,7 @@ import {
 import { ANY_OWNER } from './cluster.ts';
 import { handOver } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
-import { Successors } from './successors.ts';
+import { Successors } from '../service/index.ts';
 
 /**
  * Starts to hand over the leaderships of stopping brokers. Their processes end soon whatever the cluster does, so no

@@ -15,7 +15,7 @@ import { byRule, type Pass } from './pass.ts';
 import { isLeased } from './promote.ts';
 import type { QueuedMove, MoveQueue } from './queue.ts';
 import { stopWait } from './stopped.ts';
-import { watchedUntilMs } from './suspects.ts';
+import { watchedUntilMs } from '../service/index.ts';
 import { lackOfSpace } from './space.ts';
 
 /**

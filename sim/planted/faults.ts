@@ -820,7 +820,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'serviceTroubles',
     edits: [
       {
-        file: 'placement/walk/service.ts',
+        file: 'placement/service/quotas.ts',
         find: 'const MOST_SHARES = 2;',
         replace: 'const MOST_SHARES = 99;',
       },

@@ -1,6 +1,5 @@
-import { successorsOf } from '../../../placement/model/broker/shutdown.ts';
 import { splitShard } from '../../../placement/model/index.ts';
-import { bestOf, successorRank, type Rank } from '../../../placement/service/index.ts';
+import { ownerForGivenUp } from '../../../placement/service/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
@@ -13,12 +12,7 @@ import { startMove } from '../operator-service.ts';
 export async function release(leaderTerm: LeaderTerm, state: StateView, row: AssignmentRow): Promise<void> {
   const { shard, leader, generation } = row;
   if (state.resources.get(splitShard(shard).resource)?.durable !== false) return;
-  // Among equals it goes round, so a shard that fails on several workers does not swing between two of them.
-  const rankOf = (id: string): Rank => [
-    ...successorRank(state.brokers.get(id)!, { deploy: null }),
-    Number(id < leader),
-  ];
-  const to = bestOf(successorsOf(row, state.brokers).sort(), rankOf);
+  const to = ownerForGivenUp(row, state.brokers);
   if (to === undefined) return;
   const move = { shard, role: 'leader', from: leader, to, dryRun: false } as const;
   try {

@@ -1,12 +1,24 @@
-import { worksOn } from '../model/broker/workers.ts';
-import { compareStrings, isSuccessor, splitShard, successorsOf, type Assignment } from '../model/index.ts';
-import { compareRanks, successorRank, type Rank } from '../service/index.ts';
-import type { Pass } from './pass.ts';
+// Every choice of a shard's next owner, besides those of a layout.
+import {
+  compareStrings,
+  isSuccessor,
+  splitShard,
+  successorsOf,
+  whyNoNewLeaders,
+  type Assignment,
+  type Broker,
+  type Suspicion,
+} from '../model/index.ts';
 import { portionsOf, type Portion } from './portions.ts';
-import type { Service } from './service.ts';
+import type { Service, ServicePass } from './service.ts';
+import { isIndependentOf } from './blame.ts';
+import type { PassView } from './pass-view.ts';
+import { resourcesOf } from './services.ts';
+import { isSpare } from './spare.ts';
+import { bestOf, compareRanks, successorRank, type Rank } from './standing.ts';
 
 /** How far one pass has come with the shards of a resource's stopping workers. */
-interface Crew {
+interface Division {
   readonly service: Service;
   /** Who is to get the shards of its stopping workers, the next one last; `null` until the first of them asks. */
   portions: Portion[] | null;
@@ -16,51 +28,51 @@ interface Crew {
   isEmpty: boolean;
 }
 
-/** Chooses the brokers that take over. */
+/** Chooses who takes over from an owner that stops, fails or must be emptied. That may also be a broker with a copy in sync. */
 export class Successors {
-  readonly #pass: Pass;
+  readonly #pass: ServicePass;
   /** The owners of failing shards. */
   readonly #failing: ReadonlySet<string>;
   /** By resource. */
-  readonly #crews = new Map<string, Crew>();
+  readonly #divisions = new Map<string, Division>();
 
-  constructor(pass: Pass) {
+  constructor(pass: ServicePass) {
     this.#pass = pass;
     this.#failing = new Set(Array.from(pass.cluster.failing.values(), ({ leader }) => leader));
   }
 
   count({ shard }: Assignment, id: string): void {
-    const portion = this.#crewOf(shard).portions?.findLast((each) => each.id === id);
+    const portion = this.#divisionOf(shard).portions?.findLast((each) => each.id === id);
     if (portion !== undefined) portion.left--;
   }
 
   /** @param hasSlot whether a move to this broker could start now */
   choose(row: Assignment, aim: string | undefined, hasSlot = (_id: string) => true): string | undefined {
     const { brokers } = this.#pass.cluster;
-    const crew = this.#crewOf(row.shard);
+    const division = this.#divisionOf(row.shard);
     const isAimed =
-      crew.service.deploy === null &&
+      division.service.deploy === null &&
       aim !== undefined &&
       isSuccessor(row, aim, brokers) &&
       this.#mayTake(row, aim);
     // Nothing ranks before such an aim, so the other workers need no look.
     if (isAimed && this.#drawbacks(row, aim).every((drawback) => drawback === 0)) return aim;
     if (isAimed || !this.#isLikeAny(row)) return this.#best(row, isAimed ? aim : undefined);
-    const portions = (crew.portions ??= this.#portions(row, crew.service));
+    const portions = (division.portions ??= this.#portions(row, division.service));
     for (let next = portions.at(-1); next !== undefined; next = portions.at(-1)) {
       if (next.left > 0 && this.#mayTake(row, next.id)) {
         if (hasSlot(next.id)) return next.id;
-        crew.awaitsSlot = true;
+        division.awaitsSlot = true;
       }
       portions.pop();
     }
-    return crew.awaitsSlot ? undefined : this.#best(row, undefined);
+    return division.awaitsSlot ? undefined : this.#best(row, undefined);
   }
 
   /** Whether any worker of the resource could succeed the shard's leader. */
   #isForAnyWorker({ shard, leader, inSync, move }: Assignment): boolean {
-    const labels = this.#pass.cluster.brokers.get(leader)?.labels;
-    return move === null && inSync.includes(leader) && worksOn(labels, splitShard(shard).resource);
+    const resources = resourcesOf(this.#pass.cluster.brokers.get(leader));
+    return move === null && inSync.includes(leader) && resources.includes(splitShard(shard).resource);
   }
 
   /** Whether the shard is a stopping worker's, and has the same choice as the others of its resource. */
@@ -86,18 +98,12 @@ export class Successors {
         weight: cluster.brokers.get(id)?.weight ?? 1,
         has: service.shardsOf(id),
         total: this.#leaderships(id),
-        free: Math.min(pass.freeCapacity(id), this.#roomOn(service, id)),
+        free: Math.min(pass.freeCapacity(id), service.quotas.roomOn(id)),
       }));
     const shards = service.workers
       .filter(({ shutdown }) => shutdown === 'stopping')
       .reduce((sum, { id }) => sum + service.shardsOf(id), 0);
     return portionsOf(takers, shards).reverse();
-  }
-
-  /** Only a deploy prefers a worker so much that it could pass the bound. */
-  #roomOn(service: Service, id: string): number {
-    if (service.deploy === null) return Infinity;
-    return Math.max(0, service.boundOf(this.#pass.cluster.brokers.get(id)!) - service.shardsOf(id));
   }
 
   #best(row: Assignment, aim: string | undefined): string | undefined {
@@ -111,11 +117,11 @@ export class Successors {
   /** When a whole fleet stops, only the first of its shards looks at each of its workers in vain. */
   #candidates(row: Assignment): string[] {
     const { brokers } = this.#pass.cluster;
-    const crew = this.#crewOf(row.shard);
+    const division = this.#divisionOf(row.shard);
     const isForAny = this.#isForAnyWorker(row);
-    if (isForAny && crew.isEmpty) return [];
+    if (isForAny && division.isEmpty) return [];
     const found = successorsOf(row, brokers);
-    if (isForAny) crew.isEmpty = found.length === 0;
+    if (isForAny) division.isEmpty = found.length === 0;
     return found.filter((id) => this.#mayTake(row, id));
   }
 
@@ -126,30 +132,80 @@ export class Successors {
 
   #drawbacks(row: Assignment, id: string): Rank {
     const pass = this.#pass;
-    const { service } = this.#crewOf(row.shard);
+    const { service } = this.#divisionOf(row.shard);
     return successorRank(pass.cluster.brokers.get(id)!, {
       deploy: service.deploy,
       hasFailedThere: row.failed?.on.includes(id) === true,
       failedMoves: pass.failures(row).find(({ to }) => to === id)?.times ?? 0,
       isLate: pass.isLate(id),
       isFailing: row.failed !== undefined && this.#failing.has(id),
-      isFull: this.#roomOn(service, id) === 0,
+      isFull: service.quotas.roomOn(id) === 0,
     });
   }
 
-  #crewOf(shard: string): Crew {
+  #divisionOf(shard: string): Division {
     const { resource } = splitShard(shard);
-    let crew = this.#crews.get(resource);
-    if (crew === undefined) {
-      crew = { service: this.#pass.service(resource), portions: null, awaitsSlot: false, isEmpty: false };
-      this.#crews.set(resource, crew);
+    let division = this.#divisions.get(resource);
+    if (division === undefined) {
+      division = { service: this.#pass.service(resource), portions: null, awaitsSlot: false, isEmpty: false };
+      this.#divisions.set(resource, division);
     }
-    return crew;
+    return division;
   }
 
   #leaderships(id: string): number {
     return this.#pass.cluster.leadershipsOf(id) + this.#pass.gained(null, id);
   }
+}
+
+/** Chooses among the workers that are under their share. */
+export function ownerForSurplus(service: Service, takers: readonly Broker[]): Broker | undefined {
+  return bestOf(takers, (to) => [...successorRank(to, service), service.shardsOf(to.id) / to.weight]);
+}
+
+/** Returns the workers of a release on trial that can try a shard. They all have one standing, so the first will do. */
+export function ownersForTrial(pass: PassView, untried: readonly Broker[]): Broker[] {
+  return untried.filter(
+    (worker) => pass.isHeard(worker.id) && whyNoNewLeaders(worker) === null && pass.hasCapacity(worker.id),
+  );
+}
+
+/** A shard that has been in several crashes. */
+interface Suspect {
+  readonly row: Assignment;
+  readonly suspicion: Suspicion;
+  /** No other has been in as many. */
+  readonly isLast: boolean;
+  /** The suspects that this pass has dealt out: by the number of crashes, and then by worker. */
+  readonly dealt: ReadonlyMap<number, ReadonlyMap<string, number>>;
+}
+
+/** Chooses the worker whose crash would tell most, and cost least. */
+export function ownerForSuspect(
+  service: Service,
+  able: readonly Broker[],
+  { row, suspicion, isLast, dealt }: Suspect,
+): Broker | undefined {
+  const { crashes, independent } = suspicion;
+  return bestOf(able, (worker) => [
+    Number(worker.untried === true),
+    // An empty spare may still be named by the shard that it is to try.
+    Number(!isSpare(worker, 'trying') || service.shardsOf(worker.id) > Number(row.leader === worker.id)),
+    // So far, the crashes may all be those of one machine.
+    Number(worker.damping !== undefined && independent < 2),
+    Number(isLast && !isIndependentOf(suspicion, worker)),
+    [...dealt].filter(([others, counts]) => others > crashes && counts.has(worker.id)).length,
+    dealt.get(crashes)?.get(worker.id) ?? 0,
+    service.shardsOf(worker.id),
+  ]);
+}
+
+/** Chooses outside a pass. Among equals it goes round, so a shard that fails on several workers does not swing between two. */
+export function ownerForGivenUp(row: Assignment, brokers: ReadonlyMap<string, Broker>): string | undefined {
+  return bestOf(successorsOf(row, brokers).sort(), (id) => [
+    ...successorRank(brokers.get(id)!, { deploy: null }),
+    Number(id < row.leader),
+  ]);
 }
 
 function leastOf(ranks: readonly Rank[]): Rank {

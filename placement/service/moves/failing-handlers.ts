@@ -1,13 +1,13 @@
-import { compareShards, failsEverywhere } from '../model/index.ts';
-import { handOver } from './moves.ts';
-import { byRule, type Pass } from './pass.ts';
-import { Successors } from './successors.ts';
+import { compareShards, failsEverywhere } from '../../model/index.ts';
+import { Successors } from '../next-owner.ts';
+import type { ServiceMove } from '../pass-view.ts';
+import type { ServicePass } from '../service.ts';
 
 /**
  * Starts to hand over the shards whose handler keeps failing, each to a worker on which it has not failed. Nobody serves
  * them, so no pause, approval or settle time holds these moves back.
  */
-export function handOverFailing(pass: Pass): void {
+export function* failingMoves(pass: ServicePass): Iterable<ServiceMove> {
   const { cluster, reports, written } = pass;
   const successors = new Successors(pass);
   for (const row of [...cluster.failing.values()].sort((a, b) => compareShards(a.shard, b.shard))) {
@@ -21,8 +21,7 @@ export function handOverFailing(pass: Pass): void {
       const detail = `its handler has failed on ${failed?.on.join(', ')}, and no other worker is likely to do better`;
       pass.wait(row, 'handler_failed', `${detail}, so it stays on ${from}`);
     } else {
-      const why = byRule('handler_failed', `its handler keeps failing on ${from}`);
-      handOver(pass, row, { to, reason: 'failover' }, why);
+      yield { row, to, rule: 'handler_failed', detail: `its handler keeps failing on ${from}` };
     }
   }
 }

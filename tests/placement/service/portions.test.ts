@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { portionsOf, type Taker } from '../../../placement/walk/portions.ts';
+import { portionsOf, type Taker } from '../../../placement/service/portions.ts';
 
 const takers = fc
   .array(

@@ -1,10 +1,11 @@
-import { isSound, isSpare } from '../service/index.ts';
-import { handOver } from './moves.ts';
-import { byRule, type Pass } from './pass.ts';
-import { Successors } from './successors.ts';
+import { Successors } from '../next-owner.ts';
+import type { ServiceMove } from '../pass-view.ts';
+import type { ServicePass } from '../service.ts';
+import { isSpare } from '../spare.ts';
+import { isSound } from '../standing.ts';
 
 /** Hands over the shards of the workers that are about to try a parked shard. */
-export function emptySpares(pass: Pass): void {
+export function* spareMoves(pass: ServicePass): Iterable<ServiceMove> {
   const { workersOf, brokers } = pass.cluster;
   for (const [resource, workers] of workersOf) {
     const spares = workers.filter((worker) => isSpare(worker, 'emptying'));
@@ -15,8 +16,7 @@ export function emptySpares(pass: Pass): void {
       if (!spares.some(({ id }) => id === row.leader)) continue;
       const to = successors.choose(row, undefined);
       if (to === undefined || !isSound(brokers.get(to)!)) continue;
-      const why = byRule('suspect', `${row.leader} makes room to try a parked shard`);
-      handOver(pass, row, { to, reason: 'balance' }, why);
+      yield { row, to, rule: 'suspect', detail: `${row.leader} makes room to try a parked shard` };
     }
   }
 }

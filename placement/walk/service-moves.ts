@@ -1,0 +1,28 @@
+// Writes the moves that `placement/service/moves/` decides.
+import type { Assignment } from '../model/index.ts';
+import { suspectMoves, type ServiceMove } from '../service/index.ts';
+import { handOver } from './moves.ts';
+import { byRule, type Pass } from './pass.ts';
+import { mayLead, promote } from './promote.ts';
+
+export function handOverAll(pass: Pass, moves: Iterable<ServiceMove>): void {
+  for (const { row, to, rule, detail } of moves)
+    handOver(
+      pass,
+      row,
+      { to, reason: rule === 'handler_failed' ? 'failover' : 'balance' },
+      byRule(rule, detail),
+    );
+}
+
+/** Gives owners to the suspects among the vacant shards. Removes them from `vacant`, and returns their number. */
+export function spreadSuspects(pass: Pass, vacant: Map<string, Assignment>): number {
+  const vacancies = vacant.size;
+  for (const { row, to, rule, detail } of suspectMoves(pass, vacant, (...choice) =>
+    mayLead(pass, ...choice),
+  )) {
+    promote(pass, row, { to, keeps: [] }, byRule(rule, detail));
+    vacant.delete(row.shard);
+  }
+  return vacancies - vacant.size;
+}
