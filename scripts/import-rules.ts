@@ -58,7 +58,13 @@ export function layers(): string[][] {
 const PACKAGE_FREE = ['raft', 'placement', 'watch', 'apply'];
 
 /** A room's public face is its `index.ts`. In these each file is its own, so that a program carries only what it uses. */
-const WITHOUT_FACE = ['src/platform/', 'src/upgrade/', 'src/views/', 'placement/model/'];
+const WITHOUT_FACE = [
+  'src/platform/',
+  'src/upgrade/',
+  'src/views/',
+  'placement/model/',
+  'placement/service/times.ts',
+];
 
 /** `placement/index.ts` is the package's public API, so its folders have faces of their own for the rest of us. So has the client's kit. */
 const FACE = /^(raft|sim|src\/[^/]+|src\/client\/kit|placement(\/[^/]+)?)\/index\.ts$/;

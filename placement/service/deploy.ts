@@ -2,11 +2,7 @@ import { hasDeparted } from '../model/broker/shutdown.ts';
 import { isServing, type Broker } from '../model/broker/broker.ts';
 import { releaseOf } from '../model/broker/traits.ts';
 import { compareStrings } from '../model/fields/order.ts';
-
-/** Once no worker of the new release has taken the place of another for this long, all releases share the shards, ms. */
-const CANARY_MS = 120_000;
-/** Releases have started together if each appeared this soon after the first worker, and while the others were joining, ms. */
-const TOGETHER_MS = { sinceFirstJoin: 10_000, sinceLastJoin: 1_000 };
+import { TIMES } from './times.ts';
 
 /** A worker that left within this many times the policy's `settleMs` is a sign of a deploy. */
 const DEPLOY_SETTLES = 3;
@@ -59,7 +55,7 @@ export function deployAmong(workers: readonly Broker[], nowMs: number): Deploy |
     ...serving.map(({ redeployed, registeredAtMs }) => (redeployed === true ? registeredAtMs : 0)),
   );
   if (haveStartedTogether(times, lastStopMs)) return null;
-  const endsAtMs = Math.max(newest.firstJoinMs, Math.min(newest.lastJoinMs, lastStopMs)) + CANARY_MS;
+  const endsAtMs = Math.max(newest.firstJoinMs, Math.min(newest.lastJoinMs, lastStopMs)) + TIMES.canaryMs;
   return nowMs < endsAtMs ? { release: newest.release, endsAtMs } : null;
 }
 
@@ -69,8 +65,8 @@ function haveStartedTogether(times: readonly Times[], lastStopMs: number): boole
   return times.every(
     ({ firstJoinMs, lastJoinMs }) =>
       lastStopMs < firstJoinMs &&
-      lastStartMs - firstJoinMs < TOGETHER_MS.sinceFirstJoin &&
-      lastStartMs - lastJoinMs < TOGETHER_MS.sinceLastJoin,
+      lastStartMs - firstJoinMs < TIMES.togetherMs &&
+      lastStartMs - lastJoinMs < TIMES.stillJoiningMs,
   );
 }
 

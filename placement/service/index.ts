@@ -14,3 +14,4 @@ export { trialMoves } from './moves/trials.ts';
 export { ownerForGivenUp, Successors } from './next-owner.ts';
 export type { ServiceMove } from './pass-view.ts';
 export { Service } from './service.ts';
+export { TIMES } from './times.ts';

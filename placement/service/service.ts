@@ -3,9 +3,7 @@ import { deployAmong, type Deploy } from './deploy.ts';
 import type { PassView } from './pass-view.ts';
 import { Quotas } from './quotas.ts';
 import { standingOf, type Standing } from './standing.ts';
-
-/** How long after its registration a worker's trial may keep stopping workers waiting, ms. */
-const VERDICT_MS = 5_000;
+import { TIMES } from './times.ts';
 
 export interface ServicePass extends PassView {
   service(resource: string): Service;
@@ -31,7 +29,7 @@ export class Service {
     this.quotas = new Quotas(pass, this);
     this.verdictDueAtMs = this.workers
       .filter((worker) => worker.untried === true && isLive(worker) && worker.damping === undefined)
-      .reduce((latest, { registeredAtMs }) => Math.max(latest, registeredAtMs + VERDICT_MS), 0);
+      .reduce((latest, { registeredAtMs }) => Math.max(latest, registeredAtMs + TIMES.verdictMs), 0);
   }
 
   standingOf(worker: Broker): Standing {

@@ -13,6 +13,7 @@ import { alerts, metrics } from './metric-reference.ts';
 import { readPage, ROOT } from './pages.ts';
 import { roleTables } from './roles.ts';
 import { featureTable, versionTable } from './version-reference.ts';
+import { workerTimes } from './times-reference.ts';
 
 type Section = readonly [page: string, name: string, generate: () => string | Promise<string>];
 
@@ -40,6 +41,7 @@ const SECTIONS: readonly Section[] = [
   ['configuration.md', 'policy', () => tableOf(model.policyFields)],
   ['events.md', 'layout events', layoutEvents],
   ['events.md', 'history events', historyEvents],
+  ['worker-times.md', 'times', workerTimes],
   ['formats.md', 'features', featureTable],
   ['../guides/upgrade.md', 'cluster versions', versionTable],
   ['metrics.md', 'metrics', metrics],

@@ -4,9 +4,7 @@ import { watchedUntilMs } from './suspects.ts';
 import { ownerForSurplus } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
 import { isSound } from '../standing.ts';
-
-/** A worker takes part only this long after it has registered, so that a layout or a deploy comes first, ms. */
-const GRACE_MS = 3_000;
+import { TIMES } from '../times.ts';
 
 /**
  * Moves shards from workers over their quota to healthy ones under their share, even during a deploy or a settle time.
@@ -47,8 +45,8 @@ function* relieve(
     if (!isSound(worker) || failing.has(worker.id) || !quotas.isUnder(worker) || pass.isLate(worker.id))
       return false;
     // Without this, no row might change until the worker can take part.
-    pass.wakeAt(Math.max(worker.registeredAtMs + GRACE_MS, pass.nowMs + pass.policy.passIntervalMs));
-    return pass.isHeard(worker.id) && pass.nowMs >= worker.registeredAtMs + GRACE_MS;
+    pass.wakeAt(Math.max(worker.registeredAtMs + TIMES.graceMs, pass.nowMs + pass.policy.passIntervalMs));
+    return pass.isHeard(worker.id) && pass.nowMs >= worker.registeredAtMs + TIMES.graceMs;
   });
   const hasSlot = (from: string, to: string): boolean =>
     pass.ephemeralSlots.allows(service.resource, { copied: false, from, to });

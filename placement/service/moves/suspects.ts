@@ -2,14 +2,12 @@ import { compareShards, splitShard, whyNoNewCopies, type Assignment } from '../.
 import { ownerForSuspect } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
 import type { ServicePass } from '../service.ts';
-
-/** How long after a crash balance leaves a suspect where it was put, ms. */
-const WATCHED_MS = 20_000;
+import { TIMES } from '../times.ts';
 
 /** Until when a move for balance could bring suspects together again, cluster time in ms. */
 export function watchedUntilMs({ reports }: ServicePass, { shard }: Assignment): number {
   const suspicion = reports.suspects?.get(shard);
-  return suspicion === undefined ? 0 : suspicion.atMs + WATCHED_MS;
+  return suspicion === undefined ? 0 : suspicion.atMs + TIMES.watchedMs;
 }
 
 /**

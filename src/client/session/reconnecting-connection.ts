@@ -11,10 +11,10 @@ import { readTokenWithin } from '../connecting/token-source.ts';
 import { BrokerConnection } from './broker-connection.ts';
 
 /** The time for a dial doubles whenever it runs out. Else a busy node would accept only clients that have given up. */
-const CONNECT_TIMEOUT = { firstMs: 2_000, maxMs: 8_000 };
+export const CONNECT_TIMEOUT = { firstMs: 2_000, maxMs: 8_000 };
 const TOKEN_TIMEOUT_MS = 10_000;
 /** The waits between attempts to reach a node. */
-const BACKOFF = { firstMs: 50, maxMs: 2_000 };
+export const BACKOFF = { firstMs: 50, maxMs: 2_000 };
 
 /** What the owner of a reconnecting connection does. No callback is made for a connection that has ended. */
 interface ConnectionHandlers {

@@ -3,17 +3,12 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { describeThrown } from '../../platform/thrown.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
 import { Ownership, type OwnershipHost } from './ownership.ts';
+import { TIMES } from '../../../placement/service/times.ts';
 
-/** The pauses before a failed handler is called again. A handler that has run for `maxMs` starts with a clean record. */
-const BACKOFF = { firstMs: 500, maxMs: 30_000 };
 /** After this many failures the worker asks the cluster to give the shard to another. */
 const FAILURES_PER_RELEASE = 3;
-/** A handler that has failed counts as working once it has run this long, ms, and twice as long as before its last failure. */
-const RECOVERY_MS = 1_000;
 /** How often `verify` looks whether an activation has ended, ms. */
 const ACTIVATION_POLL_MS = 100;
-/** A shorter activation is not worth a word to the cluster, ms. */
-const QUIET_ACTIVATION_MS = 1_000;
 
 export interface RunnerHost<Name extends string, State> extends OwnershipHost<Name, State> {
   /** Runs the task in a turn of the event loop in which no other shard starts. */
@@ -36,7 +31,7 @@ export class ShardRunner<Name extends string, State> {
   readonly #resource: Name;
   readonly #shard: number;
   readonly #host: RunnerHost<Name, State>;
-  readonly #backoff = new Backoff(BACKOFF);
+  readonly #backoff = new Backoff({ firstMs: TIMES.firstRetryMs, maxMs: TIMES.lastRetryMs });
   readonly #retry: ResettableTimer;
   readonly #trial: ResettableTimer;
   #epoch: number | null = null;
@@ -98,7 +93,7 @@ export class ShardRunner<Name extends string, State> {
     if (this.#epoch === null || (this.#ownership?.isActive === true && this.#isFailing !== true)) return null;
     const forMs = this.#host.clock.now() - this.#sinceMs;
     if (this.#failures > 0) return { cause: 'handler_fails', forMs, error: this.#error };
-    return forMs < QUIET_ACTIVATION_MS ? null : { cause: 'activating', forMs };
+    return forMs < TIMES.slowActivationMs ? null : { cause: 'activating', forMs };
   }
 
   /**
@@ -109,7 +104,7 @@ export class ShardRunner<Name extends string, State> {
   verify(isAwaited: boolean): void {
     if (this.#epoch === null || this.#isFailing === false) return;
     const watched = this.#ownership?.isActive === true ? this.#ownership : null;
-    const runMs = isAwaited ? Math.max(RECOVERY_MS, 2 * this.#lastRanMs) : BACKOFF.maxMs;
+    const runMs = isAwaited ? Math.max(TIMES.worksAfterMs, 2 * this.#lastRanMs) : TIMES.lastRetryMs;
     const forMs = watched === null ? ACTIVATION_POLL_MS : runMs;
     this.#trial.set(
       () => {
@@ -117,7 +112,7 @@ export class ShardRunner<Name extends string, State> {
         this.#isFailing = false;
         this.#host.onVerdict();
       },
-      Math.min(forMs, BACKOFF.maxMs),
+      Math.min(forMs, TIMES.lastRetryMs),
     );
   }
 
@@ -193,14 +188,14 @@ export class ShardRunner<Name extends string, State> {
 
   #failed(cause: unknown, ranMs: number): void {
     const { monitor, onVerdict } = this.#host;
-    if (ranMs >= BACKOFF.maxMs) {
+    if (ranMs >= TIMES.lastRetryMs) {
       this.#failures = 0;
       this.#backoff.reset();
     }
     if (this.#failures === 0) this.#sinceMs = this.#host.clock.now();
     this.#error = describeThrown(cause);
     this.#lastRanMs = ranMs;
-    this.#hasWorked ||= ranMs >= RECOVERY_MS;
+    this.#hasWorked ||= ranMs >= TIMES.worksAfterMs;
     const delayMs = this.#backoff.next();
     this.#retry.set(() => this.#queueIfDue(), delayMs);
     const shard = { resource: this.#resource, shard: this.#shard };

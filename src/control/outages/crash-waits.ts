@@ -1,4 +1,4 @@
-import { FIRST_BACK_OFF_MS } from '../../../placement/service/index.ts';
+import { TIMES } from '../../../placement/service/index.ts';
 import { rowsWithCopyOn, type Change, type StateView } from '../../state/index.ts';
 
 /** Delays the quick failover of a shard whose last owner died a moment ago too. It may be what ends them. */
@@ -11,7 +11,7 @@ export class CrashWaits {
   /** @param expiryMs no shard waits longer than it would for a silent owner */
   constructor(state: StateView, expiryMs: number) {
     this.#state = state;
-    this.#waitMs = Math.min(FIRST_BACK_OFF_MS, expiryMs);
+    this.#waitMs = Math.min(TIMES.firstBackOffMs, expiryMs);
   }
 
   note(change: Change): void {
@@ -19,7 +19,7 @@ export class CrashWaits {
     const { id, downSinceMs } = change.broker;
     const atMs = downSinceMs ?? 0;
     for (const { shard, leader } of rowsWithCopyOn(this.#state, id)) {
-      const isRelapse = atMs - (this.#freeAtMs.get(shard) ?? -Infinity) < FIRST_BACK_OFF_MS;
+      const isRelapse = atMs - (this.#freeAtMs.get(shard) ?? -Infinity) < TIMES.firstBackOffMs;
       if (leader === id) this.#freeAtMs.set(shard, isRelapse ? atMs + this.#waitMs : atMs);
     }
   }
@@ -29,7 +29,7 @@ export class CrashWaits {
     const waits = new Map<string, number>();
     for (const [shard, freeAtMs] of this.#freeAtMs) {
       if (freeAtMs > nowMs) waits.set(shard, freeAtMs);
-      else if (nowMs - freeAtMs > FIRST_BACK_OFF_MS + this.#waitMs) this.#freeAtMs.delete(shard);
+      else if (nowMs - freeAtMs > TIMES.firstBackOffMs + this.#waitMs) this.#freeAtMs.delete(shard);
     }
     return waits;
   }

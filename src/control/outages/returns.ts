@@ -1,8 +1,6 @@
 import { mayRevive } from '../../../placement/model/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
-
-/** A worker's dial may hang for two seconds, and the next one comes within two more. */
-const RETURN_MS = 5_000;
+import { TIMES } from '../../../placement/service/index.ts';
 
 /**
  * Workers that fell silent together had probably lost the way to the nodes. When the first is back, the others get a moment
@@ -19,7 +17,7 @@ export class Returns {
       if (downSinceMs === null || !mayRevive(row) || !state.copies.has(id)) continue;
       const isTogether = Math.abs(downSinceMs - (returned.downSinceMs ?? 0)) <= 2 * heartbeatMs;
       if (isTogether && this.#awaited.get(id)?.downSinceMs !== downSinceMs)
-        this.#awaited.set(id, { downSinceMs, untilMs: nowMs + RETURN_MS });
+        this.#awaited.set(id, { downSinceMs, untilMs: nowMs + TIMES.returnMs });
     }
   }
 

@@ -7,9 +7,7 @@ import {
 } from '../../../placement/model/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
 import type { Liveness } from '../leases/liveness.ts';
-
-/** A crash that no worker has followed within this time is not part of a loop, ms. Kubernetes waits five minutes at most. */
-const RESTART_WITHIN_MS = 360_000;
+import { TIMES } from '../../../placement/service/index.ts';
 
 /**
  * Returns the worker that has crashed and whose place this registration takes, or `null`. That is the last process of the
@@ -30,7 +28,7 @@ export function takeCrashedPredecessor(
     if (row.imported || (row.shutdown ?? row.maintenance) !== undefined || row.lifecycle === 'left')
       return null;
     const atMs = row.downSinceMs ?? nowMs - liveness.silentForMs(row.id, row.incarnation);
-    return nowMs - atMs < RESTART_WITHIN_MS ? atMs : null;
+    return nowMs - atMs < TIMES.restartMs ? atMs : null;
   };
   const own = state.brokers.get(id);
   if (own !== undefined) return crashedAtMs(own) === null ? null : id;

@@ -1,9 +1,7 @@
 import { isFailing, isServing } from '../../../placement/model/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
 import { isHeard, outcomeOf, type Heard } from './heard.ts';
-
-/** A shard works on its new owner once that has reported nothing for this long, ms. A slow activation is reported by then. */
-const PROOF_MS = 1_500;
+import { TIMES } from '../../../placement/service/index.ts';
 
 /** One failing shard that moves, to tell whether the fault is its worker's or its own. */
 export interface Experiment {
@@ -48,7 +46,8 @@ export class Experiments {
       } else {
         const works = outcomeOf(this.#heard, row, owner) === 'works' && isHeard(this.#heard, owner);
         experiment.worksSinceMs = works ? Math.min(experiment.worksSinceMs, nowMs) : Infinity;
-        if (nowMs - experiment.worksSinceMs < PROOF_MS + this.#heard.liveness.heartbeatDelayMs) continue;
+        if (nowMs - experiment.worksSinceMs < TIMES.experimentMs + this.#heard.liveness.heartbeatDelayMs)
+          continue;
         this.#byWorker.delete(id);
         proofs.push({ ...experiment, worker });
       }

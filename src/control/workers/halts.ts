@@ -6,12 +6,15 @@ import {
   type Broker,
   type WorkerTraffic,
 } from '../../../placement/model/index.ts';
-import { failingReleases, newerReleases, type ServiceRelease } from '../../../placement/service/index.ts';
+import {
+  failingReleases,
+  newerReleases,
+  TIMES,
+  type ServiceRelease,
+} from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { StateView } from '../../state/index.ts';
 
-/** A new Raft leader counts requests for this long before it lets a rollout go on, ms. */
-const COUNTING_MS = 10_000;
 /** The damping is renewed while the halt lasts, and ends with it. Its reason is stored format. */
 const DAMPING = {
   mode: 'damping',
@@ -29,7 +32,7 @@ export class Halts {
 
   constructor(state: StateView, nowMs: number) {
     this.#state = state;
-    this.#hasCountedAtMs = nowMs + COUNTING_MS;
+    this.#hasCountedAtMs = nowMs + TIMES.countingMs;
     this.#uncounted = newerReleases(state.brokers.values());
   }
 

@@ -11,9 +11,9 @@ import {
 import {
   backOffMs,
   blameFor,
-  FIRST_BACK_OFF_MS,
   isSound,
   suitsTrial,
+  TIMES,
   type Blame,
 } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
@@ -22,9 +22,6 @@ import type { Unserved } from '../outages/unserved-shards.ts';
 import { Experiments, type Experiment } from './experiments.ts';
 import { isHeard, outcomeOf, type Heard } from './heard.ts';
 import { workersOf } from './service-rows.ts';
-
-/** How long a worker that has failed does not count as healthy, ms. After an outage, the others wait up to 30 s to try again. */
-const RECOVERING_MS = 40_000;
 
 /** The running workers of one resource, by how they fare with its shards. */
 type Evidence = Record<'owners' | 'serving' | 'healthy', Set<string>>;
@@ -102,7 +99,7 @@ export class HandlerFailures {
   #backOff({ worker, activationMs }: Experiment, nowMs: number): CommandOf<'judgeWorker'> {
     const { id: broker, incarnation } = worker;
     const { downsAtMs = [nowMs] } = countDown(worker, nowMs, this.#state.policy);
-    const forMs = backOffMs(Math.max(FIRST_BACK_OFF_MS, 2 * activationMs), downsAtMs.length - 1);
+    const forMs = backOffMs(Math.max(TIMES.firstBackOffMs, 2 * activationMs), downsAtMs.length - 1);
     return {
       type: 'judgeWorker',
       broker,
@@ -123,7 +120,7 @@ export class HandlerFailures {
 
   #remember(failing: readonly AssignmentRow[], nowMs: number): void {
     for (const [key, atMs] of this.#failedAtMs)
-      if (nowMs - atMs > RECOVERING_MS) this.#failedAtMs.delete(key);
+      if (nowMs - atMs > TIMES.recoveringMs) this.#failedAtMs.delete(key);
     for (const row of failing)
       if (!hasFailedElsewhere(row))
         this.#failedAtMs.set(`${splitShard(row.shard).resource} ${row.leader}`, nowMs);

@@ -13,18 +13,12 @@ import {
   isSound,
   isSpare,
   SPARE_REASONS,
+  TIMES,
   type SparePhase,
 } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../../state/index.ts';
 import { workersOf } from './service-rows.ts';
-
-/** How long a spare may take to hand its shards over, ms. The shard is then tried all the same. */
-const EMPTYING_MS = 20_000;
-/** The shard has the spare to itself for twice as long as it was parked, within these bounds, ms. Its crash may take time. */
-const TRYING_MS = { least: 20_000, most: 120_000 };
-/** A deploy needs its new workers, ms. */
-const HOTFIX_TRYING_MS = 5_000;
 
 type Step = CommandOf<'setMode' | 'unparkShard'>;
 
@@ -70,12 +64,13 @@ function nextSteps(
   const emptying = running.find((worker) => isSpare(worker, 'emptying'));
   const spare = emptying ?? chooseSpare(state, row.parked!, workers);
   if (spare === undefined) return [resume];
+  // A deploy needs its new workers soon. Otherwise the shard has the spare for twice as long as it was parked.
   const tryingMs = ofNewReleases(workers, row.parked!).includes(spare)
-    ? HOTFIX_TRYING_MS
-    : Math.min(Math.max(2 * (nowMs - row.parked!.atMs), TRYING_MS.least), TRYING_MS.most);
-  const isOverdue = emptying !== undefined && nowMs >= emptying.damping!.untilMs - EMPTYING_MS;
+    ? TIMES.verdictMs
+    : Math.min(Math.max(2 * (nowMs - row.parked!.atMs), TIMES.watchedMs), TIMES.suspectedMs);
+  const isOverdue = emptying !== undefined && nowMs >= emptying.damping!.untilMs - TIMES.emptyingMs;
   if (isOverdue || loadOf(state, spare) === 0) return [enter(spare, 'trying', tryingMs), resume];
-  return emptying === undefined ? [enter(spare, 'emptying', 2 * EMPTYING_MS)] : [];
+  return emptying === undefined ? [enter(spare, 'emptying', 2 * TIMES.emptyingMs)] : [];
 }
 
 /** A worker can be spared if others can take all its shards, and no operator holds moves back. */

@@ -14,18 +14,16 @@ import {
   backOffMs,
   blameFor,
   CRASHES_TO_PARK,
-  FIRST_BACK_OFF_MS,
   INDEPENDENT_TO_PARK,
   isIndependentOf,
   isSpare,
+  TIMES,
 } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import { rowsWithCopyOn, type BrokerRow, type Change, type StateView } from '../../state/index.ts';
 import { ofNewReleases } from './retries.ts';
 import { hasShard, workersOf } from './service-rows.ts';
 
-/** A shard that has been in no crash for this long is no longer suspected, ms. */
-const SUSPECTED_MS = 120_000;
 /** If more than this part of a resource would be parked, the cause is hardly in the shards. One may always be. */
 const MOST_PARKED_PART = 0.25;
 
@@ -68,7 +66,7 @@ export class Suspects {
   /** Forgets the shards that have been in no crash for a while. */
   expire(nowMs: number): void {
     for (const [shard, { atMs }] of this.#suspects) {
-      if (nowMs - atMs < SUSPECTED_MS) break;
+      if (nowMs - atMs < TIMES.suspectedMs) break;
       this.#suspects.delete(shard);
     }
   }
@@ -160,7 +158,7 @@ export class Suspects {
     for (const [other, suspect] of this.#suspects)
       if (suspect.on.every((id) => on.includes(id))) this.#suspects.delete(other);
     this.#suspects.delete(shard);
-    const forMs = parkedMs === undefined ? FIRST_BACK_OFF_MS : backOffMs(parkedMs, 1);
+    const forMs = parkedMs === undefined ? TIMES.firstBackOffMs : backOffMs(parkedMs, 1);
     const damped = [...this.#state.brokers.values()].filter(
       (row) => row.damping && !hasFailingHandlers(row) && !row.untried && worksOn(row.labels, resource),
     );

@@ -2,13 +2,12 @@ import { namedResources, worksOn } from '../../../placement/model/broker/workers
 import { isServing, type WorkerTraffic } from '../../../placement/model/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
+import { TIMES } from '../../../placement/service/index.ts';
 
 /** A worker is judged by about this many of its last requests. */
 const RECENT_REQUESTS = 100;
-/** Without further requests or hops, the last ones count for this long, ms. */
-const REMEMBERED_MS = 60_000;
-/** An owner is unreachable once this many hops have failed over this time, and none has arrived. A hand-over fails fewer. */
-const UNREACHABLE = { hops: 5, forMs: 1_500 };
+/** An owner is unreachable once this many hops have failed, and none has arrived. */
+const UNREACHABLE_HOPS = 5;
 
 /** Times are cluster time, ms. */
 interface Tally {
@@ -55,8 +54,8 @@ export class Traffic {
       // Hops to a dead worker fail too, but it sends no heartbeat meanwhile.
       const isUnreachable =
         hops !== null &&
-        hops.failed >= UNREACHABLE.hops &&
-        Math.min(hops.atMs, tally.heardAtMs) - hops.sinceMs >= UNREACHABLE.forMs;
+        hops.failed >= UNREACHABLE_HOPS &&
+        Math.min(hops.atMs, tally.heardAtMs) - hops.sinceMs >= TIMES.unreachableMs;
       if (ended === 0 && !isUnreachable) return [];
       return { broker, requests: Math.round(ended), failed: Math.round(failed), isUnreachable };
     });
@@ -83,5 +82,5 @@ export class Traffic {
 }
 
 function recent<T extends { readonly atMs: number }>(counts: T | null, nowMs: number): T | null {
-  return counts !== null && nowMs - counts.atMs < REMEMBERED_MS ? counts : null;
+  return counts !== null && nowMs - counts.atMs < TIMES.requestsCountMs ? counts : null;
 }

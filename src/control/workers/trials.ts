@@ -1,6 +1,6 @@
 import { namedResources } from '../../../placement/model/broker/workers.ts';
 import { isFailing, isServing, releaseOf, splitShard } from '../../../placement/model/index.ts';
-import { suitsTrial } from '../../../placement/service/index.ts';
+import { suitsTrial, TIMES } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import { rowsWithCopyOn, type BrokerRow, type StateView } from '../../state/index.ts';
 import { isHeard, type Heard } from './heard.ts';
@@ -9,11 +9,11 @@ import { hasShard } from './service-rows.ts';
 /** Why a trial ends without the worker's report, and how long that must have been true, ms. */
 const WAIT_MS = {
   /** No shard works in the old release. A short outage must not let a broken release in. */
-  nothingToTry: 10_000,
+  nothingToTry: TIMES.nothingToTryMs,
   /** It serves every resource that the old release serves. A failure or a hang would have been reported by now. */
-  servesTheRest: 5_000,
+  servesTheRest: TIMES.verdictMs,
   /** It gets no shard, as when its workers are cordoned. */
-  stalled: 30_000,
+  stalled: TIMES.stalledTrialMs,
 } as const;
 
 /** As a rule, a worker reports that its release has passed. This ends the trials that no worker can end. */
