@@ -1,5 +1,6 @@
 export * from './back-off.ts';
 export * from './blame.ts';
+export * from './crash.ts';
 export * from './deploy.ts';
 export * from './failing-releases.ts';
 export * from './services.ts';

@@ -4,7 +4,6 @@ import {
   causeOf,
   conditionFor,
   fenceTimeoutOf,
-  hasDeparted,
   hasWorkerLabel,
   isServing,
   rowCause,
@@ -16,6 +15,7 @@ import {
   type ShardCause,
   type ShardOwner,
 } from '../../placement/model/index.ts';
+import { hasCrashed } from '../../placement/service/index.ts';
 import { waitsForDisks, type AssignmentRow, type StateView } from '../state/index.ts';
 import { parkedText } from './parked-text.ts';
 
@@ -141,5 +141,5 @@ function lastWorkersOf(state: StateView, resource: string): 'crashed' | 'stopped
   if (!hasWorkerLabel(state.resources.get(resource)?.constraints?.brokers)) return undefined;
   const workers = [...state.brokers.values()].filter(({ labels }) => worksOn(labels, resource));
   if (workers.some(isServing)) return undefined;
-  return workers.some((row) => !hasDeparted(row) && state.copies.has(row.id)) ? 'crashed' : 'stopped';
+  return workers.some((row) => hasCrashed(row) && state.copies.has(row.id)) ? 'crashed' : 'stopped';
 }

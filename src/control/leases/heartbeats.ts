@@ -73,7 +73,7 @@ function grantLease(
     ...(heartbeatMs > timings.heartbeatMs && { heartbeatMs }),
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
-    ...(requests && { halted: leaderTerm.workers.halts.has(row) }),
+    ...(requests && { halted: leaderTerm.workers.isHalted(row) }),
     // It may have been revived, and the shards that it lost before that are older than its row.
     ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),
   };

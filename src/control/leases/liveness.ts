@@ -20,8 +20,6 @@ interface Contact {
   closedAtMs: number;
   /** The error of its last message. */
   diedOf?: string;
-  /** Since it was last heard, a worker of another id has taken its place. */
-  hasSuccessor: boolean;
   /** When it was last heard, on the clock that stops while this process is stalled. */
   heardAwakeMs: number;
   /** When it was last heard, on the real monotonic clock. */
@@ -92,7 +90,6 @@ export class Liveness {
     if (contact.session !== null && isOlderSession(session, contact.session)) return false;
     contact.session = session;
     contact.disconnected = false;
-    contact.hasSuccessor = false;
     contact.heardAwakeMs = this.#awakeNowMs();
     contact.heardAtMs = this.#clock.now();
     return true;
@@ -185,12 +182,9 @@ export class Liveness {
     return this.#contact(id, incarnation).session?.process;
   }
 
-  hasSuccessor({ id, incarnation }: BrokerRow): boolean {
-    return this.#contact(id, incarnation).hasSuccessor;
-  }
-
-  noteSuccessor({ id, incarnation }: BrokerRow): void {
-    this.#contact(id, incarnation).hasSuccessor = true;
+  /** On the real monotonic clock. */
+  heardAtMs({ id, incarnation }: BrokerRow): number {
+    return this.#contact(id, incarnation).heardAtMs;
   }
 
   /** Whether this leader has heard this very session within the last two heartbeats. */
@@ -254,7 +248,6 @@ export class Liveness {
       session: null,
       disconnected: false,
       closedAtMs: 0,
-      hasSuccessor: false,
       heardAwakeMs: this.#awakeNowMs(),
       heardAtMs: this.#clock.now(),
       earlierLeaseEndsMs: known === undefined ? 0 : this.#reliedOnUntilMs(known),

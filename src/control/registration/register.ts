@@ -4,7 +4,6 @@ import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type { InventoryParams, RegisterAnswer, RegisterParams } from '../../node/index.ts';
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
 import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
-import { takeCrashedPredecessor } from '../workers/crashes.ts';
 import { proofBySuccessor } from '../leases/proofs-of-death.ts';
 import { riseAboveKnown } from './known-epochs.ts';
 import { restoreWaitMs } from '../leases/long-leases.ts';
@@ -155,7 +154,7 @@ function predecessorOf(
   broker: RegisterParams['broker'],
 ): { silentSinceMs?: number; follows?: string } {
   const known = state.brokers.get(broker.id);
-  const follows = takeCrashedPredecessor(state, leaderTerm.leases.liveness, broker, leaderTerm.nowMs());
+  const follows = leaderTerm.workers.takeCrashedPredecessor(broker);
   return {
     ...(known && { silentSinceMs: leaderTerm.silentSinceMs(known.id, known.incarnation) }),
     ...(follows !== null && { follows }),

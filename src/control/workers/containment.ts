@@ -1,92 +1,124 @@
-import { hasFeature, type Reports } from '../../../placement/model/index.ts';
-import type { Command } from '../../command/index.ts';
-import type { Change, StateView } from '../../state/index.ts';
-import type { UnservedShards } from '../outages/unserved-shards.ts';
+import {
+  hasFeature,
+  type Broker,
+  type BrokerRegistration,
+  type Reports,
+} from '../../../placement/model/index.ts';
+import { servicesAmong, type ServiceRelease } from '../../../placement/service/index.ts';
+import type { BrokerRow, Change, StateView } from '../../state/index.ts';
+import type { Liveness } from '../leases/liveness.ts';
 import type { ControlOptions } from '../options.ts';
+import type { UnservedShards } from '../outages/unserved-shards.ts';
+import type { OwnerReports } from '../reports/owner-reports.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
-import { Halts } from './halts.ts';
-import { HandlerFailures } from './handler-failures.ts';
-import type { Heard } from './heard.ts';
-import { retriesOf } from './retries.ts';
-import { Suspects } from './suspects.ts';
-import { Traffic } from './traffic.ts';
-import { Trials } from './trials.ts';
+import { crashedPredecessorOf } from './crashed-predecessor.ts';
+import type { Facts } from './facts.ts';
+import { ofKind, type Incident } from './incidents.ts';
+import { judge, occasionOf, type Occasion } from './judge.ts';
+import { Traffic } from './request-counts.ts';
+import { haltsAtElection, isHalted } from './rules/halted-rollouts.ts';
 
-/** A look reads every shard that is not served, so the next one waits this long for each of them, ms. */
+/** A tick reads every shard that is not served, so the next one waits this long for each of them, ms. */
 const PAUSE_PER_SHARD_MS = 0.05;
 
 interface Term extends Proposer {
-  readonly leases: Pick<Heard, 'liveness'>;
-  readonly reports: { readonly owners: Heard['ownerReports'] };
+  readonly leases: { readonly liveness: Liveness };
+  readonly reports: { readonly owners: OwnerReports };
   readonly outages: { readonly unserved: UnservedShards };
   readonly passes: { wake(): void };
   nowMs(): number;
 }
 
-/**
- * Keeps the failures of workers from spreading. It gathers the evidence for `blameFor`, proposes what follows for workers
- * and parked shards, and tells the planner which shards should move. A new Raft leader gathers its own evidence.
- */
+/** Keeps the failures of workers from spreading. It keeps the incidents of one term, asks `judge`, and proposes its commands. */
 export class Containment {
   readonly traffic: Traffic;
-  readonly halts: Halts;
-  readonly #leaderTerm: Term;
+  readonly #term: Term;
   readonly #state: StateView;
-  readonly #failures: HandlerFailures;
-  readonly #suspects: Suspects;
-  readonly #trials: Trials;
   readonly #proposals: UpkeepProposals;
+  #incidents: readonly Incident[];
+  /** Those of the incidents that every heartbeat asks for. */
+  #halts: readonly ServiceRelease[];
+  #mayLeave: ReadonlySet<string> = new Set();
   #dueAtMs = 0;
 
-  constructor(leaderTerm: Term, { node: { state }, log }: ControlOptions) {
-    this.#leaderTerm = leaderTerm;
+  constructor(term: Term, { node: { state }, log }: ControlOptions) {
+    this.#term = term;
     this.#state = state;
-    const heard = { liveness: leaderTerm.leases.liveness, ownerReports: leaderTerm.reports.owners };
-    this.halts = new Halts(state, leaderTerm.nowMs());
     this.traffic = new Traffic(state);
-    this.#failures = new HandlerFailures(heard, state);
-    this.#suspects = new Suspects(state);
-    this.#trials = new Trials(heard, state);
-    this.#proposals = new UpkeepProposals(leaderTerm, log, 'could not contain a failure');
+    this.#proposals = new UpkeepProposals(term, log, 'could not contain a failure');
+    this.#incidents = this.#halts = haltsAtElection(state, term.nowMs());
   }
 
+  /** The shards of a single crash are not yet suspects for the planner, and fail over as usual. */
   forPlanner(): Pick<Reports, 'mayLeave' | 'suspects'> {
-    return this.#isOn ? { mayLeave: this.#failures.mayLeave, suspects: this.#suspects.repeated() } : {};
+    if (!this.#isOn) return {};
+    const repeated = ofKind(this.#incidents, 'crashes').filter(({ crashes }) => crashes > 1);
+    return { mayLeave: this.#mayLeave, suspects: new Map(repeated.map((each) => [each.shard, each])) };
+  }
+
+  isHalted(worker: Broker): boolean {
+    return this.#isOn && isHalted(worker, this.#halts);
+  }
+
+  /** Returns the crashed worker whose place this registration takes, or `null`. Each crash has one successor. */
+  takeCrashedPredecessor(registration: BrokerRegistration): string | null {
+    const found = crashedPredecessorOf(
+      this.#facts(),
+      this.#incidents,
+      this.#term.leases.liveness,
+      registration,
+    );
+    this.#incidents = found?.incidents ?? this.#incidents;
+    return found?.id ?? null;
   }
 
   /** Call this for every change, before the planner hears of it. A shard is then parked before it can get its next owner. */
   note(change: Change): void {
     if (change.kind === 'brokerRemoved') this.traffic.forget(change.id);
-    if (this.#isOn) this.#propose(this.#suspects.note(change, this.#leaderTerm.nowMs()));
+    const occasion = occasionOf(change);
+    if (occasion !== null && this.#isOn) this.#judge(occasion);
   }
 
   tick(): void {
-    if (!this.#isOn) return;
-    const { unserved } = this.#leaderTerm.outages;
-    const { passes } = this.#leaderTerm;
-    const nowMs = this.#leaderTerm.nowMs();
-    if (nowMs < this.#dueAtMs) return;
-    this.#propose(this.halts.judge(this.traffic.list(nowMs), nowMs));
-    const before = this.#failures.mayLeave;
-    const waiting = [...unserved.list()];
-    this.#dueAtMs = nowMs + waiting.length * PAUSE_PER_SHARD_MS;
-    this.#propose(this.#failures.judge(waiting, nowMs));
-    this.#suspects.expire(nowMs);
-    const parked = waiting.filter(({ cause }) => cause === 'parked').map(({ shard }) => shard);
-    // The state does not show a step that is in flight, so it could be taken on a second worker.
-    if (!this.#proposals.isBusy) this.#propose(retriesOf(this.#state, parked, nowMs));
-    this.#propose(this.#trials.verdicts(nowMs));
-    if ([...this.#failures.mayLeave].some((shard) => !before.has(shard))) passes.wake();
+    const nowMs = this.#term.nowMs();
+    if (!this.#isOn || nowMs < this.#dueAtMs) return;
+    const unserved = [...this.#term.outages.unserved.list()];
+    this.#dueAtMs = nowMs + unserved.length * PAUSE_PER_SHARD_MS;
+    this.#judge({
+      kind: 'tick',
+      unserved,
+      traffic: this.traffic.list(nowMs),
+      isProposing: this.#proposals.isBusy,
+    });
   }
 
   get #isOn(): boolean {
     return hasFeature(this.#state, 'containment');
   }
 
-  #propose(commands: Iterable<Extract<Command, { broker: string } | { shard: string }>>): void {
+  #judge(occasion: Occasion): void {
+    const before = this.#mayLeave;
+    const { commands, incidents, mayLeave = before } = judge(this.#facts(), this.#incidents, occasion);
+    this.#incidents = incidents;
+    this.#halts = ofKind(incidents, 'halt');
+    this.#mayLeave = mayLeave;
     for (const command of commands) {
       const subject = 'broker' in command ? { broker: command.broker } : { shard: command.shard };
       if (!this.#proposals.has(subject.broker ?? subject.shard)) this.#proposals.propose(command, subject);
     }
+    if ([...mayLeave].some((shard) => !before.has(shard))) this.#term.passes.wake();
+  }
+
+  #facts(): Facts {
+    const { leases, reports } = this.#term;
+    let services: Map<string, BrokerRow[]> | undefined;
+    return {
+      state: this.#state,
+      nowMs: this.#term.nowMs(),
+      heartbeatDelayMs: leases.liveness.heartbeatDelayMs,
+      workersOf: (resource) => (services ??= servicesAmong(this.#state.brokers.values())).get(resource) ?? [],
+      isHeard: (worker) => leases.liveness.unheard([worker]).length === 0,
+      unservedBy: (worker) => reports.owners.of(worker)?.unserved ?? [],
+    };
   }
 }

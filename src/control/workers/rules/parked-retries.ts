@@ -1,5 +1,4 @@
 // When and where a parked shard is tried again. Each step follows from the state alone.
-import { namedResources } from '../../../placement/model/broker/workers.ts';
 import {
   isLive,
   isServing,
@@ -7,36 +6,36 @@ import {
   releaseOf,
   splitShard,
   type Parked,
-} from '../../../placement/model/index.ts';
+} from '../../../../placement/model/index.ts';
 import {
   bestOf,
   isSound,
   isSpare,
+  resourcesOf,
   SPARE_REASONS,
   TIMES,
   type SparePhase,
-} from '../../../placement/service/index.ts';
-import type { CommandOf } from '../../command/index.ts';
-import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../../state/index.ts';
-import { workersOf } from './service-rows.ts';
+} from '../../../../placement/service/index.ts';
+import type { CommandOf } from '../../../command/index.ts';
+import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../../../state/index.ts';
+import type { Facts } from '../facts.ts';
 
 type Step = CommandOf<'setMode' | 'unparkShard'>;
 
 /** Returns the next step for each service that has a shard to try. It tries one at a time, so that a crash names its shard. */
-export function retriesOf(state: StateView, parked: readonly string[], nowMs: number): Step[] {
+export function retriesOf(facts: Facts, parked: readonly string[]): Step[] {
+  const { state, nowMs } = facts;
   const rows = parked
     .flatMap((shard) => state.assignments.get(shard) ?? [])
     .filter((row) => typeof row.parked?.untilMs === 'number')
     .sort((a, b) => a.parked!.untilMs! - b.parked!.untilMs!);
   const busy = new Set<BrokerRow>();
-  const resources = new Set(rows.map(({ shard }) => splitShard(shard).resource));
-  const byResource = new Map(Array.from(resources, (resource) => [resource, workersOf(state, resource)]));
   return rows.flatMap((row) => {
-    const workers = byResource.get(splitShard(row.shard).resource)!;
+    const workers = facts.workersOf(splitShard(row.shard).resource);
     const isDue = row.parked!.untilMs! <= nowMs || ofNewReleases(workers, row.parked!).length > 0;
     if (!isDue || workers.some((worker) => busy.has(worker))) return [];
     for (const worker of workers) busy.add(worker);
-    return nextSteps(state, row, workers, nowMs);
+    return nextSteps(facts, row, workers);
   });
 }
 
@@ -52,17 +51,13 @@ export function ofNewReleases(workers: readonly BrokerRow[], { atMs, on }: Parke
   );
 }
 
-function nextSteps(
-  state: StateView,
-  row: AssignmentRow,
-  workers: readonly BrokerRow[],
-  nowMs: number,
-): Step[] {
+function nextSteps(facts: Facts, row: AssignmentRow, workers: readonly BrokerRow[]): Step[] {
+  const { state, nowMs } = facts;
   const resume: Step = { type: 'unparkShard', shard: row.shard, expectedGeneration: row.generation };
   const running = workers.filter(isServing);
   if (running.some((worker) => isSpare(worker, 'trying'))) return [];
   const emptying = running.find((worker) => isSpare(worker, 'emptying'));
-  const spare = emptying ?? chooseSpare(state, row.parked!, workers);
+  const spare = emptying ?? chooseSpare(facts, row.parked!, workers);
   if (spare === undefined) return [resume];
   // A deploy needs its new workers soon. Otherwise the shard has the spare for twice as long as it was parked.
   const tryingMs = ofNewReleases(workers, row.parked!).includes(spare)
@@ -74,7 +69,11 @@ function nextSteps(
 }
 
 /** A worker can be spared if others can take all its shards, and no operator holds moves back. */
-function chooseSpare(state: StateView, parked: Parked, workers: readonly BrokerRow[]): BrokerRow | undefined {
+function chooseSpare(
+  { state, workersOf }: Facts,
+  parked: Parked,
+  workers: readonly BrokerRow[],
+): BrokerRow | undefined {
   const { paused, approval } = policyInForce(state.policy);
   const isHealthy = (worker: BrokerRow): boolean => isLive(worker) && isSound(worker);
   const fresh = new Set(ofNewReleases(workers, parked));
@@ -84,8 +83,8 @@ function chooseSpare(state: StateView, parked: Parked, workers: readonly BrokerR
     Number(worker.id === parked.on.at(-1)),
   ]);
   if (best === undefined) return undefined;
-  const hasSuccessors = namedResources(best.labels).every(({ resource }) =>
-    workersOf(state, resource).some((other) => other !== best && isHealthy(other)),
+  const hasSuccessors = resourcesOf(best).every((resource) =>
+    workersOf(resource).some((other) => other !== best && isHealthy(other)),
   );
   const mayEmpty = loadOf(state, best) === 0 || (!paused && approval !== 'rebalance');
   return hasSuccessors && mayEmpty ? best : undefined;

@@ -1,8 +1,7 @@
-import { namedResources, worksOn } from '../../../placement/model/broker/workers.ts';
 import { isServing, type WorkerTraffic } from '../../../placement/model/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import type { BrokerRow, StateView } from '../../state/index.ts';
-import { TIMES } from '../../../placement/service/index.ts';
+import { resourcesOf, TIMES } from '../../../placement/service/index.ts';
 
 /** A worker is judged by about this many of its last requests. */
 const RECENT_REQUESTS = 100;
@@ -69,8 +68,7 @@ export class Traffic {
   #hopsFailed(from: BrokerRow, to: string, count: number, nowMs: number): void {
     const owner = this.#state.brokers.get(to);
     const tally = owner && this.#tallyOf(owner);
-    if (!tally || !namedResources(from.labels).some(({ resource }) => worksOn(owner.labels, resource)))
-      return;
+    if (!tally || !resourcesOf(from).some((resource) => resourcesOf(owner).includes(resource))) return;
     const { failed = 0, sinceMs = nowMs } = recent(tally.hops, nowMs) ?? {};
     tally.hops = { failed: failed + count, sinceMs, atMs: nowMs };
   }

@@ -1,0 +1,45 @@
+import { isFailing } from '../../../placement/model/index.ts';
+import type { UnservedMessage } from '../../protocol/index.ts';
+import {
+  rowsWithCopyOn,
+  shardIdOf,
+  type AssignmentRow,
+  type BrokerRow,
+  type StateView,
+} from '../../state/index.ts';
+
+/** What is true at the moment of a judgement. */
+export interface Facts {
+  readonly state: StateView;
+  /** Cluster time, ms. */
+  readonly nowMs: number;
+  /** How much later than usual a heartbeat may come. */
+  readonly heartbeatDelayMs: number;
+  /** Including those that are gone. */
+  readonly workersOf: (resource: string) => readonly BrokerRow[];
+  readonly isHeard: (worker: BrokerRow) => boolean;
+  /** What its last heartbeat has said. */
+  readonly unservedBy: (worker: BrokerRow) => readonly UnservedMessage[];
+}
+
+/** How a shard fares on its owner. A heartbeat tells of the first failure, and the row only of the third. */
+export function outcomeOf(facts: Facts, row: AssignmentRow, owner: BrokerRow): 'works' | 'fails' | 'pending' {
+  const cause = facts.unservedBy(owner).find(({ shards }) => shardIdOf(row) in shards)?.cause;
+  if (isFailing(row) || cause === 'handler_fails') return 'fails';
+  return row.state === 'active' && cause === undefined ? 'works' : 'pending';
+}
+
+/** A parked shard still names its last worker, but has no owner. */
+export function ownedBy(state: StateView, { id }: BrokerRow): AssignmentRow[] {
+  return rowsWithCopyOn(state, id).filter(({ leader, parked }) => leader === id && parked === undefined);
+}
+
+/** Whether some placed shard of the resource fits. */
+export function hasShard(state: StateView, resource: string, fits: (row: AssignmentRow) => boolean): boolean {
+  const { shards = 0 } = state.resources.get(resource) ?? {};
+  for (let number = 0; number < shards; number++) {
+    const row = state.assignments.get(`${resource}/${number}`);
+    if (row !== undefined && fits(row)) return true;
+  }
+  return false;
+}

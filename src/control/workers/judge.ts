@@ -1,0 +1,76 @@
+import type { Parked, WorkerTraffic } from '../../../placement/model/index.ts';
+import { isCrash } from '../../../placement/service/index.ts';
+import type { BrokerRow, Change } from '../../state/index.ts';
+import type { Unserved } from '../outages/unserved-shards.ts';
+import type { Facts } from './facts.ts';
+import { ofKind, type Incident, type Ruling } from './incidents.ts';
+import { judgeRollouts } from './rules/halted-rollouts.ts';
+import { judgeHandlers } from './rules/handler-failures.ts';
+import { judgeTrials } from './rules/idle-trials.ts';
+import { retriesOf } from './rules/parked-retries.ts';
+import { judgeCrash, judgeResumption, stillSuspected } from './rules/parking.ts';
+
+interface Tick {
+  readonly kind: 'tick';
+  readonly unserved: readonly Pick<Unserved, 'shard' | 'cause' | 'sinceMs'>[];
+  readonly traffic: readonly WorkerTraffic[];
+  /** Whether an earlier command is still in flight. */
+  readonly isProposing: boolean;
+}
+
+/** Why the judge is asked. A crash has the row from before it, and the time of the worker's last sign of life. */
+export type Occasion =
+  | Tick
+  | { readonly kind: 'crash'; readonly worker: BrokerRow; readonly atMs: number | null }
+  | { readonly kind: 'resumption'; readonly shard: string; readonly parked: Parked };
+
+export interface Judgement extends Ruling {
+  /** After a tick: the failing shards that should go to another worker. */
+  readonly mayLeave?: ReadonlySet<string>;
+}
+
+/** Returns the commands that follow from the incidents, and the next list of incidents. It changes nothing, and reads no clock. */
+export function judge(facts: Facts, incidents: readonly Incident[], occasion: Occasion): Judgement {
+  if (occasion.kind === 'tick') return judgeTick(facts, incidents, occasion);
+  const suspects = ofKind(incidents, 'crashes');
+  const ruling =
+    occasion.kind === 'crash'
+      ? judgeCrash(facts, suspects, occasion.worker, occasion.atMs ?? facts.nowMs)
+      : judgeResumption(facts, suspects, occasion.shard, occasion.parked);
+  return {
+    ...ruling,
+    incidents: [...incidents.filter(({ kind }) => kind !== 'crashes'), ...ruling.incidents],
+  };
+}
+
+/** Returns `null` for a change that can wait for the next tick. */
+export function occasionOf(change: Change): Occasion | null {
+  if (change.kind === 'assignment' && change.previous?.parked && !change.assignment.parked)
+    return { kind: 'resumption', shard: change.assignment.shard, parked: change.previous.parked };
+  if (change.kind === 'broker' && change.previous && isCrash(change.previous, change.broker))
+    return { kind: 'crash', worker: change.previous, atMs: change.broker.downSinceMs };
+  return null;
+}
+
+function judgeTick(
+  facts: Facts,
+  incidents: readonly Incident[],
+  { unserved, traffic, isProposing }: Tick,
+): Judgement {
+  const rollouts = judgeRollouts(facts, ofKind(incidents, 'halt'), traffic);
+  const handlers = judgeHandlers(facts, incidents, unserved);
+  const trials = judgeTrials(facts, ofKind(incidents, 'idleTrial'));
+  const dampings = [...rollouts.commands, ...handlers.commands];
+  const parked = unserved.filter(({ cause }) => cause === 'parked').map(({ shard }) => shard);
+  // The state does not show a step that is in flight, so it could be taken on a second worker.
+  const retries = isProposing || dampings.length > 0 ? [] : retriesOf(facts, parked);
+  return {
+    commands: [...dampings, ...retries, ...trials.commands],
+    mayLeave: handlers.mayLeave,
+    incidents: [
+      ...[rollouts, handlers, trials].flatMap((ruling) => ruling.incidents),
+      ...stillSuspected(facts, ofKind(incidents, 'crashes')),
+      ...ofKind(incidents, 'replacement'),
+    ],
+  };
+}

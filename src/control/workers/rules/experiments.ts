@@ -1,0 +1,32 @@
+import { isFailing, isServing } from '../../../../placement/model/index.ts';
+import { TIMES } from '../../../../placement/service/index.ts';
+import { outcomeOf, type Facts } from '../facts.ts';
+import type { IncidentOf } from '../incidents.ts';
+
+type Experiment = IncidentOf<'experiment'>;
+
+/** Returns those that go on, and those whose shard works elsewhere. The others have failed there too, or have not moved. */
+export function concludeExperiments(
+  facts: Facts,
+  experiments: readonly Experiment[],
+): { open: Experiment[]; proofs: Experiment[] } {
+  const next = experiments.flatMap((experiment) => followed(facts, experiment) ?? []);
+  const isProof = ({ worksSinceMs }: Experiment): boolean =>
+    facts.nowMs - worksSinceMs >= TIMES.experimentMs + facts.heartbeatDelayMs;
+  return { open: next.filter((each) => !isProof(each)), proofs: next.filter(isProof) };
+}
+
+function followed(facts: Facts, experiment: Experiment): Experiment | null {
+  const { assignments, brokers } = facts.state;
+  const [row, worker] = [assignments.get(experiment.shard), brokers.get(experiment.worker.id)];
+  const owner = row && brokers.get(row.leader);
+  if (worker?.incarnation !== experiment.worker.incarnation || !isServing(worker)) return null;
+  if (row === undefined || owner === undefined || row.parked !== undefined) return null;
+  if (owner.id === worker.id || isFailing(row)) return row.move && { ...experiment, worksSinceMs: Infinity };
+  const works = outcomeOf(facts, row, owner) === 'works' && facts.isHeard(owner);
+  return {
+    ...experiment,
+    worker,
+    worksSinceMs: works ? Math.min(experiment.worksSinceMs, facts.nowMs) : Infinity,
+  };
+}

@@ -1,0 +1,66 @@
+// The new workers of a halted rollout do not become ready, and other releases are preferred to them.
+import {
+  isServing,
+  policyInForce,
+  releaseOf,
+  type Broker,
+  type WorkerTraffic,
+} from '../../../../placement/model/index.ts';
+import {
+  failingReleases,
+  newerReleases,
+  resourcesOf,
+  TIMES,
+  type ServiceRelease,
+} from '../../../../placement/service/index.ts';
+import type { StateView } from '../../../state/index.ts';
+import type { Facts } from '../facts.ts';
+import type { IncidentOf, Ruling, Verdict } from '../incidents.ts';
+
+/** The damping is renewed while the halt lasts, and ends with it. Its reason is stored format. */
+const DAMPING = {
+  mode: 'damping',
+  forMs: 3_600_000,
+  reason: 'the rollout of its release is halted',
+} as const;
+
+type Halt = IncidentOf<'halt'>;
+
+/** A new Raft leader holds the rollouts under way until it has counted their requests. */
+export function haltsAtElection(state: StateView, nowMs: number): Halt[] {
+  return newerReleases(state.brokers.values()).map((each) => haltOf(each, nowMs + TIMES.countingMs));
+}
+
+export function isHalted(worker: Broker, halts: readonly ServiceRelease[]): boolean {
+  return halts.some(
+    ({ resource, release }) => release === releaseOf(worker) && resourcesOf(worker).includes(resource),
+  );
+}
+
+/** Begins and ends the damping of halted workers. */
+export function judgeRollouts(
+  { state, nowMs }: Facts,
+  earlier: readonly Halt[],
+  traffic: readonly WorkerTraffic[],
+): Ruling {
+  const { brokers, copies, policy } = state;
+  const proven = failingReleases(brokers.values(), traffic)
+    .filter((each) => each.isHalted)
+    .map((each) => haltOf(each, nowMs));
+  const incidents = [...proven, ...earlier.filter(({ countedAtMs }) => nowMs < countedAtMs)];
+  const commands: Verdict[] = [];
+  for (const worker of brokers.values()) {
+    const { id: broker, damping } = worker;
+    if (damping?.reason === DAMPING.reason && !isHalted(worker, incidents))
+      commands.push({ type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' });
+    if (damping !== undefined || !isServing(worker) || !isHalted(worker, proven)) continue;
+    // The requests of a single shard may fail in every release. Further shards will tell.
+    if (copies.get(broker) !== 1 && policyInForce(policy).dampForMs > 0)
+      commands.push({ type: 'setMode', broker, ...DAMPING });
+  }
+  return { commands, incidents };
+}
+
+function haltOf({ resource, release }: ServiceRelease, countedAtMs: number): Halt {
+  return { kind: 'halt', resource, release, countedAtMs };
+}

@@ -1,0 +1,148 @@
+// Judges the shards whose handlers keep failing: which of them move, and which workers back off.
+import {
+  countDown,
+  hasFailingHandlers,
+  hasFeature,
+  isFailing,
+  isLive,
+  isServing,
+  policyInForce,
+  splitShard,
+} from '../../../../placement/model/index.ts';
+import {
+  backOffMs,
+  blameFor,
+  isSound,
+  suitsTrial,
+  TIMES,
+  type Blame,
+} from '../../../../placement/service/index.ts';
+import type { AssignmentRow, StateView } from '../../../state/index.ts';
+import type { Unserved } from '../../outages/unserved-shards.ts';
+import { outcomeOf, ownedBy, type Facts } from '../facts.ts';
+import { ofKind, type Incident, type IncidentOf, type Ruling, type Verdict } from '../incidents.ts';
+import { concludeExperiments } from './experiments.ts';
+
+type Waiting = Pick<Unserved, 'shard' | 'cause' | 'sinceMs'>;
+/** The running workers of one resource, by how they fare with its shards. */
+type Evidence = Record<'owners' | 'serving' | 'healthy', Set<string>>;
+
+export function judgeHandlers(
+  facts: Facts,
+  incidents: readonly Incident[],
+  unserved: readonly Waiting[],
+): Ruling & { mayLeave: Set<string> } {
+  const { state } = facts;
+  const failing = unserved
+    .flatMap(({ shard, cause }) => (cause === 'handler_fails' ? (state.assignments.get(shard) ?? []) : []))
+    .filter(isFailing);
+  const activations = timedActivations(facts, ofKind(incidents, 'activation'), unserved);
+  const failures = recentFailures(facts, ofKind(incidents, 'failure'), failing);
+  const { open, proofs } = concludeExperiments(facts, ofKind(incidents, 'experiment'));
+  /** Both by worker. */
+  const experiments = new Map(open.map((each) => [each.worker.id, each]));
+  const atFault = new Map(proofs.map((each) => [each.worker.id, each]));
+  const evidence = new Map<string, Evidence>();
+  const mayLeave = new Set<string>();
+  for (const row of failing) {
+    const [{ shard }, worker] = [row, state.brokers.get(row.leader)];
+    if (worker === undefined) continue;
+    const { resource } = splitShard(shard);
+    if (!evidence.has(resource)) evidence.set(resource, evidenceOf(facts, failures, resource));
+    const blame = blameOf(state, row, evidence.get(resource)!, atFault.has(worker.id));
+    if (blame === 'shard' || blame === 'nobody') continue;
+    const activationMs = activations.get(shard)?.tookMs ?? 0;
+    const experiment = { kind: 'experiment', shard, worker, activationMs, worksSinceMs: Infinity } as const;
+    if (blame === 'release') atFault.set(worker.id, experiment);
+    if (blame === 'undecided' && !experiments.has(worker.id)) experiments.set(worker.id, experiment);
+    if (blame !== 'undecided' || experiments.get(worker.id)?.shard === shard) mayLeave.add(shard);
+  }
+  const commands = [...atFault.values()]
+    .filter(({ worker }) => damps(state) && !hasFailingHandlers(worker))
+    .map((each) => backOff(facts, each));
+  return { commands, mayLeave, incidents: [...activations.values(), ...failures, ...experiments.values()] };
+}
+
+function damps({ policy }: StateView): boolean {
+  return policyInForce(policy).dampForMs > 0;
+}
+
+function blameOf(state: StateView, row: AssignmentRow, evidence: Evidence, isProven: boolean): Blame {
+  const owner = state.brokers.get(row.leader)!;
+  const failedOn = (row.failed?.on ?? []).filter((id) => isServing(state.brokers.get(id)));
+  const hasOthers = (ids: ReadonlySet<string>, than = [owner.id]): boolean =>
+    ids.size > than.filter((id) => ids.has(id)).length;
+  return blameFor({
+    kind: 'handler',
+    isUntried: owner.untried === true && suitsTrial(row, state.brokers),
+    // Without damping, nothing would record the outcome of an experiment.
+    isOwnerAtFault: isProven || hasFailingHandlers(owner) || !damps(state),
+    failedOn: failedOn.length,
+    hasHealthyWorker: hasOthers(evidence.healthy, failedOn),
+    othersFail: hasOthers(evidence.owners) && !hasOthers(evidence.serving),
+  });
+}
+
+/** A try that hangs costs much more than one that throws, so the pause after it is at least twice as long as the try. */
+function backOff({ state, nowMs }: Facts, { worker, activationMs }: IncidentOf<'experiment'>): Verdict {
+  const { id: broker, incarnation } = worker;
+  const { downsAtMs = [nowMs] } = countDown(worker, nowMs, state.policy);
+  const forMs = backOffMs(Math.max(TIMES.firstBackOffMs, 2 * activationMs), downsAtMs.length - 1);
+  return {
+    type: 'judgeWorker',
+    broker,
+    incarnation,
+    verdict: 'fails',
+    ...(hasFeature(state, 'backOff') && { forMs }),
+  };
+}
+
+/** Returns them by shard. */
+function timedActivations(
+  { nowMs }: Facts,
+  earlier: readonly IncidentOf<'activation'>[],
+  unserved: readonly Waiting[],
+): Map<string, IncidentOf<'activation'>> {
+  const before = new Map(earlier.map(({ shard, tookMs }) => [shard, tookMs]));
+  const timed = new Map<string, IncidentOf<'activation'>>();
+  for (const { shard, cause, sinceMs } of unserved) {
+    const tookMs = cause === 'activating' ? nowMs - sinceMs : before.get(shard);
+    if (tookMs !== undefined) timed.set(shard, { kind: 'activation', shard, tookMs });
+  }
+  return timed;
+}
+
+/** Returns the last one of each worker and resource. */
+function recentFailures(
+  { nowMs }: Facts,
+  earlier: readonly IncidentOf<'failure'>[],
+  failing: readonly AssignmentRow[],
+): IncidentOf<'failure'>[] {
+  const all = earlier.filter(({ atMs }) => nowMs - atMs <= TIMES.recoveringMs);
+  for (const { shard, leader } of failing.filter((row) => !hasFailedElsewhere(row)))
+    all.push({ kind: 'failure', worker: leader, resource: splitShard(shard).resource, atMs: nowMs });
+  return [...new Map(all.map((each) => [`${each.resource} ${each.worker}`, each])).values()];
+}
+
+function evidenceOf(facts: Facts, failures: readonly IncidentOf<'failure'>[], resource: string): Evidence {
+  const recovering = new Set(
+    failures.filter((each) => each.resource === resource).map(({ worker }) => worker),
+  );
+  const evidence: Evidence = { owners: new Set(), serving: new Set(), healthy: new Set() };
+  for (const worker of facts.workersOf(resource).filter(isServing)) {
+    const rows = ownedBy(facts.state, worker).filter(({ shard }) => shard.startsWith(`${resource}/`));
+    const serves = facts.isHeard(worker) && rows.some((row) => outcomeOf(facts, row, worker) === 'works');
+    const isIdle = rows.length === 0 && isLive(worker) && isSound(worker);
+    const fails =
+      recovering.has(worker.id) ||
+      rows.some((row) => outcomeOf(facts, row, worker) === 'fails' && !hasFailedElsewhere(row));
+    if (rows.length > 0) evidence.owners.add(worker.id);
+    if (serves) evidence.serving.add(worker.id);
+    if (isIdle || (serves && !fails)) evidence.healthy.add(worker.id);
+  }
+  return evidence;
+}
+
+function hasFailedElsewhere({ failed, leader }: AssignmentRow): boolean {
+  return failed?.on.some((id) => id !== leader) === true;
+}
