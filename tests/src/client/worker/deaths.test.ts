@@ -8,10 +8,10 @@ async function pair(options: Options = {}) {
   await world.advance(10_000);
   const failoverMs = async () => {
     const beganAtMs = world.world.nowMs;
-    await world.until('the failover', () => other!.shards().length === 8);
+    await world.until('the failover', () => other.shards().length === 8);
     return world.world.nowMs - beganAtMs;
   };
-  return { world, victim: victim!, other: other!, failoverMs };
+  return { world, victim, other, failoverMs };
 }
 
 it('a last message counts once the connection has closed, and explain shows its error', async () => {
