@@ -17,7 +17,7 @@ interface Kinds {
   experiment: { shard: string; worker: BrokerRow; activationMs: number; worksSinceMs: number };
   /** A trial that no worker can end. */
   idleTrial: { trial: string; reason: string; sinceMs: number };
-  /** A rollout is halted. After an election, one may be held until `countedAtMs` without evidence. */
+  /** A rollout is halted. After an election, one may be halted until `countedAtMs` without evidence. */
   halt: ServiceRelease & { countedAtMs: number };
 }
 

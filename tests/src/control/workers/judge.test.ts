@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { workerLabel } from '../../../../placement/model/broker/workers.ts';
-import { traitLabels } from '../../../../placement/model/index.ts';
+import { NEWEST_CLUSTER_VERSION, traitLabels } from '../../../../placement/model/index.ts';
 import { SPARE_REASONS } from '../../../../placement/service/index.ts';
 import type { Incident } from '../../../../src/control/workers/incidents.ts';
 import { judge, type Occasion } from '../../../../src/control/workers/judge.ts';
@@ -24,6 +24,7 @@ interface Case {
 function outcomeOf({ workers = {}, shards = {}, incidents = [], crashes, failsRequests }: Case): string[] {
   const hand = new HandState();
   const state = hand.view;
+  hand.write(() => state.setClusterVersion(NEWEST_CLUSTER_VERSION));
   hand.stream('s', 4, { durable: false, replicationFactor: 1 });
   const all = ['a', 'b', 'c', 'd'].map((id) =>
     hand.broker(id, { labels, ...(workers[id] ?? (id === 'd' && { lifecycle: 'left' })) }),
