@@ -2,7 +2,7 @@ export * from './back-off.ts';
 export * from './blame.ts';
 export * from './crash.ts';
 export * from './deploy.ts';
-export * from './failing-releases.ts';
+export * from './failing-requests.ts';
 export * from './services.ts';
 export * from './spare.ts';
 export * from './standing.ts';

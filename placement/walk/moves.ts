@@ -1,6 +1,4 @@
 import {
-  isFailing,
-  prepareMsOf,
   splitShard,
   type Assignment,
   type DecidedAssignment,
@@ -11,6 +9,7 @@ import {
 import { abandon, groundsToAbandon } from './abandon.ts';
 import { canCutOver, isNearEnough } from './fence.ts';
 import { byRule, type Pass } from './pass.ts';
+import { isPreparing, prepareMs } from './preparation.ts';
 import { dropAtCutOver } from './replica-to-remove.ts';
 
 /** A move before it starts. */
@@ -60,24 +59,6 @@ function needsStaging(pass: Pass, row: Assignment, { reason, to }: NewMove): boo
   return (
     !mayFence || reason === 'operator' || !pass.cluster.hasOwnPace(row.shard) || prepareMs(pass, row, to) > 0
   );
-}
-
-/** How long the fence waits for the destination to prepare. A shard that nobody serves has nothing to gain by that. */
-function prepareMs({ cluster }: Pass, row: Assignment, to: string): number {
-  return cluster.hasOwnPace(row.shard) && !isFailing(row) ? prepareMsOf(cluster.brokers.get(to)) : 0;
-}
-
-function isPreparing(pass: Pass, row: Assignment, { to, startedAtMs }: Move): boolean {
-  const forMs = prepareMs(pass, row, to);
-  if (forMs === 0) return false;
-  // It may have crashed over the shard. Then the move is abandoned, and the old owner has served throughout.
-  if (!pass.isHeard(to)) {
-    pass.wakeAt(pass.nowMs + pass.policy.passIntervalMs);
-    return true;
-  }
-  if (pass.report(row)?.destinationPrepared === true) return false;
-  pass.wakeAt(startedAtMs + forMs);
-  return pass.nowMs < startedAtMs + forMs;
 }
 
 export function including(ids: readonly string[], id: string): readonly string[] {

@@ -28,6 +28,7 @@ import {
   type WorkerResource,
 } from './options.ts';
 import type { Outcome, ScopedWork } from './scopes.ts';
+import { Readiness } from './readiness.ts';
 import { createResource } from './resources.ts';
 import { WorkerShards, type Permission } from './shards.ts';
 import { timesOf } from './times.ts';
@@ -83,13 +84,7 @@ export class WorkerSession<Name extends string, State> {
   #trouble: EvenkeelError | null = null;
   #isCreating = false;
   #hadLease = false;
-  /** Whether the rollout of the worker's release is halted, as the cluster last said. */
-  #isHalted = false;
-  /**
-   * It only goes forward. A worker is `admitted` once its release has passed its trial, and its rollout lets it in. If all its
-   * shards fail from the start, it is `failing` until one works or leaves.
-   */
-  #readiness: 'waiting' | 'admitted' | 'failing' | 'ready' = 'waiting';
+  readonly #readiness = new Readiness();
 
   constructor(options: WorkerOptions<Name, State>) {
     this.options = options;
@@ -120,7 +115,7 @@ export class WorkerSession<Name extends string, State> {
         onSharedAddress: (other) => this.monitor.report((this.addressConflict = sharedAddress(other))),
         onView: (update) => this.#update(update.kind === 'all' ? 'all' : update.shards),
         onHeartbeat: ({ leaseMs, loadReportMs, halted }) => {
-          this.#isHalted = halted === true;
+          this.#readiness.isHalted = halted === true;
           this.#renewed(leaseMs);
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);
         },
@@ -166,7 +161,7 @@ export class WorkerSession<Name extends string, State> {
 
   get isReady(): boolean {
     const isRefused = this.#trouble?.retriable === false && this.state === 'withoutLease';
-    return this.#phase.name === 'member' && !isRefused && ['admitted', 'ready'].includes(this.#readiness);
+    return this.#phase.name === 'member' && !isRefused && this.#readiness.isReady;
   }
 
   get failoverMs(): number {
@@ -325,16 +320,9 @@ export class WorkerSession<Name extends string, State> {
     }
     if (this.#hadLease && permission !== 'serving' && this.#phase.name === 'member') this.monitor.leaseLost();
     this.#hadLease = permission === 'serving';
-    if (permission === 'serving') this.#advanceReadiness();
+    if (permission === 'serving') this.#readiness.advance(this.#shards);
     this.monitor.stateIs(this.state);
     this.#shards.update(permission, shards);
-  }
-
-  #advanceReadiness(): void {
-    if (this.#readiness === 'waiting' && this.#shards.hasPassed && !this.#isHalted)
-      this.#readiness = 'admitted';
-    if (this.#readiness === 'admitted' && this.#shards.hasNeverWorked) this.#readiness = 'failing';
-    if (this.#readiness === 'failing' && !this.#shards.hasNeverWorked) this.#readiness = 'ready';
   }
 
   #renewed(leaseMs: number): void {

@@ -15,7 +15,7 @@ import { crashedPredecessorOf } from './crashed-predecessor.ts';
 import type { Facts } from './facts.ts';
 import { ofKind, type Incident } from './incidents.ts';
 import { judge, occasionOf, type Occasion } from './judge.ts';
-import { Traffic } from './request-counts.ts';
+import { Traffic } from './traffic.ts';
 import { haltsAtElection, isHalted } from './rules/halted-rollouts.ts';
 
 /** A tick reads every shard that is not served, so the next one waits this long for each of them, ms. */
