@@ -6,7 +6,7 @@ import { compare, describe, newlyRequired } from './record.ts';
 import { offeredLists } from './sources.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const GUIDE = 'docs/guides/upgrade.md';
+const GUIDE = 'docs/reference/compatibility.md';
 const REQUIRED = 'surface/required.txt';
 
 const { update } = parseArgs({ options: { update: { type: 'boolean', default: false } } }).values;

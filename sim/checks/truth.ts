@@ -13,7 +13,7 @@ export interface Statements {
   readonly gauge: Readonly<Record<string, number>>;
 }
 
-/** Checks that nothing goes on contradicting what the clients of a shard see (docs/concepts/conditions.md). */
+/** Checks that nothing goes on contradicting what the clients of a shard see (docs/reference/conditions.md). */
 export class TruthChecks {
   /** By false statement: since when it has been made. */
   #sinceMs = new Map<string, number>();

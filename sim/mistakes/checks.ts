@@ -1,4 +1,4 @@
-// What users must be able to rely on, whichever way the nodes have gone back (docs/concepts/histories.md).
+// What users must be able to rely on, whichever way the nodes have gone back (docs/internals/histories.md).
 import { continues, decodeBackup, descentOf } from '../../src/backup/index.ts';
 import { shardIdOf, type StateView } from '../../src/state/index.ts';
 import { readAll, type Ledger } from './ledger.ts';

@@ -1,4 +1,4 @@
-// Epochs come from the time of their entry, because a counter goes back with the state (docs/concepts/histories.md).
+// Epochs come from the time of their entry, because a counter goes back with the state (docs/internals/histories.md).
 import { reopened, splitShard } from '../../placement/model/index.ts';
 import { COUNTS_PER_MS, MAX_KEPT_COUNTER, MAX_RAISED_EPOCH, type CommandOf } from '../command/index.ts';
 import { inShardOrder, type ClusterState } from '../state/index.ts';

@@ -1,4 +1,4 @@
-// Whether one backup continues another (docs/concepts/histories.md).
+// Whether one backup continues another (docs/internals/histories.md).
 import type { HistoryRow, StateView } from '../state/index.ts';
 
 type Event = Pick<HistoryRow, 'id' | 'revision' | 'wallMs' | 'event'>;

@@ -1,4 +1,4 @@
-// The one answer to "is this shard served?". Nodes, routers and the console only word it (docs/concepts/conditions.md).
+// The one answer to "is this shard served?". Nodes, routers and the console only word it (docs/reference/conditions.md).
 import { isServing, type Broker } from '../broker/broker.ts';
 import { hasDeparted } from '../broker/shutdown.ts';
 import { hasWorkerLabel, namedResources } from '../broker/workers.ts';

@@ -20,7 +20,7 @@ interface Close extends SessionParams {
 
 /**
  * Finds the brokers that are probably gone, so that the shards of non-exclusive resources need not wait for a timeout
- * (docs/concepts/exclusive.md). A wrong guess is safe: exclusive shards still wait until the broker's lease has ended.
+ * (docs/internals/exclusive.md). A wrong guess is safe: exclusive shards still wait until the broker's lease has ended.
  */
 export class LostConnections {
   readonly #state: StateView;

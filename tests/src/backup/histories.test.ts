@@ -1,4 +1,4 @@
-// Each way back, with what a user must see afterwards (docs/concepts/histories.md).
+// Each way back, with what a user must see afterwards (docs/internals/histories.md).
 import { describe, expect, it } from 'vitest';
 import { NEWEST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
 import { continues, decodeBackup, descentOf, isRestoredFrom } from '../../../src/backup/index.ts';

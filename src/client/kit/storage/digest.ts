@@ -5,7 +5,7 @@ import type { StoredRecord } from './storage.ts';
 export const LAST_RECORDS = 16;
 const DIGEST_CHARS = 22;
 
-/** Evidence of what a log has below an offset (docs/concepts/histories.md). */
+/** Evidence of what a log has below an offset (docs/internals/histories.md). */
 export interface Digests {
   /**
    * Of its last records, and of the first record of its last epoch: if two leaders wrote at one epoch, their logs differ at least
