@@ -9,7 +9,7 @@ import { shortened } from './framework/output/output.ts';
 export function buildProgram(environment: CliEnvironment, more: readonly Noun[] = []): CliCommand {
   const program = new CliCommand('evenkeel')
     .description(
-      'The control plane of a sharded stream broker: assigns shard leaders and keeps them balanced.',
+      'The control plane of sharded stream brokers and services: assigns shard leaders and keeps them balanced.',
     )
     .example('dev', 'cluster health', 'stream create orders --shards 12', 'broker drain b2 --wait')
     .version(VERSION, '-v, --version', 'print the version of this program')

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: evenkeel
-description: The control plane of sharded stream brokers, as a Raft quorum with TLS and tokens
+description: The control plane of sharded stream brokers and services, as a Raft quorum with TLS and tokens
 type: application
 version: 0.5.0
 appVersion: 0.5.0
