@@ -1,4 +1,4 @@
-// The times of a worker's life that no setting changes, ms. The manual's table is made from the comments in `TIMES`.
+// The fixed times by which workers are judged, ms. The manual's table is made from the comments in `TIMES`.
 // Those that apply uses are stored format, and stay in `model/broker/damping.ts`.
 
 /** A handler shows whether it works. */
@@ -16,9 +16,9 @@ export const TIMES = {
   // Handlers
   /** A failed handler is called again after this pause, which then doubles. Most causes pass quickly. */
   firstRetryMs: RETRY.first,
-  /** The longest such pause. It bounds how long a shard stays down after its cause has ended. */
+  /** The longest such pause. It bounds how long a shard stays down after its cause has ended. A handler that has run this long has a clean record. */
   lastRetryMs: RETRY.last,
-  /** A handler that has run this long works. A trial waits for this. */
+  /** A handler that has run this long works. A trial waits for this. After a failure, it must also run twice as long as before. */
   worksAfterMs: RUN,
   /** An activation that takes longer is reported. A shorter one is not worth a message. */
   slowActivationMs: RUN,
@@ -32,7 +32,7 @@ export const TIMES = {
   firstBackOffMs: BACK_OFF,
   /** The longest back-off, so that every parked shard is tried daily. */
   lastBackOffMs: 86_400_000,
-  /** Crashes that are further apart do not count against a shard together. */
+  /** Crashes that are further apart do not count against a shard together. So no shard has a spare worker for longer. */
   suspectedMs: MEMORY,
   /** A suspected shard stays apart from the others at least this long, because its crash may take time. */
   watchedMs: 2 * BACK_OFF,
@@ -44,7 +44,7 @@ export const TIMES = {
   returnMs: NEWS,
 
   // Deploys
-  /** A new release shows a failure within this time. Stopping workers wait for that, so that their shards move once. */
+  /** A new release shows a failure within this time. Stopping workers wait for that, so that their shards move once. A hotfix tries a parked shard alone for as long. */
   verdictMs: NEWS,
   /** With no working shard to try, a release passes. A shorter outage must not let a broken one in. */
   nothingToTryMs: BACK_OFF,

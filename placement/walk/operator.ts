@@ -200,7 +200,10 @@ export function abandonRefusal(snapshot: PlacementSnapshot, reports: Reports, sh
   const holder = row.inSync.find((id) => pass.serves(id));
   if (holder !== undefined)
     return `${shard}: ${holder} (${pass.lifecycle(holder)}) has all records. If it has just died, try again in a few seconds`;
-  const until = leasedUntilMs(reports, row, row.leader);
+  const until = Math.max(
+    leasedUntilMs(reports, row, row.leader),
+    reports.awaitedUntilMs?.get(row.leader) ?? 0,
+  );
   if (until <= pass.nowMs) return null;
   return `${shard}: ${row.leader} may serve on its lease for another ${Math.ceil((until - pass.nowMs) / 1_000)} s: try again then`;
 }

@@ -31,11 +31,11 @@ export function vacancies(pass: Pass): Map<string, Assignment> {
   return vacant;
 }
 
-function isAwaited(pass: Pass, row: Assignment): boolean {
-  const untilMs = pass.reports.awaitedUntilMs?.get(row.leader) ?? 0;
+export function isAwaited(pass: Pass, row: Assignment, broker = row.leader): boolean {
+  const untilMs = pass.reports.awaitedUntilMs?.get(broker) ?? 0;
   if (untilMs <= pass.nowMs) return false;
   pass.wakeAt(untilMs);
-  pass.wait(row, 'leased', `${row.leader} led it and may return until ${untilMs} ms of cluster time`);
+  pass.wait(row, 'leased', `${broker} may return until ${untilMs} ms of cluster time`);
   return true;
 }
 

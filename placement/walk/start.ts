@@ -12,7 +12,7 @@ import {
 import { OpenRings, resolveFull } from './full.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
-import { isLeased } from './promote.ts';
+import { isAwaited, isLeased } from './promote.ts';
 import type { QueuedMove, MoveQueue } from './queue.ts';
 import { stopWait } from './stopped.ts';
 import { watchedUntilMs } from '../service/index.ts';
@@ -106,7 +106,8 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
   if (isLater || row.move !== null || pass.written.has(row.shard)) return 'earlier_move';
   // A step for a shard that its leader is about to confirm would be refused as stale.
   if (!pass.cluster.leaderServes(row) || row.state !== 'active') return 'leader';
-  if (drops !== null && !pass.serves(drops) && isLeased(pass, row, drops)) return 'leased';
+  if (drops !== null && !pass.serves(drops) && (isLeased(pass, row, drops) || isAwaited(pass, row, drops)))
+    return 'leased';
   const { durable, replicationFactor, minInSync = 1 } = pass.cluster.resourceOf(row.shard);
   if (to === null) {
     if (hold === 'settling' || row.replicas.length <= replicationFactor) return 'settling';

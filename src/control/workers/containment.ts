@@ -13,7 +13,7 @@ import type { OwnerReports } from '../reports/owner-reports.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
 import { crashedPredecessorOf } from './crashed-predecessor.ts';
 import type { Facts } from './facts.ts';
-import { ofKind, type Incident } from './incidents.ts';
+import { ofKind, type Incident, type Suspect } from './incidents.ts';
 import { judge, occasionOf, type Occasion } from './judge.ts';
 import { Traffic } from './traffic.ts';
 import { haltsAtElection, isHalted } from './rules/halted-rollouts.ts';
@@ -35,6 +35,7 @@ export class Containment {
   readonly #term: Term;
   readonly #state: StateView;
   readonly #proposals: UpkeepProposals;
+  readonly #suspects = new Map<string, Suspect>();
   #incidents: readonly Incident[];
   /** Those of the incidents that every heartbeat asks for. */
   #halts: readonly ServiceRelease[];
@@ -52,7 +53,7 @@ export class Containment {
   /** The shards of a single crash are not yet suspects for the planner, and fail over as usual. */
   forPlanner(): Pick<Reports, 'mayLeave' | 'suspects'> {
     if (!this.#isOn) return {};
-    const repeated = ofKind(this.#incidents, 'crashes').filter(({ crashes }) => crashes > 1);
+    const repeated = [...this.#suspects.values()].filter(({ crashes }) => crashes > 1);
     return { mayLeave: this.#mayLeave, suspects: new Map(repeated.map((each) => [each.shard, each])) };
   }
 
@@ -75,6 +76,7 @@ export class Containment {
   /** Call this for every change, before the planner hears of it. A shard is then parked before it can get its next owner. */
   note(change: Change): void {
     if (change.kind === 'brokerRemoved') this.traffic.forget(change.id);
+    if (change.kind === 'removed') this.#suspects.delete(change.shard);
     const occasion = occasionOf(change);
     if (occasion !== null && this.#isOn) this.#judge(occasion);
   }
@@ -98,7 +100,14 @@ export class Containment {
 
   #judge(occasion: Occasion): void {
     const before = this.#mayLeave;
-    const { commands, incidents, mayLeave = before } = judge(this.#facts(), this.#incidents, occasion);
+    const judgement = judge(
+      this.#facts(),
+      { incidents: this.#incidents, suspects: this.#suspects },
+      occasion,
+    );
+    const { commands, incidents, suspected = [], cleared = [], mayLeave = before } = judgement;
+    for (const shard of [...cleared, ...suspected.map((each) => each.shard)]) this.#suspects.delete(shard);
+    for (const suspect of suspected) this.#suspects.set(suspect.shard, suspect);
     this.#incidents = incidents;
     this.#halts = ofKind(incidents, 'halt');
     this.#mayLeave = mayLeave;

@@ -1,12 +1,12 @@
-// All that a Raft leader remembers of what went wrong with workers. Times are cluster time, ms.
+// What the judge remembers of the failures of workers. Times are cluster time, ms.
 import type { Suspicion } from '../../../placement/model/index.ts';
 import type { ServiceRelease } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 
 interface Kinds {
-  /** The crashes that a shard has been in. `parkedMs`: how long it was parked before them. */
-  crashes: Suspicion & { shard: string; parkedMs: number | undefined };
+  /** How many workers of a resource have crashed. */
+  crashes: { resource: string; count: number };
   /** A worker of another id has taken the place of a crashed one. `heardAtMs` tells whether that one has spoken since. */
   replacement: { worker: string; heardAtMs: number; atMs: number };
   /** A shard has kept failing on a worker, and nowhere else. */
@@ -24,12 +24,30 @@ interface Kinds {
 export type Incident = { [K in keyof Kinds]: Readonly<{ kind: K } & Kinds[K]> }[keyof Kinds];
 export type IncidentOf<K extends keyof Kinds> = Extract<Incident, { kind: K }>;
 
+/** The crashes that a shard has been in. */
+export interface Suspect extends Suspicion {
+  readonly shard: string;
+  /** The count of its resource's crashes at its own last one. */
+  readonly serial: number;
+  /** How long it was parked before them. */
+  readonly parkedMs: number | undefined;
+}
+
+export interface Memory {
+  readonly incidents: readonly Incident[];
+  /** By shard, the least recent first. A lost zone makes too many to copy them at each crash, so they are not in the list. */
+  readonly suspects: ReadonlyMap<string, Suspect>;
+}
+
 export type Verdict = CommandOf<'judgeWorker' | 'setMode' | 'parkShard' | 'unparkShard'>;
 
 /** What a rule proposes, and the incidents of its kinds that are to be remembered. */
 export interface Ruling {
   readonly commands: readonly Verdict[];
   readonly incidents: readonly Incident[];
+  /** Changes of the suspects. */
+  readonly suspected?: readonly Suspect[];
+  readonly cleared?: readonly string[];
 }
 
 export function ofKind<K extends keyof Kinds>(incidents: readonly Incident[], kind: K): IncidentOf<K>[] {

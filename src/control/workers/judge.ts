@@ -3,12 +3,12 @@ import { isCrash } from '../../../placement/service/index.ts';
 import type { BrokerRow, Change } from '../../state/index.ts';
 import type { Unserved } from '../outages/unserved-shards.ts';
 import type { Facts } from './facts.ts';
-import { ofKind, type Incident, type Ruling } from './incidents.ts';
+import { ofKind, type Incident, type Memory, type Ruling } from './incidents.ts';
 import { judgeRollouts } from './rules/halted-rollouts.ts';
 import { judgeHandlers } from './rules/handler-failures.ts';
 import { judgeTrials } from './rules/idle-trials.ts';
 import { retriesOf } from './rules/parked-retries.ts';
-import { judgeCrash, judgeResumption, stillSuspected } from './rules/parking.ts';
+import { expiredSuspects, judgeCrash, judgeResumption } from './rules/parking.ts';
 
 interface Tick {
   readonly kind: 'tick';
@@ -30,17 +30,15 @@ export interface Judgement extends Ruling {
 }
 
 /** Returns the commands that follow from the incidents, and the next list of incidents. It changes nothing, and reads no clock. */
-export function judge(facts: Facts, incidents: readonly Incident[], occasion: Occasion): Judgement {
-  if (occasion.kind === 'tick') return judgeTick(facts, incidents, occasion);
-  const suspects = ofKind(incidents, 'crashes');
-  const ruling =
-    occasion.kind === 'crash'
-      ? judgeCrash(facts, suspects, occasion.worker, occasion.atMs ?? facts.nowMs)
-      : judgeResumption(facts, suspects, occasion.shard, occasion.parked);
-  return {
-    ...ruling,
-    incidents: [...incidents.filter(({ kind }) => kind !== 'crashes'), ...ruling.incidents],
-  };
+export function judge(facts: Facts, memory: Memory, occasion: Occasion): Judgement {
+  switch (occasion.kind) {
+    case 'tick':
+      return { ...judgeTick(facts, memory.incidents, occasion), cleared: expiredSuspects(facts, memory) };
+    case 'crash':
+      return judgeCrash(facts, memory, occasion.worker, occasion.atMs ?? facts.nowMs);
+    case 'resumption':
+      return judgeResumption(facts, memory, occasion.shard, occasion.parked);
+  }
 }
 
 /** Returns `null` for a change that can wait for the next tick. */
@@ -69,7 +67,7 @@ function judgeTick(
     mayLeave: handlers.mayLeave,
     incidents: [
       ...[rollouts, handlers, trials].flatMap((ruling) => ruling.incidents),
-      ...stillSuspected(facts, ofKind(incidents, 'crashes')),
+      ...ofKind(incidents, 'crashes'),
       ...ofKind(incidents, 'replacement'),
     ],
   };

@@ -133,12 +133,12 @@ function evidenceOf(facts: Facts, failures: readonly IncidentOf<'failure'>[], re
     const rows = ownedBy(facts.state, worker).filter(({ shard }) => shard.startsWith(`${resource}/`));
     const serves = facts.isHeard(worker) && rows.some((row) => outcomeOf(facts, row, worker) === 'works');
     const isIdle = rows.length === 0 && isLive(worker) && isSound(worker);
-    const fails =
+    const fails = (): boolean =>
       recovering.has(worker.id) ||
       rows.some((row) => outcomeOf(facts, row, worker) === 'fails' && !hasFailedElsewhere(row));
     if (rows.length > 0) evidence.owners.add(worker.id);
     if (serves) evidence.serving.add(worker.id);
-    if (isIdle || (serves && !fails)) evidence.healthy.add(worker.id);
+    if (isIdle || (serves && !fails())) evidence.healthy.add(worker.id);
   }
   return evidence;
 }

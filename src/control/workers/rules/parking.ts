@@ -18,35 +18,31 @@ import {
 } from '../../../../placement/service/index.ts';
 import type { BrokerRow, StateView } from '../../../state/index.ts';
 import { hasShard, ownedBy, type Facts } from '../facts.ts';
-import type { IncidentOf, Ruling, Verdict } from '../incidents.ts';
+import { ofKind, type Incident, type Memory, type Ruling, type Suspect, type Verdict } from '../incidents.ts';
 import { ofNewReleases } from './parked-retries.ts';
 
 /** If more than this part of a resource would be parked, the cause is hardly in the shards. One may always be. */
 const MOST_PARKED_PART = 0.25;
 
-type Suspect = IncidentOf<'crashes'>;
-
-/** Returns those that still exist, and have been in a crash lately. */
-export function stillSuspected({ state, nowMs }: Facts, suspects: readonly Suspect[]): Suspect[] {
-  return suspects.filter(
-    ({ shard, atMs }) => nowMs - atMs < TIMES.suspectedMs && state.assignments.has(shard),
-  );
+/** Returns the shards that have been in no crash lately. */
+export function expiredSuspects({ nowMs }: Facts, { suspects }: Memory): string[] {
+  const expired: string[] = [];
+  for (const { shard, atMs } of suspects.values()) {
+    if (nowMs - atMs < TIMES.suspectedMs) break;
+    expired.push(shard);
+  }
+  return expired;
 }
 
 /** One more crash parks a resumed shard again. A new release begins with the first back-off. */
-export function judgeResumption(
-  facts: Facts,
-  suspects: readonly Suspect[],
-  shard: string,
-  parked: Parked,
-): Ruling {
+export function judgeResumption(facts: Facts, { incidents }: Memory, shard: string, parked: Parked): Ruling {
   const { crashes, on, atMs, untilMs } = parked;
-  const others = suspects.filter((each) => each.shard !== shard);
-  if (untilMs === null) return { commands: [], incidents: others };
-  const isNewRelease = ofNewReleases(facts.workersOf(splitShard(shard).resource), parked).length > 0;
+  if (untilMs === null) return { commands: [], incidents, cleared: [shard] };
+  const { resource } = splitShard(shard);
+  const isNewRelease = ofNewReleases(facts.workersOf(resource), parked).length > 0;
   const suspect: Suspect = {
-    kind: 'crashes',
     shard,
+    serial: crashCounts(incidents).get(resource) ?? 0,
     crashes: Math.max(crashes, CRASHES_TO_PARK),
     independent: INDEPENDENT_TO_PARK,
     missed: 0,
@@ -54,65 +50,74 @@ export function judgeResumption(
     atMs: facts.nowMs,
     parkedMs: isNewRelease ? undefined : untilMs - atMs,
   };
-  return { commands: [], incidents: [...others, suspect] };
+  return { commands: [], incidents, suspected: [suspect] };
 }
 
 /** @param atMs when it was last heard: its successor may have registered before the crash is noticed */
-export function judgeCrash(
-  facts: Facts,
-  suspects: readonly Suspect[],
-  worker: BrokerRow,
-  atMs: number,
-): Ruling {
+export function judgeCrash(facts: Facts, memory: Memory, worker: BrokerRow, atMs: number): Ruling {
   const { state } = facts;
-  if (policyInForce(state.policy).dampForMs === 0) return { commands: [], incidents: suspects };
-  const known = new Map(suspects.map((each) => [each.shard, each]));
+  if (policyInForce(state.policy).dampForMs === 0) return { commands: [], incidents: memory.incidents };
+  const incidents = worker.untried === true ? memory.incidents : withCrashOf(worker, memory.incidents);
+  const counts = crashCounts(incidents);
   const involved = ownedBy(state, worker)
-    .map(({ shard }) => involvementOf(shard, known.get(shard), worker, atMs))
+    .map(({ shard }) =>
+      involvementOf(memory.suspects.get(shard), worker, {
+        shard,
+        atMs,
+        serial: counts.get(splitShard(shard).resource) ?? 0,
+      }),
+    )
     .sort((a, b) => b.suspicion.crashes - a.suspicion.crashes);
-  const bystanders = suspects.map((each) => asBystander(each, worker));
   const [first, ...others] = involved;
-  if (first === undefined) return { commands: [], incidents: bystanders };
-  if (isSpare(worker, 'trying') && others.length === 0) return park(facts, bystanders, first.suspicion);
+  if (first === undefined) return { commands: [], incidents };
   // A lead of one crash may be a coincidence, unless the other shard has sat the last crash out.
   const isAlone = others.every(
     ({ suspicion, lastAtMs }) =>
       first.suspicion.crashes - suspicion.crashes > Number(lastAtMs === first.lastAtMs),
   );
   const blame = blameFor({ kind: 'crash', ...first, isAlone, isUntried: worker.untried === true });
-  if (blame === 'release') return { commands: [], incidents: suspects };
-  if (blame === 'shard' && mayPark(state, first.suspicion.shard, worker))
-    return park(facts, bystanders, first.suspicion);
-  const all = [...bystanders, ...involved.map(({ suspicion }) => suspicion)];
-  return { commands: [], incidents: [...new Map(all.map((each) => [each.shard, each])).values()] };
+  const isRelapse = isSpare(worker, 'trying') && others.length === 0;
+  if (isRelapse || (blame === 'shard' && mayPark(state, first.suspicion.shard, worker)))
+    return park(facts, { ...memory, incidents }, first.suspicion);
+  return {
+    commands: [],
+    incidents,
+    suspected: blame === 'release' ? [] : involved.map(({ suspicion }) => suspicion),
+  };
+}
+
+function crashCounts(incidents: readonly Incident[]): Map<string, number> {
+  return new Map(ofKind(incidents, 'crashes').map(({ resource, count }) => [resource, count]));
+}
+
+function withCrashOf(worker: BrokerRow, incidents: readonly Incident[]): Incident[] {
+  const [resources, counts] = [resourcesOf(worker), crashCounts(incidents)];
+  return [
+    ...incidents.filter((each) => each.kind !== 'crashes' || !resources.includes(each.resource)),
+    ...resources.map((resource): Incident => ({
+      kind: 'crashes',
+      resource,
+      count: (counts.get(resource) ?? 0) + 1,
+    })),
+  ];
 }
 
 function involvementOf(
-  shard: string,
   before: Suspect | undefined,
   worker: BrokerRow,
-  atMs: number,
+  crash: Pick<Suspect, 'shard' | 'serial' | 'atMs'>,
 ): { suspicion: Suspect; isIndependent: boolean; lastAtMs: number | undefined } {
-  const { crashes = 0, independent = 0, missed = 0, on = [], parkedMs } = before ?? {};
+  const { crashes = 0, independent = 0, on = [], parkedMs } = before ?? {};
   const isIndependent = before === undefined || isIndependentOf(before, worker);
   const suspicion: Suspect = {
-    kind: 'crashes',
-    shard,
     crashes: crashes + 1,
     independent: independent + Number(isIndependent),
-    missed,
+    missed: before === undefined ? 0 : before.missed + crash.serial - before.serial - 1,
     on: [...on, worker.id].slice(-MOST_NAMED_CRASHES),
-    atMs,
     parkedMs,
+    ...crash,
   };
   return { suspicion, isIndependent, lastAtMs: before?.atMs };
-}
-
-/** A crash in its service that a shard does not explain speaks for that shard. */
-function asBystander(suspect: Suspect, crashed: BrokerRow): Suspect {
-  const counts =
-    crashed.untried !== true && resourcesOf(crashed).includes(splitShard(suspect.shard).resource);
-  return counts ? { ...suspect, missed: suspect.missed + 1 } : suspect;
 }
 
 function mayPark(state: StateView, shard: string, worker: BrokerRow): boolean {
@@ -128,14 +133,20 @@ function mayPark(state: StateView, shard: string, worker: BrokerRow): boolean {
 }
 
 /** The crashes are explained now. They count neither against the other shards, nor against the workers. */
-function park(facts: Facts, suspects: readonly Suspect[], { shard, crashes, on, parkedMs }: Suspect): Ruling {
+function park(
+  facts: Facts,
+  { incidents, suspects }: Memory,
+  { shard, crashes, on, parkedMs }: Suspect,
+): Ruling {
   const forMs = parkedMs === undefined ? TIMES.firstBackOffMs : backOffMs(parkedMs, 1);
+  const explained = [...suspects.values()].filter((other) => other.on.every((id) => on.includes(id)));
   const undampings = facts
     .workersOf(splitShard(shard).resource)
     .filter((row) => row.damping && !hasFailingHandlers(row) && !row.untried)
     .map(({ id }): Verdict => ({ type: 'setMode', broker: id, mode: 'damping', forMs: null, reason: '' }));
   return {
     commands: [{ type: 'parkShard', shard, reason: '', crashes, on, forMs }, ...undampings],
-    incidents: suspects.filter((other) => other.shard !== shard && other.on.some((id) => !on.includes(id))),
+    incidents,
+    cleared: [shard, ...explained.map((other) => other.shard)],
   };
 }

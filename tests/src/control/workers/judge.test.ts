@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { workerLabel } from '../../../../placement/model/broker/workers.ts';
 import { NEWEST_CLUSTER_VERSION, traitLabels } from '../../../../placement/model/index.ts';
 import { SPARE_REASONS } from '../../../../placement/service/index.ts';
-import type { Incident } from '../../../../src/control/workers/incidents.ts';
+import type { Incident, Suspect } from '../../../../src/control/workers/incidents.ts';
 import { judge, type Occasion } from '../../../../src/control/workers/judge.ts';
 import type { AssignmentRow, BrokerRow } from '../../../../src/state/index.ts';
 import { brokerRow, HandState } from '../../../support/fakes/hand-state.ts';
@@ -17,11 +17,19 @@ interface Case {
   workers?: Record<string, Partial<BrokerRow>>;
   shards?: Record<number, Partial<AssignmentRow>>;
   incidents?: Incident[];
+  suspects?: Suspect[];
   crashes?: string;
   failsRequests?: string;
 }
 
-function outcomeOf({ workers = {}, shards = {}, incidents = [], crashes, failsRequests }: Case): string[] {
+function outcomeOf({
+  workers = {},
+  shards = {},
+  incidents = [],
+  suspects = [],
+  crashes,
+  failsRequests,
+}: Case): string[] {
   const hand = new HandState();
   const state = hand.view;
   hand.write(() => state.setClusterVersion(NEWEST_CLUSTER_VERSION));
@@ -49,7 +57,7 @@ function outcomeOf({ workers = {}, shards = {}, incidents = [], crashes, failsRe
   };
   const { commands, mayLeave = [] } = judge(
     facts,
-    Object.freeze(incidents.map((each) => Object.freeze(each))),
+    { incidents: Object.freeze(incidents), suspects: new Map(suspects.map((each) => [each.shard, each])) },
     occasion,
   );
   return [
@@ -78,8 +86,8 @@ const experiment = (worksForMs: number): Incident => ({
   activationMs: 0,
   worksSinceMs: NOW - worksForMs,
 });
-const suspect = (shard: number, crashes: number, parkedMs?: number): Incident => ({
-  kind: 'crashes',
+const suspect = (shard: number, crashes: number, parkedMs?: number): Suspect => ({
+  serial: 0,
   shard: `stream:s/${shard}`,
   crashes,
   independent: crashes,
@@ -140,13 +148,13 @@ it.each<[string, Case, string[]]>([
   ],
   ['a new release fails its requests', { workers: { a: V2 }, failsRequests: 'a' }, ['setMode a 3600000']],
   ['it has a single shard', { workers: { b: V2 }, failsRequests: 'b' }, []],
-  ['a third crash', { crashes: 'a', incidents: [suspect(0, 2)] }, []],
-  ['a fourth crash', { crashes: 'a', incidents: [suspect(0, 3)] }, ['parkShard 0 10000']],
-  ['another shard was in all four', { crashes: 'a', incidents: [suspect(0, 3), suspect(1, 3)] }, []],
-  ['the same machine crashes again', { crashes: 'c', incidents: [suspect(3, 3)] }, []],
+  ['a third crash', { crashes: 'a', suspects: [suspect(0, 2)] }, []],
+  ['a fourth crash', { crashes: 'a', suspects: [suspect(0, 3)] }, ['parkShard 0 10000']],
+  ['another shard was in all four', { crashes: 'a', suspects: [suspect(0, 3), suspect(1, 3)] }, []],
+  ['the same machine crashes again', { crashes: 'c', suspects: [suspect(3, 3)] }, []],
   [
     'a spare crashes',
-    { workers: { c: trying }, crashes: 'c', incidents: [suspect(3, 4, 10_000)] },
+    { workers: { c: trying }, crashes: 'c', suspects: [suspect(3, 4, 10_000)] },
     ['parkShard 3 20000', 'setMode c '],
   ],
   ['a parked shard is not due', { shards: [parked(NOW + 1)] }, []],
