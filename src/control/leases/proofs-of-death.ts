@@ -2,7 +2,7 @@
 import { hasDeparted, hasFeature, isServing, splitShard } from '../../../placement/model/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { RegisterParams } from '../../node/index.ts';
-import { rowsWithCopyOn, storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
+import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type { Liveness } from './liveness.ts';
 
 export type LeaseOver = NonNullable<CommandOf<'setLifecycle'>['leaseOver']>;
@@ -34,15 +34,16 @@ export function proofBySuccessor(
 
 /** A broker that is down leaves the in-sync sets. If another copy has failed with it, it may be the only one to return. */
 function isOutlived(state: StateView, liveness: Liveness, dead: BrokerRow): boolean {
-  const others = new Set(
-    rowsWithCopyOn(state, dead.id).flatMap(({ shard, inSync }) =>
-      state.resources.get(splitShard(shard).resource)?.durable === false ? [] : inSync,
-    ),
-  );
-  return [...others].every((id) => {
+  const isAccountedFor = (id: string): boolean => {
     const row = state.brokers.get(id);
     return id === dead.id || row === undefined || !isServing(row) || liveness.hasOutlived(row, dead);
-  });
+  };
+  for (const shard of state.shardsOn(dead.id)) {
+    const { inSync = [] } = state.assignments.get(shard) ?? {};
+    if (!inSync.every(isAccountedFor) && state.resources.get(splitShard(shard).resource)?.durable !== false)
+      return false;
+  }
+  return true;
 }
 
 /** A broker may be down already, for the sake of its non-exclusive shards, while its other shards wait. */

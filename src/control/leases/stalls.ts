@@ -3,6 +3,9 @@ import type { HeartbeatParams } from '../../node/index.ts';
 import type { ControlOptions } from '../options.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
 
+/** If a whole fleet has stalled, its leases come before its history. The node's log names each broker. */
+const MOST_IN_FLIGHT = 16;
+
 /** Records the stalls that have cost a broker its lease. One that ends before the broker is declared down leaves no other trace. */
 export class Stalls {
   readonly #options: ControlOptions;
@@ -17,7 +20,11 @@ export class Stalls {
     if (stalledMs === undefined) return;
     const { log, node } = this.#options;
     log.info({ broker, stalledMs }, 'a stall has cost a broker its lease');
-    if (hasFeature(node.state, 'quickFailovers') && !this.#proposals.has(broker))
+    if (
+      hasFeature(node.state, 'quickFailovers') &&
+      !this.#proposals.has(broker) &&
+      this.#proposals.inFlight < MOST_IN_FLIGHT
+    )
       this.#proposals.propose({ type: 'noteStall', broker, stalledMs }, { broker });
   }
 }

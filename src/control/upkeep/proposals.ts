@@ -26,6 +26,10 @@ export class UpkeepProposals {
     return this.#keys.size > 0;
   }
 
+  get inFlight(): number {
+    return this.#keys.size;
+  }
+
   has(key: string): boolean {
     return this.#keys.has(key);
   }
