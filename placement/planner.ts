@@ -31,7 +31,7 @@ import {
   type Cluster,
   type MoveQueue,
 } from './walk/index.ts';
-import { failingMoves, overQuotaMoves, spareMoves, trialMoves } from './service/index.ts';
+import { failingMoves, reliefMoves, spareMoves, trialMoves } from './service/index.ts';
 
 /** What the planner remembers of the last layout that it computed. Forgetting it costs only time. */
 interface Memo {
@@ -121,7 +121,7 @@ export class Planner {
     handOverAll(pass, failingMoves(pass));
     handOverAll(pass, spareMoves(pass));
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
-    handOverAll(pass, overQuotaMoves(pass, events[0]?.atMs ?? Infinity));
+    handOverAll(pass, reliefMoves(pass, events[0]?.atMs ?? Infinity));
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
     const stops = pass.stopped.count(queue);
     const result = {

@@ -8,7 +8,7 @@ export * from './spare.ts';
 export * from './standing.ts';
 export * from './trial.ts';
 export { failingMoves } from './moves/failing-handlers.ts';
-export { overQuotaMoves } from './moves/over-quota.ts';
+export { reliefMoves } from './moves/relief.ts';
 export { spareMoves } from './moves/spares.ts';
 export { suspectMoves, watchedUntilMs } from './moves/suspects.ts';
 export { trialMoves } from './moves/trials.ts';

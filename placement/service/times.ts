@@ -28,7 +28,7 @@ export const TIMES = {
   recoveringMs: RETRY.last + BACK_OFF,
 
   // Crashes
-  /** The first back-off of a shard or worker. It is short, because the evidence is thin. */
+  /** The first back-off of a parked shard, or of a worker whose handlers fail. It is short, because the evidence is thin. */
   firstBackOffMs: BACK_OFF,
   /** The longest back-off, so that every parked shard is tried daily. */
   lastBackOffMs: 86_400_000,

@@ -732,7 +732,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     target: 'server',
     seeds: 30,
     only: 'workerDeaths',
-    edits: [{ file: 'src/client/session/broker-client.ts', find: 'this.#lease.giveUp();', replace: '' }],
+    edits: [{ file: 'src/client/session/death-reporter.ts', find: 'lease.giveUp();', replace: '' }],
   },
   {
     name: 'death-of-any-predecessor',

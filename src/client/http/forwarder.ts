@@ -10,7 +10,7 @@ import { Sending, type SendHost } from '../router/send.ts';
 import { hasLeft, type Caller } from './caller.ts';
 import { Hop } from './hop.ts';
 import type { UpgradeOptions } from './options.ts';
-import { originOf, type Origin } from './origin.ts';
+import { originOf, type Origin } from './worker-address.ts';
 
 /** An idle connection closes before Node's server would close it, after 5 s. A request could cross that close. */
 const AGENT_OPTIONS = { keepAlive: true, timeout: 4_000 };

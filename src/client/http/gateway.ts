@@ -11,7 +11,7 @@ import { ownerHeaders } from '../owner.ts';
 import type { ServedShard, Work } from '../worker/options.ts';
 import type { ScopedWork } from '../worker/scopes.ts';
 import type { WorkerSession } from '../worker/session.ts';
-import { timesOf } from '../worker/times.ts';
+import { timesOf } from '../worker/handler-times.ts';
 import { bodyOf } from './body.ts';
 import {
   answer,
@@ -26,7 +26,7 @@ import { Exchange } from './exchange.ts';
 import { Forwarder } from './forwarder.ts';
 import { HOP_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
 import { DEFAULT_KEPT_BODY_BYTES, type HandleOptions } from './options.ts';
-import { originOf } from './origin.ts';
+import { originOf } from './worker-address.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
 import { deadlineFor } from '../../protocol/index.ts';
 

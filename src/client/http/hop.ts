@@ -16,7 +16,7 @@ import {
   lengthLast,
   REFUSED_HEADER,
 } from './headers.ts';
-import type { Origin } from './origin.ts';
+import type { Origin } from './worker-address.ts';
 import { closeForRestart, FrameEnds, isWebSocket } from './web-socket.ts';
 
 const CONNECT_MS = 3_000;

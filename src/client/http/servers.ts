@@ -16,7 +16,7 @@ import {
   type RequestShard,
   type ServeOptions,
 } from './options.ts';
-import { originOf } from './origin.ts';
+import { originOf } from './worker-address.ts';
 import { ServerFront, type Arrival } from './server-front.ts';
 
 /** The HTTP servers of a worker. It routes their requests by key, before any framework sees them. */

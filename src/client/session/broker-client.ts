@@ -29,7 +29,7 @@ import { Lease } from './lease.ts';
 import { ReconnectingConnection, type ConnectionFailure } from './reconnecting-connection.ts';
 import { Registrar } from './registrar.ts';
 import { Shutdown, type Closed, type CloseOptions } from './shutdown.ts';
-import { firstLineOf, unservedFields } from './unserved-report.ts';
+import { unservedFields } from './unserved-report.ts';
 
 /**
  * A broker's connection to the cluster, through any node. It registers the broker or resumes its registration, sends the
@@ -75,7 +75,17 @@ export class BrokerClient {
     const lifetime = given.reportDeath === true ? connecting.net.lifetime : undefined;
     const lockName = [this.#id, ...connecting.endpoints.toSorted()].join();
     this.#newDeathReporter = () =>
-      lifetime && new DeathReporter(lifetime, lockName, (cause) => this.#dying(cause));
+      lifetime &&
+      new DeathReporter(lifetime, lockName, {
+        clock: this.#clock,
+        lease: this.#lease,
+        link: this.#link,
+        registrar: this.#registrar,
+        onSurvived: (error) => {
+          handlers.onRefused?.(error);
+          this.stop();
+        },
+      });
     this.view = new BrokerView(this.#id);
     this.#lease = new Lease(this.#clock);
     this.#link = new ReconnectingConnection(
@@ -293,19 +303,6 @@ export class BrokerClient {
     const leaseEnded = await shutdown.endLease(this.#lease, send(type, last));
     const { gaveUp } = shutdown;
     return { stillLed, leaseEnded, ...(gaveUp.length > 0 && { gaveUp }) };
-  }
-
-  #dying(cause: string): void {
-    const { incarnation } = this;
-    this.#lease.giveUp();
-    if (incarnation !== null)
-      this.#link.current?.sendLast('dying', { incarnation, error: firstLineOf(cause) });
-    // A later exit handler can throw, and so keep the process alive. Its shards must still move.
-    this.#clock.setTimeout(() => {
-      const message = 'the process began to exit, and has given its lease up for good';
-      this.#handlers.onRefused?.(new EvenkeelError('refused', message, { reason: 'exiting' }));
-      this.stop();
-    }, 0);
   }
 
   async #reportList(field: 'copies' | 'loads', items: readonly object[]): Promise<void> {

@@ -1,4 +1,18 @@
+import { EvenkeelError } from '../../errors.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { LifeLock, Lifetime } from '../../platform/process/lifetime.ts';
+import type { Lease } from './lease.ts';
+import type { ReconnectingConnection } from './reconnecting-connection.ts';
+import { firstLineOf } from './unserved-report.ts';
+
+interface Session {
+  readonly clock: Clock;
+  readonly lease: Lease;
+  readonly link: ReconnectingConnection;
+  readonly registrar: { readonly incarnation: number | null };
+  /** A later exit handler can throw, and so keep the process alive. Its shards must still move. */
+  readonly onSurvived: (error: EvenkeelError) => void;
+}
 
 /** Gives the cluster the proofs of a death that spare a failover the wait for a lease (docs/internals/crashes.md). */
 export class DeathReporter {
@@ -8,8 +22,8 @@ export class DeathReporter {
   #isClosed = false;
 
   /** @param name the same for a process and its successor */
-  constructor(lifetime: Lifetime, name: string, onExit: (cause: string) => void) {
-    this.#stopListening = lifetime.onExit(onExit);
+  constructor(lifetime: Lifetime, name: string, session: Session) {
+    this.#stopListening = lifetime.onExit((cause) => sendLastMessage(session, cause));
     this.#locking = lifetime.lock(name).then((lock) => {
       this.#lock = lock;
       if (this.#isClosed) lock?.release();
@@ -30,4 +44,14 @@ export class DeathReporter {
     this.#stopListening();
     this.#lock?.release();
   }
+}
+
+function sendLastMessage(
+  { clock, lease, link, registrar: { incarnation }, onSurvived }: Session,
+  cause: string,
+): void {
+  lease.giveUp();
+  if (incarnation !== null) link.current?.sendLast('dying', { incarnation, error: firstLineOf(cause) });
+  const message = 'the process began to exit, and has given its lease up for good';
+  clock.setTimeout(() => onSurvived(new EvenkeelError('refused', message, { reason: 'exiting' })), 0);
 }

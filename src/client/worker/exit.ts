@@ -8,7 +8,7 @@ import { sleep, within } from '../../platform/waits.ts';
 import { checkOptions, FUNCTION, wholeNumber, type Rules } from '../connecting/option-checks.ts';
 import type { Servers } from '../http/servers.ts';
 import type { WorkerSession } from './session.ts';
-import { timesOf } from './times.ts';
+import { timesOf } from './handler-times.ts';
 
 /** What `exitOnSignal` takes. */
 export interface ExitOptions {

@@ -3,7 +3,7 @@ import { resourceSettings } from '../../../placement/model/resource/resource.ts'
 import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
 import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
-import { checkAddress } from '../http/origin.ts';
+import { checkAddress } from '../http/worker-address.ts';
 import { resourceOf } from '../keys.ts';
 import {
   checkOptions,

@@ -10,7 +10,7 @@ import { tooLate } from '../begun.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import { connectingOf, type Connecting } from '../connecting/connection-options.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
-import { sharedAddress } from '../http/origin.ts';
+import { sharedAddress } from '../http/worker-address.ts';
 import type { Owner } from '../owner.ts';
 import { LEASE_RESERVE } from '../session/lease.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
@@ -31,7 +31,7 @@ import type { Outcome, ScopedWork } from './scopes.ts';
 import { Readiness } from './readiness.ts';
 import { createResource } from './resources.ts';
 import { WorkerShards, type Permission } from './shards.ts';
-import { timesOf } from './times.ts';
+import { timesOf } from './handler-times.ts';
 
 const DEFAULT_JOIN_MS = 10_000;
 /** How long a closing worker waits for a connection before it ends its shards by itself, ms. */

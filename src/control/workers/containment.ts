@@ -11,7 +11,7 @@ import type { ControlOptions } from '../options.ts';
 import type { UnservedShards } from '../outages/unserved-shards.ts';
 import type { OwnerReports } from '../reports/owner-reports.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
-import { crashedPredecessorOf } from './crashed-predecessor.ts';
+import { crashedPredecessorOf } from './find-predecessor.ts';
 import type { Facts } from './facts.ts';
 import { ofKind, type Incident, type Suspect } from './incidents.ts';
 import { judge, occasionOf, type Occasion } from './judge.ts';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { DEFAULT_POLICY, policyInForce } from '../../../placement/model/index.ts';
 import { TIMES as T } from '../../../placement/service/index.ts';
 import { BACKOFF, CONNECT_TIMEOUT } from '../../../src/client/session/reconnecting-connection.ts';
-import { timesOf } from '../../../src/client/worker/times.ts';
+import { timesOf } from '../../../src/client/worker/handler-times.ts';
 import { longestSilenceUntilFreeMs } from '../../../src/control/leases/long-leases.ts';
 import {
   DEFAULT_BROKER_TIMINGS as TIMINGS,

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { originOf } from '../../../../src/client/http/origin.ts';
+import { originOf } from '../../../../src/client/http/worker-address.ts';
 import { encoderOf } from '../../../../src/client/http/parsed-body.ts';
 import { FrameEnds } from '../../../../src/client/http/web-socket.ts';
 

@@ -12,7 +12,7 @@ import { TIMES } from '../times.ts';
  *
  * @param settlingSinceMs the time of the first event that no layout has answered; `Infinity` if there is none
  */
-export function* overQuotaMoves(pass: ServicePass, settlingSinceMs: number): Iterable<ServiceMove> {
+export function* reliefMoves(pass: ServicePass, settlingSinceMs: number): Iterable<ServiceMove> {
   const { cluster, policy } = pass;
   if (policy.paused || policy.approval === 'rebalance') return;
   for (const [key, workers] of cluster.workersOf) {
