@@ -56,8 +56,8 @@ export const TIMES = {
   canaryMs: MEMORY,
   /** Releases that appear this close to each other have started together, so neither replaces the other. */
   togetherMs: 2 * NEWS,
-  /** For that, workers of the earlier release must have been joining until this long before. */
-  stillJoiningMs: RUN,
+  /** For that, workers of the earlier release must have been joining until this long before. Any later, they have their shards. */
+  stillJoiningMs: 500,
 
   // Requests
   /** An owner is unreachable once requests to it have failed this long. A hand-over is shorter. */

@@ -25,8 +25,12 @@ export function crashedPredecessorOf(
   if (resources.length === 0 || policyInForce(state.policy).dampForMs === 0) return null;
   const crashedAtMs = (row: BrokerRow): number =>
     row.downSinceMs ?? nowMs - liveness.silentForMs(row.id, row.incarnation);
+  const excused = new Map(
+    ofKind(incidents, 'excuse').map(({ worker, incarnation }) => [worker, incarnation]),
+  );
   const counts = (row: BrokerRow): boolean =>
     isExpectedToRun(row) &&
+    excused.get(row.id) !== row.incarnation &&
     releaseOf(row) === releaseOf(registration) &&
     nowMs - crashedAtMs(row) < TIMES.restartMs;
   const own = state.brokers.get(registration.id);

@@ -7,6 +7,8 @@ import type { BrokerRow } from '../../state/index.ts';
 interface Kinds {
   /** How many workers of a resource have crashed. */
   crashes: { resource: string; count: number };
+  /** A parked shard explains the crash of this process, so its successor is not damped. */
+  excuse: { worker: string; incarnation: number; atMs: number };
   /** A worker of another id has taken the place of a crashed one. `heardAtMs` tells whether that one has spoken since. */
   replacement: { worker: string; heardAtMs: number; atMs: number };
   /** A shard has kept failing on a worker, and nowhere else. */

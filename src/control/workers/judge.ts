@@ -1,5 +1,5 @@
 import type { Parked, WorkerTraffic } from '../../../placement/model/index.ts';
-import { isCrash } from '../../../placement/service/index.ts';
+import { isCrash, TIMES } from '../../../placement/service/index.ts';
 import type { BrokerRow, Change } from '../../state/index.ts';
 import type { Unserved } from '../outages/unserved-shards.ts';
 import type { Facts } from './facts.ts';
@@ -69,6 +69,7 @@ function judgeTick(
       ...[rollouts, handlers, trials].flatMap((ruling) => ruling.incidents),
       ...ofKind(incidents, 'crashes'),
       ...ofKind(incidents, 'replacement'),
+      ...ofKind(incidents, 'excuse').filter(({ atMs }) => facts.nowMs - atMs < TIMES.restartMs),
     ],
   };
 }

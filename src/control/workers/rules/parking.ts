@@ -60,6 +60,11 @@ export function judgeCrash(facts: Facts, memory: Memory, worker: BrokerRow, atMs
   const incidents = worker.untried === true ? memory.incidents : withCrashOf(worker, memory.incidents);
   const counts = crashCounts(incidents);
   const involved = ownedBy(state, worker)
+    // A shard that waits since the crash of an earlier process has not run in this one.
+    .filter(
+      ({ inSync }) =>
+        inSync.includes(worker.id) || state.brokers.get(worker.id)?.incarnation !== worker.incarnation,
+    )
     .map(({ shard }) =>
       involvementOf(memory.suspects.get(shard), worker, {
         shard,
@@ -76,9 +81,10 @@ export function judgeCrash(facts: Facts, memory: Memory, worker: BrokerRow, atMs
       first.suspicion.crashes - suspicion.crashes > Number(lastAtMs === first.lastAtMs),
   );
   const blame = blameFor({ kind: 'crash', ...first, isAlone, isUntried: worker.untried === true });
+  const excuse = { kind: 'excuse', worker: worker.id, incarnation: worker.incarnation, atMs } as const;
   const isRelapse = isSpare(worker, 'trying') && others.length === 0;
   if (isRelapse || (blame === 'shard' && mayPark(state, first.suspicion.shard, worker)))
-    return park(facts, { ...memory, incidents }, first.suspicion);
+    return park(facts, { ...memory, incidents: [...incidents, excuse] }, first.suspicion);
   return {
     commands: [],
     incidents,

@@ -127,7 +127,7 @@ describe('a worker that crashes', () => {
     const good = await world.worker('good');
     let totalMs = 0;
     for (let n = 0; n < 15; n++) {
-      const loop = await world.worker(idOf(n));
+      const loop = await world.worker(idOf(n), { reportDeath: false });
       const ms = await unownedMs(world, () => [good, loop], 1_200);
       if (n > 0) totalMs += ms;
       loop.process.kill();
@@ -145,7 +145,7 @@ describe('a worker that crashes', () => {
     const [a, b] = await world.workers(['a', 'b']);
     b.process.kill();
     await world.advance(3_500);
-    const again = await world.worker('b');
+    const again = await world.worker('b', { reportDeath: false });
     expect(await unownedMs(world, () => [a, again], 6_000)).toBeLessThan(3_400);
   });
 

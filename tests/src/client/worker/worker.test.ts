@@ -131,7 +131,7 @@ describe('workers', () => {
     const [first] = await world.workers(['w1']);
     const before = new Map(first.shards().map(({ shard, epoch }) => [shard, epoch]));
     first.process.kill();
-    const second = await world.worker('w1');
+    const second = await world.worker('w1', { reportDeath: false });
     await world.until('a shard', () => second.shards().length > 0);
     expect(first.shards()).toEqual([]);
     await world.until('all shards', () => second.shards().length === 8);
