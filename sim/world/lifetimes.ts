@@ -1,4 +1,5 @@
-import type { LifeLock, Lifetime } from '../../src/platform/process/lifetime.ts';
+import type { LifeLock } from '../../src/platform/process/life-lock.ts';
+import type { Lifetime } from '../../src/platform/process/lifetime.ts';
 import type { SimProcess } from './world.ts';
 
 /** The locks that the kernels of all hosts keep for their processes. */

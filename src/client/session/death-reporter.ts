@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { LifeLock, Lifetime } from '../../platform/process/lifetime.ts';
+import type { LifeLock } from '../../platform/process/life-lock.ts';
+import type { Lifetime } from '../../platform/process/lifetime.ts';
 import type { Lease } from './lease.ts';
 import type { ReconnectingConnection } from './reconnecting-connection.ts';
 import { firstLineOf } from './unserved-report.ts';

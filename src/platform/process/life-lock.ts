@@ -4,7 +4,16 @@ import { once } from 'node:events';
 import { lstatSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
-import type { LifeLock } from './lifetime.ts';
+
+/** A lock that a process keeps for life. */
+export interface LifeLock {
+  /** Names this process. */
+  readonly token: string;
+  /** The token of the last process that had the lock, if that has died with it. */
+  readonly predecessor: string | null;
+  /** Frees the lock, so that it proves no death. */
+  release(): void;
+}
 
 /** It is in memory, and outlasts the restart of a container within its pod. */
 const DIRECTORY = '/dev/shm';

@@ -1,4 +1,5 @@
 import { describeThrown } from '../thrown.ts';
+import type { LifeLock } from './life-lock.ts';
 
 /** How a process lets others know of its death (docs/internals/crashes.md). */
 export interface Lifetime {
@@ -6,16 +7,6 @@ export interface Lifetime {
   onExit(callback: (cause: string) => void): () => void;
   /** Takes a lock that the kernel frees when the process dies. Returns `null` if it is taken, or if the system has none. */
   lock(name: string): Promise<LifeLock | null>;
-}
-
-/** A lock that a process keeps for life. */
-export interface LifeLock {
-  /** Names this process. */
-  readonly token: string;
-  /** The token of the last process that had the lock, if that has died with it. */
-  readonly predecessor: string | null;
-  /** Frees the lock, so that it proves no death. */
-  release(): void;
 }
 
 /** A program may catch an error, log it and then exit. An older error is not the cause of the exit, ms. */
