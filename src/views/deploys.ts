@@ -1,6 +1,7 @@
 import { releaseOf } from '../../placement/model/broker/traits.ts';
 import { isServing, type Broker } from '../../placement/model/broker/broker.ts';
-import { deployAmong, isReplacedBy, servicesAmong } from '../../placement/service/index.ts';
+import { deployAmong, isReplacedBy } from '../../placement/service/deploy.ts';
+import { servicesAmong } from '../../placement/service/services.ts';
 import { compareStrings } from '../../placement/model/fields/order.ts';
 import { printable } from '../platform/text/printable.ts';
 import { durationText } from './duration.ts';

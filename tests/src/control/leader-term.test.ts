@@ -69,6 +69,8 @@ describe('a leader term', () => {
     expect(l.planned[0]?.reports).toEqual({
       leasedUntilMs: new Map([['b3', beganAtMs + 6_500]]),
       leaderLeasedUntilMs: new Map(),
+      awaitedUntilMs: new Map(),
+      backsOffUntilMs: new Map(),
       patience: 1,
       freeBytes: new Map(['b1', 'b2', 'b3'].map((id) => [id, null])),
       nonExclusive: new Set(),

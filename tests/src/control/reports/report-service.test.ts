@@ -13,9 +13,9 @@ function leader({ affectsPlan = false } = {}) {
   const planner = { woken: 0 };
   const leaderTerm = {
     nowMs: () => 0,
-    liveness: { heard: () => true },
-    unresponsive: { responded: () => {} },
-    reports: { note: () => affectsPlan },
+    leases: { liveness: { heard: () => true } },
+    outages: { unresponsive: { responded: () => {} } },
+    reports: { shards: { note: () => affectsPlan } },
     passes: { wake: () => void planner.woken++ },
     proposeShared: async (command: Command) => {
       written.push(command);
