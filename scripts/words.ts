@@ -6,7 +6,7 @@ interface Retired {
   readonly inProse?: true;
 }
 
-/** One word for one thing, and the field's word where it has one (docs/concepts/how-it-works.md). */
+/** One word for one thing, and the field's word where it has one (docs/reference/glossary.md). */
 export const RETIRED: readonly Retired[] = [
   { pattern: /(?:\*\*?|\.) Answers\b/, instead: 'Returns' },
   { pattern: /\bmade good\b/i, instead: 'reverted, undone' },
