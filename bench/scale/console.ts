@@ -140,7 +140,7 @@ try {
   await createAll(cluster, layout);
   await settled(cluster, BOUND_MS);
   console.log(
-    '| cluster | Overview: median, longest ms | Levels: the same | frames: p50, p95, longest ms | CPU a frame, ms |\n' +
+    '| cluster | Overview: median, longest ms | Balance: the same | frames: p50, p95, longest ms | CPU a frame, ms |\n' +
       '| --- | ---: | ---: | ---: | ---: |',
   );
   await measure('at rest');

@@ -48,8 +48,8 @@ const SCENES: Readonly<Record<string, string>> = {
   kill: 'kill -9 of an owner',
   sigstop: 'SIGSTOP of an owner',
   deploy: `deploy, ${DEPLOY.loadMs / 1_000} s to load a shard`,
-  away: `control plane away for ${values['away-s']} s`,
-  database: 'the database is away for 5 s',
+  away: `control plane down for ${values['away-s']} s`,
+  database: 'the database is down for 5 s',
   throws: 'a release that throws',
   hangs: 'a release that hangs',
   poison: 'a shard crashes its workers',
@@ -142,7 +142,7 @@ async function play(system: string): Promise<void> {
 
 function printTable(): void {
   console.log(
-    row('scene', 'system', 'until level', 'longest gap of a key', 'failed requests', 'moves (fewest)'),
+    row('scene', 'system', 'until balanced', 'longest gap of a key', 'failed requests', 'moves (fewest)'),
   );
   console.log(row('---', '---', '---:', '---:', '---:', '---:'));
   for (const [scene, title] of Object.entries(SCENES)) {

@@ -6,7 +6,6 @@ export {
   idProblem,
   parseResource,
   parseShard,
-  printable,
   quote,
   resourceNameProblem,
   type ShardName,
