@@ -130,7 +130,7 @@ try {
   });
   await writeFile(join(folder, 'cluster.json'), JSON.stringify(unevenCluster(4)));
   await serving(['console', '-f', 'cluster.json'], (address) =>
-    take(browser, `${address}#/levels`, { name: 'levels', heightPx: 820, shows: 'out of level' }),
+    take(browser, `${address}#/levels`, { name: 'levels', heightPx: 820, shows: 'unbalanced' }),
   );
   await writeFile(join(folder, 'cluster.json'), JSON.stringify(afterCrash(unevenCluster(2))));
   await serving(['console', '-f', 'cluster.json'], (address) =>

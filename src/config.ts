@@ -97,7 +97,12 @@ export const SERVE_OPTIONS: readonly ServeOption[] = [
     "free space, such as 2GiB, below which this node's disk counts as nearly full; 0: never",
     '512MiB',
   ),
-  option('initial-cluster-state', 'new|existing', 'used only if the data directory is empty', 'existing'),
+  option(
+    'initial-cluster-state',
+    'new|existing',
+    'with an empty data directory, new forms a cluster, and existing waits to be added to one',
+    'existing',
+  ),
   option('hold-cluster-version', 'n', 'keep the cluster version from rising above this number by itself', ''),
   option('insecure', null, 'allow addresses beyond loopback without TLS and credentials'),
   ...ACCESS_FLAGS.map((flag) => option(...flag)),

@@ -72,8 +72,8 @@ export const FEATURES = {
   },
   fairShares: {
     since: 4,
-    enables: 'level load beside a shard or zone that is too hot',
-    changes: 'layouts set aside a broker whose load cannot be lowered, and level the others',
+    enables: 'balanced load beside a shard or zone that is too hot',
+    changes: 'layouts set aside a broker whose load cannot be lowered, and balance the others',
   },
   nonExclusive: {
     since: 4,

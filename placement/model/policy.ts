@@ -134,7 +134,8 @@ export const policyFields = {
     type: 'oneOf',
     of: ['none', 'rebalance'],
     default: 'none',
-    meaning: '`rebalance`: moves that only improve balance wait for `placement approve`',
+    meaning:
+      '`none`: moves start by themselves; `rebalance`: moves that only improve balance wait for `placement approve`',
   },
   copyTolerance: {
     type: 'integer',

@@ -61,6 +61,35 @@ describe.each(PAGES)('%s', (page) => {
   });
 });
 
+// Operators keep the alert rules of earlier releases, and those link to these headings.
+it.each([
+  'docs/guides/backup.md#a-nodes-disk-is-lost',
+  'docs/guides/backup.md#make-a-backup',
+  'docs/guides/backup.md#the-quorum-is-lost',
+  'docs/guides/brokers.md#a-broker-died',
+  'docs/guides/brokers.md#unresponsive-brokers',
+  'docs/guides/deploy.md#a-disk-is-full-or-slow',
+  'docs/guides/deploy.md#choose-a-size',
+  'docs/guides/deploy.md#the-clocks-differ',
+  'docs/guides/deploy.md#the-nodes-lack-cpu',
+  'docs/guides/kubernetes.md#back-up',
+  'docs/guides/load.md#a-broker-is-overloaded',
+  'docs/guides/monitor.md#no-node-answers',
+  'docs/guides/rebalancing.md#pause',
+  'docs/guides/rebalancing.md#when-moves-fail',
+  'docs/guides/recovery.md#copies-that-are-set-aside',
+  'docs/guides/recovery.md#the-nodes-formed-an-empty-cluster',
+  'docs/guides/resources.md#keep-a-minimum-of-copies-in-sync',
+  'docs/guides/secure.md#renew-a-certificate',
+  'docs/guides/troubleshooting.md#a-node-does-not-start-or-stops',
+  'docs/guides/troubleshooting.md#a-shard-is-not-served',
+  'docs/guides/troubleshooting.md#the-raft-leader-keeps-changing',
+  'docs/guides/troubleshooting.md#why-does-nothing-move',
+])('keeps the released link %s', (link) => {
+  const [page = '', anchor] = link.split('#');
+  expect(anchorsOf(page)).toContain(anchor);
+});
+
 describe('the checks of pages', () => {
   it.each([
     ['evenkeel broker drain b2 --wait --slowly', '--slowly'],

@@ -21,11 +21,11 @@ export function Figures({ checks, shares, brokers, moves }: Props): JSX.Element 
       <ShardFigures checks={checks} placed={sum(total.counts)} />
       <BrokerFigure brokers={brokers} />
       <Figure
-        label="Resources level"
+        label="Resources balanced"
         value={`${numberText(matches - outOfLevel)} of ${numberText(matches)}`}
         href={href('levels')}
       >
-        {total.distance === 0 ? 'the totals are level' : 'the totals are not level'}
+        {total.distance === 0 ? 'the totals are balanced' : 'the totals are not balanced'}
       </Figure>
       <Figure label="Moves" value={moves === undefined ? 'unknown' : numberText(moves)} href={href('plan')}>
         in flight

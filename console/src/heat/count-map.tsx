@@ -69,6 +69,6 @@ export function CountMap({ role, search }: Props): JSX.Element {
 }
 
 function summaryOf(outOfLevel: number, resources: number): string {
-  if (outOfLevel === 0) return `${counted(resources, 'resource')}${resources === 0 ? '' : ', all level'}`;
-  return `${numberText(outOfLevel)} of ${counted(resources, 'resource')} out of level`;
+  if (outOfLevel === 0) return `${counted(resources, 'resource')}${resources === 0 ? '' : ', all balanced'}`;
+  return `${numberText(outOfLevel)} of ${counted(resources, 'resource')} unbalanced`;
 }

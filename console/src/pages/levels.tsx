@@ -11,12 +11,12 @@ const MODES = [
   {
     by: 'leaders',
     text: 'Leaders',
-    lead: (one: string) => `The shards that each ${one} leads, the least level resource first.`,
+    lead: (one: string) => `The shards that each ${one} leads, the least balanced resource first.`,
   },
   {
     by: 'copies',
     text: 'Copies',
-    lead: (one: string) => `The copies that each ${one} has, the least level resource first.`,
+    lead: (one: string) => `The copies that each ${one} has, the least balanced resource first.`,
   },
   {
     by: 'load',
@@ -33,7 +33,7 @@ export function Levels({ query }: Route): JSX.Element {
   const options = MODES.map(({ by, text }) => ({ text, href: hrefWith({ by }), isChosen: by === mode.by }));
   return (
     <Page
-      title="Levels"
+      title="Balance"
       lead={`${mode.lead(useStore(fleetNouns).one)} A cell leads to its shards.`}
       aside={
         <>

@@ -37,7 +37,7 @@ export function Overview(): JSX.Element {
           moves={status.data?.movesInFlight}
         />
       )}
-      <Card title="Least level resources" aside={<a href={href('levels')}>All levels</a>}>
+      <Card title="Least balanced resources" aside={<a href={href('levels')}>See all</a>}>
         <Loaded query={levels}>{([shares, { items }]) => <Worst shares={shares} brokers={items} />}</Loaded>
       </Card>
       <div class="halves">
@@ -78,7 +78,7 @@ function Worst(props: {
   return (
     <>
       <HeatTable
-        label="Leaders of the least level resources"
+        label="Leaders of the least balanced resources"
         columns={columnsOf(shares.brokers, brokers)}
         summaryName="To move"
         totals={[countRow(shares.total, { ...how, resource: null })]}
@@ -87,7 +87,7 @@ function Worst(props: {
       <footer class="row apart">
         <Legend texts={COUNT_LEGEND} />
         <span class="muted">
-          Each cell counts the shards that a {one} leads. A resource is level when every {one} leads its
+          Each cell counts the shards that a {one} leads. A resource is balanced when every {one} leads its
           share.
         </span>
       </footer>

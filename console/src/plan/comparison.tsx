@@ -97,7 +97,7 @@ function measureRow(name: string, { amounts, bounds }: Measure, format: (amount:
         return { text, look: isGone ? 'gone' : 'zero', description: `${id} has ${text}` };
       const above = (amounts[index] ?? 0) / bound - 1;
       const look = Math.abs(above) > MARKED_PART ? lookOf(above, 1) : 'level';
-      return { text, look, description: `${id} has ${text}, and level would be ${format(bound)}` };
+      return { text, look, description: `${id} has ${text}, and its share is ${format(bound)}` };
     },
   };
 }

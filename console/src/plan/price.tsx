@@ -8,8 +8,8 @@ import { counted, numberText } from '../ui/text.ts';
 const CAUSES: Readonly<Record<CopyCause, string>> = {
   drain: 'Needed: one for each copy on a broker that drains',
   repair: 'Needed: they replace lost copies',
-  zones: 'Optional: they mend a zone rule',
-  levelling: 'Optional: they level counts or disks',
+  zones: 'Optional: they fix a zone rule',
+  levelling: 'Optional: they balance counts or disks',
 };
 
 const GAINS: Readonly<Record<keyof Evenness, string>> = {

@@ -32,7 +32,7 @@ export const VIEWS: ReadonlyMap<string, View> = new Map<string, View>([
   ['resources', { show: Resources, entry: 'Resources', reads: RESOURCES_READS }],
   ['brokers', { show: Brokers, entry: 'Brokers', reads: BROKERS_READS }],
   ['shards', { show: Shards, entry: 'Shards', reads: SHARDS_READS }],
-  ['levels', { show: Levels, entry: 'Levels', reads: LEVELS_READS }],
+  ['levels', { show: Levels, entry: 'Balance', reads: LEVELS_READS }],
   ['plan', { show: Plan, entry: 'Plan', reads: PLAN_READS }],
   ['what-if', { show: WhatIf, entry: 'What if', reads: WHAT_IF_READS }],
   ['history', { show: History, entry: 'History', reads: HISTORY_READS }],

@@ -81,7 +81,8 @@ export const brokerFields = {
     type: 'oneOf',
     of: LIFECYCLES,
     derived: '`draining` if `drain`, else `live`',
-    meaning: '`down`: declared dead after its silence; `left`: deregistered',
+    meaning:
+      '`live`: in use; `draining`: it gives its shards away; `down`: declared dead after its silence; `left`: deregistered',
   },
   drain: {
     type: 'boolean',
@@ -116,13 +117,14 @@ export const brokerFields = {
     of: ['slow', 'failed'],
     optional: true,
     meaning:
-      'what its process reports about its disk; it then hands its leaderships over and gets nothing new',
+      'what its process reports about its disk, which is `slow` or hangs (`failed`); it then hands its leaderships over and gets nothing new',
   },
   evicted: {
     type: 'oneOf',
     of: ['operator', 'unresponsive'],
     optional: true,
-    meaning: 'why it was evicted; it then counts as `left`, and may not register',
+    meaning:
+      'why it was evicted: by an `operator`, or as `unresponsive` after missed deadlines. It then counts as `left`, and may not register',
   },
   labels: overridableFields.labels,
   maintenance: {

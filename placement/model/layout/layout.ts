@@ -55,7 +55,7 @@ export const layoutFields = {
     of: ['resting', 'returning'],
     optional: true,
     meaning:
-      "set if it makes no copy to balance leaders, because a broker's leaderships are away for a while or on their way home",
+      "set if it makes no copy to balance leaders, because a broker's leaderships are elsewhere for a while (`resting`) or on their way home (`returning`)",
   },
   copyBytes: {
     type: 'counter',
@@ -100,7 +100,7 @@ export const layoutFields = {
     optional: true,
     since: versionOf('prices'),
     meaning:
-      'if it makes optional copies: how level the cluster ends `without` its optional moves, and `with` them',
+      'if it makes optional copies: how balanced the cluster ends `without` its optional moves, and `with` them',
   },
   deferred: {
     type: 'record',

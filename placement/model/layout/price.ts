@@ -19,8 +19,8 @@ const cost = { type: 'record', of: costFields } as const;
 export const priceFields = {
   drain: { ...cost, meaning: 'copies that replace those on a broker that drains or breaks a constraint' },
   repair: { ...cost, meaning: 'copies that a shard has lost or lacks' },
-  zones: { ...cost, meaning: 'copies that mend a zone rule' },
-  levelling: { ...cost, meaning: 'copies that level counts or disks' },
+  zones: { ...cost, meaning: 'copies that fix a zone rule' },
+  levelling: { ...cost, meaning: 'copies that balance counts or disks' },
 } as const satisfies Record<CopyCause, FieldTable[string]>;
 
 /** The copies of a layout, by cause. */

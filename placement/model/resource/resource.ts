@@ -28,7 +28,8 @@ export const resourceSettings = {
     of: ZONE_POLICIES,
     nullable: true,
     default: null,
-    meaning: "how its copies spread over zones; `null`: as the cluster's policy says",
+    meaning:
+      "`broker` balances the brokers, even if shards then span fewer zones; `zone` spans the most zones; `majority` keeps under half of the copies in each zone; `null`: as the cluster's policy says",
   },
   labels: { type: 'map', default: {}, meaning: 'a string map, at most 4 KiB' },
   constraints: {

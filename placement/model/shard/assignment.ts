@@ -55,7 +55,8 @@ export const moveFields = {
   step: {
     type: 'oneOf',
     of: MOVE_STEPS,
-    meaning: 'a leader move is `staged`, then `fenced`; a follower move is `joining`',
+    meaning:
+      'a leader move is `staged` while it copies, then `fenced` while the old leader stops; a follower move is `joining`',
   },
   reason: { ...reasonShape, meaning: 'why the move started' },
   copied: {
@@ -164,7 +165,8 @@ export const assignmentFields = {
     type: 'oneOf',
     of: ASSIGNMENT_STATES,
     derived: '`draining` if fenced, else `active`',
-    meaning: '`assigning`: the leader has not confirmed yet; `draining`: the leader is fenced',
+    meaning:
+      '`assigning`: the leader has not confirmed yet; `active`: it serves; `draining`: the leader is fenced',
   },
   failedMoves: {
     type: 'counter',

@@ -16,7 +16,7 @@ export function defineDev(command: CliCommand, environment: CliEnvironment): voi
     .addOption(
       new Option(
         '--scene <name>',
-        'hot: one broker gets hot, and cools down; outage: all nodes die for a while (lopsided)',
+        'lopsided (default): uneven streams get balanced; hot: one broker gets hot, and cools down; outage: all nodes die for a while',
       )
         .choices(['lopsided', 'hot', 'outage'])
         .conflicts('cluster'),
@@ -31,7 +31,7 @@ export function defineDev(command: CliCommand, environment: CliEnvironment): voi
     )
     .option(
       '--until-level',
-      'end once every resource and the totals are level; exit 1 if that takes too long',
+      'end once every resource and the totals are balanced; exit 1 if that takes too long',
     )
     .addOption(
       new Option('--timeout <duration>', '--until-level with this time limit (60s)')

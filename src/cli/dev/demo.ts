@@ -12,7 +12,7 @@ const STEP_MS = 2_500;
 /** The most time for making the cluster lopsided, ms. */
 const PATIENCE_MS = 60_000;
 const POLL_MS = 50;
-const REASON = 'the demo levels one resource at a time';
+const REASON = 'the demo balances one resource at a time';
 
 /** Returns the demo of a cluster that has started. */
 export function createDemo(dev: Dev): Demo {
@@ -70,7 +70,7 @@ async function unbalance(dev: Dev): Promise<string> {
   for (const [i, resource] of changed.entries())
     await client.call('placement.pause', { resource, forMs: HOLD_MS + i * STEP_MS, reason: REASON });
   await client.call('placement.rebalance');
-  return 'The cluster is lopsided. In a few seconds the planner levels it, one resource at a time.';
+  return 'The cluster is lopsided. In a few seconds the planner balances it, one resource at a time.';
 }
 
 /** Moves one leadership, and waits for the end of the move, because the policy may allow only one at a time. */

@@ -9,7 +9,7 @@ export const LOAD_METRICS = [
   ),
   gauge(
     'broker_load_bound',
-    "A broker's load if load were as level as it can be. 0 if it has no share",
+    "A broker's load if load were as balanced as it can be. 0 if it has no share",
     ({ placement }) => placement.load.brokers.map(({ broker, bound }) => [{ broker }, bound ?? 0]),
     { broker: [] },
   ),

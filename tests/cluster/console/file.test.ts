@@ -92,7 +92,7 @@ it.each([
   { colorScheme: 'dark', viewport: { width: 375, height: 700 } },
 ] as const)('the views pass axe-core and fit the window: $colorScheme, $viewport.width px', async (look) => {
   const page = await open(url, look);
-  for (const view of ['Overview', 'Resources', 'Levels', 'Plan', 'Shards']) {
+  for (const view of ['Overview', 'Resources', 'Balance', 'Plan', 'Shards']) {
     await visit(page, view);
     await expectAccessible(page);
     const widthPx = () => page.evaluate('document.documentElement.scrollWidth');

@@ -70,7 +70,7 @@ it('an approval in one tab levels the example, while another tab shows it live',
   expect(await admin.call('placement.status')).toMatchObject({ leaderMoves: { done: 0, total: 13 } });
   await dialog.getByRole('button', { name: /^Approve layout/ }).click();
 
-  await levels.getByRole('heading', { name: '5 resources, all level' }).waitFor();
+  await levels.getByRole('heading', { name: '5 resources, all balanced' }).waitFor();
   expect(await countsOf(levels, 'perf-quorum')).toEqual([4, 4, 4]);
   await plan.getByText('13 of 13').waitFor();
   await levels
@@ -133,7 +133,7 @@ it('every view of a cluster passes axe-core', async () => {
 it('a lost node, quorum and connection each get a banner, every view still opens, and the page recovers', async () => {
   const page = await open('about:blank');
   await Promise.all([readAhead(page), page.goto(url('levels'))]);
-  await loaded(page, 'Levels');
+  await loaded(page, 'Balance');
   const banner = page.locator('.banner[role=alert]');
   const stale = page.getByText(/^Stale since/);
   const counts = await countsOf(page, 'orders');
@@ -154,7 +154,16 @@ it('a lost node, quorum and connection each get a banner, every view still opens
   await banner.getByText('Lost the connection to n1.').waitFor();
   expect(await countsOf(page, 'orders')).toEqual(counts);
   await expectAccessible(page);
-  for (const view of ['Overview', 'Resources', 'Plan', 'What if', 'Brokers', 'Shards', 'History', 'Levels']) {
+  for (const view of [
+    'Overview',
+    'Resources',
+    'Plan',
+    'What if',
+    'Brokers',
+    'Shards',
+    'History',
+    'Balance',
+  ]) {
     await visit(page, view);
     await stale.waitFor();
     await page

@@ -71,7 +71,7 @@ async function drainReasons(client: AdminClient, id: string): Promise<string[]> 
 function addUndrain(noun: CliCommand, environment: CliEnvironment): void {
   const command = withWait(
     noun.command('undrain <broker>'),
-    'the broker is live and the cluster is level again',
+    'the broker is live and the cluster is balanced again',
   )
     .description('end a drain, so that the broker gets shards again')
     .printsNames()

@@ -28,7 +28,7 @@ interface ModeOptions extends WaitOptions {
   readonly reason?: string;
 }
 
-const IS_BACK = 'its copies are in sync and the cluster is level';
+const IS_BACK = 'its copies are in sync and the cluster is balanced';
 
 /** Adds `broker maintenance`, `cordon`, `uncordon` and `undamp`. */
 export function addModes(noun: CliCommand, environment: CliEnvironment): void {

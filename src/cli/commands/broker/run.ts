@@ -66,7 +66,7 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
     .addOption(
       new Option(
         '--copy-tls <mode>',
-        'with --tls-dir: whether to allow brokers and clients without TLS (require)',
+        'with --tls-dir: require TLS (default), or also accept brokers and clients without it',
       ).choices(['require', 'accept']),
     )
     .option('--zone <zone>', 'zone of the broker (a zone of its own)')

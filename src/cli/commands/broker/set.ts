@@ -44,7 +44,7 @@ export function addSet(noun: CliCommand, environment: CliEnvironment): void {
       'broker set b2 --weight 2 --max-shards 300 --zone c --wait',
       'broker set b2 --unset weight,zone',
     );
-  withWait(command, 'the broker is within its cap and the cluster is level');
+  withWait(command, 'the broker is within its cap and the cluster is balanced');
   clusterCommand(command, environment, async (session, options: SetOptions, [id = '']) => {
     const { weight, maxShards, zone, label, unset } = options;
     const params = {

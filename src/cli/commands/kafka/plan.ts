@@ -48,7 +48,7 @@ interface Options extends Omit<PlanOptions, 'racks'>, ToolFlags {
 
 export function definePlan(command: CliCommand, environment: CliEnvironment): void {
   command
-    .description('plan a reassignment that levels every topic, and write its files')
+    .description('plan a reassignment that balances every topic, and write its files')
     .example(
       'kafka plan --bootstrap-server kafka-1:9092 --remove 4 --out plan/',
       'kafka plan --topics topics.txt --brokers brokers.txt --remove 4 --out plan/',

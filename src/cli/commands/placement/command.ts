@@ -20,7 +20,12 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
     noun
       .command('levels')
       .description('show leaderships or load per broker, for each resource and in total')
-      .addOption(new Option('--by <measure>', 'what to compare (count)').choices(['count', 'load']))
+      .addOption(
+        new Option(
+          '--by <measure>',
+          'count compares numbers of shards (default); load compares their traffic',
+        ).choices(['count', 'load']),
+      )
       .example('placement levels --watch', 'placement levels --by load'),
     environment,
     async ({ client }, { by }: { by?: 'count' | 'load' }) => {

@@ -67,7 +67,11 @@ export function defineMove(noun: CliCommand, environment: CliEnvironment): void 
     withWait(noun.command('start <shard>'), 'the move has finished')
       .description('move the leadership, or one copy, of a shard to another broker')
       .example('move start orders/3 --to b1 --wait', 'move start orders/3 --role follower --from b2 --to b4')
-      .addOption(new Option('--role <role>', 'what moves').choices(['leader', 'follower']).default('leader'))
+      .addOption(
+        new Option('--role <role>', 'leader moves the leadership; follower moves a copy')
+          .choices(['leader', 'follower'])
+          .default('leader'),
+      )
       .option('--from <broker>', 'broker whose copy moves (required for a follower)')
       .requiredOption('--to <broker>', 'broker that gets it')
       .option('--replace', 'cancel the move in flight, if the shard has one')

@@ -28,7 +28,10 @@ export function addPolicy(noun: CliCommand, environment: CliEnvironment): void {
     .description('show the policy, or change the given keys')
     .argument('[setting...]', 'key=value; a duration has a unit, as in restoreAfter=5m')
     .addOption(
-      new Option('--rejoin-lost <who>', 'the same as rejoinLost=<who>').choices(policyFields.rejoinLost.of),
+      new Option(
+        '--rejoin-lost <who>',
+        'who takes back a node that lost its disk. manual: an operator; auto: the cluster',
+      ).choices(policyFields.rejoinLost.of),
     )
     .option('--expected-revision <n>', 'refuse if the policy has another revision', parseCount)
     .addOption(dryRunOption())

@@ -39,12 +39,13 @@ export function withSettings(command: CliCommand): CliCommand {
     .option('--min-in-sync <n>', `refuse appends with fewer copies in sync${isNew ? ' (1)' : ''}`, parseCount)
     .option(
       '--no-exclusive',
-      'owners serve while the nodes are away, and fail over within a second when their process dies (about 7 s when their machine falls silent); a shard may have two for a while; cannot be undone',
+      'owners serve while the nodes are unreachable, and fail over within a second when their process dies (about 7 s when their machine falls silent); a shard may have two for a while; cannot be undone',
     )
     .addOption(
-      new Option('--zone-policy <policy>', "how its copies spread over zones (the cluster's policy)").choices(
-        policies,
-      ),
+      new Option(
+        '--zone-policy <policy>',
+        "broker balances the brokers, even if shards then span fewer zones; zone spans the most zones; majority keeps under half of the copies in each zone; the default is the cluster's policy",
+      ).choices(policies),
     )
     .option(
       '--label <key=value>',

@@ -123,7 +123,7 @@ export const checkSchema = z.object({
       'what a failure means: clients are affected (`outage`), they may be soon (`risk`), or work of an operator waits (`planned`)',
     ),
   guide: z.string().describe('the page of the manual that helps, such as `backup` for docs/guides/backup.md'),
-  command: z.string().describe('a command line that shows more, or mends the fault'),
+  command: z.string().describe('a command line that shows more, or fixes the fault'),
 });
 
 /** One check in the answer of `cluster.health`. */
