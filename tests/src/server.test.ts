@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { AdminClient } from '../../src/client/index.ts';
+import { resource } from '../support/rows.ts';
 import { ServerWorld, type ServerLife } from '../support/worlds/server-world.ts';
 
 describe('startNode', () => {
@@ -234,4 +236,44 @@ describe('raft.transfer', () => {
     await w.until('the end of leadership', () => leader.running.node.leadership().leaderId === null);
     await expect(w.outcome(ask(leader, host(a)))).rejects.toMatchObject({ code: 'no_leader' });
   });
+});
+
+it('local reads may be old, never go back while their node runs, and catch up after a restart', async () => {
+  const w = new ServerWorld();
+  const lives = await w.quorum();
+  const leader = w.leader(lives)!;
+  const follower = lives.find((life) => life !== leader)!;
+  const { host } = follower.process;
+  const process = w.process('admin');
+  const { clock, random } = process;
+  const admin = new AdminClient({
+    net: w.network.netOf(process),
+    clock,
+    random,
+    endpoints: [`${host}:7401`],
+  });
+  const count = async () =>
+    (await w.outcome(admin.call('resource.list', { consistency: 'local' }))).items.length;
+  const create = (name: string) =>
+    w.outcome(
+      leader.running.node.propose(
+        { type: 'createResource', resource: resource(name, 1) },
+        { deadlineMs: 5_000 },
+      ),
+    );
+  const expectRiseTo = async (last: number) => {
+    const counts: number[] = [];
+    for (; counts.length < 20; await w.advance(250)) counts.push(await count());
+    expect([counts, counts.at(-1)]).toEqual([counts.toSorted((a, b) => a - b), last]);
+  };
+  await create('a');
+  await expectRiseTo(1);
+  for (const other of lives) w.network.setCut(other.process.host, host, true);
+  await create('b');
+  await expectRiseTo(1);
+  w.kill(follower);
+  w.begin(host);
+  expect(await count()).toBeLessThanOrEqual(1);
+  for (const other of lives) w.network.setCut(other.process.host, host, false);
+  await expectRiseTo(2);
 });

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
+import { AdminClient } from '../../../src/client/index.ts';
 import { CliWorld } from '../../support/worlds/cli-world.ts';
+import { DataClient } from '../../support/worlds/data-client.ts';
 
 async function replicated() {
   const world = await CliWorld.start();
@@ -9,7 +11,9 @@ async function replicated() {
     world.processOf(id).beginExit('a bug');
     world.killHost(id);
   };
-  return { world, row, crash };
+  const append = () =>
+    new DataClient(world, 'b1:1').request('append', { shard: row().shard, records: ['a'] });
+  return { world, row, crash, append };
 }
 
 it('a leader that throws is replaced once its follower was heard again', async () => {
@@ -31,4 +35,34 @@ it.each([
   world.startBroker(thrower);
   await world.advance(30_000);
   expect(row()).toMatchObject({ leader: thrower, state: 'active' });
+});
+
+it('an append waits under 5 s for a follower that is killed', async () => {
+  const { world, row, append } = await replicated();
+  const killedAtMs = world.world.nowMs;
+  world.killHost('b2');
+  expect(await world.outcome(append())).toMatchObject({ type: 'append.ok' });
+  expect(world.world.nowMs - killedAtMs).toBeLessThan(5_000);
+  expect(row().inSync).toEqual(['b1']);
+});
+
+it('health fails within a heartbeat once an append has waited 2 s, until it is acknowledged', async () => {
+  const { world, append } = await replicated();
+  const process = world.process('admin');
+  const { clock, random } = process;
+  const admin = new AdminClient({ net: world.network.netOf(process), clock, random, endpoints: ['n1:7401'] });
+  const check = async () =>
+    (await world.outcome(admin.call('cluster.health', {}))).checks.find(({ name }) => name === 'appends');
+  world.network.setCut('b1', 'b2', true);
+  const appended = append();
+  await world.advance(1_900);
+  expect(await check()).toBeUndefined();
+  await world.advance(1_200);
+  expect(await check()).toMatchObject({
+    ok: false,
+    detail: expect.stringContaining('the disks and links of b1'),
+  });
+  expect(await world.outcome(appended)).toMatchObject({ type: 'append.ok' });
+  await world.advance(1_200);
+  expect(await check()).toBeUndefined();
 });

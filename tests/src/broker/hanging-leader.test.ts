@@ -82,6 +82,17 @@ describe('a leader whose disk hangs', () => {
     await w.verify();
   });
 
+  it('keeps its shard during a pause, until an operator ends the pause', async () => {
+    const scene = await oneShard(3, { paused: true });
+    const { w, row, leader } = scene;
+    w.startLoad(500);
+    await hangAfterWrite(scene);
+    await w.run(40_000);
+    expect([row().leader, w.row(leader).disk]).toEqual([leader, 'failed']);
+    await w.write({ type: 'setPolicy', expectedRevision: null, patch: { paused: false } });
+    await w.until('another leader', () => row().leader !== leader);
+  });
+
   it('keeps its followers in sync through hand-overs that fail, if the policy evicts nobody', async () => {
     const { w, row, blamed, append, faults } = await oneShard(3, { evictUnresponsive: false });
     await w.settled(append());
@@ -106,4 +117,35 @@ it('a leader counts no time against a follower in which its own process was paus
   await w.run(5_000);
   expect([row().leader, ...blamed]).toEqual([leader]);
   await w.until('the follower that is cut off leaves', () => blamed.has(cutOff), 6_000);
+});
+
+describe('an append that waits for a follower', () => {
+  it('waits 12 s more if the report of its leader gets no answer', async () => {
+    const { w, leader, followers, append } = await oneShard();
+    const { line } = w.of(leader);
+    w.network.setCut(leader, followers[0]!, true);
+    line.swallowed = new Set(['report']);
+    const beganAtMs = w.world.nowMs;
+    const appended = append();
+    await w.run(12_000);
+    line.swallowed = new Set();
+    expect(await w.settled(appended)).toMatchObject({ type: 'append.ok' });
+    expect(w.world.nowMs - beganAtMs).toBeGreaterThan(21_000);
+    expect(w.world.nowMs - beganAtMs).toBeLessThan(25_000);
+  });
+
+  it.each(['another follower is cut off', 'the leader restarts'])('waits 10 s more if %s', async (fault) => {
+    const { w, leader, followers } = await oneShard();
+    w.startLoad(500);
+    await w.run(1_000);
+    w.network.setCut(leader, followers[0]!, true);
+    await w.run(9_000);
+    if (fault === 'the leader restarts') {
+      await w.settled(w.of(leader).broker.stop());
+      w.add(leader);
+    } else w.network.setCut(leader, followers[1]!, true);
+    await w.verify();
+    expect(w.longestGapMs).toBeGreaterThan(18_000);
+    expect(w.longestGapMs).toBeLessThan(23_000);
+  });
 });

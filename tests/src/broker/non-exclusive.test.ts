@@ -81,6 +81,19 @@ describe('a leader that is cut off from the nodes', () => {
     expect(await appendAt(w, successor)).toMatchObject({ offset: 2 });
   });
 
+  it('returns stale reads, but no record that the failover undoes', async () => {
+    const { w, leader } = await running();
+    cut(w, leader, true);
+    await w.until('a successor', () => owners(w, LOOSE).length === 2);
+    await appendAt(
+      w,
+      owners(w, LOOSE).find((id) => id !== leader)!,
+    );
+    await expect(appendAt(w, leader)).rejects.toMatchObject({ code: 'outcome_unknown' });
+    const read = await w.outcome(w.brokers.get(leader)!.read(LOOSE));
+    expect(read).toMatchObject({ end: 1, records: [{ offset: 0 }] });
+  });
+
   it('keeps what it has acknowledged alone aside, after an operator has abandoned its shard', async () => {
     const { w } = await running(['b1']);
     w.startBroker('b2');
@@ -108,6 +121,14 @@ describe('a closed connection', () => {
     expect(w.world.nowMs - diedAtMs).toBeLessThan(500);
     await w.until('a successor', () => owners(w, strict.shard).length === 1);
     expect(w.world.nowMs - diedAtMs).toBeGreaterThan(LEASE_LEFT_MS);
+  });
+
+  it('of a follower blocks non-exclusive appends for under a second', async () => {
+    const { w, leader, follower } = await running();
+    const diedAtMs = w.world.nowMs;
+    await w.stopBrokers(follower);
+    await appendAt(w, leader);
+    expect(w.world.nowMs - diedAtMs).toBeLessThan(1_000);
   });
 
   it('moves nothing if the broker returns at once', async () => {

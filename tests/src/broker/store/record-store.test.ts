@@ -262,6 +262,19 @@ describe('the record store of a broker', () => {
       });
     });
 
+    it('and leaves its records as they are', async () => {
+      await fill();
+      const raw = await rows();
+      const key = recordKey(1, 1);
+      const value = (await w.settled(raw.get(key)))!;
+      await w.settled(raw.write([{ type: 'delete', key }]));
+      await expect(directory()).rejects.toMatchObject({ code: 'corrupt' });
+      await w.settled((await rows()).write([{ type: 'put', key, value }]));
+      const logs = logsOf((await directory()).records);
+      for (const shard of [SHARD, 'stream:orders/1'])
+        expect(await w.settled(logs.get(shard)!.read(0, 10))).toHaveLength(3);
+    });
+
     it('whose mark file cannot be read', async () => {
       await fill();
       const disk = w.disk('b1').diskOf(process);

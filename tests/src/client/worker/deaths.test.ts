@@ -1,4 +1,5 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { cutOff, SHARED } from '../../../support/condition-scenes.ts';
 import { ServiceWorld } from '../../../support/worlds/service-world.ts';
 import { ids, keyOf, total, type Options } from '../../../support/worlds/supervised.ts';
 
@@ -99,4 +100,67 @@ it('a process that outlives its exit handlers stops', async () => {
   const { world, victim } = await pair();
   victim.process.beginExit('a bug');
   expect((await world.outcome(victim.stopped))?.message).toContain('began to exit');
+});
+
+describe.each([
+  ['an exclusive', {}],
+  ['a non-exclusive', SHARED],
+])('the wait of %s shard', (_, options) => {
+  it('is 6 s if its next owner crashes too', async () => {
+    const world = await ServiceWorld.start();
+    const workers = await world.workers(ids('w', 4), options);
+    await world.advance(10_000);
+    const key = keyOf(3, 8);
+    const owner = () => workers.find((worker) => worker.process.alive && worker.owns('jobs', key));
+    const crash = async () => {
+      const { process } = owner()!;
+      const crashedAtMs = world.world.nowMs;
+      process.beginExit('a bad record');
+      process.kill();
+      await world.until('the next owner', () => owner() !== undefined);
+      return world.world.nowMs - crashedAtMs;
+    };
+    expect(await crash()).toBeLessThan(500);
+    await world.advance(1_000);
+    const ms = await crash();
+    expect(ms).toBeGreaterThan(5_900);
+    expect(ms).toBeLessThan(7_000);
+  });
+
+  it('is about 7 s if its owner is frozen', async () => {
+    const { victim, failoverMs } = await pair(options);
+    victim.process.stall();
+    const ms = await failoverMs();
+    expect(ms).toBeGreaterThan(5_500);
+    expect(ms).toBeLessThan(7_500);
+  });
+
+  it('for a successor at a higher epoch is about 7 s if its owner is cut off', async () => {
+    const { world, victim, other, failoverMs } = await pair(options);
+    const { shard, epoch } = victim.shards()[0]!;
+    const kept = options === SHARED ? 4 : 0;
+    cutOff(world, ['victim']);
+    await world.advance(4_000);
+    expect([victim.shards().length, other.shards().length]).toEqual([kept, 4]);
+    expect(await failoverMs()).toBeLessThan(3_500);
+    expect(victim.shards()).toHaveLength(kept);
+    expect(other.owns('jobs', keyOf(shard, 8))?.epoch).toBeGreaterThan(epoch);
+  });
+
+  it('is none if the Raft leader dies', async () => {
+    const { world, victim, other } = await pair(options);
+    const owned = [...victim.shards(), ...other.shards()];
+    world.kill(world.leader(world.nodes)!);
+    await world.advance(10_000);
+    expect(owned.filter(({ signal }) => !signal.aborted)).toHaveLength(8);
+  });
+
+  it('is over a few seconds after a quorum has returned', async () => {
+    const { world, victim, other } = await pair(options);
+    for (const life of world.nodes) world.kill(life);
+    await world.advance(20_000);
+    expect(total([victim, other])).toBe(options === SHARED ? 8 : 0);
+    for (const id of ['n1', 'n2']) world.begin(id);
+    await world.until('all shards', () => total([victim, other]) === 8, 6_000);
+  });
 });
