@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Installs the package into a scratch project, from the tarball and from the git URL of the last commit, and levels the
+# Installs the package into a scratch project, from the tarball and from the git URL of the last commit, and balances the
 # example there. Needs a build and the npm registry. `--tarball` leaves out the git URL, which takes a build of its own.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 scratch=$(mktemp -d)
-trap 'rm -rf "$scratch"' EXIT
+# `timeout` has a process group of its own, which Ctrl-C does not reach.
+trap 'kill $(jobs -p) 2>/dev/null || true; rm -rf "$scratch"' EXIT
 
 # npm has no limit for a whole install, and can hang without a word. Only a hang gets another attempt.
 install() {
@@ -15,9 +16,10 @@ install() {
     echo '{ "private": true }' >package.json
     status=0
     timeout --signal KILL "$limit" npm install --ignore-scripts=false --prefer-offline --fetch-timeout 30000 \
-      --no-audit --no-fund --loglevel error --logs-dir logs "$source" </dev/null || status=$?
+      --no-audit --no-fund --loglevel error --logs-dir logs "$source" &
+    wait $! || status=$?
     [ "$status" = 137 ] || return "$status"
-    echo "attempt $attempt did not end within $limit. The end of npm's log:" >&2
+    echo "attempt $attempt was killed, or did not end within $limit. The end of npm's log:" >&2
     tail -n 20 logs/* >&2 || true
   done
   return 1

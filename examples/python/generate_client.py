@@ -1,6 +1,6 @@
 """Reads an OpenAPI document on stdin, and writes a typed Python client to stdout.
 
-Both need only the standard library of Python 3.9. docs/guides/integrate.md shows their use.
+Both need only the standard library of Python 3.9. docs/reference/clients.md shows their use.
 """
 
 import json

@@ -28,11 +28,13 @@ export async function renderGuide(name: string): Promise<RenderedGuide> {
           .replaceAll(' ', '-');
         return `<h${depth} id="guide-${anchor}">${this.parser.parseInline(tokens)}</h${depth}>`;
       },
-      // Only other guides are here to link to.
+      // Only other guides are here to link to. For any other page, the reader gets its path.
       link({ href: target, tokens }) {
         const [link, guide = name, section] = /^(?:([\w-]+)\.md)?(?:#([\w-]+))?$/.exec(target) ?? [];
         const words = this.parser.parseInline(tokens);
-        return link === undefined ? words : `<a href="${href(`guide/${guide}`, { section })}">${words}</a>`;
+        if (link !== undefined) return `<a href="${href(`guide/${guide}`, { section })}">${words}</a>`;
+        const [, page] = /^\.\.\/([\w/-]+\.md)/.exec(target) ?? [];
+        return page === undefined ? words : `${words} (<code>docs/${page}</code>)`;
       },
       image: () => '',
     },

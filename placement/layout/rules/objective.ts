@@ -1,4 +1,4 @@
-// Measures leaders and copies against the targets (`docs/concepts/placement.md`).
+// Measures leaders and copies against the targets (`docs/reference/layouts.md`).
 // Example: three brokers lead 4, 1 and 1 shards of a resource. Each should lead 2, so `leadersPerResource` is 2 + 1 + 1.
 import { objectiveList, type Objective } from '../../model/index.ts';
 import { EMPTY, IDLE, type LayoutInput } from '../input/input.ts';

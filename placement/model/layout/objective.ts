@@ -1,6 +1,6 @@
 import type { LayoutHeader } from './layout.ts';
 
-/** The parts of the objective, the most important first. `docs/concepts/placement.md` defines each. */
+/** The parts of the objective, the most important first. `docs/reference/layouts.md` defines each. */
 export const OBJECTIVE_PARTS = [
   'unmet',
   'leadersPerResource',

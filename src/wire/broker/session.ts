@@ -215,7 +215,7 @@ export class BrokerSession {
     const { type: _type, clusterId, ...params } = request;
     const { broker } = params;
     if (clusterId !== null && clusterId !== node.clusterId) {
-      const message = `this is cluster ${node.clusterId}, not ${quote(clusterId)}: check the endpoints of the broker`;
+      const message = `this is cluster ${node.clusterId}, not ${quote(clusterId)}: check the endpoints of the broker, and its cluster id`;
       throw new EvenkeelError('wrong_cluster', message);
     }
     if (this.#registering || (this.#self !== null && this.#self.broker !== broker.id)) {

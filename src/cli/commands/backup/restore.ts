@@ -168,7 +168,7 @@ function report(
       `${made.nodeId} at ${made.address} is now the only member of cluster ${clusterId}, with the state of revision ${state.revision}`,
       'Start it. Then start each other node on an empty directory, and run `evenkeel member add` for it.',
       'Run this command on no other node: that would make a second quorum.',
-      'The node waits until old leases have ended, 20 s by default. Then the brokers return by themselves: `evenkeel cluster health` names those that shards still wait for.',
+      'The node waits until old leases have ended, 20 s by default. Then the brokers return by themselves: `evenkeel cluster health` names those that shards still wait for. Start any that have exited.',
     ].join('\n');
   print(command, environment, { data: { clusterId, ...made, fromRevision: state.revision }, text });
 }
