@@ -103,6 +103,7 @@ describe('after random commands the state', () => {
           { type: 'noteReplaced', broker: 'late5', storeId: 's5', kept },
           { type: 'raiseEpochs', above: draw(), resources: null },
           { type: 'widenEpochs' },
+          { type: 'noteStall', broker: 'w1', stalledMs: draw() },
         ] as const) {
           h.ok(command);
           accepted.add(command.type);
