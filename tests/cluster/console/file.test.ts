@@ -46,6 +46,14 @@ it('the first page is at most 150 KB gzipped, and all of it comes from its own h
   expect(bytes).toBeLessThanOrEqual(MAX_FIRST_PAGE_BYTES);
 });
 
+it('a guide links to other guides, and gives the path of other pages', async () => {
+  const page = await open(`${url}#/guide/recovery`);
+  await loaded(page, 'Rarer recoveries');
+  expect(await page.getByRole('main').textContent()).toContain('The reference (docs/reference/recovery.md)');
+  await page.getByRole('link', { name: 'Back up and restore' }).click();
+  await loaded(page, 'Back up and restore');
+});
+
 it('a what-if of a lost zone equals simulate with the events that it saves', async () => {
   const page = await open(`${url}#/what-if`);
   await page.getByRole('combobox', { name: 'Change' }).selectOption({ label: 'Lose a zone' });

@@ -1,6 +1,8 @@
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { decodeBackup, recoverDirectory, restoreDirectory } from '../../../src/backup/index.ts';
+import { Conditions } from '../../../src/views/index.ts';
+import { shardChecks } from '../../../src/wire/rpc/health/shards.ts';
 import { checkWatchStart } from '../../../src/wire/watch-start.ts';
 import { positionAt } from '../../../src/state/index.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';
@@ -129,6 +131,16 @@ describe('a restored cluster', () => {
     w.startBroker('b2');
     await w.calm();
     expect(await w.read()).toEqual(w.acknowledged);
+  });
+
+  it('gives no advice to abandon a shard that waits for a broker', async () => {
+    const { w } = await staleFollower();
+    await w.advance(30_000);
+    const concerns = await w.settled(w.node.askLeader('cluster.concerns', {}));
+    const checks = await w.settled(shardChecks(Conditions.byRows(w.state), w.life.process.clock, concerns));
+    const placement = checks.find(({ name }) => name === 'placement');
+    expect(placement).toMatchObject({ ok: false, detail: expect.stringContaining('see the check restore') });
+    expect(JSON.stringify(checks)).not.toContain('abandon');
   });
 
   it('waits for a broker that has returned and left again', async () => {

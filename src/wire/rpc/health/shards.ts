@@ -114,7 +114,7 @@ export async function shardChecks(
     movesCheck(failing, state, known?.nowMs ?? state.timeMs),
     pausedCheck(state, resourcesOutOfLevel),
     ...stopChecks(known),
-    placementCheck(concerns),
+    placementCheck(concerns, waiting),
   ];
 }
 
@@ -274,7 +274,8 @@ function pausedCheck(state: StateView, resourcesOutOfLevel: number): Finding {
 }
 
 /** Reports a planner in trouble, and shards that wait until an operator provides free capacity or a broker. */
-function placementCheck(concerns: Concerns | string): Finding {
+/** @param waiting - the shards that wait since a restore. The planner's advice to abandon one would lose records. */
+function placementCheck(concerns: Concerns | string, waiting: number): Finding {
   const name = 'placement';
   if (typeof concerns === 'string')
     return {
@@ -311,10 +312,11 @@ function placementCheck(concerns: Concerns | string): Finding {
   const counts = Object.entries(reasons).map(
     ([reason, count]) => `${count} ${BLOCKED[reason] ?? reason.replaceAll('_', ' ')}`,
   );
+  const advice = waiting > 0 ? `${shardsText(waiting)} ${WAITING}` : example;
   return {
     name,
     ok: false,
-    detail: `shards wait for free capacity or for a broker: ${counts.join(', ')}; ${example}`,
+    detail: `shards wait for free capacity or for a broker: ${counts.join(', ')}; ${advice}`,
     facts: Object.entries(reasons).map(([reason, shards]) => fact('shards_blocked', { reason, shards })),
   };
 }
