@@ -2,14 +2,7 @@ export { batchOf, commandsOf, type Batchable, type BatchedResult } from './batch
 export { checkEntry, decodeCommand, encodeCommand, entryLimit, readEntry } from './codec.ts';
 export { clusterProblem, clusterProblems, endedModeProblem, type ClusterRows } from './cluster-rows.ts';
 export * from './limits.ts';
-export {
-  idProblem,
-  parseResource,
-  parseShard,
-  quote,
-  resourceNameProblem,
-  type ShardName,
-} from './names.ts';
+export { idProblem, parseResource, parseShard, quote, resourceNameProblem, type ShardName } from './names.ts';
 export { changedPolicy, idlePolicyRefusal } from './policy-change.ts';
 export type { Problem } from './problem.ts';
 export type { Proposed, ProposeOptions, RequestRef } from './proposal.ts';
