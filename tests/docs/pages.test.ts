@@ -61,6 +61,12 @@ describe.each(PAGES)('%s', (page) => {
   });
 });
 
+it('the tests that are named for the guarantees exist', () => {
+  const paths = readPage('docs/internals/guarantee-tests.md').match(/(?<=`)(?:tests|sim)\/[^`]+/g) ?? [];
+  expect(paths).not.toEqual([]);
+  expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
+});
+
 // Operators keep the alert rules of earlier releases, and those link to these headings.
 it.each([
   'docs/guides/backup.md#a-nodes-disk-is-lost',
