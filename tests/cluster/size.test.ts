@@ -9,7 +9,6 @@ import {
   type LightBroker,
 } from '../support/processes/sized-cluster.ts';
 
-/** `npm run bench -- size` does the same with 100,000 shards. */
 const LAYOUT = { brokers: 12, streams: 150, caches: 100 };
 const SHARDS = shardsOf(LAYOUT);
 const BOUND_MS = 90_000;
