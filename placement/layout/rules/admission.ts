@@ -168,6 +168,10 @@ function listUnavailable(cluster: LayoutInput, s: number, waits: WaitList): void
     `${named(inSync) || 'no copy'} ${inSync.length > 1 ? 'have' : 'has'} all records`,
     ...(behind.length > 0 ? [`${named(behind)} may be behind`] : []),
     'it waits for a complete copy, or for an operator to adopt another (`evenkeel shard adopt`) or abandon the shard',
+    // A restore leaves no copy in sync until the brokers have shown their disks.
+    ...(inSync.length === 0
+      ? ['after a restore, first wait for the brokers that `evenkeel cluster health` names']
+      : []),
   ];
   waits.add('unplaceable', s, 'only_copy_unavailable', parts.join('; '));
 }

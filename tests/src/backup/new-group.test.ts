@@ -141,6 +141,8 @@ describe('a restored cluster', () => {
     const placement = checks.find(({ name }) => name === 'placement');
     expect(placement).toMatchObject({ ok: false, detail: expect.stringContaining('see the check restore') });
     expect(JSON.stringify(checks)).not.toContain('abandon');
+    // `shard explain` and `placement status` quote the planner, which does not know of the restore.
+    expect(concerns.blocked?.example).toContain('after a restore, first wait');
   });
 
   it('waits for a broker that has returned and left again', async () => {
