@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -9,8 +9,17 @@ import { Cluster, MAIN, rpc, until } from '../support/processes/cluster.ts';
 const REJECTION = "process.once('SIGUSR2',()=>{void%20Promise.reject(new%20Error('planted'))})";
 const REJECTS_AT_SIGUSR2 = { NODE_OPTIONS: `--import=data:text/javascript,${REJECTION}` };
 
+function flipBit(file: string): void {
+  const bytes = readFileSync(file);
+  bytes[Math.floor(bytes.length / 4)]! ^= 1;
+  writeFileSync(file, bytes);
+}
+
 describe('a broker', () => {
-  it('exits with 70 after an unhandled rejection, and on a directory that has lost its last writes', async () => {
+  it.each([
+    ['has lost its last writes', truncateSync],
+    ['has a flipped bit', flipBit],
+  ])('exits with 70 after an unhandled rejection, and on a directory that %s', async (_, damage) => {
     const cluster = await Cluster.start({ nodes: 1 });
     const directory = mkdtempSync(join(tmpdir(), 'evenkeel-ending-'));
     onTestFinished(() => cluster.stop().finally(() => rmSync(directory, { recursive: true })));
@@ -27,7 +36,7 @@ describe('a broker', () => {
     expect(first.stderr).toMatch(/"fatal".*planted/);
     const records = join(directory, 'records');
     const log = join(records, readdirSync(records).find((name) => name.endsWith('.log')) ?? '');
-    truncateSync(log);
+    damage(log);
     const second = run();
     expect(await second.exited).toEqual({ code: 70, signal: null });
     expect(second.stderr).toContain('damaged');

@@ -8,6 +8,8 @@ import { RawBroker } from '../../support/clients/raw-broker.ts';
 import { resource } from '../../support/rows.ts';
 
 const SHARDS = 24;
+const HALF_A_HEARTBEAT_MS = DEFAULT_BROKER_TIMINGS.heartbeatMs / 2;
+const MESSAGES_MS = 50;
 const BOUND_MS = LAYOUT_PATIENCE_MS + DEFAULT_BROKER_TIMINGS.heartbeatMs;
 
 /** Four brokers that serve, and a planner that the test can spoil. A slow plan is as old as its delay. */
@@ -59,7 +61,11 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
       await kill();
       await w.run(LAYOUT_PATIENCE_MS - 1);
       expect(led('b1')).toBe(6);
-      await w.until('b1 leads nothing', () => led('b1') === 0 && allServe(), BOUND_MS - LAYOUT_PATIENCE_MS);
+      await w.until(
+        'b1 leads nothing',
+        () => led('b1') === 0 && allServe(),
+        HALF_A_HEARTBEAT_MS + MESSAGES_MS,
+      );
       expect(hasty()).toBe(6);
       expect(Math.max(...['b2', 'b3', 'b4'].map(led))).toBeLessThanOrEqual(9);
       fault.kind = 'none';
@@ -77,6 +83,17 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
     await kill();
     w.quorum.elect('n2');
     await w.until('b1 leads nothing', () => led('b1') === 0, BOUND_MS);
+  });
+
+  it('a new Raft leader starts the wait again', async () => {
+    const { w, fault, kill, led } = await started();
+    fault.kind = kind;
+    await kill();
+    await w.run(LAYOUT_PATIENCE_MS - 1);
+    w.quorum.elect('n2');
+    await w.run(LAYOUT_PATIENCE_MS - 1);
+    expect(led('b1')).toBe(6);
+    await w.until('b1 leads nothing', () => led('b1') === 0, BOUND_MS - LAYOUT_PATIENCE_MS);
   });
 
   it('a leader that restarts every second and never confirms loses its shards', async () => {

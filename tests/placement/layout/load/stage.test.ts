@@ -44,6 +44,17 @@ const hot = (seed = 2) =>
   skewed(levelCluster({ brokers: 6, streams: 4, shards: 12 }, ON), 'load', { skew: 1, seed });
 const measure = (shard: number, load: number | null) => ({ measure: { shard: `s/${shard}`, load } });
 
+/** Shards of one copy with these loads: the first two on b0, the next two on b1, and so on. */
+function twoEach(loads: readonly number[]): ClusterFile {
+  const owners = loads.map((_, i) => `b${Math.floor(i / 2)}`);
+  return clusterOf({
+    brokers: brokers(...new Set(owners)),
+    resources: [resource('s', loads.length)],
+    assignments: loads.map((load, i) => assignment(`stream:s/${i}`, [owners[i]!], { load })),
+    policy: ON,
+  });
+}
+
 describe('a broker above the tolerance', () => {
   it('exchanges leaderships, with a reason and the ratios before and after', () => {
     const { layout, moves } = planFile(pair([50, 30, 20, 0]));
@@ -111,6 +122,18 @@ describe('a broker above the tolerance', () => {
         detail: expect.stringContaining('1.80 times'),
       },
     ]);
+  });
+
+  it('names the broker that stays furthest above its share', () => {
+    expect(planFile(twoEach([60, 60, 80, 80, 5, 5, 5, 5])).conflicts.at(-1)).toMatchObject({
+      rule: 'load',
+      broker: 'b1',
+    });
+  });
+
+  it('names five hot shards at most', () => {
+    const loads = Array.from({ length: 40 }, (_, i) => (i % 6 === 0 ? 900 : 1));
+    expect(planFile(twoEach(loads)).conflicts.filter(({ rule }) => rule === 'hot_shard')).toHaveLength(5);
   });
 
   it('is explained with its load', () => {

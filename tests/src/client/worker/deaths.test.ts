@@ -106,25 +106,56 @@ describe.each([
   ['an exclusive', {}],
   ['a non-exclusive', SHARED],
 ])('the wait of %s shard', (_, options) => {
-  it('is 6 s if its next owner crashes too', async () => {
+  it.each([
+    ['throws', 1_000, [5_900, 7_000]],
+    ['throws', 9_000, [5_900, 7_000]],
+    ['throws', 11_000, [0, 500]],
+    // Two connections that close within a second may mean that a proxy has died.
+    ['is killed', 500, [3_500, 6_500]],
+    ['is killed', 3_000, options === SHARED ? [0, 1_000] : [3_500, 6_500]],
+  ])('whose next owner %s after %i ms is within %j', async (how, afterMs, [leastMs, mostMs]) => {
     const world = await ServiceWorld.start();
     const workers = await world.workers(ids('w', 4), options);
     await world.advance(10_000);
     const key = keyOf(3, 8);
     const owner = () => workers.find((worker) => worker.process.alive && worker.owns('jobs', key));
-    const crash = async () => {
+    const crash = async (throws: boolean) => {
       const { process } = owner()!;
       const crashedAtMs = world.world.nowMs;
-      process.beginExit('a bad record');
+      if (throws) process.beginExit('a bad record');
       process.kill();
       await world.until('the next owner', () => owner() !== undefined);
       return world.world.nowMs - crashedAtMs;
     };
-    expect(await crash()).toBeLessThan(500);
-    await world.advance(1_000);
-    const ms = await crash();
-    expect(ms).toBeGreaterThan(5_900);
-    expect(ms).toBeLessThan(7_000);
+    expect(await crash(true)).toBeLessThan(500);
+    await world.advance(afterMs);
+    const ms = await crash(how === 'throws');
+    expect(ms).toBeGreaterThan(leastMs);
+    expect(ms).toBeLessThan(mostMs);
+  });
+
+  it('is a fraction of a second if its owner stops gracefully', async () => {
+    const { world, victim, failoverMs } = await pair(options);
+    const closed = victim.close();
+    expect(await failoverMs()).toBeLessThan(500);
+    await world.outcome(closed);
+  });
+
+  it('ends when its killed owner has restarted', async () => {
+    const { world, victim, other } = await pair(options);
+    victim.process.kill();
+    const next = await world.worker('victim', options);
+    await world.until('all shards', () => total([next, other]) === 8, 300);
+  });
+
+  it('is about 7 s if its owner is killed just after an election', async () => {
+    const { world, victim, failoverMs } = await pair(options);
+    world.kill(world.leader(world.nodes)!);
+    await world.until('a leader', () => world.leader(world.nodes) !== undefined);
+    victim.process.kill();
+    const ms = await failoverMs();
+    expect(ms).toBeGreaterThan(6_000);
+    expect(ms).toBeLessThan(7_500);
   });
 
   it('is about 7 s if its owner is frozen', async () => {
@@ -158,7 +189,11 @@ describe.each([
   it('is over a few seconds after a quorum has returned', async () => {
     const { world, victim, other } = await pair(options);
     for (const life of world.nodes) world.kill(life);
-    await world.advance(20_000);
+    await world.advance(2_500);
+    expect(total([victim, other])).toBe(8);
+    await world.advance(1_500);
+    expect(total([victim, other])).toBe(options === SHARED ? 8 : 0);
+    await world.advance(16_000);
     expect(total([victim, other])).toBe(options === SHARED ? 8 : 0);
     for (const id of ['n1', 'n2']) world.begin(id);
     await world.until('all shards', () => total([victim, other]) === 8, 6_000);

@@ -1,0 +1,52 @@
+// How long appends wait after each failure in docs/concepts/guarantees.md.
+import { describe, expect, it } from 'vitest';
+import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
+
+function throwIn(w: LoadedWorld, id: string): void {
+  w.of(id).process.beginExit('a bug');
+  w.of(id).process.kill();
+}
+
+const FAULTS = {
+  'the leader throws': ({ w, leader }) => throwIn(w, leader),
+  'a follower throws': ({ w, follower }) => throwIn(w, follower),
+  'a follower is frozen': ({ w, follower }) => w.of(follower).process.stall(),
+  'a follower cannot reach the leader': ({ w, leader, follower }) => w.network.setCut(leader, follower, true),
+  "the leader's disk hangs": ({ w, leader }) =>
+    Object.assign(w.disk(leader).faults, { syncMinMs: 1e12, syncMaxMs: 1e12 }),
+};
+
+async function waitMs(fault: string, { version = 6, exclusive = true }): Promise<number> {
+  const w = await LoadedWorld.start(3, { replicationFactor: 3 });
+  await w.write({ type: 'raiseVersion', to: version });
+  if (!exclusive)
+    await w.write({ type: 'alterResource', kind: 'stream', name: 's', expectedRevision: null, exclusive });
+  expect(w.state.resources.get('stream:s')!.exclusive ?? true).toBe(exclusive);
+  const { leader, replicas } = w.rows[0]!;
+  w.startLoad(200);
+  await w.run(2_000);
+  FAULTS[fault]({ w, leader, follower: replicas.find((id) => id !== leader) });
+  await w.run(500);
+  await w.verify();
+  return w.longestGapMs;
+}
+
+describe.each([true, false])('with exclusive: %s', (exclusive) => {
+  it.each([
+    ['the leader throws', 0, 1_600],
+    ['a follower throws', 0, 1_600],
+    ['a follower is frozen', 5_500, 7_500],
+    ['a follower cannot reach the leader', 10_000, 12_000],
+    ["the leader's disk hangs", exclusive ? 17_000 : 12_000, exclusive ? 23_000 : 16_000],
+  ])('if %s, appends wait between %i and %i ms', async (fault, leastMs, mostMs) => {
+    const ms = await waitMs(fault, { exclusive });
+    expect(ms).toBeGreaterThan(leastMs);
+    expect(ms).toBeLessThan(mostMs);
+  });
+});
+
+it('below cluster version 6, appends wait about 7 s for a leader that throws', async () => {
+  const ms = await waitMs('the leader throws', { version: 5 });
+  expect(ms).toBeGreaterThan(5_500);
+  expect(ms).toBeLessThan(7_500);
+});
