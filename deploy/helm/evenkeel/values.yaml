@@ -23,7 +23,8 @@ storage:
   # The cluster's default class by default.
   className: ''
 
-# Enough for 10,000 shards. docs/guides/deploy.md has other sizes.
+# The memory is enough for 10,000 shards. The CPU is the least to start with: request 500m for 200 workers or brokers.
+# docs/guides/deploy.md has other sizes.
 resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 1Gi }
