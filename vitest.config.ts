@@ -1,157 +1,158 @@
+// The path of a test file says which suites run it, and how. CONTRIBUTING.md has the table.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { parseCLI } from 'vitest/node';
 import { SlowestFiles } from './scripts/slowest-files.ts';
 
-/** These replace a module or count garbage, so each needs a process of its own. */
-const ISOLATED = ['tests/src/platform/disk/{errors,leveldb-disk}.test.ts', 'tests/sim/memory.test.ts'];
-/** These start real processes of the built binary. */
-const CLUSTER = ['tests/cluster/**/*.test.ts', 'tests/docs/{commands,operating}.test.ts'];
-/** The one of them that `npm test` runs. */
-const QUICK_CLUSTER = ['tests/cluster/level.test.ts'];
-/** These build a release before the last one. */
-const OLDER_RELEASES = ['tests/cluster/rolling/from-0.{1,2,3}.0.test.ts'];
-/** Slow ones, most of whose faults the simulator plays too. `test:commit` leaves them to `test:long`. */
-const SLOW_CLUSTER = [
-  'tests/cluster/{bad-methods,bench-service,broker-check,chaos,layout,linearizable,live-plan,live-plan-random}.test.ts',
-  'tests/cluster/{maintenance,moves,pause,size,stopping,wedge}.test.ts',
-  'tests/cluster/{console/demo,matrix/*,rolling/copy-tls,services/frameworks}.test.ts',
-];
-/** Each keeps both cores busy, which would starve the others. */
-const SATURATING = ['tests/cluster/bench-streams.test.ts', 'tests/cluster/services/apps.test.ts'];
-const SIM = ['tests/sim/seeds.test.ts'];
-/** These check the deployment files with programs that npm does not install. */
-const DEPLOY = ['tests/deploy/**/*.test.ts'];
+/** The word before `.test.ts`. A file without such a word is quick. */
+const TIERS = ['medium', 'slow', 'long'] as const;
 
-/** Unit tests that take a few seconds each. `npm test` leaves them to `test:commit`, and coverage counts them. */
-const MEDIUM = [
-  'tests/placement/{layout/disks,layout/layout,layout/load/search,layout/pairs,layout/uneven-zones,pools,properties}.test.ts',
-  'tests/src/kafka/{run/traffic,uneven-racks}.test.ts',
-  'tests/src/apply/{machine,size,users-text}.test.ts',
-  'tests/src/backup/mistakes.test.ts',
-  'tests/src/broker/trims.test.ts',
-  'tests/src/cli/{commands,pinned}.test.ts',
-  'tests/src/client/{kit/port/port,worker/worker}.test.ts',
-  'tests/src/control/{leases/long-leases,long-moves,passes}.test.ts',
-  'tests/src/platform/encoding/document.test.ts',
-  'tests/src/state/tables/session-shares.test.ts',
-  'tests/src/upgrade/{releases,restored}.test.ts',
-  'tests/src/views/{conditions,per-revision}.test.ts',
-];
+interface TestFile {
+  readonly path: string;
+  readonly tier: 'quick' | (typeof TIERS)[number];
+  /** `cluster` starts processes of the built binary, and `deploy` needs programs that npm does not install. */
+  readonly kind: 'unit' | 'cluster' | 'deploy';
+  /** The file replaces a module or counts garbage, so it needs a process of its own. */
+  readonly isIsolated: boolean;
+  /** With all its random runs the file keeps every core busy, which would starve other tests. */
+  readonly runsAlone: boolean;
+}
 
-/** These play whole scenarios, search exhaustively or start other programs, and take many seconds each. */
-const SLOW = [
-  'tests/placement/{balance,cases,layout/large,layout/load/skews,layout/load/stage,same-everywhere,tight-caps,what-if/modes}.test.ts',
-  'tests/scripts/{audit,release}.test.ts',
-  'tests/sim/{faults/*,checks/linearizability}.test.ts',
-  'tests/src/access/{guard,limited,limits,matrix,tokens}.test.ts',
-  'tests/src/apply/{same-bytes,slices}.test.ts',
-  'tests/src/backup/new-group.test.ts',
-  'tests/src/broker/{hanging-leader,import,repetition}.test.ts',
-  'tests/src/cli/{commands/broker/modes,commands/console/command,commands/placement/stop,framework/output/standard-output}.test.ts',
-  'tests/src/client/{kit/in-sync-model,session/shutdown,worker/back-off,worker/containment,worker/deaths,worker/deploys,worker/experiments,worker/rollout,worker/sick,worker/trials}.test.ts',
-  'tests/src/control/{outages/unresponsive,fleet,operator-service,planner/layouts,planner/live-plan,planner/open-plan,planner/worker-planner}.test.ts',
-  'tests/src/kafka/properties.test.ts',
-  'tests/src/log/crash-points.test.ts',
-  'tests/src/node/members/membership.test.ts',
-  'tests/src/state/tables/shard-map.test.ts',
-  'tests/src/upgrade/migration.test.ts',
-  'tests/src/wire/{broker/watch,peer/backlog,peer/tls,rpc/registry}.test.ts',
-];
+function classify(path: string): TestFile {
+  const words = path.split('.');
+  const folder = path.split('/')[1];
+  return {
+    path,
+    tier: TIERS.find((tier) => words.includes(tier)) ?? 'quick',
+    kind: folder === 'cluster' || folder === 'deploy' ? folder : 'unit',
+    isIsolated: words.includes('isolated'),
+    runsAlone: words.includes('alone'),
+  };
+}
 
-/** Those of them that `test:commit` runs. */
-const SLOW_IN_COMMIT = [
-  'tests/placement/{balance,cases}.test.ts',
-  'tests/sim/faults/{services,streams}.test.ts',
-  ...SLOW.filter((files) => /^tests\/src\/(?!kafka)/.test(files)),
-];
+const FILES = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true, encoding: 'utf8' })
+  .filter((name) => name.endsWith('.test.ts'))
+  .map((name) => classify(`tests/${name}`));
 
-/** The files that make more random runs in the long suite. */
-const RANDOM = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true, encoding: 'utf8' })
-  .map((name) => `tests/${name}`)
-  .filter((file) => file.endsWith('.test.ts'))
-  .filter((file) =>
-    /\bscaled\(|storage-conformance/.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
-  );
+const filesWhere = (matches: (file: TestFile) => boolean): string[] =>
+  FILES.filter(matches).map(({ path }) => path);
+
+const sharesProcess = ({ kind, isIsolated }: TestFile): boolean => kind === 'unit' && !isIsolated;
+const isInCommitSuite = ({ tier }: TestFile): boolean => tier === 'medium' || tier === 'slow';
+
+/** A quick file with random runs is in the long suite too, where it makes ten times as many. */
+const hasRandomRuns = ({ path }: TestFile): boolean =>
+  /\bscaled\(|storage-conformance/.test(readFileSync(join(import.meta.dirname, path), 'utf8'));
+
+/** Time limits only end a test that hangs. They leave room for a machine that is busy with other work. */
+const QUICK = { testTimeout: 120_000, hookTimeout: 120_000, maxWorkers: '100%' };
+const PATIENT = { ...QUICK, testTimeout: 600_000 };
+/** Makes all random runs instead of a tenth: see `tests/support/scale.ts`. */
+const ALL_RUNS = { env: { TEST_RUNS: process.env['TEST_RUNS'] ?? '1' } };
 
 /** Files share their workers, which then load each module once. */
-const IN_PROCESS = {
-  exclude: [...CLUSTER, ...SIM, ...ISOLATED, ...DEPLOY],
+const SHARED_PROCESS = {
   setupFiles: ['tests/support/fixed-seed.ts'],
   isolate: false,
   // Tests make much garbage, little of it lives long, and other tests need the other cores.
   execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc'],
 };
-/** Time limits only end a test that hangs. They leave room for a machine that is busy with other work. */
-const QUICK = { testTimeout: 120_000, hookTimeout: 120_000, maxWorkers: '100%' };
-/** With all random runs (`tests/support/scale.ts`). */
-const LONG = {
-  testTimeout: 600_000,
-  hookTimeout: 120_000,
-  env: { TEST_RUNS: process.env['TEST_RUNS'] ?? '1' },
+/** Three files run at a time, since they mostly wait. More would starve each other's elections. */
+const PROCESSES = { ...QUICK, ...ALL_RUNS, testTimeout: 180_000, maxWorkers: 3 };
+const ONE_AT_A_TIME = { ...PATIENT, ...ALL_RUNS, maxWorkers: 1 };
+
+const ISOLATED = { name: 'isolated', ...QUICK, include: filesWhere((file) => file.isIsolated) };
+const DEPLOY = {
+  name: 'deploy',
+  include: filesWhere((file) => file.kind === 'deploy'),
+  testTimeout: 300_000,
+  hookTimeout: 600_000,
+  fileParallelism: false,
 };
 
-const unitProjectsWithout = (files: readonly string[]): object[] => [
-  { name: 'isolated', ...QUICK, include: ISOLATED },
-  {
-    name: 'unit',
-    ...QUICK,
-    ...IN_PROCESS,
-    include: ['tests/**/*.test.ts'],
-    exclude: [...IN_PROCESS.exclude, ...files],
-  },
-];
-
-/** These share the cores, and begin in the order of their names. */
-const QUICK_PROJECTS = [
-  { name: 'cluster', ...QUICK, include: QUICK_CLUSTER },
-  ...unitProjectsWithout([...MEDIUM, ...SLOW]),
-];
-
-/** Three files at a time, since they mostly wait. More would starve each other's elections. */
-const PROCESSES = { ...LONG, testTimeout: 180_000, include: CLUSTER, maxWorkers: 3 };
+const unitProject = (matches: (file: TestFile) => boolean): object => ({
+  name: 'unit',
+  ...QUICK,
+  ...SHARED_PROCESS,
+  include: filesWhere((file) => sharesProcess(file) && matches(file)),
+});
 
 const inTurn = (projects: readonly object[]): object[] =>
   projects.map((project, groupOrder) => ({ ...project, sequence: { groupOrder } }));
 
-/** What `.ci/run` adds to the quick suite: the slower unit tests, the scenarios, the simulator, and the real processes. */
-const COMMIT_PROJECTS = inTurn([
+/** `npm test`. These projects share the cores, and begin in the order of their names. */
+const quickSuite = (): object[] => [
   {
-    name: 'scenarios',
+    name: 'cluster',
     ...QUICK,
-    ...IN_PROCESS,
-    testTimeout: LONG.testTimeout,
-    include: [...SIM, ...MEDIUM, ...SLOW_IN_COMMIT],
-    // With few seeds the simulator needs only one core, so it runs beside the others.
-    exclude: [],
+    include: filesWhere(({ kind, tier }) => kind === 'cluster' && tier === 'quick'),
   },
-  {
-    name: 'processes',
-    ...PROCESSES,
-    exclude: [...QUICK_CLUSTER, ...OLDER_RELEASES, ...SLOW_CLUSTER, ...SATURATING],
-  },
-]);
-
-/** All that the quick suite leaves out. */
-const LONG_PROJECTS = inTurn([
-  { name: 'long-unit', ...LONG, ...IN_PROCESS, include: [...RANDOM, ...MEDIUM, ...SLOW], maxWorkers: '100%' },
-  { name: 'long-cluster', ...PROCESSES, exclude: [...QUICK_CLUSTER, ...SATURATING] },
-  { name: 'long-busy', ...LONG, include: SATURATING, fileParallelism: false },
-  // This file uses all cores itself.
-  { name: 'long-sim', ...LONG, include: SIM },
-]);
-
-const DEPLOY_PROJECTS = [
-  { name: 'deploy', include: DEPLOY, testTimeout: 300_000, hookTimeout: 600_000, fileParallelism: false },
+  ISOLATED,
+  unitProject(({ tier }) => tier === 'quick'),
 ];
 
-/** By `--mode`. Any other mode runs the quick suite. */
-const SUITES: Record<string, readonly object[]> = {
-  commit: COMMIT_PROJECTS,
-  coverage: unitProjectsWithout(SLOW),
-  long: LONG_PROJECTS,
-  deploy: DEPLOY_PROJECTS,
+const coverageSuite = (): object[] => [
+  ISOLATED,
+  unitProject(({ tier }) => tier === 'quick' || tier === 'medium'),
+];
+
+/** What `.ci/run` adds to the quick suite. With a tenth of the random runs, no file needs to run alone. */
+const commitSuite = (): object[] =>
+  inTurn([
+    { ...unitProject(isInCommitSuite), name: 'scenarios', ...PATIENT },
+    {
+      name: 'processes',
+      ...PROCESSES,
+      include: filesWhere((file) => file.kind === 'cluster' && isInCommitSuite(file)),
+    },
+  ]);
+
+/** All that the quick suite leaves out, apart from the checks of the deployment files. */
+const longSuite = (): object[] =>
+  inTurn([
+    {
+      ...unitProject((file) => !file.runsAlone && (file.tier !== 'quick' || hasRandomRuns(file))),
+      name: 'long-unit',
+      ...PATIENT,
+      ...ALL_RUNS,
+    },
+    {
+      name: 'long-cluster',
+      ...PROCESSES,
+      include: filesWhere(
+        ({ kind, tier, runsAlone }) => kind === 'cluster' && tier !== 'quick' && !runsAlone,
+      ),
+    },
+    { name: 'long-alone', ...ONE_AT_A_TIME, include: filesWhere((file) => file.runsAlone) },
+  ]);
+
+/** Every file, for a command that names paths. No npm script has built the binary then, so the projects do that. */
+function everyFile(): object[] {
+  const built = { globalSetup: ['tests/support/fresh-build.ts'] };
+  const clusterFiles = (runsAlone: boolean): string[] =>
+    filesWhere((file) => file.kind === 'cluster' && file.runsAlone === runsAlone);
+  return inTurn([
+    { ...unitProject(() => true), ...PATIENT },
+    ISOLATED,
+    { name: 'cluster', ...PROCESSES, ...built, include: clusterFiles(false) },
+    { name: 'cluster-alone', ...ONE_AT_A_TIME, ...built, include: clusterFiles(true) },
+    { ...DEPLOY, ...built },
+  ]);
+}
+
+const SUITES: Record<string, () => object[]> = {
+  commit: commitSuite,
+  coverage: coverageSuite,
+  long: longSuite,
+  deploy: () => [DEPLOY],
 };
+
+/** `--mode` names a suite. Without it, a path runs the tests there, and no path runs the quick suite. */
+function chooseProjects(mode: string): object[] {
+  const { filter } = parseCLI(['vitest', ...process.argv.slice(2)], { allowUnknownOptions: true });
+  return (SUITES[mode] ?? (filter.length > 0 ? everyFile : quickSuite))();
+}
 
 export default defineConfig(({ mode }) => ({
   test: {
@@ -161,7 +162,7 @@ export default defineConfig(({ mode }) => ({
       reporter: ['text-summary', 'html'],
     },
     reporters: ['default', new SlowestFiles()],
-    projects: (SUITES[mode] ?? QUICK_PROJECTS).map((test) => ({
+    projects: chooseProjects(mode).map((test) => ({
       test: { ...test, experimental: { fsModuleCache: true } },
     })),
   },

@@ -13,7 +13,7 @@ import { scaled } from '../support/scale.ts';
 
 /**
  * Hazard 38 against `/broker` in both encodings. The long run is
- * `TEST_FUZZ_FRAMES=100000 TEST_FUZZ_SEED=7 npx vitest run --project unit tests/fuzz`.
+ * `TEST_FUZZ_FRAMES=100000 TEST_FUZZ_SEED=7 npx vitest run tests/fuzz`.
  */
 const FRAMES = Number(process.env.TEST_FUZZ_FRAMES ?? scaled(3_000));
 const SEED = Number(process.env.TEST_FUZZ_SEED ?? 1);

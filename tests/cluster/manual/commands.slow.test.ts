@@ -1,13 +1,20 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
-import { RPC_METHODS } from '../../src/wire/index.ts';
-import { needs } from '../support/processes/installed.ts';
-import { Cluster, freePorts, until } from '../support/processes/cluster.ts';
-import { blocksOf, commandsOf, isAsShown, isProjectTask, type Block, type Command } from './blocks.ts';
-import { DevCluster } from './dev-cluster.ts';
-import { PAGES, readPage } from './pages.ts';
-import { Shell } from './shell.ts';
+import { RPC_METHODS } from '../../../src/wire/index.ts';
+import { needs } from '../../support/processes/installed.ts';
+import { Cluster, freePorts, until } from '../../support/processes/cluster.ts';
+import {
+  blocksOf,
+  commandsOf,
+  isAsShown,
+  isProjectTask,
+  type Block,
+  type Command,
+} from '../../docs/blocks.ts';
+import { DevCluster } from '../../docs/dev-cluster.ts';
+import { PAGES, readPage } from '../../docs/pages.ts';
+import { Shell } from '../../docs/shell.ts';
 
 const TOOLS = /\b(?:curl|jq|openssl|promtool|python3)(?= )/g;
 

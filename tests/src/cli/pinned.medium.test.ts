@@ -1,6 +1,6 @@
 // Each file in pinned/ is a session with a simulated cluster. `$` starts a command and `!` an event. Below a command
 // stand its stderr (`2>`), its stdout, its exit code, and its answer (`json>`) in a second session with `-o json`.
-// To pin a command, add its line. `UPDATE=1 npx vitest run --mode commit tests/src/cli/pinned` writes the rest.
+// To pin a command, add its line. `UPDATE=1 npx vitest run tests/src/cli/pinned` writes the rest.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';

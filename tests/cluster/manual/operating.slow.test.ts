@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { freePorts } from '../support/processes/cluster.ts';
-import { blocksOf, commandsOf } from './blocks.ts';
-import { readPage } from './pages.ts';
-import { Shell } from './shell.ts';
+import { freePorts } from '../../support/processes/cluster.ts';
+import { blocksOf, commandsOf } from '../../docs/blocks.ts';
+import { readPage } from '../../docs/pages.ts';
+import { Shell } from '../../docs/shell.ts';
 
-/** Returns the lines of a block that needs more than the one cluster of `commands.test.ts`. */
+/** Returns the lines of a block that needs more than the one cluster of `commands.slow.test.ts`. */
 function linesOf(page: string, words: string): string[] {
   const block = blocksOf(readPage(page)).find(({ mayRun, text }) => !mayRun && text.includes(words));
   return commandsOf(block!).map(({ line }) => line);

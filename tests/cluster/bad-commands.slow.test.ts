@@ -245,7 +245,7 @@ function spoiled(path: string, command: Command): string[][] {
   return [...lines, ...values.map((value) => [...words, ...given.map(() => value), ...complete])];
 }
 
-/** bad-input.test.ts has the options of `serve`. */
+/** bad-input.slow.test.ts has the options of `serve`. */
 const COMMANDS = (await allCommands()).filter(([path]) => path !== 'serve');
 
 const FILES = {
