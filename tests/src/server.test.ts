@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { AdminClient } from '../../src/client/index.ts';
 import { resource } from '../support/rows.ts';
-import { ServerWorld, type ServerLife } from '../support/worlds/server-world.ts';
+import type { ServerLife } from '../support/worlds/server-life.ts';
+import { ServerWorld } from '../support/worlds/server-world.ts';
 
 describe('startNode', () => {
   it('closes everything if it cannot start', async () => {

@@ -8,7 +8,8 @@ import { createSystemRandom } from '../../../src/platform/random.ts';
 import { JSON_SUBPROTOCOL } from '../../../src/protocol/index.ts';
 import { LOGIN_TIMEOUT_MS } from '../../../src/wire/guarded-connection.ts';
 import { registration, verdictOf, type Said } from '../../support/clients/raw-clients.ts';
-import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
+import type { ServerLife } from '../../support/worlds/server-life.ts';
+import { ServerWorld } from '../../support/worlds/server-world.ts';
 
 // Whole nodes in virtual time, for what depends on a clock.
 const random = createSystemRandom();

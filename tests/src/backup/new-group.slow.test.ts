@@ -136,8 +136,8 @@ describe('a restored cluster', () => {
   it('gives no advice to abandon a shard that waits for a broker', async () => {
     const { w } = await staleFollower();
     await w.advance(30_000);
-    const concerns = await w.settled(w.node.askLeader('cluster.concerns', {}));
-    const checks = await w.settled(shardChecks(Conditions.byRows(w.state), w.life.process.clock, concerns));
+    const concerns = await w.outcome(w.node.askLeader('cluster.concerns', {}));
+    const checks = await w.outcome(shardChecks(Conditions.byRows(w.state), w.life.process.clock, concerns));
     const placement = checks.find(({ name }) => name === 'placement');
     expect(placement).toMatchObject({ ok: false, detail: expect.stringContaining('see the check restore') });
     expect(JSON.stringify(checks)).not.toContain('abandon');

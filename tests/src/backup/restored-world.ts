@@ -9,7 +9,8 @@ import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import { restoreChecks } from '../../../src/wire/rpc/health/restore.ts';
 import { resource } from '../../support/rows.ts';
 import { DataClient } from '../../support/worlds/data-client.ts';
-import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
+import type { ServerLife } from '../../support/worlds/server-life.ts';
+import { ServerWorld } from '../../support/worlds/server-world.ts';
 
 /** One whole node and reference brokers in virtual time, and every record that was acknowledged. */
 export class RestoredWorld extends ServerWorld {
@@ -41,10 +42,6 @@ export class RestoredWorld extends ServerWorld {
 
   get waiting(): string {
     return restoreChecks(this.state)[0]?.detail ?? '';
-  }
-
-  settled<T>(promise: Promise<T>): Promise<T> {
-    return this.outcome(promise);
   }
 
   async startNode(): Promise<void> {

@@ -6,14 +6,14 @@ const shard = 'stream:s/0';
 
 const adopt = (w: LoadedWorld, from: string, more = {}) =>
   w.ask('shard.adopt', { shard, from, expectedGeneration: null, request: null, dryRun: false, ...more });
-const append = (w: LoadedWorld, ...records: string[]) => w.settled(w.request('append', shard, { records }));
+const append = (w: LoadedWorld, ...records: string[]) => w.outcome(w.request('append', shard, { records }));
 
 async function values(w: LoadedWorld): Promise<string[]> {
   await w.until('a leader', () => w.rows[0]?.state === 'active');
-  await w.run(1_000);
+  await w.advance(1_000);
   // The first request may find the connection to an earlier process closed.
-  await w.settled(w.request('read', shard, {}));
-  const { records } = await w.settled(w.request('read', shard, {}));
+  await w.outcome(w.request('read', shard, {}));
+  const { records } = await w.outcome(w.request('read', shard, {}));
   return records.map(({ value }) => value);
 }
 
@@ -25,12 +25,12 @@ async function withLostLeader(version = 2) {
   const { leader, replicas } = w.rows[0]!;
   const follower = replicas.find((id) => id !== leader)!;
   await append(w, 'a', 'b');
-  await w.settled(w.of(follower).broker.close());
+  await w.outcome(w.of(follower).broker.close());
   await append(w, 'c');
-  await w.run(2_000);
+  await w.advance(2_000);
   w.of(leader).process.kill();
   w.add(follower);
-  await w.run(15_000);
+  await w.advance(15_000);
   return { w, leader, follower };
 }
 
@@ -51,14 +51,14 @@ describe('the adoption of a copy', () => {
     await append(w, 'd', 'e');
     w.add(leader);
     await w.until('both are in sync', () => w.rows[0]?.inSync.length === 2);
-    await w.settled(w.of(follower).broker.close());
+    await w.outcome(w.of(follower).broker.close());
     expect(await values(w)).toEqual(['a', 'b', 'd', 'e']);
   });
 
   it('tells a new Raft leader what the copy has, and calls the number of lost records unknown', async () => {
     const { w, follower } = await withLostLeader();
     w.quorum.elect('n2');
-    await w.run(3_000);
+    await w.advance(3_000);
     const { records, leaderRecords, loss } = await adopt(w, follower, { dryRun: true });
     expect([records, leaderRecords, loss]).toEqual([2, null, expect.stringContaining('unknown')]);
   });
@@ -72,7 +72,7 @@ describe('the adoption of a copy', () => {
     await w.until('the move', () => !w.state.copies.has(from) && w.rows[0]?.state === 'active');
     w.of(w.rows[0]!.leader).process.kill();
     await w.write({ type: 'setDrain', broker: from, drain: false });
-    await w.run(15_000);
+    await w.advance(15_000);
     expect(await adopt(w, from)).toMatchObject({ records: null, loss: expect.stringContaining('set aside') });
     expect(await values(w)).toEqual(['a', 'b']);
   });
@@ -82,7 +82,7 @@ describe('the adoption of a copy', () => {
     await expect(adopt(w, leader)).rejects.toThrow('is not running');
     await expect(adopt(w, follower, { expectedGeneration: 1 })).rejects.toMatchObject({ code: 'stale' });
     w.add(leader);
-    await w.run(1_000);
+    await w.advance(1_000);
     await expect(adopt(w, follower)).rejects.toThrow(`${leader} has all records`);
   });
 

@@ -61,7 +61,7 @@ describe("a broker's disk", () => {
   /** Appends through the broker that serves the shard, and expects an acknowledgement. */
   async function append(...records: string[]): Promise<void> {
     await w.until('a broker serves the shard', () => serving() !== '');
-    const answer = await w.settled(clientOf(serving()).request('append', { shard: SHARD, records }));
+    const answer = await w.outcome(clientOf(serving()).request('append', { shard: SHARD, records }));
     expect(answer).toMatchObject({ type: 'append.ok' });
   }
 
@@ -83,20 +83,20 @@ describe("a broker's disk", () => {
     for (const { value } of answers) {
       if (value !== null) expect(value).toMatchObject({ error: { code: 'outcome_unknown' } });
     }
-    const read = await w.settled(clientOf(heir).request('read', { shard: SHARD, from: 0 }));
+    const read = await w.outcome(clientOf(heir).request('read', { shard: SHARD, from: 0 }));
     expect(read).toMatchObject({ records: [{ value: 'a' }] });
   });
 
   it('a follower whose write fails stops, even if its epoch changes during the write', async () => {
     await serveOrders();
     // The next write must be the record's, so let a heartbeat write the catalog first.
-    await w.run(2_000);
+    await w.advance(2_000);
     const failing = follower();
     w.disk(failing).faults.syncMinMs = w.disk(failing).faults.syncMaxMs = 200;
     w.disk(failing).failNextWrite();
     void clientOf(leader()).request('append', { shard: SHARD, records: ['a'] });
     await w.until('the leader has the record', () => brokers.get(leader())?.broker.offsets(SHARD)?.end === 1);
-    await w.run(50);
+    await w.advance(50);
     // The leader registers again. The follower sees the new epoch before its disk reports the failed write.
     const led = leader();
     brokers.get(led)?.process.kill();
@@ -115,7 +115,7 @@ describe("a broker's disk", () => {
   }
 
   const valuesAt = async (id: string) => {
-    const read = await w.settled(clientOf(id).request('read', { shard: SHARD, from: 0 }));
+    const read = await w.outcome(clientOf(id).request('read', { shard: SHARD, from: 0 }));
     return (read['records'] as { value: string }[] | undefined)?.map(({ value }) => value);
   };
 
@@ -161,7 +161,7 @@ describe("a broker's disk", () => {
     w.disk(back).restore(old);
     w.quorum.elect(null);
     add(back);
-    await w.run(10_000);
+    await w.advance(10_000);
     w.quorum.elect('n1');
     await w.until('it has registered', () => brokers.get(back)?.broker.incarnation !== null);
     expect(row()?.inSync).toEqual([]);
@@ -200,9 +200,9 @@ describe("a broker's disk", () => {
       await take();
       halt(id);
       const disk = () => w.disk(id).diskOf(w.process(id));
-      const identity = await w.settled(disk().readFile('data/broker.json'));
+      const identity = await w.outcome(disk().readFile('data/broker.json'));
       w.disk(id).restore(old);
-      await w.settled(disk().replaceFile('data/broker.json', identity ?? new Uint8Array()));
+      await w.outcome(disk().replaceFile('data/broker.json', identity ?? new Uint8Array()));
     }
 
     it('a leader behind an in-sync copy truncates no copy, and the ahead one takes over', async () => {
@@ -239,7 +239,7 @@ describe("a broker's disk", () => {
       add(dies);
       await allInSync();
       const { epoch } = row() ?? {};
-      await w.run(20_000);
+      await w.advance(20_000);
       expect(row()?.epoch).toBe(epoch);
       for (const { broker } of brokers.values())
         expect(broker.offsets(SHARD)?.end).toBe(brokers.get(leader())?.broker.offsets(SHARD)?.end);

@@ -49,12 +49,12 @@ describe('reference brokers under a planner', () => {
     await allServed();
     const leader = state().assignments.get('stream:orders/0')?.leader ?? '';
     const client = new DataClient(w, `${leader}:1`);
-    const answer = await w.settled(
+    const answer = await w.outcome(
       client.request('append', { shard: 'stream:orders/0', records: ['a', 'b'] }),
     );
     expect(answer).toMatchObject({ type: 'append.ok', offset: 0 });
     for (const { broker } of brokers.values()) expect(broker.offsets('stream:orders/0')?.end).toBe(2);
-    const read = await w.settled(client.request('read', { shard: 'stream:orders/0', from: 1 }));
+    const read = await w.outcome(client.request('read', { shard: 'stream:orders/0', from: 1 }));
     expect(read).toMatchObject({ type: 'read.ok', end: 2, records: [{ offset: 1, value: 'b' }] });
   });
 
@@ -143,7 +143,7 @@ describe('reference brokers under a planner', () => {
       );
       written = moves().length;
       w.quorum.elect(['n1', 'n2', 'n3'][next++ % 3] ?? null);
-      await w.run(50);
+      await w.advance(50);
     }
     await w.until('the cluster is balanced', () => counts('perf').join() === '3,3,3' && idle());
     expect(moves().filter(({ step }) => step === 'cutOver')).toHaveLength(6);
@@ -157,7 +157,7 @@ describe('reference brokers under a planner', () => {
     const shard = 'stream:orders/0';
     const leader = state().assignments.get(shard)?.leader ?? '';
     const client = new DataClient(w, `${leader}:1`);
-    await w.settled(client.request('append', { shard, records: ['kept'] }));
+    await w.outcome(client.request('append', { shard, records: ['kept'] }));
     const killedMs = w.world.nowMs;
     brokers.get(leader)?.process.kill();
     w.disk(leader).settle(false);
@@ -165,7 +165,7 @@ describe('reference brokers under a planner', () => {
     expect(w.world.nowMs - killedMs).toBeGreaterThan(5_500);
     await w.until('one broker serves the shard', () => serving(shard).length === 1);
     const heir = state().assignments.get(shard)?.leader ?? '';
-    const read = await w.settled(new DataClient(w, `${heir}:1`).request('read', { shard, from: 0 }));
+    const read = await w.outcome(new DataClient(w, `${heir}:1`).request('read', { shard, from: 0 }));
     expect(read).toMatchObject({ records: [{ value: 'kept' }] });
     add(leader);
     await w.until('all copies are in sync again', () => rows().every(({ inSync }) => inSync.length === 3));
@@ -178,7 +178,7 @@ describe('reference brokers under a planner', () => {
     await w.write({ type: 'createResource', resource: stream('orders', 2, 2) });
     await allServed();
     const shard = rows().find(({ leader }) => leader === 'b1')?.shard ?? '';
-    await w.settled(new DataClient(w, 'b1:1').request('append', { shard, records: ['kept'] }));
+    await w.outcome(new DataClient(w, 'b1:1').request('append', { shard, records: ['kept'] }));
     brokers.get('b1')?.process.kill();
     w.disk('b1').wipe();
     add('b1');
@@ -206,7 +206,7 @@ describe('reference brokers under a planner', () => {
     for (const id of others) w.network.setCut(leader, id, false);
     await w.until('another broker serves the shard', () => serving(shard).some((id) => id !== leader));
     const heir = state().assignments.get(shard)?.leader ?? '';
-    await w.settled(new DataClient(w, `${heir}:1`).request('append', { shard, records: ['x', 'y'] }));
+    await w.outcome(new DataClient(w, `${heir}:1`).request('append', { shard, records: ['x', 'y'] }));
     brokers.get(leader)?.process.resume(true);
     await w.until(
       'the old leader is in sync again',
@@ -216,7 +216,7 @@ describe('reference brokers under a planner', () => {
     // As the only broker left it must lead, and then shows its log.
     for (const id of others) brokers.get(id)?.process.kill();
     await w.until('the old leader leads again', () => serving(shard).join() === leader);
-    const read = await w.settled(new DataClient(w, `${leader}:1`).request('read', { shard, from: 0 }));
+    const read = await w.outcome(new DataClient(w, `${leader}:1`).request('read', { shard, from: 0 }));
     expect(read).toMatchObject({ records: [{ value: 'x' }, { value: 'y' }] });
   });
 
@@ -226,7 +226,7 @@ describe('reference brokers under a planner', () => {
     await allServed();
     const shard = 'stream:orders/0';
     const leader = state().assignments.get(shard)?.leader ?? '';
-    await w.settled(new DataClient(w, `${leader}:1`).request('append', { shard, records: ['old'] }));
+    await w.outcome(new DataClient(w, `${leader}:1`).request('append', { shard, records: ['old'] }));
     await w.write({ type: 'deleteResource', kind: 'stream', name: 'orders', expectedRevision: null });
     await w.write({ type: 'createResource', resource: stream('orders', 1, 2) });
     await allServed();
@@ -241,7 +241,7 @@ describe('reference brokers under a planner', () => {
     await allServed();
     const shard = 'stream:orders/0';
     const leader = state().assignments.get(shard)?.leader ?? '';
-    await w.settled(new DataClient(w, `${leader}:1`).request('append', { shard, records: ['old'] }));
+    await w.outcome(new DataClient(w, `${leader}:1`).request('append', { shard, records: ['old'] }));
     // The broker must be a follower: a leaderless shard is not assigned to a broker whose connection is closed.
     const blind = leader === 'b1' ? 'b2' : 'b1';
     // The connection is closed too: behind a mere cut, TCP would send the lost messages again.
@@ -257,7 +257,7 @@ describe('reference brokers under a planner', () => {
     for (const node of ['n1', 'n2', 'n3']) w.network.setCut(node, blind, false);
     await allServed();
     await w.until('both copies are in sync', () => state().assignments.get(shard)?.inSync.length === 2);
-    await w.run(2_000);
+    await w.advance(2_000);
     for (const { broker } of brokers.values()) expect(broker.offsets(shard)?.end).toBe(0);
   });
 
@@ -273,7 +273,7 @@ describe('reference brokers under a planner', () => {
     for (const node of ['n1', 'n2', 'n3']) w.network.link(node, 'b1').bytesPerMs = 1;
     brokers.get('b1')?.process.resume(true);
     await w.until('b1 has registered again', () => state().brokers.get('b1')?.incarnation === 2);
-    await w.run(30_000);
+    await w.advance(30_000);
     await allServed();
   });
 
@@ -281,7 +281,7 @@ describe('reference brokers under a planner', () => {
     for (const id of ['b1', 'b2', 'b3']) add(id, { seedRecords: 50 });
     await w.write({ type: 'createResource', resource: stream('orders', 6, 2) });
     await allServed();
-    await w.settled(brokers.get('b2')?.broker.leave({ drain: true }) ?? Promise.resolve(), 120_000);
+    await w.outcome(brokers.get('b2')?.broker.leave({ drain: true }) ?? Promise.resolve(), 120_000);
     expect(state().brokers.get('b2')).toMatchObject({ lifecycle: 'left' });
     expect(rows().every(({ replicas }) => !replicas.includes('b2') && replicas.length === 2)).toBe(true);
   });

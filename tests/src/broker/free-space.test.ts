@@ -43,9 +43,9 @@ describe('a copy onto a broker with little disk space', () => {
       await w.write({ type: 'setPolicy', expectedRevision: null, patch: { maxConcurrentMoves } });
       let sizeBytes = 260 * MIB;
       join(() => sizeBytes);
-      await w.run(25_000);
+      await w.advance(25_000);
       expect(onB2()).toBe(2);
-      const { blocked } = await w.settled(w.nodes.get('n1')!.node.askLeader('cluster.concerns', {}, 1_000));
+      const { blocked } = await w.outcome(w.nodes.get('n1')!.node.askLeader('cluster.concerns', {}, 1_000));
       expect(blocked).toEqual({
         reasons: { no_space: 1 },
         example: expect.stringContaining(
@@ -59,13 +59,13 @@ describe('a copy onto a broker with little disk space', () => {
 
   it('is not begun by a new Raft leader, or by hand', async () => {
     join(() => 1_000 * MIB, 900 * MIB);
-    await w.run(15_000);
+    await w.advance(15_000);
     w.quorum.elect('n2');
-    await w.run(10_000);
+    await w.advance(10_000);
     expect(onB2()).toBe(0);
     const move = { shard: SHARDS[0]!, role: 'leader', from: null, to: 'b2', request: null } as const;
     await expect(
-      w.settled(w.nodes.get('n2')!.node.askLeader('move.start', move as never, 1_000)),
+      w.outcome(w.nodes.get('n2')!.node.askLeader('move.start', move as never, 1_000)),
     ).rejects.toThrow('b2 has 100 MiB');
   });
 });

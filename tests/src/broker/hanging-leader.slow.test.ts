@@ -48,7 +48,7 @@ describe('a leader whose disk hangs', () => {
     const scene = await oneShard();
     const { w, leader, blamed } = scene;
     w.startLoad(500);
-    await w.run(1_000);
+    await w.advance(1_000);
     await hang(scene);
     void w.request('read', SHARD, {});
     await w.until('it is evicted', () => w.row(leader).evicted === 'unresponsive' || blamed.size > 0);
@@ -72,7 +72,7 @@ describe('a leader whose disk hangs', () => {
       settleMs: 0,
       moveStallMs: 20_000,
     });
-    await w.settled(w.request('append', SHARD, { records: Array.from({ length: 1_000 }, () => 'a') }));
+    await w.outcome(w.request('append', SHARD, { records: Array.from({ length: 1_000 }, () => 'a') }));
     w.startLoad(500);
     await w.write({ type: 'setDrain', broker: followers[0]!, drain: true });
     await w.until('the copy', () => row().move?.step === 'joining');
@@ -87,7 +87,7 @@ describe('a leader whose disk hangs', () => {
     const { w, row, leader } = scene;
     w.startLoad(500);
     await hangAfterWrite(scene);
-    await w.run(40_000);
+    await w.advance(40_000);
     expect([row().leader, w.row(leader).disk]).toEqual([leader, 'failed']);
     await w.write({ type: 'setPolicy', expectedRevision: null, patch: { paused: false } });
     await w.until('another leader', () => row().leader !== leader);
@@ -95,7 +95,7 @@ describe('a leader whose disk hangs', () => {
 
   it('keeps its followers in sync through hand-overs that fail, if the policy evicts nobody', async () => {
     const { w, row, blamed, append, faults } = await oneShard(3, { evictUnresponsive: false });
-    await w.settled(append());
+    await w.outcome(append());
     faults.readMaxMs = FOR_GOOD_MS;
     void w.request('read', SHARD, {});
     await w.until('three hand-overs have failed', () => row().failedMoves >= 3 || blamed.size > 0, 300_000);
@@ -108,13 +108,13 @@ it('a leader counts no time against a follower in which its own process was paus
   const [cutOff = ''] = followers;
   w.network.setCut(leader, cutOff, true);
   void append();
-  await w.run(1_000);
+  await w.advance(1_000);
   // The nodes pause too, as on one machine. Otherwise the leader would be declared down.
   const paused = [...w.nodes.values(), ...row().replicas.map((id) => w.of(id))];
   for (const { process } of paused) process.stall();
-  await w.run(30_000);
+  await w.advance(30_000);
   for (const { process } of paused) process.resume(true);
-  await w.run(5_000);
+  await w.advance(5_000);
   expect([row().leader, ...blamed]).toEqual([leader]);
   await w.until('the follower that is cut off leaves', () => blamed.has(cutOff), 6_000);
 });
@@ -127,9 +127,9 @@ describe('an append that waits for a follower', () => {
     line.swallowed = new Set(['report']);
     const beganAtMs = w.world.nowMs;
     const appended = append();
-    await w.run(12_000);
+    await w.advance(12_000);
     line.swallowed = new Set();
-    expect(await w.settled(appended)).toMatchObject({ type: 'append.ok' });
+    expect(await w.outcome(appended)).toMatchObject({ type: 'append.ok' });
     expect(w.world.nowMs - beganAtMs).toBeGreaterThan(21_000);
     expect(w.world.nowMs - beganAtMs).toBeLessThan(25_000);
   });
@@ -137,11 +137,11 @@ describe('an append that waits for a follower', () => {
   it.each(['another follower is cut off', 'the leader restarts'])('waits 10 s more if %s', async (fault) => {
     const { w, leader, followers } = await oneShard();
     w.startLoad(500);
-    await w.run(1_000);
+    await w.advance(1_000);
     w.network.setCut(leader, followers[0]!, true);
-    await w.run(9_000);
+    await w.advance(9_000);
     if (fault === 'the leader restarts') {
-      await w.settled(w.of(leader).broker.stop());
+      await w.outcome(w.of(leader).broker.stop());
       w.add(leader);
     } else w.network.setCut(leader, followers[1]!, true);
     await w.verify();

@@ -33,7 +33,7 @@ it('a leader on a machine whose clocks stood still acknowledges nothing once ano
   await w.until('all copies are in sync', () => row()?.inSync.length === 3);
   const old = row()?.leader ?? '';
   const [client, other] = [new DataClient(w, `${old}:1`), new DataClient(w, `${old}:1`)];
-  await w.settled(client.request('append', { shard, records: ['before'] }));
+  await w.outcome(client.request('append', { shard, records: ['before'] }));
 
   const { process, broker } = of(old);
   const cut = (isCut: boolean): void => {
@@ -52,22 +52,22 @@ it('a leader on a machine whose clocks stood still acknowledges nothing once ano
     return heir !== old && of(heir).broker.serving.includes(shard);
   });
   const heir = new DataClient(w, `${row()?.leader}:1`);
-  await w.settled(heir.request('append', { shard, records: ['by the heir'] }));
+  await w.outcome(heir.request('append', { shard, records: ['by the heir'] }));
   // These requests are the first thing it finds.
   const read = other.request('read', { shard, from: 0 });
   const append = client.request('append', { shard, records: ['too late'] });
-  await w.run(10);
+  await w.advance(10);
   stand(w.world.nowMs - stalledAtMs);
   expect(broker.serving).toContain(shard);
   process.resume(false);
 
   // It may return old records, but only acknowledged ones.
-  expect(await w.settled(read)).toMatchObject({ type: 'read.ok', records: [{ value: 'before' }] });
+  expect(await w.outcome(read)).toMatchObject({ type: 'read.ok', records: [{ value: 'before' }] });
   await w.until('the old leader stops serving', () => !broker.serving.includes(shard), 4_000);
   cut(false);
-  expect(await w.settled(append)).toMatchObject({ type: 'error' });
+  expect(await w.outcome(append)).toMatchObject({ type: 'error' });
   await w.until('the old leader is in sync again', () => row()?.inSync.length === 3);
-  const all = await w.settled(heir.request('read', { shard, from: 0 }));
+  const all = await w.outcome(heir.request('read', { shard, from: 0 }));
   expect(all).toMatchObject({ records: [{ value: 'before' }, { value: 'by the heir' }], end: 2 });
   expect(broker.offsets(shard)?.end).toBe(2);
 });

@@ -16,7 +16,7 @@ async function start(seedRecords = 0) {
   };
   const rename = async (name: string, to: string): Promise<void> => {
     await w.write({ type: 'renameResource', kind: 'stream', name, to, expectedRevision: null });
-    await w.run(100);
+    await w.advance(100);
   };
   await create('a');
   return { w, broker, create, rename };
@@ -25,7 +25,7 @@ async function start(seedRecords = 0) {
 it('serves a renamed shard under its new name and its id, and a new shard under the old name', async () => {
   const { w, broker, create, rename } = await start();
   const client = new DataClient(w, 'b1:1');
-  const append = (target: object) => w.settled(client.request('append', { ...target, records: ['x'] }));
+  const append = (target: object) => w.outcome(client.request('append', { ...target, records: ['x'] }));
   const { epoch } = await append({ shard: 'stream:a/0' });
   await rename('a', 'b');
   expect(await append({ shard: 'stream:b/0' })).toMatchObject({ offset: 1, epoch });
@@ -37,7 +37,7 @@ it('serves a renamed shard under its new name and its id, and a new shard under 
     error: { code: 'invalid_argument' },
   });
   await w.write({ type: 'deleteResource', kind: 'stream', name: 'a', expectedRevision: null });
-  await w.run(100);
+  await w.advance(100);
   expect([broker.offsets('stream:a/0')?.end, broker.offsets('stream:a@2/0')]).toEqual([3, null]);
 });
 
@@ -51,12 +51,12 @@ it('goes on with a long copy through a rename', async () => {
     expectedRevision: null,
     replicationFactor: 2,
   });
-  await w.run(12_000);
+  await w.advance(12_000);
   const row = (name: string) => w.quorum.machine.view.assignments.get(`stream:${name}/0`);
   const move = row('a')?.move;
   expect(move?.to).toBe('b2');
   await rename('a', 'b');
-  await w.run(2_000);
+  await w.advance(2_000);
   expect(row('b')?.move).toEqual(move);
   await w.until('the copy', () => row('b')?.inSync.length === 2, 10_000);
 });

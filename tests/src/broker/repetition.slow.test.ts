@@ -54,7 +54,7 @@ const EVENTS: Readonly<Record<string, (c: Cluster) => Promise<void>>> = {
       w.network.setCut(node, 'b1', true);
       w.network.breakConnections(node, 'b1');
     }
-    await w.run(5_000);
+    await w.advance(5_000);
     for (const node of NODES) w.network.setCut(node, 'b1', false);
   },
   'a broker that is drained for a while': async ({ w, state }) => {
@@ -65,7 +65,7 @@ const EVENTS: Readonly<Record<string, (c: Cluster) => Promise<void>>> = {
   'a change of the leading node': async ({ w }) => {
     const next = NODES.find((id) => id !== w.quorum.leader?.nodeId) ?? null;
     w.quorum.elect(null);
-    await w.run(1_000);
+    await w.advance(1_000);
     w.quorum.elect(next);
   },
   'a resource that is deleted again': async ({ w, state }) => {
@@ -80,7 +80,7 @@ const EVENTS: Readonly<Record<string, (c: Cluster) => Promise<void>>> = {
     await w.until('it is down', () => state.brokers.get('b1')?.lifecycle === 'down');
     w.quorum.writesHeld = true;
     brokers.get('b1')?.process.resume(true);
-    await w.run(25_000);
+    await w.advance(25_000);
     w.quorum.release();
   },
 };
@@ -97,9 +97,9 @@ it.each(Object.entries(EVENTS))(
       await happen(c);
       await c.balanced();
       const cost = { ms: world.nowMs - before.ms, entries: quorum.log.length - before.entries };
-      await c.w.run(IDLE_MS);
+      await c.w.advance(IDLE_MS);
       const idle = { steps: world.steps, entries: quorum.log.length };
-      await c.w.run(IDLE_MS);
+      await c.w.advance(IDLE_MS);
       const after = { steps: world.steps - idle.steps, entries: quorum.log.length - idle.entries };
       costs.push({ ...cost, after: { ...after, sockets: network.sockets.size } });
     }

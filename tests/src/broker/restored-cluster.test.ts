@@ -15,8 +15,8 @@ const DAY_MS = 24 * 3_600_000;
 
 async function append(w: LoadedWorld, shard: string): Promise<void> {
   await w.until('a leader', () => w.state.assignments.get(shard)?.state === 'active');
-  await w.run(500);
-  expect(await w.settled(w.request('append', shard, { records: ['a', 'b', 'c'] }))).toMatchObject({
+  await w.advance(500);
+  expect(await w.outcome(w.request('append', shard, { records: ['a', 'b', 'c'] }))).toMatchObject({
     offset: 0,
   });
 }
@@ -44,13 +44,13 @@ async function replaceNodes(w: LoadedWorld, quorum: LocalQuorum, revisions = 0):
 }
 
 async function stores(w: LoadedWorld) {
-  await w.settled(Promise.all(BROKERS.map((id) => w.of(id).broker.stop())));
+  await w.outcome(Promise.all(BROKERS.map((id) => w.of(id).broker.stop())));
   const read = async (id: string) => {
     const process = w.process(id);
     const found = await inspectBrokerDirectory(w.disk(id).diskOf(process), 'data', process.random);
     return { id, content: await found!.check() };
   };
-  return w.settled(Promise.all(BROKERS.map(read)));
+  return w.outcome(Promise.all(BROKERS.map(read)));
 }
 
 async function counts(w: LoadedWorld): Promise<{ kept: number; dropped: number }> {
@@ -61,7 +61,7 @@ async function counts(w: LoadedWorld): Promise<{ kept: number; dropped: number }
   };
 }
 
-const health = (w: LoadedWorld) => w.settled(historyChecks(w.quorum.leader!, 1_000));
+const health = (w: LoadedWorld) => w.outcome(historyChecks(w.quorum.leader!, 1_000));
 
 describe('brokers of a cluster that went back in time', () => {
   it.each([
@@ -76,7 +76,7 @@ describe('brokers of a cluster that went back in time', () => {
       if (how === 'restart') for (const id of BROKERS) w.of(id).process.kill();
       await replaceNodes(w, restore(), revisions);
       if (how === 'restart') for (const id of BROKERS) w.add(id);
-      await w.run(20_000);
+      await w.advance(20_000);
       expect(BROKERS.flatMap((id) => w.of(id).broker.serving)).toEqual([]);
       const [check] = await health(w);
       expect(check).toMatchObject({ name: 'history', ok: false });
@@ -89,7 +89,7 @@ describe('brokers of a cluster that went back in time', () => {
     const { w, restore } = await withBackup();
     const newest = w.quorum.backup();
     await replaceNodes(w, restore());
-    await w.run(20_000);
+    await w.advance(20_000);
     await replaceNodes(w, newest());
     await w.until('all serve', () => BROKERS.flatMap((id) => w.of(id).broker.serving).length === 3);
     expect(await health(w)).toEqual([]);
@@ -100,7 +100,7 @@ describe('brokers of a cluster that went back in time', () => {
     const { w, restore } = await withBackup();
     const file = drained(exportCluster(w.state, 0));
     await replaceNodes(w, restore());
-    await w.run(5_000);
+    await w.advance(5_000);
     const { brokers, resources, assignments, policy, recovers } = recoverCluster(file, await stores(w));
     await w.loseQuorum();
     for (const command of importOf({ brokers, resources, assignments }, { policy, recovers }))
@@ -121,14 +121,14 @@ describe('brokers with records and no lineage', () => {
     const own = w.quorum.backup();
     for (const id of BROKERS) {
       const disk = w.disk(id).diskOf(w.process(id));
-      const bytes = await w.settled(disk.readFile('data/broker.json'));
+      const bytes = await w.outcome(disk.readFile('data/broker.json'));
       const { lineage: _lineage, ...identity } = JSON.parse(Buffer.from(bytes!).toString());
-      await w.settled(disk.replaceFile('data/broker.json', Buffer.from(JSON.stringify(identity))));
+      await w.outcome(disk.replaceFile('data/broker.json', Buffer.from(JSON.stringify(identity))));
     }
     await w.loseQuorum();
     for (const command of importOf({ brokers, resources, assignments }, { policy })) await w.write(command);
     for (const id of BROKERS) w.add(id);
-    await w.run(5_000);
+    await w.advance(5_000);
     expect((await health(w))[0]!.detail).toContain('b1 has records, but names no lineage');
     expect(await counts(w)).toEqual({ kept: 9, dropped: 0 });
     await replaceNodes(w, own());
@@ -175,7 +175,7 @@ describe('a copy that the cluster takes away', () => {
   async function withDeletedStream(): Promise<LoadedWorld> {
     const { w } = await withBackup();
     await w.write({ type: 'deleteResource', kind: 'stream', name: 'newer', expectedRevision: null });
-    await w.run(3_000);
+    await w.advance(3_000);
     return w;
   }
 
@@ -187,8 +187,8 @@ describe('a copy that the cluster takes away', () => {
       [5_000, 0],
     ]) {
       const started = BROKERS.map((id) => w.broker(id, { keepDroppedMs }).broker);
-      await w.run(8_000);
-      await w.settled(Promise.all(started.map((broker) => broker.stop())));
+      await w.advance(8_000);
+      await w.outcome(Promise.all(started.map((broker) => broker.stop())));
       expect(await counts(w)).toEqual({ kept: 3, dropped });
     }
   });
@@ -200,7 +200,7 @@ describe('a copy that the cluster takes away', () => {
       const process = w.process(id);
       return undropCopies(w.disk(id).diskOf(process), 'data', process.random);
     };
-    const shards = await w.settled(Promise.all(BROKERS.map(undrop)));
+    const shards = await w.outcome(Promise.all(BROKERS.map(undrop)));
     expect(shards.flat().sort()).toEqual(['stream:newer/0', 'stream:newer/1']);
     expect(await counts(w)).toEqual({ kept: 9, dropped: 0 });
   });

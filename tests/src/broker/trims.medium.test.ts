@@ -13,9 +13,9 @@ async function oneShard() {
   const { leader, replicas } = row();
   const follower = replicas.find((id) => id !== leader)!;
   const append = (count: number) =>
-    w.settled(w.request('append', SHARD, { records: Array(count).fill('a') }));
-  const read = (fields = {}) => w.settled(w.request('read', SHARD, fields));
-  const trim = (id: string, before: number) => w.settled(w.of(id).broker.trim(SHARD, before));
+    w.outcome(w.request('append', SHARD, { records: Array(count).fill('a') }));
+  const read = (fields = {}) => w.outcome(w.request('read', SHARD, fields));
+  const trim = (id: string, before: number) => w.outcome(w.of(id).broker.trim(SHARD, before));
   const leaveBehind = async () => {
     w.of(follower).process.kill();
     await w.until('the follower is out of sync', () => row().inSync.length === 1);
@@ -57,22 +57,22 @@ it.each([
   await trim(leader, before);
   w.add(follower);
   await w.calm();
-  await w.run(3_000);
+  await w.advance(3_000);
   expect(w.of(follower).broker.copies()).toMatchObject([{ start, end: 201 }]);
   expect(w.row(follower).kept).toBeUndefined();
 });
 
 it('a copy that is out of sync is not trimmed before the leader has compared it', async () => {
   const { w, leader, follower, trim, leaveBehind } = await oneShard();
-  await w.run(5_000);
+  await w.advance(5_000);
   await leaveBehind();
   w.network.setCut(follower, leader, true);
   w.add(follower);
-  await w.run(5_000);
+  await w.advance(5_000);
   expect(await trim(follower, 50)).toBe(0);
   w.network.setCut(follower, leader, false);
   await w.calm();
-  await w.run(1_000);
+  await w.advance(1_000);
   expect(await trim(follower, 50)).toBe(50);
 });
 

@@ -24,9 +24,9 @@ async function waitMs(fault: string, { version = 6, exclusive = true }): Promise
   expect(w.state.resources.get('stream:s')!.exclusive ?? true).toBe(exclusive);
   const { leader, replicas } = w.rows[0]!;
   w.startLoad(200);
-  await w.run(2_000);
+  await w.advance(2_000);
   FAULTS[fault]({ w, leader, follower: replicas.find((id) => id !== leader) });
-  await w.run(500);
+  await w.advance(500);
   await w.verify();
   return w.longestGapMs;
 }

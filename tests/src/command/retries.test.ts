@@ -21,7 +21,7 @@ async function outcomeOf(
   answer: Promise<{ readonly revision: number }>,
 ): Promise<number | string> {
   try {
-    return (await w.settled(answer)).revision;
+    return (await w.outcome(answer)).revision;
   } catch (error) {
     if (!(error instanceof EvenkeelError)) throw error;
     return error.code;
@@ -39,7 +39,7 @@ describe('a request of a session sent through several nodes', () => {
     const leader = await w.leader();
     const [first, other] = IDS.filter((id) => id !== leader) as [string, string];
     const open = w.node(first).node.propose({ type: 'openSession' }, { deadlineMs: DEADLINE_MS });
-    const { session } = (await w.settled(open)).value as { session: number };
+    const { session } = (await w.outcome(open)).value as { session: number };
     return { leader, first, other, session };
   }
 
@@ -79,12 +79,12 @@ describe('a request of a session sent through several nodes', () => {
     w.cut(first, leader);
     const answer = send(first, create('a'), request);
     answer.catch(() => undefined);
-    await w.run(100);
+    await w.advance(100);
     w.kill(leader);
     let retried: number | string = 'unavailable';
     while (typeof retried === 'string') {
       retried = await outcomeOf(w, send(other, create('a'), request));
-      if (typeof retried === 'string') await w.run(100);
+      if (typeof retried === 'string') await w.advance(100);
     }
     expect([...UNKNOWN, retried]).toContain(await outcomeOf(w, answer));
     expect(await outcomeOf(w, send(first, create('a'), request))).toBe(retried);
@@ -96,7 +96,7 @@ describe('a request of a session sent through several nodes', () => {
   test('hazard 34: a request too old to recognize as a retry fails with session_expired and does not run', async () => {
     const { leader, first, session } = await opened();
     for (let n = 2; n <= SESSION_WINDOW + 2; n += 1) {
-      await w.settled(send(leader, create(`r${n}`), { session, n }));
+      await w.outcome(send(leader, create(`r${n}`), { session, n }));
     }
     const { revision } = w.node(leader).node.state;
     expect(await outcomeOf(w, send(first, create('late'), { session, n: 1 }))).toBe('session_expired');
@@ -135,12 +135,12 @@ describe('a member that meets a command of a newer version', () => {
     await w.start(IDS, (id) => (id === old ? {} : { stateMachine: upgraded }));
     const leader = await w.leader();
     if (leader === old) {
-      await w.settled(w.node(leader).raft.transferLeadership('n1', w.clockOf(leader).now() + DEADLINE_MS));
+      await w.outcome(w.node(leader).raft.transferLeadership('n1', w.clockOf(leader).now() + DEADLINE_MS));
     }
     const through = await w.leader(rest);
     const { raft, node } = w.node(through);
-    const { index } = await w.settled(raft.propose(later, w.clockOf(through).now() + DEADLINE_MS));
-    await w.settled(node.propose(create('after'), { deadlineMs: DEADLINE_MS }));
+    const { index } = await w.outcome(raft.propose(later, w.clockOf(through).now() + DEADLINE_MS));
+    await w.outcome(node.propose(create('after'), { deadlineMs: DEADLINE_MS }));
     await w.until('it stops itself', () => w.fatalOf(old) !== null);
     expect(w.fatalOf(old)?.message).toMatch(/splitShard/);
     expect(w.node(old).node.state.appliedIndex).toBe(index - 1);

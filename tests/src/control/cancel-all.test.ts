@@ -28,7 +28,7 @@ describe('cancelling all moves of a scope', () => {
 
   async function cancel() {
     const outcome = outcomeOf(cancelAll(l.term, l.state.view, { ...SCOPE, request: REQUEST, by: 'ann' }));
-    await l.run();
+    await l.advance();
     return outcome;
   }
 
@@ -48,7 +48,7 @@ describe('cancelling all moves of a scope', () => {
     l.planningMs = 100;
     await cancel();
     expect(l.questions).toEqual([]);
-    await l.run(100);
+    await l.advance(100);
     expect(l.questions).toHaveLength(1);
   });
 

@@ -26,11 +26,11 @@ describe('the duties of the leader', () => {
     const l = new HandLeader();
     const control = new Control(l.options);
     control.start();
-    await l.run();
+    await l.advance();
     const tell = async (leadership: Partial<HandLeader['leadership']>): Promise<void> => {
       Object.assign(l.leadership, leadership);
       for (const listener of l.listeners) listener();
-      await l.run();
+      await l.advance();
     };
     return { l, control, tell };
   }

@@ -14,10 +14,10 @@ const down = (id: string, downSinceMs = 0) => l.state.broker(id, { lifecycle: 'd
 
 /** Ticks after this time, and returns the shards for which the tick proposed a step. */
 async function tickAfter(ms: number, ...unconfirmed: string[]): Promise<string[]> {
-  await l.run(ms);
+  await l.advance(ms);
   const before = l.proposed.length;
   void l.term.outages.failover.tick(new Map(unconfirmed.map((shard) => [shard, 'before'])));
-  await l.run();
+  await l.advance();
   return l.commands('placement').flatMap(({ rows }, n) => (n < before ? [] : rows.map(({ shard }) => shard)));
 }
 
@@ -52,7 +52,7 @@ describe('a shard gets a leader without the planner after two seconds', () => {
 
   it('if its leader does not confirm', async () => {
     l.state.shard(S0, ['b1', 'b2'], { state: 'assigning', served: 'before' });
-    await l.run(10_000);
+    await l.advance(10_000);
     await expectFullPatience(S0);
   });
 
@@ -66,14 +66,14 @@ describe('a shard gets a leader without the planner after two seconds', () => {
   it('counted from the end of the lease of the old leader', async () => {
     down('b1', l.nowMs);
     expect([await tickAfter(0), await tickAfter(6_499)]).toEqual([[], []]);
-    await l.run(1);
+    await l.advance(1);
     await expectFullPatience();
   });
 
   it('counted again at a new epoch', async () => {
     down('b1');
     await tickAfter(0);
-    await l.run(1_500);
+    await l.advance(1_500);
     l.state.shard(S0, ['b1', 'b2'], { epoch: 2 });
     await expectFullPatience();
   });
@@ -90,7 +90,7 @@ describe('a shard gets a leader without the planner after two seconds', () => {
   it('even if its row is written again at the same epoch', async () => {
     down('b1');
     await tickAfter(0);
-    await l.run(1_500);
+    await l.advance(1_500);
     l.state.shard(S0, ['b1', 'b2'], { generation: 9 });
     expect(await tickAfter(500)).toEqual([S0]);
   });

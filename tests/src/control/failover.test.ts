@@ -34,7 +34,7 @@ async function started() {
   const rows = () => view.assignments.list();
   const allServe = () => rows().filter(({ state }) => state === 'active').length === SHARDS;
   await w.until('all shards are served', allServe);
-  await w.run(20_000);
+  await w.advance(20_000);
   const isDown = () => view.brokers.get('b1')?.lifecycle === 'down';
   return {
     ...{ w, view, victim, fault, control, node, rows, allServe, isDown },
@@ -45,8 +45,8 @@ async function started() {
       await w.until('b1 is down', isDown);
     },
     health: async () => {
-      const concerns = await w.settled(node.askLeader('cluster.concerns', {}));
-      const checks = await w.settled(shardChecks(Conditions.byRows(view), process.clock, concerns));
+      const concerns = await w.outcome(node.askLeader('cluster.concerns', {}));
+      const checks = await w.outcome(shardChecks(Conditions.byRows(view), process.clock, concerns));
       return checks.find(({ name }) => name === 'placement');
     },
   };
@@ -59,7 +59,7 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
       const { w, view, fault, kill, led, hasty, allServe, isDown, control } = await started();
       Object.assign(fault, { kind }, from === 'after' && { when: isDown });
       await kill();
-      await w.run(LAYOUT_PATIENCE_MS - 1);
+      await w.advance(LAYOUT_PATIENCE_MS - 1);
       expect(led('b1')).toBe(6);
       await w.until(
         'b1 leads nothing',
@@ -70,7 +70,7 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
       expect(Math.max(...['b2', 'b3', 'b4'].map(led))).toBeLessThanOrEqual(9);
       fault.kind = 'none';
       fault.end();
-      await w.run(30_000);
+      await w.advance(30_000);
       expect(view.layout?.because.map(({ event }) => event)).toContain('leader_needed');
       expect(['b2', 'b3', 'b4'].map(led)).toEqual([8, 8, 8]);
       expect([...control.stats.refused]).toEqual([]);
@@ -89,9 +89,9 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
     const { w, fault, kill, led } = await started();
     fault.kind = kind;
     await kill();
-    await w.run(LAYOUT_PATIENCE_MS - 1);
+    await w.advance(LAYOUT_PATIENCE_MS - 1);
     w.quorum.elect('n2');
-    await w.run(LAYOUT_PATIENCE_MS - 1);
+    await w.advance(LAYOUT_PATIENCE_MS - 1);
     expect(led('b1')).toBe(6);
     await w.until('b1 leads nothing', () => led('b1') === 0, BOUND_MS - LAYOUT_PATIENCE_MS);
   });
@@ -101,12 +101,12 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
     const { storeId, starts } = view.brokers.get('b1')!;
     fault.kind = kind;
     victim?.process.kill();
-    await w.run(100);
+    await w.advance(100);
     for (let n = 1; (n - 1) * 1_000 <= view.policy.fenceTimeoutMs + BOUND_MS; n++) {
       const raw = await RawBroker.open(w, 'n1');
       await raw.register('b1', { storeId, starts: (starts ?? 0) + n });
       raw.terminate();
-      await w.run(1_000);
+      await w.advance(1_000);
     }
     expect(led('b1')).toBe(0);
   });
@@ -125,13 +125,13 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
     fault.kind = kind;
     await kill();
     expect(await health()).toMatchObject({ ok: kind === 'is slow' });
-    await w.run(60_000);
+    await w.advance(60_000);
     const says =
       kind === 'throws' ? /have failed for .* \(the flow has a negative cycle\)/ : /has not answered for/;
     expect(await health()).toMatchObject({ ok: false, detail: expect.stringMatching(says) as string });
     fault.kind = 'none';
     fault.end();
-    await w.run(2_000);
+    await w.advance(2_000);
     expect(await health()).toMatchObject({ ok: true });
   });
 });
@@ -140,6 +140,6 @@ it('a layout that comes in time chooses every new leader', async () => {
   const { w, kill, led, hasty } = await started();
   await kill();
   await w.until('b1 leads nothing', () => led('b1') === 0, 100);
-  await w.run(2 * BOUND_MS);
+  await w.advance(2 * BOUND_MS);
   expect(hasty()).toBe(0);
 });

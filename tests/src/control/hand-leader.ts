@@ -123,7 +123,7 @@ export class HandLeader {
     return all.filter((command) => type === undefined || command.type === type);
   }
 
-  run(ms = 0): Promise<void> {
+  advance(ms = 0): Promise<void> {
     return this.clock.advance(ms);
   }
 
@@ -132,7 +132,7 @@ export class HandLeader {
     this.usualPlan = plan;
     this.term.passes.start();
     this.term.passes.wake();
-    await this.run();
+    await this.advance();
   }
 
   /** The brokers send a heartbeat every second from now on. */

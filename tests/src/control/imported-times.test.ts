@@ -54,7 +54,7 @@ describe.each([
       () => row(2)?.replicas.join() !== 'b2,b3',
       30_000,
     );
-    await w.settled(b1.broker.leave({ drain: false }));
+    await w.outcome(b1.broker.leave({ drain: false }));
     await w.until('b2 leads the shard that b1 led', () => row(0)?.leader === 'b2', 20_000);
   });
 });

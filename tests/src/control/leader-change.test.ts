@@ -3,7 +3,8 @@ import { ReferenceBroker } from '../../../src/broker/index.ts';
 import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import type { StateView } from '../../../src/state/index.ts';
 import { assignment, importedBroker, replicated } from '../../support/rows.ts';
-import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
+import type { ServerLife } from '../../support/worlds/server-life.ts';
+import { ServerWorld } from '../../support/worlds/server-world.ts';
 import { importOf } from '../apply/harness.ts';
 
 const BROKERS = ['b1', 'b2', 'b3'];

@@ -43,9 +43,9 @@ describe('a leader term', () => {
   it('waits for a promise no longer than asked, and leaves no timer if it comes in time', async () => {
     expect([await l.term.within(Promise.resolve(), 100), l.clock.timers]).toEqual([true, 0]);
     const late = outcomeOf(l.term.within(new Promise(() => {}), 100));
-    await l.run(99);
+    await l.advance(99);
     expect(late).toEqual({});
-    await l.run(1);
+    await l.advance(1);
     expect(late).toEqual({ value: false });
   });
 
@@ -63,7 +63,7 @@ describe('a leader term', () => {
     l.state.shard(S0, ['b1'], { state: 'assigning', served: 'before' });
     l.state.shard(S1, ['b1', 'b2'], { move: staged() });
     disconnect('b2');
-    await l.run(500);
+    await l.advance(500);
     await l.pass();
     expect(l.planned[0]?.nowMs).toBe(beganAtMs + 500);
     expect(l.planned[0]?.reports).toEqual({
@@ -86,7 +86,7 @@ describe('what a leader term knows of the shards', () => {
   const waiting = { state: 'assigning', move: staged() } as const;
 
   async function known() {
-    await l.run(10_000);
+    await l.advance(10_000);
     return [
       [...l.term.outages.unserved.list()].map(({ shard }) => shard),
       [...l.term.outages.overdue().keys()],
@@ -167,7 +167,7 @@ describe('the entry that declares a broker gone', () => {
     'as %s (lease ended: %s) dates its last lease %i ms back',
     async (lifecycle, leaseEnded, ms, rest) => {
       l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session);
-      await l.run(3_000);
+      await l.advance(3_000);
       await l.term.declare('b1', 1, lifecycle, { leaseEnded });
       expect(l.commands()).toStrictEqual([
         {
@@ -185,7 +185,7 @@ describe('the entry that declares a broker gone', () => {
   it('rounds the last sign of life up, so that a lease never seems to end early', async () => {
     l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session);
     const heardAtMs = l.nowMs;
-    await l.run(0.75);
+    await l.advance(0.75);
     await l.term.declare('b1', 1, 'down');
     expect(l.commands('setLifecycle')[0]?.silentSinceMs).toBe(heardAtMs + 1);
   });
@@ -212,17 +212,17 @@ describe.each<[string, () => Promise<unknown>]>([
     outcomeOf(end());
     expect([mayLease(), l.term.leases.liveness.mayLease('b2')]).toEqual([false, true]);
     finish();
-    await l.run();
+    await l.advance();
     expect([mayLease(), l.proposed.length]).toEqual([true, 1]);
   });
 
   it('gets no lease after an unknown outcome until a later entry is applied, tried every second', async () => {
     l.onPropose = throwing(UNKNOWN_OUTCOME);
     await expect(end()).rejects.toBe(UNKNOWN_OUTCOME);
-    await l.run(2_999);
+    await l.advance(2_999);
     expect([mayLease(), l.commands('placement').length]).toEqual([false, 3]);
     l.onPropose = () => undefined;
-    await l.run(5_000);
+    await l.advance(5_000);
     expect([mayLease(), l.commands('placement').length]).toEqual([true, 4]);
   });
 });
@@ -231,6 +231,6 @@ it('a leader stops asking for the outcome of its entries when its term is over',
   l.onPropose = throwing(UNKNOWN_OUTCOME);
   const resolved = outcomeOf(l.term.proposalsResolved());
   l.term.close();
-  await l.run(5_000);
+  await l.advance(5_000);
   expect([Object.keys(resolved), l.proposed.length]).toEqual([['value'], 1]);
 });

@@ -37,20 +37,20 @@ describe('the concerns of a leader', () => {
     l.state.broker('b3', { lifecycle: 'down' });
     l.state.broker('b4', { imported: true });
     for (const id of l.state.view.brokers.keys()) l.term.leases.liveness.heard(id, 1, sessionOf(id).session);
-    await l.run(4_000);
+    await l.advance(4_000);
     expect((await concerns()).unheard).toEqual([]);
-    await l.run(1);
+    await l.advance(1);
     expect((await concerns()).unheard).toEqual(['b1', 'b2'].map((broker) => ({ broker, forMs: 4_001 })));
   });
 
   it('name the shard that is inactive the longest, from fenceTimeoutMs on', async () => {
     for (const shard of ['stream:s/1', S0]) {
       l.state.shard(shard, ['b1'], { state: 'assigning' });
-      await l.run(100);
+      await l.advance(100);
     }
-    await l.run(9_799);
+    await l.advance(9_799);
     expect((await concerns()).stuck.count).toBe(0);
-    await l.run(101);
+    await l.advance(101);
     expect((await concerns()).stuck).toEqual({ count: 2, longest: { shard: 'stream:s/1', forMs: 10_100 } });
   });
 
@@ -86,9 +86,9 @@ it('the leader says how long ago it heard each broker that should run, and wheth
   l.state.broker('b3', { lifecycle: 'left' });
   l.state.broker('b4', { imported: true });
   l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session);
-  await l.run(200);
+  await l.advance(200);
   l.term.leases.liveness.disconnected('b2', 1, sessionOf('b2').session);
-  await l.run(99.6);
+  await l.advance(99.6);
   expect(await l.ask('broker.contacts', {})).toEqual({
     nowMs: await l.ask('cluster.time', {}),
     brokers: [

@@ -24,7 +24,7 @@ describe("operators' requests to the leader", () => {
       const rows = w.quorum.machine.view.assignments.list();
       return rows.length === 3 && rows.every(({ state }) => state === 'active') && idle();
     });
-    await w.run(3_000);
+    await w.advance(3_000);
   });
 
   function node(): LocalMember {
@@ -34,7 +34,7 @@ describe("operators' requests to the leader", () => {
   }
 
   function ask(method: string, params: object): Promise<unknown> {
-    return w.settled(node().askLeader(method, params));
+    return w.outcome(node().askLeader(method, params));
   }
 
   const start = (params: object) =>
@@ -61,7 +61,7 @@ describe("operators' requests to the leader", () => {
     });
     // Once the stream exists, the status must not come from an older plan that calls the cluster level.
     await w.write({ type: 'createResource', resource: replicated('more', 6) });
-    while (!((await ask('placement.status', {})) as { level: boolean }).level) await w.run(10);
+    while (!((await ask('placement.status', {})) as { level: boolean }).level) await w.advance(10);
     expect(w.quorum.machine.view.assignments.size).toBe(9);
     await w.until('no move is in flight', idle);
     await start({ to: stranger() });
@@ -170,7 +170,7 @@ describe("operators' requests to the leader", () => {
     await w.until('both are down', () =>
       holders.every((id) => w.quorum.machine.view.brokers.get(id)?.lifecycle === 'down'),
     );
-    await w.run(1_000);
+    await w.advance(1_000);
     const before = row()?.generation ?? 0;
     await abandon();
     await w.until('the remaining broker serves the shard', () => row()?.state === 'active');
@@ -187,15 +187,15 @@ describe("operators' requests to the leader", () => {
         done.catch(() => undefined);
         return done;
       });
-      await w.run(100);
+      await w.advance(100);
       const answer = request().then(
         (value) => value,
         (error: unknown) => error,
       );
-      await w.run(1_000);
+      await w.advance(1_000);
       w.quorum.release();
-      await w.settled(Promise.all(written));
-      return w.settled(answer);
+      await w.outcome(Promise.all(written));
+      return w.outcome(answer);
     }
 
     const begin = (params: object) => () =>
@@ -293,7 +293,7 @@ describe("operators' requests to the leader", () => {
       for (const id of holders) brokers.get(id)?.process.kill();
       const down = () => holders.every((id) => w.quorum.machine.view.brokers.get(id)?.lifecycle === 'down');
       await w.until('both are down', down);
-      await w.run(1_000);
+      await w.advance(1_000);
       const { leader = '', generation = 0 } = row() ?? {};
       const back = again(leader);
       const gone: Command = {

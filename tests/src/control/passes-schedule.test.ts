@@ -19,7 +19,7 @@ const steps = (count: number): HandPlan => ({ writes: shardKeys(count).map((shar
 async function run(ms: number, ...plans: (HandPlan | Error)[]): Promise<void> {
   l.plans.push(...plans);
   passes.start();
-  await l.run(ms);
+  await l.advance(ms);
 }
 
 describe('the next pass', () => {
@@ -31,14 +31,14 @@ describe('the next pass', () => {
   it('runs once for many changes, and leaves one timer', async () => {
     await run(100);
     for (let n = 0; n < 5; n++) l.state.policy({ settleMs: n });
-    await l.run(5_000);
+    await l.advance(5_000);
     expect([l.plannedAtMs, l.clock.timers]).toEqual([[0, 100], 1]);
   });
 
   it('does not run for new labels of a resource, which leave the last plan current', async () => {
     await run(100);
     l.state.stream('s', 2_000, { labels: { team: 'web' }, protected: true });
-    await l.run(100);
+    await l.advance(100);
     expect([l.plannedAtMs, passes.isCurrent, await passes.current()]).toEqual([[0], true, passes.last]);
   });
 
@@ -48,7 +48,7 @@ describe('the next pass', () => {
       await run(100);
       l.state.stream('s', 2_000, fields);
       expect(passes.isCurrent).toBe(false);
-      await l.run(100);
+      await l.advance(100);
       expect(l.plannedAtMs).toEqual([0, 100]);
     },
   );
@@ -62,7 +62,7 @@ describe('the next pass', () => {
     await run(100, { nextDeadlineMs: l.nowMs + 50_000 });
     const laterMs = l.nowMs + 50_000;
     l.options.node.clusterTimeMs = () => laterMs;
-    await l.run(900);
+    await l.advance(900);
     expect(l.plannedAtMs).toEqual([0, 1_000]);
   });
 
@@ -75,7 +75,7 @@ describe('the next pass', () => {
     l.planningMs = 300;
     await run(400);
     passes.wake();
-    await l.run(5_000);
+    await l.advance(5_000);
     expect(l.plannedAtMs).toEqual([0, 600]);
   });
 
@@ -83,7 +83,7 @@ describe('the next pass', () => {
     l.planningMs = 300;
     await run(100);
     passes.wake();
-    await l.run(5_000);
+    await l.advance(5_000);
     expect(l.plannedAtMs).toEqual([0, 600]);
   });
 
@@ -99,7 +99,7 @@ describe('the next pass', () => {
     l.onPropose = (command) => resultsOf(command, () => 'stale');
     await run(100, steps(1));
     passes.wake();
-    await l.run(5_000);
+    await l.advance(5_000);
     expect(l.plannedAtMs).toEqual([0, 700]);
   });
 
@@ -114,10 +114,10 @@ describe('the next pass', () => {
     l.isSlow = true;
     await run(5_000, steps(101));
     l.open[1]!.apply();
-    await l.run(5_000);
+    await l.advance(5_000);
     expect(l.plannedAtMs).toEqual([0]);
     l.open[0]!.apply();
-    await l.run();
+    await l.advance();
     expect(l.plannedAtMs).toEqual([0, 10_000]);
   });
 });
@@ -137,7 +137,7 @@ describe('passes that are closed', () => {
     l.planningMs = 300;
     await run(100, plan);
     passes.close();
-    await l.run(200);
+    await l.advance(200);
     expect([passes.last, l.proposed, l.logged, l.clock.timers]).toEqual([null, [], [], 0]);
   });
 });
@@ -147,10 +147,10 @@ describe('the trouble of the planner', () => {
     l.planningMs = 100;
     await run(1_500, new Error('first'), new Error('second\n  at solve'), {}, new Error('third'));
     expect(passes.trouble).toEqual({ forMs: 1_500, error: 'second' });
-    await l.run(5_000);
+    await l.advance(5_000);
     expect(passes.trouble).toBeUndefined();
     passes.wake();
-    await l.run(400);
+    await l.advance(400);
     expect(passes.trouble).toEqual({ forMs: 400, error: 'third' });
   });
 
@@ -159,7 +159,7 @@ describe('the trouble of the planner', () => {
     l.planningMs = 100_000;
     await run(60_000);
     expect(passes.trouble).toBeUndefined();
-    await l.run(1);
+    await l.advance(1);
     expect(passes.trouble).toEqual({ forMs: 60_001, error: null });
   });
 
@@ -181,9 +181,9 @@ describe('a caller that needs a current plan', () => {
     await run(50);
     l.state.policy({ paused: true });
     const current = outcomeOf(passes.current());
-    await l.run(100);
+    await l.advance(100);
     expect(current).toEqual({});
-    await l.run(150);
+    await l.advance(150);
     expect(current.value?.revision).toBe(l.state.view.revision);
   });
 
@@ -194,7 +194,7 @@ describe('a caller that needs a current plan', () => {
     await run(50);
     l.state.write((state) => state.setLayout(layoutHeader({ id: 4 })));
     const current = outcomeOf(passes.current());
-    await l.run(50);
+    await l.advance(50);
     expect(current.value).toMatchObject({ revision: l.state.view.revision, layout: { id: 4 } });
   });
 
@@ -206,7 +206,7 @@ describe('a caller that needs a current plan', () => {
     await run(0, { ...steps(1), steps: count });
     l.state.policy({ paused: true });
     const current = outcomeOf(passes.current());
-    await l.run();
+    await l.advance();
     expect('value' in current).toBe(gets);
   });
 
@@ -215,14 +215,14 @@ describe('a caller that needs a current plan', () => {
     await run(0, new Error('broken'));
     expect(first.error).toMatchObject({ code: 'unavailable' });
     const second = outcomeOf(passes.current());
-    await l.run(1_000);
+    await l.advance(1_000);
     expect(second).toEqual({ value: passes.last });
   });
 
   it('is told when the leadership ends', async () => {
     const current = outcomeOf(passes.current());
     passes.close();
-    await l.run();
+    await l.advance();
     expect(current.error).toMatchObject({ code: 'no_leader' });
   });
 });
@@ -256,7 +256,7 @@ describe('a pass', () => {
     l.planningMs = 10;
     await run(10, layout({ id: 4 }));
     expect([l.commands('layout').length, passes.last?.layout?.id]).toEqual([1, 4]);
-    await l.run(5_000);
+    await l.advance(5_000);
     expect(l.plannedAtMs).toEqual([0, 20]);
     expect(l.logged.map(({ message }) => message)).toEqual(['layout written']);
   });
@@ -284,7 +284,7 @@ describe('a pass', () => {
     l.isSlow = true;
     await run(0, steps(700));
     l.open[2]!.apply();
-    await l.run();
+    await l.advance();
     expect(l.proposed).toHaveLength(5);
   });
 
@@ -312,10 +312,10 @@ describe('a pass', () => {
     await run(0, steps(700));
     l.lacksCpu = true;
     for (const entry of l.open.slice(0, 3)) entry.apply();
-    await l.run();
+    await l.advance();
     expect(l.proposed).toHaveLength(4);
     l.open[3]!.apply();
-    await l.run();
+    await l.advance();
     expect(l.proposed).toHaveLength(5);
   });
 
@@ -326,10 +326,10 @@ describe('a pass', () => {
     l.lacksCpu = lacksCpu;
     l.onRound = () => new Promise(() => {});
     void l.term.leases.rounds.join();
-    await l.run(500);
+    await l.advance(500);
     await run(3_900, steps(300));
     const before = l.proposed.length;
-    await l.run(600);
+    await l.advance(600);
     expect([before, l.proposed.length]).toEqual(entries);
   });
 
@@ -347,7 +347,7 @@ describe('a pass', () => {
     if (scene.broker === 'dies') l.state.broker('b1', { lifecycle: 'down', downSinceMs: 0 });
     l.isSlow = false;
     for (const entry of l.open) entry.apply();
-    await l.run();
+    await l.advance();
     expect([l.proposed.length, l.planned.length]).toEqual([scene.entries, 2]);
   });
 
@@ -367,7 +367,7 @@ describe('the time until the layout is reached', () => {
   async function after(plan: HandPlan, between = (): void => {}): Promise<number | null> {
     l.state.shard('stream:s/0', ['b1', 'b2'], { move: staged() });
     await l.pass(left(10, 10));
-    await l.run(1_000);
+    await l.advance(1_000);
     between();
     await l.pass(plan);
     return passes.timeLeftMs;
@@ -396,7 +396,7 @@ describe('the time until the layout is reached', () => {
   it('follows the bytes where sizes are known, also when a shard grows meanwhile', async () => {
     l.state.shard('stream:s/0', ['b1', 'b2'], { move: staged() });
     await l.pass({ ...left(0, 3), bytesLeft: 1_000 });
-    await l.run(1_000);
+    await l.advance(1_000);
     await l.pass({ ...left(0, 2), bytesLeft: 900 });
     expect(passes.timeLeftMs).toBe(9_000);
     await l.pass({ ...left(0, 2), bytesLeft: 1_500 });

@@ -74,7 +74,7 @@ class World {
     this.steps = steps;
   }
 
-  run(ms: number): Promise<unknown> {
+  advance(ms: number): Promise<unknown> {
     return this.#world.run({ untilMs: this.#world.nowMs + ms });
   }
 
@@ -134,7 +134,7 @@ describe('a pass that reads its plan in slices', () => {
 
   it('writes every step in order', async () => {
     w.passes.start();
-    await w.run(50);
+    await w.advance(50);
     expect(shards(w.written)).toEqual(shards(w.steps));
     expect(w.stats).toMatchObject({ failedPasses: 0 });
     expect(w.stats.accepted.get('place/new')).toBe(SHARDS);
@@ -143,14 +143,14 @@ describe('a pass that reads its plan in slices', () => {
   it('reads no more slices than it can write, and keeps a summary of the plan', async () => {
     w.slow();
     w.passes.start();
-    await w.run(5_000);
+    await w.advance(5_000);
     expect(w.unanswered).toBe(4);
     expect(w.taken).toBeGreaterThan(0);
     expect(w.taken).toBeLessThanOrEqual(MOST_STEPS_TAKEN);
     expect(w.passes.last?.plan).toBe(w.summary);
     expect(decisions(inWriteOrder((await w.passes.planNow()).steps))).toEqual(decisions(w.steps));
     w.answer();
-    await w.run(50);
+    await w.advance(50);
     expect(shards(w.written)).toEqual(shards(w.steps));
   });
 
@@ -158,12 +158,12 @@ describe('a pass that reads its plan in slices', () => {
     let goOn = (): void => {};
     w.brokenAt = { step: 2 * SLICE, wait: new Promise((resolve) => (goOn = resolve)) };
     w.passes.start();
-    await w.run(50);
+    await w.advance(50);
     const { length } = w.written;
     expect(length).toBeLessThanOrEqual(2 * SLICE);
     w.passes.close();
     goOn();
-    await w.run(5_000);
+    await w.advance(5_000);
     expect(w.written).toHaveLength(length);
     expect(w.plans).toBe(1);
   });
@@ -173,13 +173,13 @@ describe('a pass that reads its plan in slices', () => {
     w.brokenAt = { step: SLICE, wait: Promise.reject(new Error('the thread ended')) };
     w.brokenAt.wait.catch(() => {});
     w.passes.start();
-    await w.run(60_000);
+    await w.advance(60_000);
     expect(w.written).toHaveLength(200);
     // The first pass has not ended: its entries may still be applied.
     expect(w.plans).toBe(1);
     expect(w.stats.failedPasses).toBe(0);
     w.answer();
-    await w.run(60_000);
+    await w.advance(60_000);
     expect(w.stats.failedPasses).toBe(1);
     expect(w.plans).toBe(2);
     expect(shards(w.written)).toEqual(shards(w.steps.slice(0, 200)));
@@ -187,20 +187,20 @@ describe('a pass that reads its plan in slices', () => {
 
   it('plans at once after each change, not only after the first', async () => {
     w.passes.start();
-    await w.run(500);
+    await w.advance(500);
     for (let changes = 1; changes < 4; changes++) {
       const { plans } = w;
       w.passes.wake();
-      await w.run(10);
+      await w.advance(10);
       expect(w.plans).toBe(plans + 1);
-      await w.run(500);
+      await w.advance(500);
     }
   });
 
   it('waits for an interval before it repeats a plan of which every row was refused', async () => {
     w.isStuck = true;
     w.passes.start();
-    await w.run(10 * DEFAULT_POLICY.passIntervalMs);
+    await w.advance(10 * DEFAULT_POLICY.passIntervalMs);
     expect(w.plans).toBeGreaterThan(5);
     expect(w.plans).toBeLessThanOrEqual(11);
   });

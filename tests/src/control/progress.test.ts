@@ -41,7 +41,7 @@ describe('a cluster', () => {
   ])('is not level while its plan %s', async (_, plan) => {
     l.planningMs = 10;
     await l.pass(plan);
-    await l.run(10);
+    await l.advance(10);
     expect([l.term.passes.last?.revision, status().level]).toEqual([l.state.view.revision, false]);
   });
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Command } from '../../../src/command/index.ts';
-import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
+import type { ServerLife } from '../../support/worlds/server-life.ts';
+import { ServerWorld } from '../../support/worlds/server-world.ts';
 
 const session = (): Command => ({ type: 'openSession' });
 const others = (lives: readonly ServerLife[], one: ServerLife | undefined): ServerLife[] =>

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { AdminClient } from '../../../src/client/index.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { CLUSTER_VERSIONS } from '../../../src/version.ts';
-import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
+import type { ServerLife } from '../../support/worlds/server-life.ts';
+import { ServerWorld } from '../../support/worlds/server-world.ts';
 
 const NEWEST = CLUSTER_VERSIONS.max;
 const IDS = ['n1', 'n2', 'n3'];

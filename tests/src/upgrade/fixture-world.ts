@@ -4,7 +4,8 @@ import { SILENT_LOGGER } from '../../../src/platform/logging/logger.ts';
 import type { StateView } from '../../../src/state/index.ts';
 import { BROKERS, NODES, type Fixture, type FixtureSet } from '../../support/fixtures.ts';
 import { DataClient } from '../../support/worlds/data-client.ts';
-import { ServerWorld, type ServerLife } from '../../support/worlds/server-world.ts';
+import type { ServerLife } from '../../support/worlds/server-life.ts';
+import { ServerWorld } from '../../support/worlds/server-world.ts';
 import { copyTo, storedOf } from './stored.ts';
 
 const YEAR_MS = 365 * 86_400_000;

@@ -38,7 +38,7 @@ export class RawBroker {
     encoding: 'json' | 'msgpack' = 'json',
   ): Promise<RawBroker> {
     const net = world.network.netOf(world.process('raw'));
-    const connection = await world.settled(
+    const connection = await world.outcome(
       net.connect(`${node}:1`, {
         path: BROKER_PATH,
         subprotocol: encoding === 'json' ? JSON_SUBPROTOCOL : MSGPACK_SUBPROTOCOL,

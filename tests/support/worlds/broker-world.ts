@@ -7,12 +7,13 @@ import {
   InlinePlanner,
   type PlannerHost,
 } from '../../../src/control/index.ts';
-import { SimDisk, SimNetwork, SimProcess, SimWorld } from '../../../sim/index.ts';
+import type { SimProcess } from '../../../sim/index.ts';
 import { ClusterState } from '../../../src/state/index.ts';
 import { createBrokerSurface, type BrokerSurface } from '../../../src/wire/index.ts';
 import { LocalQuorum, type LocalMember } from '../fakes/local-control-plane.ts';
 import { openGuard } from '../fakes/open-guard.ts';
 import type { Net } from '../../../src/platform/net/net.ts';
+import { VirtualWorld } from './virtual-world.ts';
 
 export interface WorldNode {
   readonly process: SimProcess;
@@ -33,14 +34,10 @@ const EMPTY_STATE = new ClusterState();
 export const QUIET = { info: () => {}, warn: () => {}, error: () => {} };
 
 /** Nodes and brokers in one simulated world. The nodes share a test quorum instead of Raft. */
-export class BrokerWorld {
-  readonly world: SimWorld;
-  readonly network: SimNetwork;
+export class BrokerWorld extends VirtualWorld {
   quorum: LocalQuorum;
   readonly nodes = new Map<string, WorldNode>();
   readonly #plans: boolean;
-  readonly #disks = new Map<string, SimDisk>();
-  #lives = 0;
 
   constructor(options: {
     seed?: number;
@@ -48,14 +45,9 @@ export class BrokerWorld {
     plans?: boolean;
     ring?: { maxSets: number; maxRows: number };
   }) {
-    this.world = new SimWorld(options.seed ?? 1);
-    this.network = new SimNetwork(this.world, { lossyPaths: [] });
+    super(options.seed);
     this.quorum = new LocalQuorum('test', options.ring);
     this.#plans = options.plans ?? false;
-  }
-
-  process(host: string): SimProcess {
-    return new SimProcess(this.world, host, { life: ++this.#lives, driftPart: 0, wallOffsetMs: 0 });
   }
 
   /** Starts a node that serves `/broker` at `<id>:1`. */
@@ -108,15 +100,6 @@ export class BrokerWorld {
     };
   }
 
-  disk(host: string): SimDisk {
-    let disk = this.#disks.get(host);
-    if (disk === undefined) {
-      disk = new SimDisk(this.world, host);
-      this.#disks.set(host, disk);
-    }
-    return disk;
-  }
-
   /** Starts a reference broker on the host of the same name, once time runs. */
   broker(
     id: string,
@@ -141,30 +124,10 @@ export class BrokerWorld {
     return { process, broker };
   }
 
-  async run(ms: number): Promise<void> {
-    await this.world.run({ untilMs: this.world.nowMs + ms });
-  }
-
-  /** Runs until the condition is true. Throws after `withinMs` of virtual time. */
-  async until(what: string, holds: () => boolean, withinMs = 60_000): Promise<void> {
-    const untilMs = this.world.nowMs + withinMs;
-    await this.world.run({ untilMs, until: holds });
-    if (!holds()) throw new Error(`not within ${withinMs} virtual ms: ${what}`);
-  }
-
-  /** Runs until the promise has settled. */
-  async settled<T>(promise: Promise<T>, withinMs = 60_000): Promise<T> {
-    let done = false;
-    const noted = promise.finally(() => (done = true));
-    noted.catch(() => {});
-    await this.until('the promise settles', () => done, withinMs);
-    return noted;
-  }
-
   /** Writes a command through the leader. */
   write(command: Command): Promise<unknown> {
     const leader = this.quorum.leader;
     if (leader === undefined) throw new Error('nobody leads');
-    return this.settled(leader.propose(command, { deadlineMs: 10_000 }));
+    return this.outcome(leader.propose(command, { deadlineMs: 10_000 }));
   }
 }

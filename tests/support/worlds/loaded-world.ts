@@ -33,7 +33,7 @@ export class LoadedWorld extends BrokerWorld {
     await w.until('the brokers register', () => w.state.brokers.size === brokers);
     await w.write({ type: 'createResource', resource: resource('s', 1, stream) });
     await w.calm();
-    await w.run(10_000);
+    await w.advance(10_000);
     await w.write({ type: 'setPolicy', expectedRevision: null, patch: policy });
     node.feed.subscribe(
       w.state.revision,
@@ -85,7 +85,7 @@ export class LoadedWorld extends BrokerWorld {
 
   /** Calls a service of the Raft leader. */
   ask: ControlNode['askLeader'] = (service, params) =>
-    this.settled(this.quorum.leader!.askLeader(service, params));
+    this.outcome(this.quorum.leader!.askLeader(service, params));
 
   /** Runs until every shard is active, stands still and has all its copies in sync. */
   calm(): Promise<void> {
@@ -118,12 +118,12 @@ export class LoadedWorld extends BrokerWorld {
   /** Ends the load once each writer's last record is acknowledged, and looks for all of them. */
   async verify(): Promise<void> {
     this.#isWriting = false;
-    await this.settled(Promise.all(this.#writers));
-    await this.run(500);
+    await this.outcome(Promise.all(this.#writers));
+    await this.advance(500);
     for (const { shard } of this.rows) {
       const end = this.#records.acknowledgedEnd(shard);
       for (let from = 0; from < end; from += 1_000) {
-        const answer = await this.settled(this.request('read', shard, { from }));
+        const answer = await this.outcome(this.request('read', shard, { from }));
         this.#records.read(shard, answer as { records: SeenRecord[]; end: number }, end, 'the leader');
       }
     }

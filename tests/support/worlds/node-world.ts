@@ -1,7 +1,7 @@
 import type { Clock } from '../../../raft/index.ts';
 import type { NodeOptions, RunningNode } from '../../../src/server.ts';
-import type { SimNetwork, SimWorld } from '../../../sim/index.ts';
-import { ServerWorld, type ServerLife } from './server-world.ts';
+import { beginLife, killLife, type ServerLife } from './server-life.ts';
+import { VirtualWorld } from './virtual-world.ts';
 
 type Observe = NonNullable<NodeOptions['observe']>;
 
@@ -12,29 +12,20 @@ const NOTHING_OBSERVED: Observe = {
   stateMachine: (machine) => machine,
 };
 
-/** A `ServerWorld` whose nodes are found by their ids, also after a restart. */
-export class NodeWorld {
-  readonly #servers: ServerWorld;
+/** Nodes like those of `ServerWorld`, which a test finds by their ids, also after a restart. */
+export class NodeWorld extends VirtualWorld {
   readonly #ids: readonly string[];
   readonly #lives = new Map<string, ServerLife>();
 
   constructor(ids: readonly string[], seed = 1) {
+    super(seed);
     this.#ids = ids;
-    this.#servers = new ServerWorld(seed);
-  }
-
-  get world(): SimWorld {
-    return this.#servers.world;
-  }
-
-  get network(): SimNetwork {
-    return this.#servers.network;
   }
 
   /** Starts these nodes together, because a new cluster forms only when every member answers. */
   async start(ids: readonly string[], observe: (id: string) => Partial<Observe> = () => ({})): Promise<void> {
     const lives = ids.map((id) => {
-      const life = this.#servers.begin(id, {}, this.#ids, { ...NOTHING_OBSERVED, ...observe(id) });
+      const life = beginLife(this, id, {}, this.#ids, { ...NOTHING_OBSERVED, ...observe(id) });
       this.#lives.set(id, life);
       return life;
     });
@@ -59,7 +50,7 @@ export class NodeWorld {
   }
 
   kill(id: string): void {
-    this.#servers.kill(this.#life(id));
+    killLife(this, this.#life(id));
     this.#lives.delete(id);
   }
 
@@ -72,20 +63,6 @@ export class NodeWorld {
       among.find((id) => this.#lives.get(id)?.node?.node.leadership().established === true);
     await this.until('a leader', () => leading() !== undefined);
     return leading() ?? '';
-  }
-
-  /** Runs until the condition is true. Throws after `boundMs` of virtual time. */
-  until(what: string, holds: () => boolean, boundMs?: number): Promise<void> {
-    return this.#servers.until(what, holds, boundMs);
-  }
-
-  run(ms: number): Promise<void> {
-    return this.#servers.advance(ms);
-  }
-
-  /** Runs until the promise has settled. */
-  settled<T>(promise: Promise<T>): Promise<T> {
-    return this.#servers.outcome(promise);
   }
 
   #life(id: string): ServerLife {

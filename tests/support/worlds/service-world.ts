@@ -9,7 +9,8 @@ import {
   type WorkerOptions,
 } from '../../../src/client/index.ts';
 import type { SimProcess } from '../../../sim/index.ts';
-import { ServerWorld, type ServerLife } from './server-world.ts';
+import type { ServerLife } from './server-life.ts';
+import { ServerWorld } from './server-world.ts';
 
 /** Three nodes, and the workers and routers of a sharded service, in one simulated world. */
 export class ServiceWorld extends ServerWorld {

@@ -13,7 +13,7 @@ describe('an eviction', () => {
     const w = await LoadedWorld.start(3, { shards: 6, replicationFactor: 2 });
     w.startLoad(200);
     expect(await evict(w, 'b1')).toMatchObject({ loss: null });
-    await w.run(6_400);
+    await w.advance(6_400);
     expect(w.of('b1').broker.hasLease).toBe(false);
     // It goes on copying, and no leader takes it back into the in-sync set.
     expect(w.rows.filter(({ inSync }) => inSync.includes('b1')).map(({ leader }) => leader)).toEqual([
@@ -23,9 +23,9 @@ describe('an eviction', () => {
     await w.until('its copies are replaced', () => !w.state.copies.has('b1'), 5_000);
     await w.verify();
     w.quorum.elect('n2');
-    await w.run(30_000);
+    await w.advance(30_000);
     const { appliedIndex } = w.state;
-    await w.run(30_000);
+    await w.advance(30_000);
     expect(w.state.appliedIndex).toBe(appliedIndex);
     expect(brokersToForget(w.state, 2 ** 40, DEFAULT_BROKER_TIMINGS)).toEqual([]);
     await w.write({ type: 'readmitBroker', broker: 'b1' });
@@ -55,10 +55,10 @@ describe('an eviction', () => {
     w.startLoad(1_000);
     const loss = /^b1 has the last copy in sync of stream:s\/0, .*s\/9 and 2 more: no broker serves/;
     await expect(evict(w, 'b1')).rejects.toThrow(loss);
-    await w.run(5_000);
+    await w.advance(5_000);
     expect(w.of('b1').broker.hasLease).toBe(true);
     expect((await evict(w, 'b1', true)).loss).toMatch(loss);
-    await w.run(30_000);
+    await w.advance(30_000);
     expect(w.ledBy('b1')).toHaveLength(12);
     await w.write({ type: 'readmitBroker', broker: 'b1' });
     await w.verify();
@@ -66,7 +66,7 @@ describe('an eviction', () => {
 
   it.each([
     ['evicted', (w: LoadedWorld) => evict(w, 'b2')],
-    ['not heard', (w: LoadedWorld) => w.settled(w.of('b2').broker.stop()).then(() => w.run(100))],
+    ['not heard', (w: LoadedWorld) => w.outcome(w.of('b2').broker.stop()).then(() => w.advance(100))],
     [
       'without a disk',
       (w: LoadedWorld) =>

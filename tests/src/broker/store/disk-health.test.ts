@@ -45,7 +45,7 @@ it('a broker with a slow disk hands its leaderships over, and gets them back onc
 it('a broker whose disk hangs reports it, and is evicted at its first miss', async () => {
   const w = await LoadedWorld.start(3, { shards: 6, replicationFactor: 2 });
   w.startLoad(500);
-  await w.run(1_000);
+  await w.advance(1_000);
   Object.assign(w.disk('b1').faults, { syncMinMs: 1e9, syncMaxMs: 1e9 });
   await w.until('it reports', () => w.row('b1').disk === 'failed', 12_000);
   await w.until('it is evicted', () => w.row('b1').evicted === 'unresponsive', 5_000);

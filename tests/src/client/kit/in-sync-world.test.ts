@@ -61,7 +61,7 @@ describe('a leader whose reports are lost', () => {
   async function append(leader: string, shard = SHARD, withinMs = 60_000): Promise<number> {
     const client = new DataClient(w, `${leader}:1`);
     const beganMs = w.world.nowMs;
-    const answer = await w.settled(client.request('append', { shard, records: ['a'] }), withinMs);
+    const answer = await w.outcome(client.request('append', { shard, records: ['a'] }), withinMs);
     expect(answer).toMatchObject({ type: 'append.ok' });
     return w.world.nowMs - beganMs;
   }
@@ -81,27 +81,27 @@ describe('a leader whose reports are lost', () => {
     add(y, 'n3:1');
     await w.until('the other broker has registered', () => incarnation(y) > 1);
     add(x, 'n3:1');
-    await w.run(3_000);
+    await w.advance(3_000);
     w.world.afterStep = () => {};
     expect(row().inSync).toEqual([leader]);
     broker(x).process.kill();
-    await w.run(100);
+    await w.advance(100);
     w.nodes.get('n2')?.process.kill();
     cut(y, leader, false);
     await w.node('n2');
-    await w.run(3_000);
+    await w.advance(3_000);
     const client = new DataClient(w, `${leader}:1`);
     let answer: unknown = null;
     void client.request('append', { shard: SHARD, records: ['a'] }).then((got) => (answer = got));
-    await w.run(2_000);
+    await w.advance(2_000);
     const whileLost = answer;
     w.quorum.release();
-    await w.run(200);
+    await w.advance(200);
     const acknowledged = broker(leader).broker.offsets(SHARD)?.acknowledged ?? 0;
     if (row().inSync.includes(x)) expect(acknowledged).toBe(0);
     expect(whileLost).toBeNull();
     // The leader no longer waits for the lost copy after the lag limit.
-    await w.run(15_000);
+    await w.advance(15_000);
     expect(answer).toMatchObject({ type: 'append.ok' });
   });
 
@@ -116,13 +116,13 @@ describe('a leader whose reports are lost', () => {
       if (incarnation(other) > 1) w.quorum.writesHeld = true;
     };
     add(other);
-    await w.run(1_500);
+    await w.advance(1_500);
     w.world.afterStep = () => {};
     broker(other).process.kill();
-    await w.run(300);
+    await w.advance(300);
     // The report under way never gets a result.
     w.quorum.elect('n2');
-    await w.run(5_000);
+    await w.advance(5_000);
     expect(await append(leader)).toBeLessThan(25_000);
     expect(row().inSync).toEqual([leader]);
   });
@@ -182,10 +182,10 @@ describe('a leader whose reports are lost', () => {
     const before = w.quorum.log.length;
     // One copy is always faster than the other, and the leader checks both at that moment.
     for (let i = 0; i < 5; i++) {
-      await w.run(15_000);
+      await w.advance(15_000);
       await append(leader);
     }
-    await w.run(15_000);
+    await w.advance(15_000);
     const reports = w.quorum.log.slice(before).filter(({ command }) => command.type === 'report');
     expect(reports).toEqual([]);
   });

@@ -43,8 +43,8 @@ describe('the leader of a shard', () => {
     const process = w.process('b1');
     clock = process.clock;
     const disk = w.disk('b1').diskOf(process);
-    const store = await w.settled(disk.openStore('records', { createIfMissing: true }));
-    log = await w.settled(logsOf(await w.settled(RecordStore.open(store))).openShard(ROW.shard, 1));
+    const store = await w.outcome(disk.openStore('records', { createIfMissing: true }));
+    log = await w.outcome(logsOf(await w.outcome(RecordStore.open(store))).openShard(ROW.shard, 1));
   });
 
   function lead(row: WatchedAssignment = ROW, before?: LedShard): LedShard {
@@ -68,18 +68,18 @@ describe('the leader of a shard', () => {
       () => (done = true),
       () => (done = true),
     );
-    await w.run(50);
+    await w.advance(50);
     return done;
   }
 
   it('does not carry into its next epoch the lag of a copy that was ahead of it', async () => {
-    await w.settled(log.append([{ epoch: 4, payload: payload('a') }]));
+    await w.outcome(log.append([{ epoch: 4, payload: payload('a') }]));
     const behind = lead();
     behind.follow({ broker: 'b2', incarnation: 1, end: 2, lastEpoch: 4, send });
     expect(behind.isBehind).toBe(true);
-    await w.run(11_000);
+    await w.advance(11_000);
     const led = lead({ ...ROW, generation: 6, epoch: 6 }, behind);
-    await w.run(5_000);
+    await w.advance(5_000);
     expect(led.change()).toBeNull();
   });
 
@@ -89,22 +89,22 @@ describe('the leader of a shard', () => {
       let led = lead();
       led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
       led.append([payload('a')]).catch(() => null);
-      await w.run(11_000);
+      await w.advance(11_000);
       const fence = { ...ROW, generation: 6, epoch: 6, state: 'draining', move: HAND_OVER } as const;
       if (seen === 'a fence') led.update(fence);
       else led = lead({ ...ROW, generation: 7, epoch: 7 }, led);
-      await w.run(1_900);
+      await w.advance(1_900);
       expect(led.change()).toBeNull();
-      await w.run(200);
+      await w.advance(200);
       expect(led.change()).toMatchObject({ inSync: ['b1'] });
     },
   );
 
   it('gives a copy those 2 s only once, however fast the epochs change', async () => {
-    await w.settled(log.append([{ epoch: 4, payload: payload('a') }]));
+    await w.outcome(log.append([{ epoch: 4, payload: payload('a') }]));
     let led = lead();
     for (let epoch = 6; epoch < 18; epoch++) {
-      await w.run(1_000);
+      await w.advance(1_000);
       led = lead({ ...ROW, generation: epoch, epoch }, led);
     }
     expect(led.change()).toMatchObject({ inSync: ['b1'] });
@@ -112,7 +112,7 @@ describe('the leader of a shard', () => {
 
   it('reports a copy that does not reach it during a fence, even if it opened the empty shard fenced', async () => {
     const led = lead({ ...ROW, state: 'draining', move: HAND_OVER });
-    await w.run(10_100);
+    await w.advance(10_100);
     expect(led.change()).toMatchObject({ inSync: ['b1'] });
   });
 
@@ -124,12 +124,12 @@ describe('the leader of a shard', () => {
     led.follow({ broker: 'b3', incarnation: 1, end: 1, lastEpoch: 5, send });
     expect(await isDone(append)).toBe(false);
     led.acknowledge('b2', 1, 1);
-    expect(await w.settled(append)).toBe(0);
+    expect(await w.outcome(append)).toBe(0);
     expect(led.acknowledged).toBe(1);
   });
 
   it('says at once when a copy has caught up, since the control plane may wait for that', async () => {
-    await w.settled(log.append([{ epoch: 3, payload: payload('old') }]));
+    await w.outcome(log.append([{ epoch: 3, payload: payload('old') }]));
     const led = lead();
     led.follow({ broker: 'b3', incarnation: 1, end: 0, lastEpoch: 0, send });
     const before = changes;
@@ -145,7 +145,7 @@ describe('the leader of a shard', () => {
     const append = led.append([payload('a')]);
     expect(await isDone(append)).toBe(false);
     led.acknowledge('b2', 1, 1);
-    expect(await w.settled(append)).toBe(0);
+    expect(await w.outcome(append)).toBe(0);
   });
 
   it('keeps sending to a copy that dialed again before its old connection ended', async () => {
@@ -161,7 +161,7 @@ describe('the leader of a shard', () => {
     });
     led.detach('b2', send);
     led.append([payload('a')]).catch(() => {});
-    await w.run(50);
+    await w.advance(50);
     expect(onNew).toMatchObject([{ type: 'records', from: 0 }]);
   });
 
@@ -171,7 +171,7 @@ describe('the leader of a shard', () => {
     led.follow({ broker: 'b3', incarnation: 1, end: 0, lastEpoch: 0, send });
     expect(led.change()).toMatchObject({ generation: 5, inSync: ['b1', 'b2', 'b3'] });
     const append = led.append([payload('a')]);
-    await w.run(50);
+    await w.advance(50);
     led.acknowledge('b2', 1, 1);
     expect(await isDone(append)).toBe(false);
     led.update({ ...ROW, generation: 6 });
@@ -183,10 +183,10 @@ describe('the leader of a shard', () => {
     led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
     led.follow({ broker: 'b3', incarnation: 1, end: 0, lastEpoch: 0, send });
     const append = led.append([payload('a')]);
-    await w.run(50);
+    await w.advance(50);
     led.acknowledge('b2', 1, 1);
     expect(led.change()).toBeNull();
-    await w.run(10_100);
+    await w.advance(10_100);
     expect(led.change()).toMatchObject({ inSync: ['b1', 'b2'] });
     expect(await isDone(append)).toBe(false);
     led.update({ ...ROW, generation: 6 });
@@ -197,9 +197,9 @@ describe('the leader of a shard', () => {
     const led = lead();
     led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
     const append = led.append([payload('a')]);
-    await w.run(50);
+    await w.advance(50);
     led.update({ ...ROW, state: 'draining', generation: 6, move: HAND_OVER });
-    await expect(w.settled(led.append([payload('b')]))).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(w.outcome(led.append([payload('b')]))).rejects.toMatchObject({ code: 'unavailable' });
     led.follow({ broker: 'b3', incarnation: 1, end: 1, lastEpoch: 5, send });
     const report = led.change();
     expect(report).toMatchObject({ inSync: ['b1', 'b2', 'b3'] });
@@ -208,51 +208,51 @@ describe('the leader of a shard', () => {
     expect(led.change()).toBeNull();
     if (report !== null) led.answered(report, false);
     expect(led.change()).toMatchObject({ generation: 6, inSync: ['b1', 'b2', 'b3'], drained: true });
-    expect(await w.settled(append)).toBe(0);
+    expect(await w.outcome(append)).toBe(0);
   });
 
   it('is not drained while an append from before the fence is still being written', async () => {
     const led = lead({ ...ROW, inSync: ['b1', 'b2', 'b3'] });
     for (const id of ['b2', 'b3']) led.follow({ broker: id, incarnation: 1, end: 0, lastEpoch: 0, send });
     const append = led.append([payload('a')]);
-    await w.run(0);
+    await w.advance(0);
     led.update({ ...ROW, inSync: ['b1', 'b2', 'b3'], state: 'draining', generation: 6, move: HAND_OVER });
     // The copies have all records in the log, but not the one still being written.
     expect(led.change()).toBeNull();
-    await w.run(50);
+    await w.advance(50);
     for (const id of ['b2', 'b3']) led.acknowledge(id, 1, 1);
     expect(led.change()).toMatchObject({ drained: true, leaderOffset: 1 });
-    expect(await w.settled(append)).toBe(0);
+    expect(await w.outcome(append)).toBe(0);
   });
 
   it('reports a copy out of sync that never reached it in this epoch', async () => {
-    await w.settled(log.append([{ epoch: 3, payload: payload('of an epoch before') }]));
+    await w.outcome(log.append([{ epoch: 3, payload: payload('of an epoch before') }]));
     const led = lead();
-    await w.run(9_900);
+    await w.advance(9_900);
     expect(led.change()).toBeNull();
-    await w.run(200);
+    await w.advance(200);
     expect(led.change()).toMatchObject({ generation: 5, inSync: ['b1'] });
   });
 
   it('keeps an idle copy in sync at the first append after a long pause', async () => {
     const led = lead();
     led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
-    await w.run(60_000);
+    await w.advance(60_000);
     const append = led.append([payload('a')]);
-    await w.run(50);
+    await w.advance(50);
     expect(led.change()).toBeNull();
     led.acknowledge('b2', 1, 1);
     expect(led.change()).toBeNull();
-    expect(await w.settled(append)).toBe(0);
+    expect(await w.outcome(append)).toBe(0);
   });
 
   it('acknowledges without a removed copy once that report is accepted, and can report it again from there', async () => {
     const led = lead({ ...ROW, inSync: ['b1', 'b2', 'b3'] });
     for (const id of ['b2', 'b3']) led.follow({ broker: id, incarnation: 1, end: 0, lastEpoch: 0, send });
     const append = led.append([payload('a')]);
-    await w.run(50);
+    await w.advance(50);
     led.acknowledge('b2', 1, 1);
-    await w.run(10_100);
+    await w.advance(10_100);
     const report = led.change();
     expect(report).toMatchObject({ inSync: ['b1', 'b2'] });
     if (report !== null) led.answered(report, true);
@@ -262,7 +262,7 @@ describe('the leader of a shard', () => {
   });
 
   it('truncates a copy to where the two logs differ, judged by the epochs of their records', async () => {
-    await w.settled(log.append([1, 1, 3, 5].map((epoch) => ({ epoch, payload: payload('x') }))));
+    await w.outcome(log.append([1, 1, 3, 5].map((epoch) => ({ epoch, payload: payload('x') }))));
     const led = lead();
     const parting = (end: number, lastEpoch: number): number | 'same' => {
       sent = [];
@@ -284,7 +284,7 @@ describe('the leader of a shard', () => {
   });
 
   it('returns no records after a change of leader until the in-sync copies have what its log held at the start', async () => {
-    await w.settled(log.append([{ epoch: 3, payload: payload('acknowledged by another') }]));
+    await w.outcome(log.append([{ epoch: 3, payload: payload('acknowledged by another') }]));
     const led = lead();
     expect(() => led.readableEnd).toThrow(/has a new leader that is not ready yet/);
     led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
@@ -307,11 +307,11 @@ describe('the leader of a shard', () => {
   it('rejects an append with outcome_unknown if the epoch ends before the records are on its own disk', async () => {
     const led = lead();
     const first = led.append([payload('a')]);
-    await w.run(0);
+    await w.advance(0);
     const appends = Promise.allSettled([first, led.append([payload('b')])]);
     led.close();
     // The second has not begun, and is never written.
-    expect(await w.settled(appends)).toMatchObject([
+    expect(await w.outcome(appends)).toMatchObject([
       { reason: { code: 'outcome_unknown' } },
       { reason: { code: 'unavailable' } },
     ]);
@@ -322,9 +322,9 @@ describe('the leader of a shard', () => {
     const led = lead();
     const append = led.append([payload('a')]);
     append.catch(() => {});
-    await w.run(50);
+    await w.advance(50);
     led.close();
-    await expect(w.settled(append)).rejects.toMatchObject({ code: 'outcome_unknown' });
+    await expect(w.outcome(append)).rejects.toMatchObject({ code: 'outcome_unknown' });
   });
 
   describe('with a log behind that of a copy', () => {
@@ -332,11 +332,11 @@ describe('the leader of a shard', () => {
       texts.map((text) => ({ epoch, payload: payload(text) }));
 
     it('serves nothing, truncates no in-sync copy and reports itself out of sync', async () => {
-      await w.settled(log.append(records(4, 'a')));
+      await w.outcome(log.append(records(4, 'a')));
       const led = lead({ ...ROW, state: 'assigning' });
       const append = led.append([payload('mine')]);
       append.catch(() => {});
-      await w.run(10);
+      await w.advance(10);
       led.follow({ broker: 'b2', incarnation: 1, end: 3, lastEpoch: 4, send });
       expect(sent).toEqual([{ type: 'refused', shard: ROW.shard, epoch: 5 }]);
       expect(led.isBehind).toBe(true);
@@ -347,7 +347,7 @@ describe('the leader of a shard', () => {
     });
 
     it('truncates a copy that is out of sync, and an in-sync one whose longer log is of an older epoch', async () => {
-      await w.settled(log.append(records(4, 'a')));
+      await w.outcome(log.append(records(4, 'a')));
       const led = lead();
       led.follow({ broker: 'b3', incarnation: 1, end: 3, lastEpoch: 4, send });
       led.follow({ broker: 'b2', incarnation: 1, end: 3, lastEpoch: 3, send });
@@ -359,9 +359,9 @@ describe('the leader of a shard', () => {
       const led = lead();
       led.follow({ broker: 'b2', incarnation: 1, end: 0, lastEpoch: 0, send });
       const append = led.append([payload('a'), payload('b')]);
-      await w.run(10);
+      await w.advance(10);
       led.follow({ broker: 'b2', incarnation: 1, end: 2, lastEpoch: 5, send });
-      expect(await w.settled(append)).toBe(0);
+      expect(await w.outcome(append)).toBe(0);
       expect(led.isBehind).toBe(false);
     });
   });

@@ -72,8 +72,8 @@ describe('reports of a broker to the control plane', () => {
     const process = w.process('b1');
     reporter = new Reporter(client.client, process.clock, led);
     const disk = w.disk('b1').diskOf(process);
-    store = await w.settled(
-      RecordStore.open(await w.settled(disk.openStore('records', { createIfMissing: true }))),
+    store = await w.outcome(
+      RecordStore.open(await w.outcome(disk.openStore('records', { createIfMissing: true }))),
     );
   });
 
@@ -81,7 +81,7 @@ describe('reports of a broker to the control plane', () => {
     const one = new LedShard({
       self: 'b1',
       row: rowOf(shard, patch),
-      log: await w.settled(logsOf(store).openShard(shard, 1)),
+      log: await w.outcome(logsOf(store).openShard(shard, 1)),
       clock: w.process('b1').clock,
       reads: new SyncTimes(w.process('b1').clock),
       copyRate: 1_000,
@@ -98,24 +98,24 @@ describe('reports of a broker to the control plane', () => {
   it('a change of one shard is reported while the report of another has no response', async () => {
     const [first, second] = [await lead('s/0'), await lead('s/1')];
     follow(first);
-    await w.run(10);
+    await w.advance(10);
     follow(second);
-    await w.run(10);
+    await w.advance(10);
     expect(client.asked).toEqual(['s/0', 's/1']);
   });
 
   it('the next heartbeat repeats a failed report, and nothing repeats it before', async () => {
     follow(await lead('s/0'));
-    await w.run(10);
+    await w.advance(10);
     reporter.beat(false);
-    await w.run(10);
+    await w.advance(10);
     client.requests[0]?.fail();
-    await w.run(10);
+    await w.advance(10);
     const changes = () =>
       client.requests.flatMap(({ shards }) => (shards as ShardReportMessage[]).filter((one) => one.inSync));
     expect(changes()).toHaveLength(1);
     reporter.beat(false);
-    await w.run(10);
+    await w.advance(10);
     expect(changes()).toHaveLength(2);
   });
 
@@ -123,7 +123,7 @@ describe('reports of a broker to the control plane', () => {
     const one = await lead('s/0');
     client.isReady = false;
     follow(one);
-    await w.run(10);
+    await w.advance(10);
     expect(client.requests).toEqual([]);
     // No report was prepared, so the leader does not wait for the copy.
     expect(one.change()).not.toBeNull();
@@ -132,41 +132,41 @@ describe('reports of a broker to the control plane', () => {
   it('each heartbeat checks every led shard, because a silent copy causes no event', async () => {
     const one = await lead('s/0', { inSync: ['b1', 'b2'] });
     void one.append([Buffer.from('a')]).catch(() => {});
-    await w.run(10_100);
+    await w.advance(10_100);
     expect(client.requests).toEqual([]);
     reporter.beat(false);
-    await w.run(10);
+    await w.advance(10);
     expect(client.requests[0]?.shards).toMatchObject([{ shard: 's/0', inSync: ['b1'] }]);
   });
 
   it('the leader keeps waiting for a copy if the report that removes it is refused', async () => {
     const one = await lead('s/0', { inSync: ['b1', 'b2'] });
     const append = one.append([Buffer.from('a')]);
-    await w.run(10_100);
+    await w.advance(10_100);
     reporter.beat(false);
-    await w.run(10);
+    await w.advance(10);
     client.requests[0]?.refuse();
-    await w.run(10);
+    await w.advance(10);
     expect(one.acknowledged).toBe(0);
     reporter.beat(false);
-    await w.run(10);
+    await w.advance(10);
     client.requests[1]?.accept();
-    expect(await w.settled(append)).toBe(0);
+    expect(await w.outcome(append)).toBe(0);
   });
 
   it('a new Raft leader gets the offsets of every shard, again if there was no response', async () => {
     await lead('s/0', { inSync: ['b1', 'b2'] });
     await lead('s/1', { inSync: ['b1', 'b2'] });
     reporter.beat(true);
-    await w.run(10);
+    await w.advance(10);
     client.requests[0]?.fail();
-    await w.run(10);
+    await w.advance(10);
     reporter.beat(false);
-    await w.run(10);
+    await w.advance(10);
     client.requests[1]?.accept();
-    await w.run(10);
+    await w.advance(10);
     reporter.beat(false);
-    await w.run(10);
+    await w.advance(10);
     expect(client.asked).toEqual(['s/0 s/1', 's/0 s/1']);
   });
 
@@ -176,7 +176,7 @@ describe('reports of a broker to the control plane', () => {
     for (let beats = 0; beats < 2; beats++) {
       reporter.beat(false);
       reporter.changed('s/9');
-      await w.run(10);
+      await w.advance(10);
     }
     expect(client.asked).toEqual(['s/0', 's/0']);
   });
@@ -184,14 +184,14 @@ describe('reports of a broker to the control plane', () => {
   it('the result for offsets alone is not taken for that of a change under way', async () => {
     const one = await lead('s/0');
     follow(one);
-    await w.run(10);
+    await w.advance(10);
     reporter.beat(false);
-    await w.run(10);
+    await w.advance(10);
     client.requests[1]?.accept();
-    await w.run(10);
+    await w.advance(10);
     expect(one.offsets().generation).toBe(5);
     client.requests[0]?.accept();
-    await w.run(10);
+    await w.advance(10);
     expect(one.offsets().generation).toBe(6);
   });
 
@@ -201,23 +201,23 @@ describe('reports of a broker to the control plane', () => {
     for (const generation of [6, 7]) {
       one.update(rowOf('s/0', { state: 'assigning', generation }));
       confirmer.opened('s/0');
-      await w.run(10);
+      await w.advance(10);
     }
     client.requests[0]?.refuse();
-    await w.run(10);
+    await w.advance(10);
     confirmer.beat();
-    await w.run(10);
+    await w.advance(10);
     expect(client.requests).toHaveLength(2);
   });
 
   it('only a limited number of requests are under way, and later changes share the next one', async () => {
     for (let i = 0; i < 12; i++) {
       follow(await lead(`s/${i}`));
-      await w.run(10);
+      await w.advance(10);
     }
     expect(client.asked).toEqual(Array.from({ length: 8 }, (_, i) => `s/${i}`));
     client.requests[3]?.accept();
-    await w.run(10);
+    await w.advance(10);
     expect(client.asked.slice(8)).toEqual(['s/8 s/9 s/10 s/11']);
   });
 
@@ -225,21 +225,21 @@ describe('reports of a broker to the control plane', () => {
     const confirmer = new Confirmer(client.client, w.process('b1').clock, led);
     const first = await lead('s/0', { state: 'assigning' });
     confirmer.opened('s/0');
-    await w.run(10);
+    await w.advance(10);
     await lead('s/1', { state: 'assigning' });
     confirmer.opened('s/1');
-    await w.run(10);
+    await w.advance(10);
     confirmer.beat();
-    await w.run(10);
+    await w.advance(10);
     expect(client.asked).toEqual(['s/0', 's/1']);
     first.update(rowOf('s/0', { state: 'assigning', generation: 6 }));
     confirmer.opened('s/0');
-    await w.run(10);
+    await w.advance(10);
     expect(client.requests[2]?.shards).toEqual([{ shard: 's/0', generation: 6 }]);
     for (const { fail } of client.requests) fail();
-    await w.run(10);
+    await w.advance(10);
     confirmer.beat();
-    await w.run(10);
+    await w.advance(10);
     expect(client.asked.slice(3)).toEqual(['s/0 s/1']);
   });
 });

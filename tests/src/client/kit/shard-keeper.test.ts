@@ -24,8 +24,8 @@ const ROW: WatchedAssignment = {
 async function keeperOf(w: BrokerWorld, brokers: readonly WatchedBroker[] = []) {
   const process = w.process('b1');
   const disk = w.disk('b1').diskOf(process);
-  const records = await w.settled(
-    RecordStore.open(await w.settled(disk.openStore('records', { createIfMissing: true }))),
+  const records = await w.outcome(
+    RecordStore.open(await w.outcome(disk.openStore('records', { createIfMissing: true }))),
   );
   const view = new BrokerView('b1');
   const state = { incarnation: 1 as number | null };
@@ -77,7 +77,7 @@ async function leaderOf(w: BrokerWorld, address = 'b2:1') {
   };
   const route = { subprotocols: [COPY_SUBPROTOCOL], maxPayloadBytes: 1_000_000, onConnection };
   const net = w.network.netOf(w.process('b2'));
-  await w.settled(net.listen(address, { routes: { [COPY_PATH]: route } }));
+  await w.outcome(net.listen(address, { routes: { [COPY_PATH]: route } }));
   return leader;
 }
 
@@ -88,11 +88,11 @@ it('a broker that registers again while it opens a shard does not lead it by the
   // The shard is still being opened, and the new registration is newer than the view.
   state.incarnation = null;
   keeper.startOver();
-  await w.run(100);
+  await w.advance(100);
   expect([...keeper.led.keys()]).toEqual([]);
   state.incarnation = 2;
   show({ ...ROW, generation: 6, epoch: 6, state: 'assigning' });
-  await w.run(100);
+  await w.advance(100);
   expect(keeper.led.get(ROW.shard)?.epoch).toBe(6);
   keeper.close();
 });
@@ -102,7 +102,7 @@ it('a broker that sees another leader while it opens a shard never leads it', as
   const { keeper, show, opened } = await keeperOf(w);
   show({ ...ROW, state: 'assigning' });
   show({ ...ROW, generation: 6, epoch: 6, leader: 'b2', replicas: ['b2', 'b1'], inSync: ['b2'] });
-  await w.run(100);
+  await w.advance(100);
   expect(opened).toEqual([]);
   expect([...keeper.led.keys()]).toEqual([]);
   keeper.close();
@@ -113,7 +113,7 @@ it('a broker that gets a newer row while it opens a shard carries that row out n
   const { keeper, show } = await keeperOf(w);
   show({ ...ROW, state: 'assigning' });
   show({ ...ROW, state: 'assigning', generation: 6, epoch: 6 });
-  await w.run(100);
+  await w.advance(100);
   expect(keeper.led.get(ROW.shard)?.epoch).toBe(6);
   keeper.close();
 });
@@ -148,7 +148,7 @@ it('a broker deletes its copy of a resource that was created again, even while t
   show({ ...again, resourceRevision: null });
   for (let i = 0; i < 10; i++) {
     leader.send(records(5, 1, 5));
-    await w.run(1);
+    await w.advance(1);
   }
   expect(logsOf(store).get(ROW.shard)).toMatchObject({ resourceRevision: 1, end: 1 });
   show({ ...again, generation: 7 });

@@ -17,17 +17,17 @@ describe("brokers on the kit, with an author's storage", () => {
   async function start(id: string, storage = new MemoryStorage(), options: Partial<BrokerOptions> = {}) {
     const process = w.process(id);
     const place = { ...w.clientOptions(process), clusterId: 'test', listen: `${id}:1` };
-    const broker = await w.settled(startBroker({ ...place, id, storage, log: QUIET, ...options }));
+    const broker = await w.outcome(startBroker({ ...place, id, storage, log: QUIET, ...options }));
     return { ...broker, storage, process };
   }
   type Started = Awaited<ReturnType<typeof start>>;
   const row = () => w.quorum.machine.view.assignments.get(SHARD);
   const serves = (broker: Started) => w.until(`${broker.id} serves`, () => broker.shards().length === 1);
-  const append = (broker: Started, text: string) => w.settled(broker.append(SHARD, [Buffer.from(text)]));
+  const append = (broker: Started, text: string) => w.outcome(broker.append(SHARD, [Buffer.from(text)]));
   const texts = async (broker: Started) => {
     await serves(broker);
-    await w.run(1_000);
-    return (await w.settled(broker.read(SHARD))).records.map(({ payload }) =>
+    await w.advance(1_000);
+    return (await w.outcome(broker.read(SHARD))).records.map(({ payload }) =>
       Buffer.from(payload).toString(),
     );
   };
@@ -57,25 +57,25 @@ describe("brokers on the kit, with an author's storage", () => {
 
   it('hand over at a close, and continue from their storage after a restart', async () => {
     const [leader, follower] = await pair();
-    await w.settled(leader.close());
+    await w.outcome(leader.close());
     expect(await leader.stopped).toBeNull();
     await serves(follower);
     await append(follower, 'b');
     const again = await start(leader.id, leader.storage);
     await w.until('it is in sync', () => row()?.inSync.length === 2);
-    await w.settled(follower.close());
+    await w.outcome(follower.close());
     expect(await texts(again)).toEqual(['a', 'b']);
   });
 
   it('are ready once they have a lease and their copies are in sync', async () => {
     const [leader, follower] = await pair();
     expect([leader.whyNotReady(), follower.whyNotReady()]).toEqual([null, null]);
-    await w.settled(follower.close());
+    await w.outcome(follower.close());
     expect(follower.whyNotReady()).toBe('the broker has no lease');
     await append(leader, 'b');
     w.network.setCut(follower.id, leader.id, true);
     const again = await start(follower.id, follower.storage);
-    await w.run(3_000);
+    await w.advance(3_000);
     expect(again.whyNotReady()).toBe('copies not in sync: 1 of 1');
     w.network.setCut(follower.id, leader.id, false);
     await w.until('it is ready', () => again.whyNotReady() === null);
@@ -97,8 +97,8 @@ describe("brokers on the kit, with an author's storage", () => {
 
   it('copy everything again after a restart with an empty storage, also more than fits one frame', async () => {
     const [leader, follower] = await pair();
-    await w.settled(follower.close());
-    await w.settled(leader.append(SHARD, Array(9).fill(Buffer.alloc(1024 * 1024))));
+    await w.outcome(follower.close());
+    await w.outcome(leader.append(SHARD, Array(9).fill(Buffer.alloc(1024 * 1024))));
     const { storage } = await start(follower.id);
     await w.until('it is in sync', () => row()?.inSync.length === 2);
     expect(storage.logs.get(SHARD)?.synced).toHaveLength(10);
@@ -108,14 +108,14 @@ describe("brokers on the kit, with an author's storage", () => {
     const [leader, follower] = await pair();
     leader.storage.failure = new Error('no space');
     await expect(append(leader, 'b')).rejects.toMatchObject({ code: 'outcome_unknown' });
-    expect(await w.settled(leader.stopped)).toBe(leader.storage.failure);
+    expect(await w.outcome(leader.stopped)).toBe(leader.storage.failure);
     expect(await texts(follower)).toEqual(['a']);
   });
 
   it('leave only once another broker has their copies', async () => {
     const [leader] = await pair();
     const { storage } = await start('b3');
-    await w.settled(leader.leave());
+    await w.outcome(leader.leave());
     expect(storage.logs.get(SHARD)?.synced).toHaveLength(1);
   });
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { LoadedWorld } from '../../../support/worlds/loaded-world.ts';
 
 const shard = 'stream:s/0';
-const append = (w: LoadedWorld) => w.settled(w.request('append', shard, { records: ['r'] }));
+const append = (w: LoadedWorld) => w.outcome(w.request('append', shard, { records: ['r'] }));
 const alter = (w: LoadedWorld, patch: object) =>
   w.write({ type: 'alterResource', kind: 'stream', name: 's', expectedRevision: null, ...patch });
 const OK = { type: 'append.ok' };
@@ -12,17 +12,17 @@ describe('minInSync', () => {
   it('refuses appends below it without storing them, serves reads, and explains why', async () => {
     const w = await LoadedWorld.start(3, { replicationFactor: 3, minInSync: 2 });
     const [, first = '', second = ''] = w.rows[0]!.replicas;
-    await w.settled(w.of(first).broker.close());
+    await w.outcome(w.of(first).broker.close());
     expect(await append(w)).toMatchObject(OK);
-    await w.settled(w.of(second).broker.close());
+    await w.outcome(w.of(second).broker.close());
     expect(await append(w)).toMatchObject(REFUSED);
-    expect(await w.settled(w.request('read', shard, {}))).toMatchObject({ end: 1 });
+    expect(await w.outcome(w.request('read', shard, {}))).toMatchObject({ end: 1 });
     expect((await w.ask('shard.explain', { shard }, 1_000)).waiting).toContainEqual({
       reason: 'too_few_in_sync',
       detail: 'it has 1 of the 2 copies in sync that an append needs (minInSync)',
     });
     w.add(first);
-    await w.run(1_000);
+    await w.advance(1_000);
     expect(await append(w)).toMatchObject({ ...OK, offset: 1 });
   });
 
@@ -37,30 +37,30 @@ describe('minInSync', () => {
   it('lets nobody read a record that too few copies have, not even from a leader that has restarted', async () => {
     const w = await LoadedWorld.start(2, { replicationFactor: 2, minInSync: 2 });
     const [leader = '', follower = ''] = w.rows[0]!.replicas;
-    const read = () => w.settled(w.request('read', shard, {}));
+    const read = () => w.outcome(w.request('read', shard, {}));
     await append(w);
-    await w.settled(w.of(follower).broker.stop());
+    await w.outcome(w.of(follower).broker.stop());
     await append(w);
     expect(await read()).toMatchObject({ end: 1 });
-    await w.settled(w.of(leader).broker.close());
+    await w.outcome(w.of(leader).broker.close());
     w.add(leader);
-    await w.run(1_000);
+    await w.advance(1_000);
     expect(await read()).toMatchObject(REFUSED);
     w.add(follower);
     await w.calm();
-    await w.run(100);
+    await w.advance(100);
     expect(await read()).toMatchObject({ end: 2 });
   });
 
   it('reaches a serving leader when it is raised and when it is lowered', async () => {
     const w = await LoadedWorld.start(2, { replicationFactor: 2 });
-    await w.settled(w.of(w.rows[0]!.replicas[1]!).broker.close());
+    await w.outcome(w.of(w.rows[0]!.replicas[1]!).broker.close());
     for (const [minInSync, answer] of [
       [2, REFUSED],
       [1, OK],
     ] as const) {
       await alter(w, { minInSync });
-      await w.run(100);
+      await w.advance(100);
       expect(await append(w)).toMatchObject(answer);
     }
   });

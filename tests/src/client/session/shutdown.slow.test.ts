@@ -7,7 +7,7 @@ const TWO_COPIES = { shards: 6, replicationFactor: 2 };
 /** Returns how long the shutdown took, virtual ms. */
 async function close(w: LoadedWorld, id: string, timeoutMs?: number): Promise<number> {
   const fromMs = w.world.nowMs;
-  await w.settled(w.of(id).broker.close({ timeoutMs }));
+  await w.outcome(w.of(id).broker.close({ timeoutMs }));
   return w.world.nowMs - fromMs;
 }
 
@@ -21,12 +21,12 @@ describe('a controlled shutdown', () => {
         await close(w, id);
         expect(w.row(id)).toMatchObject({ lifecycle: 'down', shutdown: 'stopped' });
         expect(w.ledBy(id)).toEqual([]);
-        await w.run(500);
+        await w.advance(500);
         w.add(id);
         await w.until('it is back', () => w.row(id).lifecycle === 'live');
       }
       await w.verify();
-      await w.run(30_000);
+      await w.advance(30_000);
       expect(w.longestGapMs).toBeLessThan(150);
       expect([w.copiesMade, w.unknownAppends]).toEqual([0, 0]);
       expect(w.ledBy('b4')).not.toEqual([]);
@@ -39,12 +39,12 @@ describe('a controlled shutdown', () => {
       const w = await LoadedWorld.start(3, { replicationFactor: 3 });
       const { shard, leader: broker } = w.rows[0]!;
       Object.assign(w.disk(broker).faults, { syncMinMs: syncMs, syncMaxMs: syncMs });
-      await w.settled(w.request('append', shard, { records: ['first'] }));
+      await w.outcome(w.request('append', shard, { records: ['first'] }));
       const stopping = w.quorum.leader!.propose(
         { type: 'setCondition', broker, incarnation: w.row(broker).incarnation, stopping: true },
         { deadlineMs: 1_000 },
       );
-      const [, ...answers] = await w.settled(
+      const [, ...answers] = await w.outcome(
         Promise.all([
           stopping,
           ...['a', 'b', 'c', 'd'].map((record) => w.request('append', shard, { records: [record] })),
@@ -53,9 +53,9 @@ describe('a controlled shutdown', () => {
       );
       expect(answers[0]).toMatchObject({ type: 'append.ok', offset: 1 });
       expect(JSON.stringify(answers)).not.toContain('outcome_unknown');
-      await w.run(100);
+      await w.advance(100);
       expect(w.ledBy(broker)).toEqual([]);
-      expect(await w.settled(w.request('append', shard, { records: ['last'] }))).toMatchObject({
+      expect(await w.outcome(w.request('append', shard, { records: ['last'] }))).toMatchObject({
         type: 'append.ok',
       });
       expect(w.rows[0]).toMatchObject({ decision: { reason: 'shutdown' }, inSync: { length: 3 } });
@@ -68,13 +68,13 @@ describe('a controlled shutdown', () => {
       const w = await LoadedWorld.start(2, { shards: 4, replicationFactor });
       await w.write({ type: 'setMode', broker: 'b2', mode: 'maintenance', forMs: 60_000, reason: '' });
       Object.assign(w.disk('b1').faults, { syncMinMs: 100, syncMaxMs: 100 });
-      await w.run(10_000);
+      await w.advance(10_000);
       const appends = Promise.all(
         w.ledBy('b1').map((shard) => w.request('append', shard, { records: ['r'] })),
       );
-      await w.run(20);
+      await w.advance(20);
       expect(await close(w, 'b1')).toBeLessThan(300);
-      expect(new Set((await w.settled(appends)).map(({ type }) => type))).toEqual(new Set(['append.ok']));
+      expect(new Set((await w.outcome(appends)).map(({ type }) => type))).toEqual(new Set(['append.ok']));
     },
   );
 
@@ -82,10 +82,10 @@ describe('a controlled shutdown', () => {
     const w = await LoadedWorld.start(1, {});
     Object.assign(w.disk('b1').faults, { syncMinMs: 5_000, syncMaxMs: 5_000 });
     w.startLoad(10_000);
-    await w.run(20);
+    await w.advance(20);
     const closed = w.of('b1').broker.close();
     await w.until('the lease has ended', () => w.row('b1').shutdown === 'stopped', 1_100);
-    await w.settled(closed);
+    await w.outcome(closed);
   });
 
   it.each([2, 3])(
@@ -126,11 +126,11 @@ describe('a controlled shutdown', () => {
 
   it('does not end the lease of the process that this one has just replaced', async () => {
     const w = await LoadedWorld.start(3, TWO_COPIES);
-    await w.settled(w.of('b1').broker.stop());
+    await w.outcome(w.of('b1').broker.stop());
     w.add('b1');
     await w.until('it serves', () => w.of('b1').broker.serving.length === 2);
     await close(w, 'b1', 0);
-    await w.run(6_000);
+    await w.advance(6_000);
     expect(w.ledBy('b1')).toHaveLength(2);
     await w.until('others lead', () => w.ledBy('b1').length === 0, 1_000);
   });
@@ -146,9 +146,9 @@ describe('a controlled shutdown', () => {
   it('of all brokers at once ends at once, and every shard is served again though one of them does not return', async () => {
     const w = await LoadedWorld.start(3, TWO_COPIES);
     w.startLoad(50);
-    await w.run(200);
+    await w.advance(200);
     const ids = ['b1', 'b2', 'b3'];
-    await w.settled(Promise.all(ids.map((id) => w.of(id).broker.close())), 500);
+    await w.outcome(Promise.all(ids.map((id) => w.of(id).broker.close())), 500);
     for (const id of ids.slice(1)) w.add(id);
     await w.verify();
   });
@@ -173,14 +173,14 @@ describe('a controlled shutdown', () => {
     const closed = w.of('b1').broker.close();
     await w.until('it is stopping', () => w.row('b1').shutdown === 'stopping');
     w.quorum.elect('n2');
-    await w.settled(closed, 2_000);
+    await w.outcome(closed, 2_000);
     expect([w.row('b1').shutdown, w.ledBy('b1')]).toEqual(['stopped', []]);
   });
 
   it('comes before a leave, and the copies are replaced without waiting for the lease', async () => {
     const w = await LoadedWorld.start(3, TWO_COPIES);
     w.startLoad(20);
-    await w.settled(w.of('b1').broker.leave({ drain: false }));
+    await w.outcome(w.of('b1').broker.leave({ drain: false }));
     expect([w.row('b1').lifecycle, w.ledBy('b1')]).toEqual(['left', []]);
     await w.until('its copies are replaced', () => !w.state.copies.has('b1'), 3_000);
     await w.verify();
@@ -195,7 +195,7 @@ describe('a controlled shutdown', () => {
       incarnation: w.row('b1').incarnation,
       stopping: true,
     });
-    await w.run(MAX_STOPPING_MS - 1_000);
+    await w.advance(MAX_STOPPING_MS - 1_000);
     expect(w.ledBy('b1')).toEqual([]);
     await w.until('it leads again', () => w.ledBy('b1').length === 3, 15_000);
   });

@@ -28,7 +28,7 @@ describe('a leader that restarts every 3 s and never opens its shard', () => {
     const leader = row()?.leader ?? '';
     const { storeId, starts } = view.brokers.get(leader)!;
     brokers.get(leader)!.process.kill();
-    await w.run(100);
+    await w.advance(100);
     const begunMs = w.world.nowMs;
     for (let n = 1; n <= 10 && row()?.leader === leader; n++) {
       const raw = await RawBroker.open(w, 'n1');

@@ -18,7 +18,7 @@ async function hang(w: LoadedWorld, broker: string, swallowed = ['report', 'conf
 
 /** The broker restarts, and confirms nothing. */
 async function restartMute(w: LoadedWorld, id: string): Promise<void> {
-  await w.settled(w.of(id).broker.stop());
+  await w.outcome(w.of(id).broker.stop());
   w.add(id);
   w.of(id).line.swallowed = new Set(['confirm']);
 }
@@ -33,12 +33,12 @@ describe('a leader that sends heartbeats and nothing else', () => {
     const w = await LoadedWorld.start(4, STREAM, policy);
     w.startLoad(1_000);
     await hang(w, 'b1');
-    await w.run(29_000);
+    await w.advance(29_000);
     expect(evicted(w)).toEqual([]);
     await w.until('it is evicted', () => w.row('b1').evicted === 'unresponsive', 2_000);
     await w.verify();
     expect(w.longestGapMs).toBeLessThan(39_000);
-    await w.run(580_000);
+    await w.advance(580_000);
     expect(evicted(w)).toEqual(['b1']);
     await w.until('it is back', () => evicted(w).length === 0, 30_000);
   });
@@ -64,9 +64,9 @@ describe('a leader that sends heartbeats and nothing else', () => {
       } as const;
       w.of('b1').line.swallowed = new Set(['report', 'confirm']);
       await w.ask('move.start', move, 1_000);
-      await w.run(1_000);
+      await w.advance(1_000);
       await w.ask('move.cancel', move, 1_000);
-      await w.run(21_000);
+      await w.advance(21_000);
       w.of('b1').line.swallowed = new Set();
       await w.calm();
     }
@@ -76,24 +76,24 @@ describe('a leader that sends heartbeats and nothing else', () => {
   it('stays if the policy says so', async () => {
     const w = await LoadedWorld.start(4, STREAM, { ...policy, evictUnresponsive: false });
     await hang(w, 'b1');
-    await w.run(60_000);
+    await w.advance(60_000);
     expect(await spared(w)).toEqual([{ broker: 'b1', why: 'evictUnresponsive is off' }]);
   });
 
   it('stays if it has the last copy of a shard', async () => {
     const w = await LoadedWorld.start(2, { shards: 2 });
     await restartMute(w, 'b1');
-    await w.run(60_000);
+    await w.advance(60_000);
     expect((await spared(w))?.[0]?.why).toContain('b1 has the last copy in sync');
   });
 
   it('gets no new shard after a missed confirmation, and its share once it confirms', async () => {
     const w = await LoadedWorld.start(2, { shards: 2 }, policy);
     await restartMute(w, 'b1');
-    await w.run(12_000);
+    await w.advance(12_000);
     const [{ kind, name }] = w.state.resources.values();
     await w.write({ type: 'alterResource', kind, name, expectedRevision: null, shards: 8 });
-    await w.run(30_000);
+    await w.advance(30_000);
     expect([w.ledBy('b1').length, w.ledBy('b2').length]).toEqual([1, 7]);
     w.of('b1').line.swallowed = new Set();
     await w.until('b1 has its share', () => w.ledBy('b1').length === 4);
@@ -103,7 +103,7 @@ describe('a leader that sends heartbeats and nothing else', () => {
     const w = await LoadedWorld.start(5, STREAM, policy);
     await hang(w, 'b1');
     await hang(w, 'b2');
-    await w.run(90_000);
+    await w.advance(90_000);
     expect(evicted(w)).toEqual([]);
     expect(await spared(w)).toHaveLength(2);
   });
@@ -114,7 +114,7 @@ describe('a leader that sends heartbeats and nothing else', () => {
     await w.until('b1 is replaced', () => !w.state.copies.has('b1'));
     w.quorum.elect('n2');
     await hang(w, 'b2');
-    await w.run(60_000);
+    await w.advance(60_000);
     expect(await spared(w)).toEqual([{ broker: 'b2', why: 'b1 is evicted already' }]);
     await w.write({ type: 'removeBroker', broker: 'b1', incarnation: null });
     await w.until('b2 is evicted', () => evicted(w).includes('b2'), 11_000);
@@ -132,10 +132,10 @@ it('a leader is not evicted for fences that time out because a copy does not rea
       { shard, role: 'leader', from: null, to, dryRun: false, expectedGeneration: null, request: null },
       1_000,
     );
-    await w.run(11_000);
+    await w.advance(11_000);
     expect(w.rows[0]?.failedMoves).toBe(times);
     w.network.setCut(to, leader, false);
-    await w.run(3_000);
+    await w.advance(3_000);
   }
   expect(evicted(w)).toEqual([]);
 });

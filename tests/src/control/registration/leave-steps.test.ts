@@ -21,7 +21,7 @@ async function leaves(broker: string, params: Partial<LeaveParams> = {}) {
   const outcome = outcomeOf(
     leave(l.term, l.state.view, { ...sessionOf(broker), drain: false, ...params }, log),
   );
-  await l.run();
+  await l.advance();
   return outcome;
 }
 
@@ -65,19 +65,19 @@ describe('a request to leave', () => {
     ['the broker registers again', () => l.state.broker('b1', { incarnation: 2 })],
   ])('stops waiting within 50 ms when %s', async (_, event) => {
     await leaves('b1');
-    await l.run(500);
+    await l.advance(500);
     expect(written()).toEqual(['setCondition']);
     event();
-    await l.run(50);
+    await l.advance(50);
     expect(written()).toEqual(['setCondition', 'setLifecycle']);
   });
 
   it('waits exactly five seconds for a hand-over to the broker itself', async () => {
     l.state.shard(S0, ['b1', 'b2'], { move: staged() });
     await leaves('b2');
-    await l.run(4_999);
+    await l.advance(4_999);
     expect(written()).toEqual(['setCondition']);
-    await l.run(1);
+    await l.advance(1);
     expect(written()).toEqual(['setCondition', 'setLifecycle']);
     expect(warnings).toEqual([expect.stringContaining('b2 is still needed by stream:s/0 after 5s')]);
   });
@@ -85,7 +85,7 @@ describe('a request to leave', () => {
   it('fails if the term ends while it waits', async () => {
     const outcome = await leaves('b1');
     l.leadership.term++;
-    await l.run(50);
+    await l.advance(50);
     expect(outcome.error).toMatchObject({ code: 'no_leader' });
   });
 });

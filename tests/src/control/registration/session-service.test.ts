@@ -70,7 +70,7 @@ describe('a heartbeat', () => {
 
   it('is a sign of life even if its quorum round fails', async () => {
     await beats();
-    await l.run(3_000);
+    await l.advance(3_000);
     l.onRound = () => Promise.reject(new Error('no quorum'));
     await expect(beats()).rejects.toThrow('no quorum');
     expect(l.term.leases.liveness.silentForMs('b1', 2)).toBe(0);
@@ -126,7 +126,7 @@ describe('a registration', () => {
   });
 
   it('proposes the wall time as the lineage of a cluster that has none', async () => {
-    await l.run(0.5);
+    await l.advance(0.5);
     await registers();
     expect(l.commands('registerBroker')[0]?.lineage).toBe(Math.floor(l.clock.wallNow()));
   });
@@ -183,9 +183,9 @@ describe('the retry of a registration with an unknown outcome', () => {
   beforeEach(async () => {
     l.isSlow = true;
     outcomeOf(registers());
-    await l.run();
+    await l.advance();
     l.open[0]!.fail(UNKNOWN_OUTCOME);
-    await l.run();
+    await l.advance();
   });
 
   /** Retries, and lets the first entry turn out to have written this row. */
@@ -194,16 +194,16 @@ describe('the retry of a registration with an unknown outcome', () => {
     l.term.leases.liveness.disconnected('b1', written.incarnation ?? 3, { term: TERM, n: 0 });
     put({ incarnation: 3, starts: 3, ...written });
     l.open[1]!.apply();
-    await l.run();
+    await l.advance();
     return outcome;
   }
 
   it('gives up after nine seconds, and the next retry can still adopt the entry', async () => {
     l.term.registrations.leaving.set('b1', 2);
     const first = outcomeOf(registers({}, { starts: 4 }));
-    await l.run(8_999);
+    await l.advance(8_999);
     expect(first).toEqual({});
-    await l.run(1);
+    await l.advance(1);
     expect(first.error).toMatchObject({ code: 'deadline_exceeded', data: { outcome: 'unknown' } });
     expect((await retry({})).value?.incarnation).toBe(3);
     expect([l.commands('registerBroker').length, l.term.registrations.leaving.size]).toEqual([1, 0]);

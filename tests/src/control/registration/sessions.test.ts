@@ -53,7 +53,7 @@ describe('brokers and their leader', () => {
     expect(row('b1')).toMatchObject({ lifecycle: 'live', incarnation: 1, storeId: 's1' });
     let lapses = 0;
     for (let i = 0; i < 60; i++) {
-      await w.run(1_000);
+      await w.advance(1_000);
       if (!b1.hasLease()) lapses++;
     }
     expect(lapses).toBe(0);
@@ -67,7 +67,7 @@ describe('brokers and their leader', () => {
     w.quorum.writesHeld = true;
     let lapses = 0;
     for (let i = 0; i < 300; i++) {
-      await w.run(100);
+      await w.advance(100);
       if (!b1.hasLease()) lapses++;
     }
     expect(lapses).toBe(0);
@@ -137,7 +137,7 @@ describe('brokers and their leader', () => {
     // The imported row of b1 counted as incarnation 2. There was no row of b2.
     expect(b1.events).toEqual(['registered 1', 'registered 3']);
     expect(b2.events).toEqual(['registered 1', 'registered 2']);
-    await w.run(20_000);
+    await w.advance(20_000);
     expect(b1.client.hasLease() && b2.client.hasLease()).toBe(true);
     expect(row('b1')).toMatchObject({ imported: false, storeId: 's1' });
     expect(b1.client.view.assignments.get('stream:s/0')).toMatchObject({ leader: 'b1', state: 'assigning' });
@@ -148,7 +148,7 @@ describe('brokers and their leader', () => {
     const b2 = client(w, 'b2', 's2');
     await w.until('both have leases', () => b1.client.hasLease() && b2.client.hasLease());
     b2.process.stall();
-    await w.run(5_000);
+    await w.advance(5_000);
     w.quorum.elect('n2');
     const electedMs = w.world.nowMs;
     await w.until('b2 is down', () => row('b2')?.lifecycle === 'down');
@@ -163,9 +163,9 @@ describe('brokers and their leader', () => {
     await w.until('it has a lease', () => b1.client.hasLease());
     const n1 = w.nodes.get('n1')?.process;
     n1?.stall();
-    await w.run(20_000);
+    await w.advance(20_000);
     n1?.resume(true);
-    await w.run(3_000);
+    await w.advance(3_000);
     expect(row('b1')?.lifecycle).toBe('live');
     await w.until('it has a lease again', () => b1.client.hasLease());
     expect(row('b1')?.incarnation).toBe(1);
@@ -175,7 +175,7 @@ describe('brokers and their leader', () => {
     const b1 = client(w, 'b1', 's1');
     await w.until('it has a lease', () => b1.client.hasLease());
     w.quorum.held = true;
-    await w.run(5_100);
+    await w.advance(5_100);
     expect(b1.client.hasLease()).toBe(false);
     w.quorum.release();
     await w.until('it has a lease again', () => b1.client.hasLease());
@@ -185,10 +185,10 @@ describe('brokers and their leader', () => {
     const clients = Array.from({ length: 40 }, (_, i) => client(w, `b${i}`, `s${i}`));
     await w.until('all have leases', () => clients.every(({ client: c }) => c.hasLease()));
     w.quorum.held = true;
-    await w.run(1_500);
+    await w.advance(1_500);
     const before = w.quorum.rounds;
     w.quorum.release();
-    await w.run(3);
+    await w.advance(3);
     // One round was delayed. The heartbeats that arrived meanwhile share the next.
     expect(w.quorum.rounds - before).toBeLessThanOrEqual(3);
     expect(clients.every(({ client: c }) => c.hasLease())).toBe(true);
@@ -200,7 +200,7 @@ describe('brokers and their leader', () => {
     for (const id of ['n1', 'n2', 'n3']) w.network.breakConnections('b1', id);
     await w.until('it has resumed', () => b1.events.includes('resumed 1'));
     expect(w.quorum.log).toHaveLength(1);
-    await w.run(3_000);
+    await w.advance(3_000);
     expect(b1.client.hasLease()).toBe(true);
   });
 
@@ -212,7 +212,7 @@ describe('brokers and their leader', () => {
     expect(row('b1')?.incarnation).toBe(2);
     expect(old.events).toEqual(['registered 1', 'replaced']);
     expect(old.client.hasLease()).toBe(false);
-    await w.run(20_000);
+    await w.advance(20_000);
     expect(old.events).toHaveLength(2);
     expect(young.client.hasLease()).toBe(true);
     expect(row('b1')).toMatchObject({ incarnation: 2, lifecycle: 'live' });
@@ -224,7 +224,7 @@ describe('brokers and their leader', () => {
     const late = await RawBroker.open(w, 'n2');
     expect(await late.register('b1', {}, 1)).toMatchObject({ type: 'register.ok', incarnation: 1 });
     await w.until('it has resumed', () => b1.events.includes('resumed 1'));
-    await w.run(10_000);
+    await w.advance(10_000);
     expect(b1.events).toEqual(['registered 1', 'resumed 1']);
     expect(b1.client.hasLease()).toBe(true);
   });
@@ -241,7 +241,7 @@ describe('brokers and their leader', () => {
       const listener = await w.network.netOf(w.process('n0')).listen('n0:1', { routes: { '/broker': mute } });
       const b1 = client(w, 'b1', 's1', { endpoints: ['n0:1', 'n1:1'], random: { nextUint32: () => 0 } });
       await w.until('it has a lease', () => b1.client.hasLease());
-      await w.settled(listener.close());
+      await w.outcome(listener.close());
       return b1;
     }
     const registerElsewhere = async (): Promise<unknown> =>
@@ -253,18 +253,18 @@ describe('brokers and their leader', () => {
       await w.until('it has registered again', () => b1.events.includes('registered 3'));
       await w.until('it has a lease again', () => b1.client.hasLease());
       expect(await registerElsewhere()).toMatchObject({ incarnation: 4 });
-      await w.run(10_000);
+      await w.advance(10_000);
       expect(b1.events).toEqual(['registered 1', 'registered 3', 'replaced']);
     });
 
     it('stops if another store has taken its id', async () => {
       const b1 = await unanswered();
       b1.process.stall();
-      await w.run(8_000);
+      await w.advance(8_000);
       const other = client(w, 'b1', 'other');
       await w.until('the other store is in', () => other.client.hasLease(), 10_000);
       b1.process.resume(true);
-      await w.run(10_000);
+      await w.advance(10_000);
       expect(b1.events.at(-1)).toBe('replaced');
       expect(other.client.hasLease()).toBe(true);
       expect(other.events).toEqual(['registered 2']);
@@ -272,9 +272,9 @@ describe('brokers and their leader', () => {
 
     it('stops after a newer incarnation if a minute has passed', async () => {
       const b1 = await unanswered();
-      await w.run(60_000);
+      await w.advance(60_000);
       expect(await registerElsewhere()).toMatchObject({ incarnation: 2 });
-      await w.run(10_000);
+      await w.advance(10_000);
       expect(b1.events).toEqual(['registered 1', 'replaced']);
     });
   });
@@ -283,7 +283,7 @@ describe('brokers and their leader', () => {
     const old = client(w, 'b1', 's1');
     await w.until('it has a lease', () => old.client.hasLease());
     const stranger = client(w, 'b1', 'other');
-    await w.run(10_000);
+    await w.advance(10_000);
     expect(stranger.events).toContain('refused broker_connected');
     expect(old.client.hasLease()).toBe(true);
     expect(row('b1')).toMatchObject({ incarnation: 1, storeId: 's1' });
@@ -297,7 +297,7 @@ describe('brokers and their leader', () => {
     await w.until('it has a lease', () => old.client.hasLease());
     w.quorum.elect('n3');
     const stranger = client(w, 'b1', 'other');
-    await w.run(500);
+    await w.advance(500);
     expect(stranger.events).toContain('refused broker_connected');
     expect(row('b1')?.storeId).toBe('s1');
   });
@@ -305,7 +305,7 @@ describe('brokers and their leader', () => {
   it('a broker that no assignment names leaves at once', async () => {
     const b1 = client(w, 'b1', 's1');
     await w.until('it has a lease', () => b1.client.hasLease());
-    expect(await w.settled(b1.client.leave(true))).toBe('left');
+    expect(await w.outcome(b1.client.leave(true))).toBe('left');
     expect(row('b1')).toMatchObject({ lifecycle: 'left' });
     expect(b1.client.hasLease()).toBe(false);
   });
@@ -315,14 +315,14 @@ describe('brokers and their leader', () => {
     await w.until('it has a lease', () => b1.client.hasLease());
     await createStream(w, 'x', 1);
     await assign(w, 'stream:x/0', ['b1']);
-    expect(await w.settled(b1.client.leave(true))).toBe('draining');
-    await w.run(5_000);
+    expect(await w.outcome(b1.client.leave(true))).toBe('draining');
+    await w.advance(5_000);
     expect(row('b1')).toMatchObject({ lifecycle: 'draining', drain: true });
     await w.write({ type: 'deleteResource', kind: 'stream', name: 'x', expectedRevision: null });
     await w.until('it has left', () => row('b1')?.lifecycle === 'left');
     b1.client.stop();
     const entries = w.quorum.log.length;
-    await w.run(5_000);
+    await w.advance(5_000);
     expect(w.quorum.log, 'no more entries are written').toHaveLength(entries);
   });
 });

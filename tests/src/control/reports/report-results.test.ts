@@ -70,7 +70,7 @@ describe.each([
 
   it('is a sign of life, and is refused from a replaced process', async () => {
     await sends([]);
-    await l.run(3_000);
+    await l.advance(3_000);
     await sends([]);
     expect([l.term.leases.liveness.silentForMs('b1', 1), l.proposed]).toEqual([0, []]);
     l.state.broker('b1', { incarnation: 2 });
@@ -124,14 +124,14 @@ describe('a report', () => {
     l.state.shard(S0, ['b1', 'b2'], { generation: 6, move: staged() });
     await l.pass();
     await reports([said(S0, { followers: { b2: 9 } }), said(S1)]);
-    await l.run();
+    await l.advance();
     expect(l.planned).toHaveLength(2);
   });
 
   it('counts as progress of a move if its destination has registered again', async () => {
     l.state.shard(S0, ['b1', 'b2'], { generation: 6, move: staged() });
     await reports([said(S0, { followers: { b2: 5 } })]);
-    await l.run(700);
+    await l.advance(700);
     l.state.broker('b2', { incarnation: 2 });
     await reports([said(S0, { followers: { b2: 1 } })]);
     await l.pass();

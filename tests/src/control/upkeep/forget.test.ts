@@ -68,7 +68,7 @@ it('the leader forgets a broker that is down for long, and the broker can regist
   await pod.register('pod-1');
   // The broker falls silent.
   await w.until('it is down', () => w.quorum.machine.view.brokers.get('pod-1')?.lifecycle === 'down');
-  await w.run(FORGET_BROKER_AFTER_MS + 1_000);
+  await w.advance(FORGET_BROKER_AFTER_MS + 1_000);
   expect(w.quorum.machine.view.brokers.size).toBe(0);
   await (await RawBroker.open(w, 'n1')).register('pod-1');
   expect(w.quorum.machine.view.brokers.get('pod-1')?.incarnation).toBe(2);

@@ -22,13 +22,13 @@ beforeEach(() => lead(new HandState('b1')));
 
 async function run(ms: number): Promise<void> {
   upkeep.start();
-  await l.run(ms);
+  await l.advance(ms);
 }
 
 /** Lets a long time pass as a stall, in which nobody falls silent, and then runs one tick. */
 async function tickAfter(ms: number): Promise<void> {
   l.clock.jump(ms);
-  await l.run();
+  await l.advance();
 }
 
 function neverServed(fields: Parameters<HandState['shard']>[2] = {}): void {
@@ -101,28 +101,28 @@ describe.each<[string, () => unknown, number, object, string]>([
 
   it('is proposed when it is due, and once while it is on its way', async () => {
     expect(l.commands()).toEqual([]);
-    await l.run(1);
+    await l.advance(1);
     expect(l.commands()).toMatchObject([command]);
-    await l.run(4 * TICK_MS);
+    await l.advance(4 * TICK_MS);
     expect(l.commands()).toHaveLength(1);
   });
 
   it('is proposed again at the next tick each time it fails, and logged once', async () => {
-    await l.run(1);
+    await l.advance(1);
     for (const n of [0, 1]) {
       l.open[n]!.fail(new EvenkeelError('overloaded', 'busy'));
-      await l.run(TICK_MS);
+      await l.advance(TICK_MS);
     }
     expect(l.commands()).toMatchObject([command, command, command]);
     expect(l.warnings).toEqual([warning]);
   });
 
   it('fails without a warning after the end of the term', async () => {
-    await l.run(1);
+    await l.advance(1);
     l.term.close();
     upkeep.close();
     l.open[0]!.fail(new EvenkeelError('no_leader', 'gone'));
-    await l.run(TICK_MS);
+    await l.advance(TICK_MS);
     expect([l.warnings, l.proposed.length, l.clock.timers]).toEqual([[], 1, 0]);
   });
 });
@@ -160,7 +160,7 @@ it.each([
   await run(0);
   await tickAfter(10_000 - TICK_MS);
   expect(l.commands()).toEqual([]);
-  await l.run(TICK_MS);
+  await l.advance(TICK_MS);
   expect(l.commands('endModes')).toHaveLength(entries);
 });
 
@@ -172,7 +172,7 @@ describe('a broker that waits to leave', () => {
     await run(1_000);
     expect(l.commands()).toEqual([]);
     l.state.shard(S0, ['b2']);
-    await l.run(1_000);
+    await l.advance(1_000);
     expect(l.commands()).toMatchObject([{ broker: 'b1', incarnation: 1, lifecycle: 'left' }]);
   });
 
@@ -198,15 +198,15 @@ describe('a broker that announces its shutdown and goes on running', () => {
 
   it('may lead again after five minutes, by one entry', async () => {
     expect(l.commands()).toEqual([]);
-    await l.run(TICK_MS);
+    await l.advance(TICK_MS);
     expect(l.commands()).toEqual([ended]);
-    await l.run(2 * TICK_MS);
+    await l.advance(2 * TICK_MS);
     expect(l.commands()).toEqual([ended]);
   });
 
   it('is tried again five minutes later if that entry fails', async () => {
     l.onPropose = throwing(new Error('no quorum'));
-    await l.run(2 * TICK_MS);
+    await l.advance(2 * TICK_MS);
     expect(l.warnings).toEqual(['could not end the shutdown']);
     await tickAfter(MAX_STOPPING_MS);
     expect(l.commands()).toEqual([ended, ended]);
@@ -214,15 +214,15 @@ describe('a broker that announces its shutdown and goes on running', () => {
 
   it('has the full time again as a new incarnation', async () => {
     l.state.broker('b1', { shutdown: 'stopping', incarnation: 2 });
-    await l.run(2 * TICK_MS);
+    await l.advance(2 * TICK_MS);
     expect(l.commands()).toEqual([]);
   });
 
   it('has the full time again for its second shutdown', async () => {
     l.state.broker('b1');
-    await l.run(TICK_MS);
+    await l.advance(TICK_MS);
     l.state.broker('b1', { shutdown: 'stopping' });
-    await l.run(2 * TICK_MS);
+    await l.advance(2 * TICK_MS);
     expect(l.commands()).toEqual([]);
   });
 });
@@ -234,7 +234,7 @@ describe('a pass runs without any entry', () => {
     await l.pass();
     for (const event of ['disconnected', 'heard', 'disconnected'] as const) {
       l.term.leases.liveness[event]('b1', 1, session);
-      await l.run(1_000);
+      await l.advance(1_000);
     }
     expect(l.plannedAtMs).toEqual([0, 250, 1_250, 2_250]);
   });
@@ -246,7 +246,7 @@ describe('a pass runs without any entry', () => {
     lead(state);
     await run(0);
     await l.pass();
-    await l.run(2_000);
+    await l.advance(2_000);
     expect(l.plannedAtMs).toEqual([0, 500]);
   });
 });
@@ -295,7 +295,7 @@ describe('a leader that lacks CPU', () => {
   it('waits three times as long for a silent broker', async () => {
     await run(3 * 6_500 - 1);
     expect(l.commands('setLifecycle')).toEqual([]);
-    await l.run(1 + TICK_MS);
+    await l.advance(1 + TICK_MS);
     expect(l.commands('setLifecycle')).toMatchObject([{ broker: 'b1', lifecycle: 'down' }]);
   });
 
@@ -313,7 +313,7 @@ describe('a leader that lacks CPU', () => {
     l.state.write((state) => state.allowLongLeases(l.nowMs + 10_000));
     await run(9_999);
     expect(l.term.leases.liveness.patience).toBe(3);
-    await l.run(1);
+    await l.advance(1);
     expect(l.term.leases.liveness.patience).toBe(1);
   });
 
@@ -321,7 +321,7 @@ describe('a leader that lacks CPU', () => {
     neverServed();
     await run(3 * 500 - 1);
     expect(l.commands('abandonShard')).toEqual([]);
-    await l.run(1);
+    await l.advance(1);
     expect(l.commands('abandonShard')).toHaveLength(1);
   });
 });

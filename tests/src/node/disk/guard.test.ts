@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { DiskGuard } from '../../../../src/node/disk/guard.ts';
 import { peerOf, ScriptedLeader } from '../../../support/fakes/scripted-raft.ts';
-import { ServerWorld, type ServerLife } from '../../../support/worlds/server-world.ts';
+import type { ServerLife } from '../../../support/worlds/server-life.ts';
+import { ServerWorld } from '../../../support/worlds/server-world.ts';
 
 const LITTLE_BYTES = 2 ** 20;
 const ENOUGH_BYTES = 2 ** 40;

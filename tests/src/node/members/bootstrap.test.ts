@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Clock, RaftStorage } from '../../../../raft/index.ts';
-import { ServerWorld, type ServerLife } from '../../../support/worlds/server-world.ts';
+import type { ServerLife } from '../../../support/worlds/server-life.ts';
+import { ServerWorld } from '../../../support/worlds/server-world.ts';
 
 const GROUP = 'data/group.json';
 

@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { AdminClient, AdminWatch } from '../../../../src/client/index.ts';
 import { askForChange, type MemberChange, type MemberChanged } from '../../../../src/node/index.ts';
 import { worded } from '../../../../src/views/index.ts';
-import { ServerWorld, type ServerLife } from '../../../support/worlds/server-world.ts';
+import type { ServerLife } from '../../../support/worlds/server-life.ts';
+import { ServerWorld } from '../../../support/worlds/server-world.ts';
 
 const CHANGE_MS = 5_000;
 

@@ -48,7 +48,7 @@ describe.each(['json', 'msgpack'] as const)('a broker session over %s', (encodin
     expect(await old.request('heartbeat', { incarnation: 1 })).toMatchObject({
       error: { code: 'broker_connected' },
     });
-    await w.run(10);
+    await w.advance(10);
     expect(old.closed?.code).toBe(1013);
     expect(await young.request('heartbeat', { incarnation: 1 })).toMatchObject(HEARTBEAT_OK);
   });
@@ -71,7 +71,7 @@ describe.each(['json', 'msgpack'] as const)('a broker session over %s', (encodin
     await old.register('b1');
     const young = await open('n3');
     expect(await young.register('b1')).toMatchObject({ type: 'register.ok', incarnation: 2 });
-    await w.run(10);
+    await w.advance(10);
     expect(old.closed?.code).toBe(4003);
     expect(young.closed).toBeNull();
     const late = await open('n1');
@@ -88,7 +88,7 @@ describe.each(['json', 'msgpack'] as const)('a broker session over %s', (encodin
       error: { code: 'stale_incarnation' },
     });
     expect(await b.request('heartbeat', { incarnation: 2 })).toMatchObject(HEARTBEAT_OK);
-    await w.run(100);
+    await w.advance(100);
     expect(b.closed).toBeNull();
   });
 
@@ -101,7 +101,7 @@ describe.each(['json', 'msgpack'] as const)('a broker session over %s', (encodin
     });
     expect(w.quorum.machine.view.brokers.get('b1')?.incarnation).toBe(1);
     w.network.breakConnections('raw', 'n2');
-    await w.run(50);
+    await w.advance(50);
     expect(await stranger.register('b1', { storeId: 'other' })).toMatchObject({ incarnation: 2 });
   });
 
@@ -120,15 +120,15 @@ describe.each(['json', 'msgpack'] as const)('a broker session over %s', (encodin
     const b = await open('n1');
     await b.register('b1');
     w.quorum.writesHeld = true;
-    await w.run(6_400);
+    await w.advance(6_400);
     expect(await b.request('heartbeat', { incarnation: 1 })).toMatchObject(HEARTBEAT_OK);
-    await w.run(6_900);
+    await w.advance(6_900);
     expect(w.quorum.machine.view.brokers.get('b1')?.lifecycle).toBe('live');
     expect(await b.request('heartbeat', { incarnation: 1 })).toMatchObject({
       error: { code: 'unavailable', retriable: true },
     });
     w.quorum.release();
-    await w.run(300);
+    await w.advance(300);
     expect(w.quorum.machine.view.brokers.get('b1')?.lifecycle).toBe('down');
   });
 
@@ -328,7 +328,7 @@ describe.each(['json', 'msgpack'] as const)('a broker session over %s', (encodin
     const leaves = Array.from({ length: 65 }, () => b.send('leave', { incarnation: 1 }));
     const beat = b.send('heartbeat', { incarnation: 1 });
     expect(await b.answer(leaves[64] ?? 0)).toMatchObject({ error: { code: 'overloaded', retriable: true } });
-    await w.run(10);
+    await w.advance(10);
     w.quorum.release();
     expect(await b.answer(beat)).toMatchObject({ error: { code: expect.not.stringMatching('overloaded') } });
   });
@@ -362,10 +362,10 @@ describe.each(['json', 'msgpack'] as const)('a broker session over %s', (encodin
     const b = await open('n2');
     await b.register('b1');
     w.nodes.get('n2')?.surface.drain();
-    await w.run(10);
+    await w.advance(10);
     expect(b.closed?.code).toBe(1001);
     const late = await open('n2');
-    await w.run(10);
+    await w.advance(10);
     expect(late.closed?.code).toBe(1001);
   });
 });
@@ -392,10 +392,10 @@ it('hazard 37: a client that keeps sending requests but reads nothing is disconn
   sent.push('x'.repeat(MAX_UNREAD_ANSWER_BYTES));
   connection.onMessage('{"id": 1, "type": "unwatch", "watchId": 1}');
   expect(closed).toEqual([]);
-  await w.run(10);
+  await w.advance(10);
   expect(sent).toHaveLength(2);
   connection.onMessage('{"id": 2, "type": "unwatch", "watchId": 1}');
   expect(closed).toEqual([1013]);
-  await w.run(10);
+  await w.advance(10);
   expect(sent).toHaveLength(2);
 });

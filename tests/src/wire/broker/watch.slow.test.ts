@@ -31,7 +31,7 @@ describe('watching', () => {
     await createStream(w, 'orders', 1);
     const answer = await b.request('watch');
     expect(answer).toMatchObject({ type: 'watch.ok', watchId: 1, revision: w.quorum.machine.view.revision });
-    await w.run(20);
+    await w.advance(20);
     expect(b.pushes).toEqual([
       {
         type: 'watch.snapshot',
@@ -52,7 +52,7 @@ describe('watching', () => {
     b.pushes.length = 0;
     await b.request('heartbeat', { incarnation: 1 });
     await assign(w, 'stream:orders/0', ['b1']);
-    await w.run(20);
+    await w.advance(20);
     expect(b.pushes).toEqual([
       {
         type: 'watch.changes',
@@ -86,7 +86,7 @@ describe('watching', () => {
     await createStream(w, 'big', 2_500);
     for (let i = 0; i < 2_500; i++) await assign(w, `stream:big/${i}`, ['b1']);
     await b.request('watch');
-    await w.run(200);
+    await w.advance(200);
     expect(b.pushes.map(({ done, assignments }) => [done, (assignments as unknown[]).length])).toEqual([
       [false, 249],
       ...Array.from({ length: 9 }, () => [false, 250]),
@@ -94,7 +94,7 @@ describe('watching', () => {
     ]);
     b.pushes.length = 0;
     await w.write({ type: 'deleteResource', kind: 'stream', name: 'big', expectedRevision: null });
-    await w.run(20);
+    await w.advance(20);
     const { revision } = w.quorum.machine.view;
     expect(
       b.pushes.map(({ type, revision: at, more, changes }) => [
@@ -118,14 +118,14 @@ describe('watching', () => {
     await createStream(w, 'orders', 8);
     await assign(w, 'stream:orders/0', ['b1']);
     expect(await b.request('watch', { fromRevision: from })).toMatchObject({ revision: from });
-    await w.run(20);
+    await w.advance(20);
     expect(types(b.pushes)).toEqual(['watch.changes']);
     b.pushes.length = 0;
     for (let i = 1; i < 8; i++) await assign(w, `stream:orders/${i}`, ['b1']);
     await b.request('unwatch', { watchId: 1 });
     b.pushes.length = 0;
     await b.request('watch', { fromRevision: from });
-    await w.run(20);
+    await w.advance(20);
     expect(types(b.pushes)).toEqual(['watch.snapshot']);
   });
 
@@ -150,7 +150,7 @@ describe('watching', () => {
     await createStream(w, 'orders', 1);
     const b = await RawBroker.open(w, 'n2');
     await b.request('watch');
-    await w.run(20);
+    await w.advance(20);
     const { revision: fromRevision, stamp } = b.pushes[0]!;
     expect(await b.answer(b.send('watch', { fromRevision, stamp }))).toMatchObject({ type: 'watch.ok' });
     await w.loseQuorum(restore());
@@ -176,12 +176,12 @@ describe('watching', () => {
     const w = await world({ maxSets: 4, maxRows: 100 });
     const b = await RawBroker.open(w, 'n2');
     await b.request('watch');
-    await w.run(20);
+    await w.advance(20);
     b.pushes.length = 0;
     // Brokers are not sent policy changes, but each one is a revision.
     for (let i = 0; i < 12; i++) {
       await w.write({ type: 'setPolicy', expectedRevision: null, patch: { settleMs: 10_000 + i } });
-      await w.run(5_000);
+      await w.advance(5_000);
     }
     expect(new Set(types(b.pushes))).toEqual(new Set(['watch.progress']));
     expect(b.pushes.length).toBeGreaterThanOrEqual(5);
@@ -222,14 +222,14 @@ describe('watching', () => {
     await assign(w, 'stream:orders/0', ['b1', 'b2']);
     await assign(w, 'stream:orders/1', ['b1']);
     await b2.request('watch', { filter: { broker: 'b2' } });
-    await w.run(20);
+    await w.advance(20);
     expect(((b2.pushes[0]?.['assignments'] ?? []) as { shard: string }[]).map(({ shard }) => shard)).toEqual([
       'stream:orders/0',
     ]);
     expect(((b2.pushes[0]?.['brokers'] ?? []) as { id: string }[]).map(({ id }) => id)).toEqual(['b1', 'b2']);
     b2.pushes.length = 0;
     await w.write({ type: 'deleteResource', kind: 'stream', name: 'orders', expectedRevision: null });
-    await w.run(20);
+    await w.advance(20);
     expect(b2.pushes[0]?.['changes']).toEqual([{ kind: 'removed', shard: 'stream:orders/0' }]);
   });
 
@@ -241,12 +241,12 @@ describe('watching', () => {
     for (let i = 0; i < 3_000; i++) await assign(w, `stream:big/${i}`, ['b1']);
     w.network.link('n2', 'raw').bytesPerMs = 0.001;
     for (let i = 0; i < 6; i++) b.send('watch');
-    await w.run(10_000);
+    await w.advance(10_000);
     const buffered = Math.max(...[...w.network.sockets].map((socket) => socket.bufferedBytes));
     // The limit and one message on top of it.
     expect(buffered).toBeGreaterThan(64 * 1024);
     expect(buffered).toBeLessThan(256 * 1024);
-    await w.run(40_000);
+    await w.advance(40_000);
     expect(w.nodes.get('n2')?.surface.connections).toBe(0);
   });
 
@@ -258,7 +258,7 @@ describe('watching', () => {
     for (let i = 0; i < 3_000; i++) await assign(w, `stream:big/${i}`, ['b1']);
     w.network.link('n2', 'raw').bytesPerMs = 200;
     for (let i = 0; i < 6; i++) b.send('watch');
-    await w.run(1_000);
+    await w.advance(1_000);
     const sentMs = w.world.nowMs;
     expect(await b.request('heartbeat', { incarnation: 1 })).toMatchObject({ type: 'heartbeat.ok' });
     // The bytes in the operating system and the limit together take two and a half seconds.
@@ -277,7 +277,7 @@ describe('watching', () => {
     w.network.link('n2', 'raw').bytesPerMs = 0.001;
     // Each of their connections is full before its snapshot is complete, so all of them wait.
     for (let i = 0; i < 5; i++) b.send('watch', { filter });
-    await w.run(500);
+    await w.advance(500);
     const quick = new BrokerClient({
       ...w.clientOptions(w.process('b2')),
       endpoints: ['n2:1'],
@@ -285,7 +285,7 @@ describe('watching', () => {
       handlers: {},
     });
     quick.start();
-    await w.run(5_000);
+    await w.advance(5_000);
     expect(quick.hasLease()).toBe(true);
     expect(quick.view.revision === 0).toBe(waits);
     w.network.breakConnections('raw', 'n2');
@@ -306,12 +306,12 @@ describe('watching', () => {
     for (let i = 0; i < 2_900; i++) await assign(w, `stream:big/${i}`, ['b1']);
     w.network.link('n2', 'raw').bytesPerMs = 100;
     for (let i = 0; i < 4; i++) b.send('watch');
-    await w.run(1_000);
+    await w.advance(1_000);
     for (let i = 2_900; i < 2_950; i++) await assign(w, `stream:big/${i}`, ['b1']);
     w.network.link('n2', 'raw').bytesPerMs = 0;
-    await w.run(20_000);
+    await w.advance(20_000);
     for (let i = 2_950; i < 2_960; i++) await assign(w, `stream:big/${i}`, ['b1']);
-    await w.run(1_000);
+    await w.advance(1_000);
     expect(types(b.pushes)).toContain('watch.resync');
     for (const watchId of [1, 2, 3, 4]) {
       const view = new BrokerView('b1');
@@ -369,10 +369,10 @@ async function checkWatch(actions: readonly Action[], seed: number): Promise<voi
     if (what === 'write') await toggle(w, n);
     else if (what === 'break') await watcher.move(`n${n + 1}`);
     else if (what === 'reset') w.quorum.ring.reset(w.quorum.machine.view.revision);
-    else await w.run(n);
+    else await w.advance(n);
   }
   await watcher.move(`n${(seed % 3) + 1}`);
-  await w.run(200);
+  await w.advance(200);
   const state = w.quorum.machine.view;
   const expected = state.assignments.list().filter(({ replicas }) => replicas.includes('b2'));
   expect([...watcher.view.assignments.keys()].sort()).toEqual(expected.map(({ shard }) => shard).sort());
@@ -423,7 +423,7 @@ class ResumingWatcher {
       filter: { broker: 'b2' },
       ...(revision > 0 ? { fromRevision: revision } : {}),
     });
-    await this.#world.run(50);
+    await this.#world.advance(50);
     this.#takeIn();
   }
 
