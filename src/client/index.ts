@@ -81,7 +81,7 @@ export type { Target } from './router/routes.ts';
 export type { Attempt, SendOptions } from './router/send.ts';
 export { startBroker, type Broker } from './kit/start-broker.ts';
 export type { BrokerOptions } from './kit/options.ts';
-export type { Appended, ReadResult } from './kit/data-api.ts';
+export type { Appended, AppendOptions, ReadResult } from './kit/data-api.ts';
 export type { BrokerLog } from './kit/broker-options.ts';
 export type {
   Awaitable,

@@ -23,6 +23,11 @@ interface Append {
   readonly reject: (error: unknown) => void;
 }
 
+/** An append that has found the queue full, and waits to enter it. */
+interface WaitingAppend extends Append {
+  readonly recheck: () => void;
+}
+
 /** Appends that have shared a write. */
 interface Group {
   readonly from: number;
@@ -40,11 +45,18 @@ interface Writer {
   onEmpty(): void;
 }
 
-/** The appends of one leadership, from their arrival to their answer. Those that arrive during a write share the next one. */
+/**
+ * The appends of one leadership, from their arrival to their answer. Appends that arrive during a write share the next write.
+ *
+ * The queue has a limit, which keeps the leader's log from running far ahead of its copies. Beyond the limit an append is
+ * refused, or waits outside the queue until answers have made room.
+ */
 export class AppendQueue {
   readonly #shard: string;
   readonly #writer: Writer;
   readonly #ofBroker: Queued;
+  /** An empty queue has room, so appends wait here only while earlier ones have no answer. */
+  readonly #waiting: WaitingAppend[] = [];
   readonly #unwritten: Append[] = [];
   /** In the order of the log, without gaps. */
   readonly #unacknowledged: Group[] = [];
@@ -70,20 +82,21 @@ export class AppendQueue {
   /**
    * Resolves with the offset of the first record, once `acknowledge` has passed the last.
    *
-   * @throws `overloaded`. A shard without waiting appends takes one of any size.
+   * @param recheck - lets the append wait for room. It is called after the wait, and throws if the append may no longer be stored.
+   * @throws `overloaded` if there is no room, and no `recheck`.
    */
-  add(records: readonly StoredRecord[]): Promise<number> {
-    const isFull = this.#bytes >= MAX_QUEUED_BYTES.shard || this.#ofBroker.bytes >= MAX_QUEUED_BYTES.broker;
-    if (isFull && !this.isIdle)
-      throw new EvenkeelError(
-        'overloaded',
-        `appends to ${this.#shard} arrive faster than its copies take them, and this one was not stored: wait for answers, and retry`,
-      );
-    const bytes = bytesOf(records) + APPEND_OVERHEAD_BYTES;
-    this.#count(bytes);
+  add(records: readonly StoredRecord[], recheck?: () => void): Promise<number> {
     return new Promise((resolve, reject) => {
-      this.#unwritten.push({ records, bytes, resolve, reject });
-      if (!this.#isWriting) unawaited(this.#writeAll());
+      const append = { records, bytes: bytesOf(records) + APPEND_OVERHEAD_BYTES, resolve, reject };
+      if (this.#waiting.length === 0 && this.#hasRoom) {
+        this.#admit(append);
+        this.#beginWriting();
+      } else if (recheck !== undefined) {
+        this.#waiting.push({ ...append, recheck });
+      } else {
+        const message = `appends to ${this.#shard} arrive faster than its copies take them, and this one was not stored: wait for answers, and retry`;
+        reject(new EvenkeelError('overloaded', message));
+      }
     });
   }
 
@@ -112,12 +125,47 @@ export class AppendQueue {
         offset += records.length;
       }
     }
+    this.#admitWaiting();
   }
 
   /** Rejects the appends that are written, with `outcome_unknown`. */
   giveUp(why: string): void {
     for (const { appends } of this.#unacknowledged.splice(0))
       this.#reject(appends, new EvenkeelError('outcome_unknown', why));
+    this.#admitWaiting();
+  }
+
+  /** An empty queue takes an append of any size, so that stuck shards cannot block the others of their broker. */
+  get #hasRoom(): boolean {
+    return (
+      this.isIdle || (this.#bytes < MAX_QUEUED_BYTES.shard && this.#ofBroker.bytes < MAX_QUEUED_BYTES.broker)
+    );
+  }
+
+  #admit(append: Append): void {
+    this.#count(append.bytes);
+    this.#unwritten.push(append);
+  }
+
+  #admitWaiting(): void {
+    let taken = 0;
+    for (const append of this.#waiting) {
+      if (!this.#hasRoom) break;
+      taken++;
+      try {
+        append.recheck();
+        this.#admit(append);
+      } catch (error) {
+        append.reject(error);
+      }
+    }
+    if (taken === 0) return;
+    this.#waiting.splice(0, taken);
+    this.#beginWriting();
+  }
+
+  #beginWriting(): void {
+    if (!this.#isWriting && this.#unwritten.length > 0) unawaited(this.#writeAll());
   }
 
   async #writeAll(): Promise<void> {
@@ -128,7 +176,10 @@ export class AppendQueue {
       const appends = this.#unwritten.splice(0, this.#groupSize());
       const records = appends.flatMap((each) => each.records);
       const end = await this.#writer.write(records).catch((error: unknown) => this.#reject(appends, error));
-      if (end === undefined) continue;
+      if (end === undefined) {
+        this.#admitWaiting();
+        continue;
+      }
       this.#unacknowledged.push({ from: end - records.length, records, appends });
       this.#writer.onWritten(records, end);
     }

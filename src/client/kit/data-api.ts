@@ -22,6 +22,15 @@ export interface Appended {
   readonly epoch: number;
 }
 
+/** What `Broker.append` takes beside the records. */
+export interface AppendOptions {
+  /**
+   * What happens while 16 MiB of appends to the shard, or 48 MiB to the broker, have no answer. With `wait`, the default, the
+   * append waits for room and keeps its place in the order. With `refuse`, it fails with `overloaded`.
+   */
+  readonly whenFull?: 'wait' | 'refuse' | undefined;
+}
+
 /** A part of a shard's records. */
 export interface ReadResult {
   readonly records: readonly (StoredRecord & { readonly offset: number })[];
@@ -82,7 +91,8 @@ export function serveData(host: DataHost, connection: Connection): void {
 async function respond(host: DataHost, message: Fields): Promise<object> {
   switch (message['type']) {
     case 'append':
-      return append(host, shardIn(host, message), payloadsIn(message));
+      // A client on the network must not be able to fill the broker's memory.
+      return append(host, shardIn(host, message), payloadsIn(message), { whenFull: 'refuse' });
     case 'read':
       return asText(await read(host, shardIn(host, message), message));
     default:
@@ -132,20 +142,28 @@ export function checkedPayloads(payloads: readonly Uint8Array[]): Uint8Array[] {
   return payloads.map((payload) => Buffer.from(payload));
 }
 
+/** Throws `unavailable` if the copies could not acknowledge an append now. Otherwise the append may be written. */
+function beginAppend(host: DataHost, led: LedShard): void {
+  const blocked = host.whyBlocked(led);
+  if (blocked !== null)
+    throw new EvenkeelError('unavailable', `${blocked}; retry`, { reason: 'waits_for_copy' });
+  host.beforeAppend(led);
+}
+
 /** Appends to the shard with this id, and resolves once the records are acknowledged. */
 export async function append(
   host: DataHost,
   shard: string,
   payloads: readonly Uint8Array[],
+  { whenFull = 'wait' }: AppendOptions = {},
 ): Promise<Appended> {
   const led = host.serve(shard);
-  const blocked = host.whyBlocked(led);
-  if (blocked !== null)
-    throw new EvenkeelError('unavailable', `${blocked}; retry`, { reason: 'waits_for_copy' });
-  host.beforeAppend(led);
+  beginAppend(host, led);
+  // While an append waits for room, the lease or the leadership may end.
+  const recheck = (): void => beginAppend(host, host.serve(shard));
   let offset: number;
   try {
-    offset = await led.append(payloads);
+    offset = await led.append(payloads, whenFull === 'wait' ? recheck : undefined);
   } catch (error) {
     // A failed write may still be on disk, and the next leader may find it there.
     const refused = error instanceof EvenkeelError && error.code !== 'disk_failed';

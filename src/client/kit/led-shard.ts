@@ -193,11 +193,12 @@ export class LedShard {
   /**
    * Appends records, at most `MAX_RECORDS_PER_APPEND`.
    *
+   * @param recheck - lets the append wait for room instead of getting `overloaded`: see `AppendQueue.add`.
    * @returns the first record's offset, once every in-sync copy has the records on disk.
    * @throws `unavailable`, `too_few_in_sync`, `limit_exceeded`, `overloaded`, or `outcome_unknown` if the epoch ends or too
    * many copies fall out of sync first.
    */
-  async append(payloads: readonly Uint8Array[]): Promise<number> {
+  async append(payloads: readonly Uint8Array[], recheck?: () => void): Promise<number> {
     this.#assertOpen();
     if (payloads.length > MAX_RECORDS_PER_APPEND) {
       throw new EvenkeelError(
@@ -206,7 +207,8 @@ export class LedShard {
       );
     }
     if (this.isIdle) this.#progressAtMs = this.#clock.now();
-    return this.#appends.add(payloads.map((payload) => ({ epoch: this.recordEpoch, payload })));
+    const records = payloads.map((payload) => ({ epoch: this.recordEpoch, payload }));
+    return this.#appends.add(records, recheck);
   }
 
   /** Reads for a consumer. Copies in sync are served from memory, so this may be the only read that shows a hanging disk. */

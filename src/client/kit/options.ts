@@ -13,6 +13,7 @@ import {
   type Rules,
 } from '../connecting/option-checks.ts';
 import type { BrokerLog } from './broker-options.ts';
+import type { AppendOptions } from './data-api.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 
 /** What `startBroker` takes. */
@@ -88,6 +89,15 @@ const RULES: Rules<BrokerOptions> = {
 /** @throws {EvenkeelError} `invalid_argument` */
 export function checkBrokerOptions(options: BrokerOptions): void {
   checkOptions('startBroker', options, RULES);
+}
+
+const APPEND_RULES: Rules<AppendOptions> = {
+  whenFull: { expected: 'wait or refuse', accepts: (value) => value === 'wait' || value === 'refuse' },
+};
+
+/** @throws {EvenkeelError} `invalid_argument` */
+export function checkAppendOptions(options: AppendOptions): void {
+  checkOptions('append', options, APPEND_RULES);
 }
 
 function withMethods(...names: string[]): Rule {

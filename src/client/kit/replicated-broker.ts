@@ -18,6 +18,7 @@ import {
   read,
   serveData,
   type Appended,
+  type AppendOptions,
   type ReadResult,
 } from './data-api.ts';
 import { dataHostFor } from './port/data-access.ts';
@@ -176,9 +177,9 @@ export class ReplicatedBroker {
   }
 
   /** Appends to the shard with this name, and resolves once the records are acknowledged. */
-  async append(name: string, payloads: readonly Uint8Array[]): Promise<Appended> {
+  async append(name: string, payloads: readonly Uint8Array[], options?: AppendOptions): Promise<Appended> {
     const checked = checkedPayloads(payloads);
-    return append(this.#served, this.#served.idOf(name), checked);
+    return append(this.#served, this.#served.idOf(name), checked, options);
   }
 
   /** Reads acknowledged records of the shard with this name. */

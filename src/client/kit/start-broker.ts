@@ -5,8 +5,8 @@ import { createSystemRandom } from '../../platform/random.ts';
 import { within } from '../../platform/waits.ts';
 import { connectingOf } from '../connecting/connection-options.ts';
 import { checkOptions, FLAG, wholeNumber } from '../connecting/option-checks.ts';
-import type { Appended, ReadResult } from './data-api.ts';
-import { checkBrokerOptions, type BrokerOptions } from './options.ts';
+import type { Appended, AppendOptions, ReadResult } from './data-api.ts';
+import { checkAppendOptions, checkBrokerOptions, type BrokerOptions } from './options.ts';
 import type { BrokerLog, LocalCopy } from './broker-options.ts';
 import { ReplicatedBroker } from './replicated-broker.ts';
 
@@ -27,12 +27,13 @@ export interface Broker {
    */
   whyNotReady(): string | null;
   /**
-   * Appends 1 to 1,000 records of at most 1 MiB each. It resolves once every copy in sync has synced them.
+   * Appends 1 to 1,000 records of at most 1 MiB each. It resolves once every copy in sync has synced them. Appends to one
+   * shard are stored in the order of the calls, and wait in memory while the shard is busy.
    *
-   * @throws {EvenkeelError} `unavailable` (ask the leader), `overloaded` or `too_few_in_sync` if nothing was stored;
-   *   `outcome_unknown` if the records may or may not survive; `invalid_argument`; `limit_exceeded`.
+   * @throws {EvenkeelError} `unavailable` (ask the leader), `too_few_in_sync`, or with `whenFull: 'refuse'` also `overloaded`, if
+   *   nothing was stored; `outcome_unknown` if the records may or may not survive; `invalid_argument`; `limit_exceeded`.
    */
-  append(shard: string, payloads: readonly Uint8Array[]): Promise<Appended>;
+  append(shard: string, payloads: readonly Uint8Array[], options?: AppendOptions): Promise<Appended>;
   /**
    * Returns acknowledged records from an offset on, at most 1,000. By default it begins with the oldest.
    *
@@ -127,7 +128,10 @@ export async function startBroker(options: BrokerOptions): Promise<TrimmableBrok
     }),
     shards: () => broker.shards(),
     whyNotReady: () => broker.whyNotReady(),
-    append: (shard, payloads) => broker.append(shard, payloads),
+    async append(shard, payloads, how) {
+      if (how !== undefined) checkAppendOptions(how);
+      return broker.append(shard, payloads, how);
+    },
     read: (shard, from, limit) => broker.read(shard, from, limit),
     copies: () => broker.copies(),
     trim: (shard, before) => broker.trim(shard, before),

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { startBroker, type BrokerOptions } from '../../../../src/client/index.ts';
+import { startBroker, type AppendOptions, type BrokerOptions } from '../../../../src/client/index.ts';
 import { MemoryStorage } from '../../../support/fakes/memory-storage.ts';
 import { resource } from '../../../support/rows.ts';
 import { BrokerWorld, QUIET } from '../../../support/worlds/broker-world.ts';
@@ -53,6 +53,62 @@ describe("brokers on the kit, with an author's storage", () => {
       code: 'unavailable',
       data: { leader: leader.id },
     });
+  });
+
+  describe('that start 2,000 appends of 16 KiB at once', () => {
+    const burst = (broker: Started, options?: AppendOptions) => {
+      const payload = new Uint8Array(16 * 1024);
+      return Promise.allSettled(
+        Array.from({ length: 2_000 }, () => broker.append(SHARD, [payload], options)),
+      );
+    };
+    const resultsOf = (outcomes: Awaited<ReturnType<typeof burst>>) =>
+      outcomes.map((each) => (each.status === 'fulfilled' ? each.value.offset : each.reason.code));
+    const offsets = (length: number) => Array.from({ length }, (_, i) => 1 + i);
+
+    it('store them all, in order', async () => {
+      const [leader] = await pair();
+      expect(resultsOf(await w.outcome(burst(leader)))).toEqual(offsets(2_000));
+    });
+
+    it('get `overloaded` beyond 16 MiB if they ask for that', async () => {
+      const [leader] = await pair();
+      expect(resultsOf(await w.outcome(burst(leader, { whenFull: 'refuse' })))).toEqual([
+        ...offsets(992),
+        ...Array(1_008).fill('overloaded'),
+      ]);
+    });
+
+    it('write only 16 MiB while a copy is silent, and the rest once that copy is out of sync', async () => {
+      const [leader, follower] = await pair();
+      follower.process.kill();
+      const outcomes = burst(leader);
+      await w.advance(1_000);
+      expect(leader.copies()).toMatchObject([{ end: 1 + 992 }]);
+      const refused = leader.append(SHARD, [Buffer.from('late')], { whenFull: 'refuse' });
+      await expect(refused).rejects.toMatchObject({ code: 'overloaded' });
+      expect(resultsOf(await w.outcome(outcomes))).toEqual(offsets(2_000));
+    });
+
+    it('refuse those that still wait when the broker loses the shard, and store none of them', async () => {
+      const [leader, follower] = await pair();
+      follower.process.kill();
+      const outcomes = burst(leader);
+      await w.advance(1_000);
+      await w.outcome(leader.close({ timeoutMs: 0 }));
+      expect(resultsOf(await w.outcome(outcomes))).toEqual([
+        ...Array(992).fill('outcome_unknown'),
+        ...Array(1_008).fill('unavailable'),
+      ]);
+      expect(leader.storage.logs.get(SHARD)?.synced).toHaveLength(1 + 992);
+    });
+  });
+
+  it('name a wrong option of an append', async () => {
+    const [leader] = await pair();
+    await expect(
+      w.outcome(leader.append(SHARD, [Buffer.from('b')], { whenFull: 'drop' } as never)),
+    ).rejects.toThrow('append: whenFull must be wait or refuse');
   });
 
   it('hand over at a close, and continue from their storage after a restart', async () => {
