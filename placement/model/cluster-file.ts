@@ -55,11 +55,6 @@ export function clusterFile(rows: {
   };
 }
 
-/** The parameters with which `export` loses nothing. Version 1 serves wherever it can, since every release knows it. */
-export function exportParams({ balanceTotals }: Policy): { readonly version?: 2 } {
-  return balanceTotals === false ? { version: 2 } : {};
-}
-
 /** Returns the file as version 1, which lacks `balanceTotals`. */
 export function asFirstVersion(file: ClusterFile): ClusterFile {
   const { balanceTotals: _later, ...policy } = file.policy;

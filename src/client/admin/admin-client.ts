@@ -21,6 +21,8 @@ const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_GRACE_MS = 500;
 /** The longest deadline that a node accepts, ms. A call with more time is tried again. */
 const MAX_DEADLINE_MS = 60_000;
+/** The newest format of a cluster file that this release reads. */
+const CLUSTER_FILE_VERSION = 2;
 const BACKOFF = { firstMs: 50, maxMs: 500 };
 /** How long a call may take with its retries unless the client is given another time, ms. */
 export const DEFAULT_CALL_TIMEOUT_MS = 10_000;
@@ -101,6 +103,7 @@ export class AdminClient {
     this.#calls += 1;
     try {
       // Nothing checks the answer here. A test holds the nodes to the same schemas that these types come from.
+      if (method === 'export' && given['version'] === undefined) return await this.#export(given, expiresAt);
       return isWrite(method, given)
         ? await this.#write(method, given, expiresAt)
         : await this.#retry({ method, params: given, expiresAt });
@@ -133,6 +136,21 @@ export class AdminClient {
   #disconnect(): void {
     this.#link?.close();
     this.#link = null;
+  }
+
+  /** Asks for the newest format, because an older one leaves out settings, and a plan of the file would then differ from the cluster's. */
+  async #export(params: Params, expiresAt: number): Promise<AdminAnswer> {
+    try {
+      return await this.#retry({
+        method: 'export',
+        params: { ...params, version: CLUSTER_FILE_VERSION },
+        expiresAt,
+      });
+    } catch (error) {
+      // Nodes before 0.5.0 refuse the parameter. If the caller's own params are wrong, this call fails too.
+      if (!(error instanceof EvenkeelError) || error.code !== 'invalid_argument') throw error;
+      return this.#retry({ method: 'export', params, expiresAt });
+    }
   }
 
   async #write(method: AdminMethod, params: Params, expiresAt: number): Promise<AdminAnswer> {

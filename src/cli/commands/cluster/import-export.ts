@@ -16,7 +16,6 @@ import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
 import { suggestLocal } from '../backup/sources.ts';
 import { durationText } from '../../../views/duration.ts';
 import { cutOffCautions, finalQuestions } from '../resource/questions.ts';
-import { exportParams } from '../../../../placement/model/cluster-file.ts';
 
 /** The most bytes that the brackets and keys of a part take. */
 const PART_OVERHEAD_BYTES = 64;
@@ -211,9 +210,9 @@ export async function exportCluster(
   { local = false, timeout: deadlineMs = MAX_TIMEOUT_MS }: ExportOptions = {},
 ): Promise<ClusterFile> {
   const how = local ? ({ consistency: 'local' } as const) : {};
-  // This small read also reports a missing quorum within the usual time.
-  const { policy } = await client.call('placement.policy.get', how);
-  const { cluster } = await client.call('export', { deadlineMs, ...how, ...exportParams(policy) });
+  // This small read reports a missing quorum within the usual time.
+  await client.call('placement.policy.get', how);
+  const { cluster } = await client.call('export', { deadlineMs, ...how });
   return cluster;
 }
 

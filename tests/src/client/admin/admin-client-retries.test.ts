@@ -30,6 +30,20 @@ describe('an admin client', () => {
     expect(param(READ, 'deadlineMs')).toEqual([60_000]);
   });
 
+  it('asks for an export in the newest format that it reads, unless the caller names one', async () => {
+    const { client, ended, param } = admin();
+    await ended(client.call('export'));
+    await ended(client.call('export', { version: 1 }));
+    expect(param('export', 'version')).toEqual([2, 1]);
+  });
+
+  it('gets an export from a node that knows only the first format', async () => {
+    const { node, client, ended, param } = admin();
+    node.next('export', 'invalid_argument');
+    expect(await ended(client.call('export'))).toHaveProperty('revision');
+    expect(param('export', 'version')).toEqual([2, undefined]);
+  });
+
   it('moves on by one node, however many calls fail there', async () => {
     const { node, net, client, ended } = admin();
     node.next(READ, 'no_leader', 'no_leader');
