@@ -85,7 +85,7 @@ it('a running cluster moves to TLS and credentials without a failed call, and th
   await expect(stranger.call('resource.list')).rejects.toMatchObject({ code: 'unauthenticated' });
 });
 
-it('then it changes its CA and all certificates without a restart, an election or a failed call', async () => {
+it('then it changes its CA and all certificates without a restart or a failed call, and elects only after a late handshake', async () => {
   const { ca: old, token } = credentialsIn(secrets);
   const stolen = readTlsFiles(tlsPathsIn(join(secrets, 'member/n2')));
   const next = await TestAuthority.create();
