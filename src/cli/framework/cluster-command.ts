@@ -5,6 +5,7 @@ import { parseTimeout } from './arguments.ts';
 import type { CliCommand } from './command.ts';
 import { confirm, type Question } from './confirm.ts';
 import { addConnectionOptions, CONNECTION_GROUP, connectionOf, type ClientSettings } from './connection.ts';
+import { checkMayWait } from './denied.ts';
 import type { CliEnvironment } from './environment.ts';
 import { FORMATS, type Format, type View } from './output/output.ts';
 import { print } from './output/print.ts';
@@ -42,7 +43,7 @@ export function clusterCommand<Given extends object>(
       .helpGroup(CONNECTION_GROUP),
   );
   return command.action(async () => {
-    const options = command.opts<Given & { output: Format; timeout?: number }>();
+    const options = command.opts<Given & { output: Format; timeout?: number; wait?: boolean }>();
     const { output: format, timeout: timeoutMs = DEFAULT_CALL_TIMEOUT_MS } = options;
     const { tlsKeys, ...connection } = await connectionOf(command, environment);
     const client = new AdminClient({ ...connection, timeoutMs });
@@ -62,6 +63,7 @@ export function clusterCommand<Given extends object>(
       confirm: (...questions) => confirm(command, environment, questions),
     };
     try {
+      if (command.waitsForCluster && options.wait === true) await checkMayWait(client);
       await run(session, options, command.args);
       if (written !== undefined && format !== 'table' && format !== 'wide') session.show(written);
     } catch (error) {

@@ -21,6 +21,8 @@ export class CliCommand extends Command {
   readonly examples: string[] = [];
   /** Whether the command takes `-o name`. */
   hasNames = false;
+  /** Whether its `--wait` needs credentials for the whole cluster. */
+  waitsForCluster = false;
   /** The verb that is meant if the word after this noun names none. */
   defaultVerb: CliCommand | null = null;
   #define: (() => Promise<void>) | null = null;

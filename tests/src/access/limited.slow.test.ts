@@ -312,6 +312,47 @@ it.each([
   expect(code, note).toBe(0);
 });
 
+describe('with limited credentials', () => {
+  const run = async (line: string) => {
+    const { token = '' } = await loginAs('token', 'admin');
+    return runCli(line.split(' '), { env: { EVENKEEL_ENDPOINTS: cluster.address(), EVENKEEL_TOKEN: token } });
+  };
+
+  it('broker drain --wait waits until the worker has no shards', async () => {
+    const constraints = { brokers: label('ads-w') };
+    await cluster.admin.call('resource.create', { name: 'ads-w', shards: 2, durable: false, constraints });
+    const leaving = await joinAs('ads-w-2', 'ads-w', 'ads-w');
+    await until('the shards', async () => leaving.shards().length === 2);
+    const staying = await joinAs('ads-w-1', 'ads-w', 'ads-w');
+    const { code, note } = await run('broker drain ads-w-2 --wait');
+    expect(code, note).toBe(0);
+    await until('the shards to arrive', async () => staying.shards().length === 2);
+    expect(leaving.shards()).toEqual([]);
+  });
+
+  it.each([
+    'broker undrain ads-w-2',
+    'broker uncordon ads-w-2',
+    'broker undamp ads-w-2',
+    'placement pause --resource ads-w',
+    'placement resume --resource ads-w',
+    'stream alter ads-w --label team=x',
+    'stream rename ads-w ads-z',
+    'stream delete ads-w --yes',
+  ])('%s --wait is refused before it changes anything, since it watches the whole cluster', async (line) => {
+    const { code, note } = await run(`${line} --wait`);
+    expect({ code, note }).toEqual({
+      code: 77,
+      note: expect.stringMatching(/^error.*nothing was changed.*without --wait/s),
+    });
+    const { resource } = await cluster.admin.call('resource.show', { name: 'ads-w' });
+    const { broker } = await cluster.admin.call('broker.show', { id: 'ads-w-2' });
+    const { stops = [] } = await cluster.admin.call('placement.policy.get');
+    expect({ team: resource.labels?.['team'], stops }).toEqual({ team: undefined, stops: [] });
+    expect(broker.lifecycle).not.toBe('live');
+  });
+});
+
 it.each(['view@', 'view@a+', 'view@a@b', 'view@*a', 'view@a**', 'root@a', `view@${'a+'.repeat(32)}a`])(
   '%s is not a role',
   (text) => {

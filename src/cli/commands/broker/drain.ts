@@ -2,12 +2,13 @@ import type { AdminClient } from '../../../client/index.ts';
 import { catchUpText } from '../../../views/catch-up-text.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { unlessDenied } from '../../framework/denied.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { progressText } from '../../framework/wait/placed.ts';
 import { counted } from '../../framework/output/output.ts';
 import { warnOfPauses } from '../placement/paused.ts';
 import { listShards } from '../shard/command.ts';
-import { waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
+import { waitUntil, withClusterWait, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 import { waitingReasons } from '../../framework/wait/reasons.ts';
 import { waitUntilLevel } from '../../framework/wait/level.ts';
 
@@ -36,7 +37,8 @@ export function waitUntilEmpty(session: Session, id: string, afterwards: string)
       isLive = lifecycle === 'live';
       const text = `${id}: ${counted(leaders, 'leader')}, ${counted(copies, 'copy', 'copies')} left`;
       if (copies === 0) return { done: true, text, left: 0 };
-      const status = await client.call('placement.status');
+      const status = await client.call('placement.status').catch(unlessDenied);
+      if (status === null) return { done: false, text, left: leaders + copies };
       const progress = status.pending === null ? progressText(status) : 'waiting for the next layout';
       const bytesLeft = status.bytes === undefined ? 0 : status.bytes.total - status.bytes.done;
       const parts = [text, ...(await largestCopyText(client, id)), progress];
@@ -69,7 +71,7 @@ async function drainReasons(client: AdminClient, id: string): Promise<string[]> 
 }
 
 function addUndrain(noun: CliCommand, environment: CliEnvironment): void {
-  const command = withWait(
+  const command = withClusterWait(
     noun.command('undrain <broker>'),
     'the broker is live and the cluster is balanced again',
   )

@@ -18,7 +18,7 @@ import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
 import { warnOfPauses } from '../placement/paused.ts';
-import { waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
+import { waitUntil, withClusterWait, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 import { waitingReasons } from '../../framework/wait/reasons.ts';
 
 type OperatorMode = keyof typeof DEFAULT_MODE_MS;
@@ -57,7 +57,7 @@ export function addModes(noun: CliCommand, environment: CliEnvironment): void {
     ['cordon', 'end a cordon, so that the broker gets shards again'],
     ['damping', 'end the damping of a broker that went down too often'],
   ] as const) {
-    const command = withWait(noun.command(`${MODE_ENDS[mode]} <broker>`), IS_BACK)
+    const command = withClusterWait(noun.command(`${MODE_ENDS[mode]} <broker>`), IS_BACK)
       .description(description)
       .printsNames()
       .example(`broker ${MODE_ENDS[mode]} b2 --wait`);

@@ -12,7 +12,7 @@ import { counted } from '../../framework/output/output.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { warnOfPauses } from './paused.ts';
 import { waitIfAsked } from '../../framework/wait/placed.ts';
-import { waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
+import { waitUntil, withClusterWait, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 
 interface ScopeOptions {
   readonly broker?: string | undefined;
@@ -34,7 +34,7 @@ function scopeOf({ broker, resource }: ScopeOptions): Scope {
 /** Adds `placement pause` and `resume`. */
 export function addPause(noun: CliCommand, environment: CliEnvironment): void {
   clusterCommand(
-    withWait(withScope(noun.command('pause')), 'the moves in flight have finished')
+    withClusterWait(withScope(noun.command('pause')), 'the moves in flight have finished')
       .description('pause drains, rebalancing and re-replication')
       .option(
         '--for <duration>',
@@ -58,7 +58,7 @@ export function addPause(noun: CliCommand, environment: CliEnvironment): void {
     },
   );
   clusterCommand(
-    withWait(withScope(noun.command('resume')), 'every shard is in its place')
+    withClusterWait(withScope(noun.command('resume')), 'every shard is in its place')
       .description('end a pause')
       .example('placement resume', 'placement resume --broker b2'),
     environment,

@@ -6,7 +6,7 @@ import { clusterCommand, type Session } from '../../framework/cluster-command.ts
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { resourceText } from '../../framework/output/output.ts';
-import { dryRunOption, withWait } from '../../framework/wait/wait.ts';
+import { dryRunOption, withClusterWait } from '../../framework/wait/wait.ts';
 import { waitIfAsked } from '../../framework/wait/placed.ts';
 import { changeMany, previewRules, showPreview } from './changes.ts';
 import { finalQuestions } from './questions.ts';
@@ -28,7 +28,7 @@ export function addAlter(noun: CliCommand, environment: CliEnvironment): void {
     .description('change the given fields and keep the others')
     .option('--shards <n>', 'new number of shards, higher than before', parseCount);
   withTarget(withSettings(command)).addOption(dryRunOption()).destructive();
-  withWait(command, 'every shard is in its place');
+  withClusterWait(command, 'every shard is in its place');
   clusterCommand(command, environment, (session, { label }: { label?: Record<string, string | null> }) => {
     const patch = { ...settingsOf(command), ...(label && { labels: label }) };
     if (Object.keys(patch).length > 0) return alter(session, patch, 'altered');

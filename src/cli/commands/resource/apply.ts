@@ -7,7 +7,7 @@ import { MAX_RPC_MESSAGE_BYTES } from '../../../protocol/admin.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-import { dryRunOption, withWait } from '../../framework/wait/wait.ts';
+import { dryRunOption, withClusterWait } from '../../framework/wait/wait.ts';
 import { waitIfAsked } from '../../framework/wait/placed.ts';
 import { changeMany } from './changes.ts';
 import { selectorOption, type TargetOptions } from './verb.ts';
@@ -37,7 +37,7 @@ export function defineApply(command: CliCommand, environment: CliEnvironment): v
     .addOption(dryRunOption())
     .printsNames()
     .destructive();
-  withWait(command, 'every shard is in its place');
+  withClusterWait(command, 'every shard is in its place');
   clusterCommand(command, environment, async (session, { file, prune, selector }: ApplyOptions) => {
     const all = prune && selector === undefined;
     const listed = await readFiles(environment, file);

@@ -13,7 +13,7 @@ import {
   type Column,
   type View,
 } from '../../framework/output/output.ts';
-import { dryRunOption, withWait } from '../../framework/wait/wait.ts';
+import { dryRunOption, withClusterWait } from '../../framework/wait/wait.ts';
 import { waitIfAsked } from '../../framework/wait/placed.ts';
 import { addAlter, addProtect } from './alter.ts';
 import { changeMany, showPreview } from './changes.ts';
@@ -83,7 +83,7 @@ function addRename(noun: CliCommand, environment: CliEnvironment): void {
     .description('change the name; no record moves')
     .addOption(revisionOption());
   clusterCommand(
-    withWait(command, 'every shard is in its place'),
+    withClusterWait(command, 'every shard is in its place'),
     environment,
     async (session, options: TargetOptions, [name = '', next = '']) => {
       const { client, done } = session;
@@ -105,7 +105,7 @@ function addDelete(noun: CliCommand, environment: CliEnvironment): void {
     .description(`delete a ${noun.name()} with all its shards`)
     .addOption(dryRunOption())
     .destructive();
-  withWait(command, 'the other shards are in their places');
+  withClusterWait(command, 'the other shards are in their places');
   clusterCommand(command, environment, async (session, { dryRun }: { dryRun?: true }) => {
     const { client } = session;
     const target = targetOf(command);

@@ -32,6 +32,12 @@ export function withWait(command: CliCommand, until: string): CliCommand {
     );
 }
 
+/** Adds a `--wait` that watches the layout of the whole cluster, which limited credentials may not see. */
+export function withClusterWait(command: CliCommand, until: string): CliCommand {
+  command.waitsForCluster = true;
+  return withWait(command, until);
+}
+
 export function dryRunOption(): Option {
   return new Option('--dry-run', 'show what would happen, but change nothing').conflicts([
     'wait',
