@@ -19,8 +19,7 @@ export async function findCommand(program: CliCommand, args: readonly string[]):
   let command = program;
   while (command.commands.length > 0 && words.length > 0 && words[0] !== '--') {
     const word = words.shift() ?? '';
-    if (command.child(word) === undefined) await command.loadAll();
-    const child = command.child(word);
+    const child = await command.loadChild(word);
     if (child !== undefined) {
       command = child;
       await command.load();

@@ -25,7 +25,7 @@ export class CliCommand extends Command {
   waitsForCluster = false;
   /** The verb that is meant if the word after this noun names none. */
   defaultVerb: CliCommand | null = null;
-  #define: (() => Promise<void>) | null = null;
+  readonly #deferred: (() => Promise<void>)[] = [];
 
   override createCommand(name = ''): CliCommand {
     const command = new CliCommand(name);
@@ -74,21 +74,25 @@ export class CliCommand extends Command {
     return this.option('-y, --yes', 'do not ask; for scripts');
   }
 
-  /** Defers the command's verbs, options and action until `load`. `define` may defer its rarer verbs in turn. */
-  lazily(define: () => Promise<void>): this {
-    this.#define = define;
+  /** Defers parts of the command's definition, so that a short command loads few files. A part may defer further ones. */
+  lazily(...parts: (() => Promise<void>)[]): this {
+    this.#deferred.push(...parts);
     return this;
   }
 
+  /** Loads the next deferred part. */
   async load(): Promise<void> {
-    const define = this.#define;
-    this.#define = null;
-    await define?.();
+    await this.#deferred.shift()?.();
   }
 
-  /** Also loads the rarer verbs. */
   async loadAll(): Promise<void> {
-    while (this.#define !== null) await this.load();
+    while (this.#deferred.length > 0) await this.load();
+  }
+
+  /** Loads deferred parts until one defines this subcommand, and returns the subcommand. */
+  async loadChild(word: string): Promise<CliCommand | undefined> {
+    while (this.child(word) === undefined && this.#deferred.length > 0) await this.load();
+    return this.child(word);
   }
 
   /** Returns the subcommand with this name or alias. */

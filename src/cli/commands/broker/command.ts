@@ -28,18 +28,18 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
       return { data, names: [id], text: () => brokerText(data.broker, data.nowMs) };
     },
   );
-  noun.lazily(async () => {
-    (await import('./set.ts')).addSet(noun, environment);
-    (await import('./modes.ts')).addModes(noun, environment);
-    (await import('./can-stop.ts')).addCanStop(noun, environment);
-    (await import('./drain.ts')).addDrain(noun, environment);
-    (await import('./remove.ts')).addRemove(noun, environment);
-    (await import('./remove.ts')).addDismiss(noun, environment);
-    (await import('./evict.ts')).addEviction(noun, environment);
-    (await import('./run.ts')).addBrokerRun(noun, environment);
-    (await import('./check.ts')).addBrokerCheck(noun, environment);
-    (await import('./data.ts')).addBrokerData(noun, environment);
-    (await import('./set-aside.ts')).addSetAside(noun, environment);
-    (await import('./append-kept.ts')).addAppendKept(noun, environment);
-  });
+  noun.lazily(
+    async () => (await import('./set.ts')).addSet(noun, environment),
+    async () => (await import('./modes.ts')).addModes(noun, environment),
+    async () => (await import('./can-stop.ts')).addCanStop(noun, environment),
+    async () => (await import('./drain.ts')).addDrain(noun, environment),
+    async () => (await import('./remove.ts')).addRemove(noun, environment),
+    async () => (await import('./remove.ts')).addDismiss(noun, environment),
+    async () => (await import('./evict.ts')).addEviction(noun, environment),
+    async () => (await import('./run.ts')).addBrokerRun(noun, environment),
+    async () => (await import('./check.ts')).addBrokerCheck(noun, environment),
+    async () => (await import('./data.ts')).addBrokerData(noun, environment),
+    async () => (await import('./set-aside.ts')).addSetAside(noun, environment),
+    async () => (await import('./append-kept.ts')).addAppendKept(noun, environment),
+  );
 }

@@ -7,7 +7,6 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { progressText } from '../../framework/wait/placed.ts';
 import { counted } from '../../framework/output/output.ts';
 import { warnOfPauses } from '../placement/paused.ts';
-import { listShards } from '../shard/command.ts';
 import { waitUntil, withClusterWait, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 import { waitingReasons } from '../../framework/wait/reasons.ts';
 import { waitUntilLevel } from '../../framework/wait/level.ts';
@@ -66,6 +65,7 @@ async function largestCopyText(client: AdminClient, id: string): Promise<string[
 
 /** Returns why the planner cannot move the broker's shards. */
 async function drainReasons(client: AdminClient, id: string): Promise<string[]> {
+  const { listShards } = await import('../shard/command.ts');
   const onBroker = new Set((await listShards(client, { broker: id })).items.map(({ shard }) => shard));
   return waitingReasons(client, (shard) => onBroker.has(shard));
 }

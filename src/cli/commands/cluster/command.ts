@@ -46,11 +46,11 @@ export function defineCluster(noun: CliCommand, environment: CliEnvironment): vo
       return { data: status, text: (wide) => statusText(status, wide) };
     },
   );
-  noun.lazily(async () => {
-    (await import('./health.ts')).addHealth(noun, environment);
-    (await import('./version.ts')).addVersion(noun, environment);
-    (await import('./epochs.ts')).addEpochs(noun, environment);
-  });
+  noun.lazily(
+    async () => (await import('./health.ts')).addHealth(noun, environment),
+    async () => (await import('./version.ts')).addVersion(noun, environment),
+    async () => (await import('./epochs.ts')).addEpochs(noun, environment),
+  );
 }
 
 function statusText(
