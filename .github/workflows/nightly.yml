@@ -22,7 +22,7 @@ jobs:
           # The image runs this version, and each commit is checked on the oldest one.
           node-version: 24
           cache: npm
-      # Tests that need these programs are skipped without them.
+      # The nightly suite fails without these programs. The runner's image has the others, such as Chrome and jq.
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish nginx prometheus python3-websockets
       - run: npm ci
       - run: npm run test:nightly

@@ -2,6 +2,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { MAIN } from '../support/processes/cluster.ts';
+import { lacksProgram } from '../support/processes/installed.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const WRONG = join(ROOT, 'tests', 'support', 'processes', 'wrong-worker.mjs');
@@ -22,8 +23,9 @@ function check(...command: string[]): Promise<{ code: unknown; out: string }> {
 const PASSED = { code: 0, out: expect.stringContaining('no rule was broken') };
 
 describe.concurrent('broker check', { timeout: 240_000 }, () => {
-  it('passes the Python worker', async ({ skip }) => {
-    skip(PYTHON === undefined, 'python3 lacks the package websockets (Debian: python3-websockets)');
+  it('passes the Python worker', async (context) => {
+    if (PYTHON === undefined)
+      lacksProgram(context, 'python3 lacks the package websockets (Debian: python3-websockets)');
     expect(await check(PYTHON ?? '', 'examples/python/worker.py')).toEqual({
       code: 0,
       out: expect.stringMatching(/ok +keys[^]*ok +outage[^]*no rule was broken/),

@@ -3,12 +3,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runCli } from '../support/worlds/cli.ts';
-import { needs } from '../support/processes/installed.ts';
+import { lacksProgram, needs } from '../support/processes/installed.ts';
 import { SecuredNodes } from '../support/worlds/secured-nodes.ts';
 
 test('a node starts with the files that docs/reference/security.md makes with openssl, and its admin gets in', async (context) => {
   needs(context, 'openssl');
-  context.skip(!/^OpenSSL [3-9]/.test(execFileSync('openssl', ['version']).toString()), 'needs OpenSSL 3');
+  if (!/^OpenSSL [3-9]/.test(execFileSync('openssl', ['version']).toString()))
+    lacksProgram(context, 'needs OpenSSL 3');
   const page = readFileSync(new URL('../../docs/reference/security.md', import.meta.url), 'utf8');
   const nodes = new SecuredNodes();
   context.onTestFinished(() => nodes.stop());

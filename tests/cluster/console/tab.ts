@@ -1,7 +1,7 @@
 import axe from 'axe-core';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, vi } from 'vitest';
-import { CHROMIUM, launchChromium, NO_CHROMIUM } from '../../support/processes/browser.ts';
+import { CHROMIUM, launchChromium, needsChromium } from '../../support/processes/browser.ts';
 
 /** Only ends a test that has failed. */
 export const PATIENT = { timeout: 60_000 };
@@ -37,7 +37,7 @@ export function useBrowser(
   beforeAll(async () => {
     if (CHROMIUM !== undefined) [browser] = await Promise.all([launchChromium(), prepare()]);
   });
-  beforeEach(({ skip }) => skip(CHROMIUM === undefined, NO_CHROMIUM));
+  beforeEach((context) => needsChromium(context));
   afterEach(async () => {
     for (const context of browser?.contexts() ?? []) await context.close();
     expect(problems.splice(0)).toEqual([]);

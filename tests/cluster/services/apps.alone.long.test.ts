@@ -4,8 +4,9 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { Cluster, freePorts, Process, until } from '../../support/processes/cluster.ts';
+import { needs } from '../../support/processes/installed.ts';
 import { NGINX, startNginx } from '../../support/processes/nginx.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
@@ -86,9 +87,11 @@ it.each(APPS)('%s has at most five lines of ours besides joinCluster', (app) => 
   expect(lines.filter((line) => /\b(?:worker|state)\./.test(line)).length).toBeLessThanOrEqual(5);
 });
 
-describe.skipIf(NGINX === undefined)('behind nginx', () => {
+describe('behind nginx', () => {
+  beforeEach((context) => needs(context, 'nginx'));
   beforeAll(() => {
     installed = mkdtempSync(join(tmpdir(), 'evenkeel-apps-'));
+    if (NGINX === undefined) return;
     cpSync(join(ROOT, 'tests/apps'), installed, { recursive: true });
     execFileSync('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--prefer-offline'], {
       cwd: installed,

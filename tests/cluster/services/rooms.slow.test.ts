@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { CHROMIUM, launchChromium, NO_CHROMIUM } from '../../support/processes/browser.ts';
+import { launchChromium, needsChromium } from '../../support/processes/browser.ts';
 import { freePorts, until } from '../../support/processes/cluster.ts';
 import { runExample, startExampleService } from '../../support/processes/example-service.ts';
 
@@ -9,7 +9,7 @@ const wayOf = (page: Page): Promise<number[]> =>
   until('a connection', async () => (await page.textContent('#status'))?.match(/\d+/g)?.map(Number));
 
 it('two browsers share a room through different workers, a deploy and kill -9', async (context) => {
-  context.skip(CHROMIUM === undefined, NO_CHROMIUM);
+  needsChromium(context);
   const service = await startExampleService('rooms/server.ts');
   const [port] = await freePorts(1);
   const balancer = runExample('rooms/balancer.ts', [port, ...service.ports]);

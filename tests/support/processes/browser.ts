@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { chromium, type Browser } from 'playwright-core';
+import type { TestContext } from 'vitest';
+import { lacksProgram } from './installed.ts';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome'];
 
@@ -11,7 +13,11 @@ export const CHROMIUM: string | undefined =
     (process.env['PATH'] ?? '').split(delimiter).map((folder) => join(folder, name)),
   ).find((path) => existsSync(path));
 
-export const NO_CHROMIUM = 'Chromium is not on the PATH: install it (Debian: chromium), or set TEST_CHROMIUM';
+const NO_CHROMIUM = 'Chromium is not on the PATH: install it (Debian: chromium), or set TEST_CHROMIUM';
+
+export function needsChromium(context: TestContext): void {
+  if (CHROMIUM === undefined) lacksProgram(context, NO_CHROMIUM);
+}
 
 export function launchChromium(): Promise<Browser> {
   if (CHROMIUM === undefined) throw new Error(NO_CHROMIUM);

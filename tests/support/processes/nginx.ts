@@ -1,11 +1,10 @@
 import { spawn } from 'node:child_process';
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { findProgram } from './installed.ts';
 
-export const NGINX = [...(process.env['PATH'] ?? '').split(':'), '/usr/sbin']
-  .map((directory) => join(directory, 'nginx'))
-  .find((file) => existsSync(file));
+export const NGINX = findProgram('nginx');
 
 /** Runs nginx until the test ends. It keeps its connections, and is never told which of the backends run. */
 export function startNginx(directory: string, port: number, backends: readonly number[]): void {
