@@ -1,5 +1,4 @@
 # syntax=docker/dockerfile:1
-# Where no engine runs, scripts/replay-image.ts carries out these steps.
 # Pinned by tag. To pin a digest, build with --build-arg BASE=node:TAG@sha256:DIGEST.
 ARG BASE=node:24.21.0-bookworm-slim
 

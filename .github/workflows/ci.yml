@@ -106,17 +106,17 @@ jobs:
   deploy:
     # Later images have no conda.
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 40
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
           node-version: 24
           cache: npm
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends prometheus
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends buildah debian-archive-keyring debootstrap prometheus
       - run: >-
           conda create --yes --prefix /tmp/tools --override-channels --channel conda-forge
           actionlint docker-compose etcd kubernetes-client kubernetes-helm kubernetes-server shellcheck
       - run: npm ci
-      # The stand-ins for containers need root.
+      # The build of the image and the stand-ins for containers need root.
       - run: sudo env "PATH=/tmp/tools/bin:$PATH" npm run check:deploy

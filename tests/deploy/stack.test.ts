@@ -1,32 +1,28 @@
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { buildImage } from './image.ts';
 import { MEMORY_LIMIT, Stack } from './stack.ts';
 import { ROOT, runTool, tool } from './tools.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const BROKERS = ['b1', 'b2', 'b3'];
 const PATIENT = { timeout: 120_000, interval: 1_000 };
+/** The build downloads Debian, Node and the npm packages. */
+const BUILD_MS = 1_200_000;
 
 const directory = mkdtempSync(join(tmpdir(), 'evenkeel-image-'));
 let stack: Stack;
 
 beforeAll(async () => {
   for (const name of ['docker-compose', 'ip', 'prometheus', 'promtool'] as const) tool(name);
-  const image = join(directory, 'image');
-  const replay = spawnSync(process.execPath, ['--import', 'tsx', 'scripts/replay-image.ts', image], {
-    cwd: ROOT,
-    encoding: 'utf8',
-  });
-  if (replay.status !== 0) throw new Error(`cannot replay the image:\n${replay.stdout}${replay.stderr}`);
-  stack = new Stack(image);
+  stack = new Stack(buildImage(directory), directory);
   await stack.connect();
   await stack.up(...NODES, 'prometheus');
   // Prometheus has to see the counters before the first move.
   await vi.waitFor(() => expect(query('sum(evenkeel_raft_ready)')).toEqual([3]), PATIENT);
-});
+}, BUILD_MS);
 
 afterAll(async () => {
   await stack?.close();
@@ -53,6 +49,10 @@ describe('the image', () => {
     expect(await stack.exec('n1', 'cat', '/opt/evenkeel/LICENSE')).toBe(read('LICENSE'));
   });
 
+  it('runs the major version of Node that the Dockerfile names', async () => {
+    expect(read('Dockerfile')).toContain(`BASE=node:${await evaluate('parseInt(process.versions.node)')}.`);
+  });
+
   it('sizes its heap by the memory limit', async () => {
     const heap = Number(await evaluate('v8.getHeapStatistics().heap_size_limit'));
     expect(heap / MEMORY_LIMIT).toBeGreaterThanOrEqual(0.75);
@@ -66,7 +66,7 @@ describe('the image', () => {
   });
 
   it('passes its health check', async () => {
-    expect(await stack.exec('n1', ...stack.image.config.healthcheck)).toBe('');
+    expect(await stack.exec('n1', ...stack.image.healthcheck)).toBe('');
   });
 
   it('serves the console', async () => {

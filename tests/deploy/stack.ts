@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { ImageConfig } from '../../scripts/replay-image.ts';
+import type { Image } from './image.ts';
 import { runTool, tool } from './tools.ts';
 
 /** What the containers read as their memory limit. The kernel does not enforce it. */
@@ -46,11 +46,9 @@ export function composeServices(...profiles: string[]): Record<string, Service> 
   return JSON.parse(json.replaceAll('$$', '$')).services;
 }
 
-interface Image {
-  readonly root: string;
-  readonly config: ImageConfig;
-  /** The program of the base image. Its installation on this machine is mounted at /usr/local. */
-  readonly program: string;
+interface Runnable extends Image {
+  /** By their place in the image: directories of this machine that stand in for its programs. */
+  readonly borrowed?: Readonly<Record<string, string>>;
 }
 
 export interface Container {
@@ -66,23 +64,24 @@ function write(path: string, text: string): void {
 }
 
 /** Stands in for prom/prometheus, with its user and command line. */
-function prometheusImage(root: string): Image {
+function prometheusImage(root: string): Runnable {
   execFileSync('install', ['-d', '-o', '65534', '-g', '65534', join(root, 'prometheus')]);
-  const config = {
+  for (const folder of ['usr', 'proc', 'dev']) mkdirSync(join(root, folder));
+  for (const folder of ['bin', 'sbin', 'lib', 'lib64']) symlinkSync(`usr/${folder}`, join(root, folder));
+  return {
+    root,
     user: '65534:65534',
     workdir: '/prometheus',
     env: { PATH: '/usr/local/bin:/usr/bin' },
     entrypoint: ['prometheus'],
     cmd: ['--config.file=/etc/prometheus/prometheus.yml', '--storage.tsdb.path=/prometheus'],
     healthcheck: [],
+    borrowed: { '/usr': '/usr', '/usr/local': dirname(dirname(realpathSync(tool('prometheus')))) },
   };
-  return { root, config, program: tool('prometheus') };
 }
 
-/** Adds what a base image and an engine provide. */
+/** Adds the files that an engine provides. */
 function completeRoot(root: string, hosts: string): void {
-  for (const folder of ['usr', 'proc', 'dev']) mkdirSync(join(root, folder));
-  for (const folder of ['bin', 'sbin', 'lib', 'lib64']) symlinkSync(`usr/${folder}`, join(root, folder));
   write(join(root, 'etc/hosts'), `127.0.0.1 localhost\n${hosts}`);
   const group = /^0::(.*)/.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1] ?? '';
   const version1 = ['memory/memory.limit_in_bytes', 'memory/memory.soft_limit_in_bytes'];
@@ -93,18 +92,17 @@ function completeRoot(root: string, hosts: string): void {
 export class Stack {
   readonly services = composeServices('*');
   readonly image: Image;
-  readonly #prometheus: Image;
+  readonly #prometheus: Runnable;
   readonly #directory: string;
   /** By service: a process that keeps its network namespace alive. */
   readonly #networks = new Map<string, ChildProcess>();
   readonly #containers = new Map<string, Container>();
   readonly #children: ChildProcess[] = [];
 
-  /** @param directory the output of scripts/replay-image.ts */
-  constructor(directory: string) {
+  /** @param directory gets the volumes. */
+  constructor(image: Image, directory: string) {
     this.#directory = directory;
-    const config = JSON.parse(readFileSync(join(directory, 'config.json'), 'utf8'));
-    this.image = { root: join(directory, 'rootfs'), config, program: process.execPath };
+    this.image = image;
     this.#prometheus = prometheusImage(join(directory, 'prometheus'));
   }
 
@@ -154,7 +152,7 @@ export class Stack {
 
   /** Runs the entry point of a service with other arguments, like `run`, and returns its stdout. */
   run(name: string, ...args: string[]): Promise<string> {
-    return this.exec(name, ...this.#imageOf(name).config.entrypoint, ...args);
+    return this.exec(name, ...this.#imageOf(name).entrypoint, ...args);
   }
 
   /** Runs a command beside a service, like `exec`, and returns its stdout. */
@@ -186,14 +184,14 @@ export class Stack {
     runTool('nsenter', [...this.networkOf(name), tool('ip'), '-batch', '-'], { input: commands.join('\n') });
   }
 
-  #imageOf(name: string): Image {
+  #imageOf(name: string): Runnable {
     return name === 'prometheus' ? this.#prometheus : this.image;
   }
 
   #commandOf(name: string): string[] {
     const { entrypoint, command } = this.services[name]!;
-    const { config } = this.#imageOf(name);
-    return [...(entrypoint ?? config.entrypoint), ...(command ?? config.cmd)];
+    const image = this.#imageOf(name);
+    return [...(entrypoint ?? image.entrypoint), ...(command ?? image.cmd)];
   }
 
   /** Returns the source of a mount. A new volume takes the owner and mode of its place in the image. */
@@ -206,7 +204,8 @@ export class Stack {
 
   #start(name: string, command: string[]): Container {
     const { volumes, environment } = this.services[name]!;
-    const { root, config, program } = this.#imageOf(name);
+    const image = this.#imageOf(name);
+    const { root, borrowed = {} } = image;
     const bind = (source: string, target: string, mode = 'ro'): string[] => [
       'mount',
       '-o',
@@ -220,12 +219,11 @@ export class Stack {
       else mkdirSync(join(root, mount.target), { recursive: true });
       return bind(source, mount.target, mount.read_only ? 'ro' : 'rw');
     });
-    const [user = '', group = ''] = config.user.split(':');
-    const variables = Object.entries({ ...config.env, ...environment }).map((pair) => pair.join('='));
+    const [user = '', group = ''] = image.user.split(':');
+    const variables = Object.entries({ ...image.env, ...environment }).map((pair) => pair.join('='));
     const steps = [
       bind(root, '/'),
-      bind('/usr', '/usr'),
-      bind(dirname(dirname(realpathSync(program))), '/usr/local'),
+      ...Object.entries(borrowed).map(([target, source]) => bind(source, target)),
       bind('/dev', '/dev', 'rw'),
       ['mount', '-t', 'proc', 'proc', join(root, 'proc')],
       ...mounts,
@@ -233,7 +231,7 @@ export class Stack {
         ['exec', 'chroot', root],
         ['setpriv', '--reuid', user, '--regid', group, '--clear-groups', '--no-new-privs'],
         ['--bounding-set', '-all', '--pdeathsig', 'KILL'],
-        ['env', '--ignore-environment', '--chdir', config.workdir, ...variables],
+        ['env', '--ignore-environment', '--chdir', image.workdir, ...variables],
         command,
       ].flat(),
     ];

@@ -7,9 +7,13 @@ export const ROOT = join(import.meta.dirname, '..', '..');
 
 const debian = (name: string): string => `apt-get install ${name}`;
 const condaForge = (name: string): string => `conda install -c conda-forge ${name}`;
+const MINIFORGE = 'the installer of Miniforge, from https://conda-forge.org/download/';
 
 const INSTALL = {
   actionlint: condaForge('actionlint'),
+  buildah: debian('buildah'),
+  conda: MINIFORGE,
+  debootstrap: debian('debootstrap debian-archive-keyring'),
   'docker-compose': condaForge('docker-compose'),
   etcd: condaForge('etcd'),
   helm: condaForge('kubernetes-helm'),
@@ -18,6 +22,8 @@ const INSTALL = {
   'kube-controller-manager': condaForge('kubernetes-server'),
   'kube-scheduler': condaForge('kubernetes-server'),
   kubectl: condaForge('kubernetes-client'),
+  mamba: MINIFORGE,
+  micromamba: MINIFORGE,
   nsenter: debian('util-linux'),
   prometheus: debian('prometheus'),
   promtool: debian('prometheus'),
@@ -37,10 +43,22 @@ function isExecutable(path: string): boolean {
   }
 }
 
+function pathOf(name: Tool): string | undefined {
+  const folders = (process.env['PATH'] ?? '').split(delimiter);
+  return folders.map((folder) => join(folder, name)).find(isExecutable);
+}
+
+/** Returns the first installed one of tools that do the same job, or throws an error that names them. */
+export function firstTool(names: readonly [Tool, ...Tool[]]): Tool {
+  const found = names.find((name) => pathOf(name) !== undefined);
+  if (found === undefined)
+    throw new Error(`none of ${names.join(', ')} is on PATH. Install one with: ${INSTALL[names[0]]}`);
+  return found;
+}
+
 /** Returns the path of a tool, or throws an error that says how to install it. */
 export function tool(name: Tool): string {
-  const folders = (process.env['PATH'] ?? '').split(delimiter);
-  const path = folders.map((folder) => join(folder, name)).find(isExecutable);
+  const path = pathOf(name);
   if (path === undefined) throw new Error(`${name} is not on PATH. Install it with: ${INSTALL[name]}`);
   return path;
 }
