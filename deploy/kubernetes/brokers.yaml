@@ -44,6 +44,36 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: { app.kubernetes.io/name: broker }
+      # The pods share one template, so each mounts the secrets of all brokers. Only `copy-keys` and `renew-keys` see that
+      # volume, and they pass on this broker's files. A subPath could select those files too, but would hide renewals.
+      initContainers:
+        - name: copy-keys
+          image: IMAGE
+          command:
+            - /bin/sh
+            - -ec
+            - &copy |
+              umask 077
+              mkdir -p "/etc/evenkeel/tls/$POD_NAME"
+              cd /etc/all-keys
+              for file in ca.crt can-stop "$POD_NAME" "tls/$POD_NAME"/*; do
+                cmp -s "$file" "/etc/evenkeel/$file" && continue
+                cp -f "$file" /etc/evenkeel/.new
+                mv -f /etc/evenkeel/.new "/etc/evenkeel/$file"
+              done
+          env: &copy-env
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+          resources: &copy-resources
+            requests: { cpu: 5m, memory: 16Mi }
+            limits: { memory: 64Mi }
+          securityContext: &confined
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts: &copy-mounts
+            - { name: keys, mountPath: /etc/all-keys, readOnly: true }
+            - { name: own-keys, mountPath: /etc/evenkeel }
       containers:
         - name: broker
           image: IMAGE
@@ -93,14 +123,25 @@ spec:
           resources:
             requests: { cpu: 100m, memory: 256Mi }
             limits: { memory: 1Gi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+          securityContext: *confined
           volumeMounts:
             - { name: data, mountPath: /var/lib/evenkeel }
-            - { name: keys, mountPath: /etc/evenkeel, readOnly: true }
+            - { name: own-keys, mountPath: /etc/evenkeel, readOnly: true }
+        - name: renew-keys
+          image: IMAGE
+          command:
+            - /bin/sh
+            - -c
+            # A shell runs its trap during `wait`, but not during `sleep`. The script of `copy-keys` is $0.
+            - trap 'exit 0' TERM; while true; do sleep 10 & wait; sh -ec "$0"; done
+            - *copy
+          env: *copy-env
+          resources: *copy-resources
+          securityContext: *confined
+          volumeMounts: *copy-mounts
       volumes:
+        - name: own-keys
+          emptyDir: { medium: Memory, sizeLimit: 1Mi }
         - name: keys
           projected:
             defaultMode: 288 # 0440

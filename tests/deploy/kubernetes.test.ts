@@ -1,4 +1,5 @@
 // Follows docs/guides/kubernetes.md on a real control plane. The tests of each group build on one another.
+import { X509Certificate } from 'node:crypto';
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -290,6 +291,33 @@ describe('with a default storage class', () => {
         expect(podsNamed(id).map(({ exitCodes }) => exitCodes)).toEqual([[0], []]);
         expect(podsNamed(id)[0]?.output).toContain(`${id} can stop`);
       }
+    });
+
+    it("gives a broker's container its own key and token, and none of another broker", async () => {
+      const ids = ['broker-0', 'broker-1', 'broker-2'];
+      const secretsOf = (id: string) =>
+        [`ca/broker/${id}/tls.key`, `tokens/${id}`].map((file) =>
+          readFileSync(join(operator.directory, file), 'utf8').trim(),
+        );
+      for (const id of ids) {
+        const root = podsNamed(id).at(-1)?.rootOf('broker');
+        const readable = await operator.run(`find -L ${root} -type f -not -path '*/data/*' -exec cat {} +`);
+        const found = ids.map(
+          (owner) => secretsOf(owner).filter((secret) => readable.includes(secret)).length,
+        );
+        expect(found).toEqual(ids.map((owner) => (owner === id ? 2 : 0)));
+      }
+    });
+
+    it('passes a renewed certificate to a running broker', async () => {
+      const pod = podsNamed('broker-1').at(-1)!;
+      await operator.follow("Renew a broker's certificate");
+      await pod.updateSecrets();
+      const { serialNumber } = new X509Certificate(
+        readFileSync(join(operator.directory, 'ca/broker/broker-1/tls.crt')),
+      );
+      await expect.poll(() => pod.output, PATIENTLY).toContain(serialNumber);
+      expect([pod.isRunning, pod.exitCodes]).toEqual([true, []]);
     });
 
     it('backs up, and keeps the latest files', async () => {
