@@ -353,3 +353,366 @@ tests:
         eval_time: 28h
         exp_samples:
           - { labels: '{alertname="EvenkeelBackupTooOld",severity="warning"}', value: 1 }
+
+  - name: unusable TLS files
+    interval: 1m
+    input_series:
+      - series: evenkeel_certificate_files_unusable{job="evenkeel",node="n1"}
+        values: 0 1x6 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelCertificateFilesUnusable, eval_time: 5m, exp_alerts: [] }
+      - { alertname: EvenkeelCertificateFilesUnusable, eval_time: 8m, exp_alerts: [] }
+      - alertname: EvenkeelCertificateFilesUnusable
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning, node: n1 }
+            exp_annotations:
+              summary: 'The TLS files of n1 do not work, so the node could not start again'
+              description: 'Replace the files before the node restarts. `evenkeel cluster health` says what is wrong.'
+              runbook_url: docs/guides/secure.md#renew-a-certificate
+
+  - name: an evicted broker, but not one that only a stale node reports
+    interval: 1m
+    input_series:
+      - series: evenkeel_raft_ready{job="evenkeel",node="n2"}
+        values: 0x90
+      - series: evenkeel_broker_evicted{job="evenkeel",node="n1",broker="b1"}
+        values: 0 1x16 0x15
+      - series: evenkeel_broker_evicted{job="evenkeel",node="n2",broker="b2"}
+        values: 1x90
+    alert_rule_test:
+      - { alertname: EvenkeelBrokerEvicted, eval_time: 15m, exp_alerts: [] }
+      - { alertname: EvenkeelBrokerEvicted, eval_time: 18m, exp_alerts: [] }
+      - alertname: EvenkeelBrokerEvicted
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning, broker: b1 }
+            exp_annotations:
+              summary: 'Broker b1 is evicted'
+              description: 'Mend and readmit the broker, or remove it.'
+              runbook_url: docs/guides/brokers.md#evict-a-broker
+
+  - name: a broker's unhealthy disk, but not one that only a stale node reports
+    interval: 1m
+    input_series:
+      - series: evenkeel_raft_ready{job="evenkeel",node="n2"}
+        values: 0x90
+      - series: evenkeel_broker_disk_health{job="evenkeel",node="n1",broker="b1"}
+        values: 0 1x6 0x15
+      - series: evenkeel_broker_disk_health{job="evenkeel",node="n2",broker="b2"}
+        values: 1x90
+    alert_rule_test:
+      - { alertname: EvenkeelBrokerDiskUnhealthy, eval_time: 5m, exp_alerts: [] }
+      - { alertname: EvenkeelBrokerDiskUnhealthy, eval_time: 8m, exp_alerts: [] }
+      - alertname: EvenkeelBrokerDiskUnhealthy
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning, broker: b1 }
+            exp_annotations:
+              summary: 'Broker b1 reports a slow or failed disk'
+              description: 'Check the disk. The broker gets no leaderships meanwhile.'
+              runbook_url: docs/guides/brokers.md#a-brokers-disk
+
+  - name: a broker over its cap, but not one that only a stale node reports
+    interval: 1m
+    input_series:
+      - series: evenkeel_raft_ready{job="evenkeel",node="n2"}
+        values: 0x90
+      - series: evenkeel_broker_copies_over_cap{job="evenkeel",node="n1",broker="b1"}
+        values: 0 1x61 0x15
+      - series: evenkeel_broker_copies_over_cap{job="evenkeel",node="n2",broker="b2"}
+        values: 1x90
+    alert_rule_test:
+      - { alertname: EvenkeelBrokerOverCap, eval_time: 60m, exp_alerts: [] }
+      - { alertname: EvenkeelBrokerOverCap, eval_time: 63m, exp_alerts: [] }
+      - alertname: EvenkeelBrokerOverCap
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning, broker: b1 }
+            exp_annotations:
+              summary: 'Broker b1 has more copies than its `maxShards`'
+              description: 'If the copies have nowhere to go, add a broker or raise a cap.'
+              runbook_url: docs/guides/brokers.md#change-the-settings-of-a-running-broker
+
+  - name: needed moves that are stopped, but not optional ones
+    interval: 1m
+    input_series:
+      - series: evenkeel_placement_stopped_moves{job="evenkeel",node="n1",urgency="needed"}
+        values: 0 1x61 0x15
+      - series: evenkeel_placement_stopped_moves{job="evenkeel",node="n1",urgency="optional"}
+        values: 1x90
+    alert_rule_test:
+      - { alertname: EvenkeelNeededMovesStopped, eval_time: 60m, exp_alerts: [] }
+      - { alertname: EvenkeelNeededMovesStopped, eval_time: 63m, exp_alerts: [] }
+      - alertname: EvenkeelNeededMovesStopped
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'Drains or re-replications have waited an hour for a pause or cancellation to end'
+              description: '`evenkeel placement status` names the pause or cancellation. End it.'
+              runbook_url: docs/guides/rebalancing.md#pause
+
+  - name: the check twins, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="twins"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="twins"}
+        values: 0 0 1x1 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelTwinCluster, eval_time: 1m, exp_alerts: [] }
+      - { alertname: EvenkeelTwinCluster, eval_time: 4m, exp_alerts: [] }
+      - alertname: EvenkeelTwinCluster
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: critical }
+            exp_annotations:
+              summary: 'Another cluster with the same id runs, so a shard can have two owners'
+              description: '`evenkeel cluster health` names its nodes. Stop one of the two clusters.'
+              runbook_url: docs/guides/recovery.md#two-quorums-run
+
+  - name: states that differ, even if only one scrape sees it
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="hashes"}
+        values: 0 1 0x20
+    alert_rule_test:
+      - { alertname: EvenkeelStatesDiffer, eval_time: 1m, exp_alerts: [] }
+      - { alertname: EvenkeelStatesDiffer, eval_time: 13m, exp_alerts: [] }
+      - alertname: EvenkeelStatesDiffer
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: critical }
+            exp_annotations:
+              summary: 'Two members have different states at the same index'
+              description: 'Compare the hashes with `evenkeel cluster status`. Stop the member that differs, keep its directory, and replace the member.'
+              runbook_url: docs/guides/backup.md#a-nodes-disk-is-lost
+
+  - name: the check tokens, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="tokens"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="tokens"}
+        values: 0 0 1x5 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelTokenExpiresSoon, eval_time: 5m, exp_alerts: [] }
+      - { alertname: EvenkeelTokenExpiresSoon, eval_time: 8m, exp_alerts: [] }
+      - alertname: EvenkeelTokenExpiresSoon
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'The token of a broker, or the last admin token, expires soon or has expired'
+              description: '`evenkeel cluster health` names the tokens. Replace and revoke them.'
+              runbook_url: docs/guides/secure.md#tokens
+
+  - name: the check restore, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="restore"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="restore"}
+        values: 0 0 1x15 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelRestoreUnfinished, eval_time: 15m, exp_alerts: [] }
+      - { alertname: EvenkeelRestoreUnfinished, eval_time: 18m, exp_alerts: [] }
+      - alertname: EvenkeelRestoreUnfinished
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'Shards still wait for brokers after a restore'
+              description: '`evenkeel cluster health` names the brokers. Start or evict them.'
+              runbook_url: docs/guides/recovery.md#shards-wait-after-a-restore
+
+  - name: the check lag, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="lag"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="lag"}
+        values: 0 0 1x15 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelCopiesLoseGround, eval_time: 15m, exp_alerts: [] }
+      - { alertname: EvenkeelCopiesLoseGround, eval_time: 18m, exp_alerts: [] }
+      - alertname: EvenkeelCopiesLoseGround
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'Some copies fall further behind their leaders'
+              description: '`evenkeel cluster health` names a copy. Raise the limits on copying, or slow the producers.'
+              runbook_url: docs/guides/rebalancing.md#follow-a-copy
+
+  - name: the check unresponsive, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="unresponsive"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="unresponsive"}
+        values: 0 0 1x5 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelBrokerUnresponsive, eval_time: 5m, exp_alerts: [] }
+      - { alertname: EvenkeelBrokerUnresponsive, eval_time: 8m, exp_alerts: [] }
+      - alertname: EvenkeelBrokerUnresponsive
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: critical }
+            exp_annotations:
+              summary: 'A broker does not confirm or drain its shards, and is not evicted'
+              description: '`evenkeel cluster health` names the broker. Check its log, and restart or evict it.'
+              runbook_url: docs/guides/brokers.md#unresponsive-brokers
+
+  - name: the check workers, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="workers"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="workers"}
+        values: 0 0 1x15 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelWorkersFail, eval_time: 15m, exp_alerts: [] }
+      - { alertname: EvenkeelWorkersFail, eval_time: 18m, exp_alerts: [] }
+      - alertname: EvenkeelWorkersFail
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'Handlers of workers fail, or the last worker of a resource has crashed'
+              description: '`evenkeel cluster health` names the workers. Read their logs.'
+              runbook_url: docs/guides/workers.md#workers-that-fail
+
+  - name: the check addresses, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="addresses"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="addresses"}
+        values: 0 0 1x2 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelWorkersShareAddress, eval_time: 2m, exp_alerts: [] }
+      - { alertname: EvenkeelWorkersShareAddress, eval_time: 5m, exp_alerts: [] }
+      - alertname: EvenkeelWorkersShareAddress
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: critical }
+            exp_annotations:
+              summary: 'Workers share an address, so requests cannot find their owner'
+              description: '`evenkeel cluster health` names the workers. Give each an address of its own.'
+              runbook_url: docs/guides/workers.md#several-workers-on-one-machine
+
+  - name: the check crashes, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="crashes"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="crashes"}
+        values: 0 0 1x1 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelWorkersCrash, eval_time: 1m, exp_alerts: [] }
+      - { alertname: EvenkeelWorkersCrash, eval_time: 4m, exp_alerts: [] }
+      - alertname: EvenkeelWorkersCrash
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'Workers keep crashing'
+              description: '`evenkeel cluster health` names the release and a worker. Read its log.'
+              runbook_url: docs/guides/workers.md#workers-that-fail
+
+  - name: the check requests, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="requests"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="requests"}
+        values: 0 0 1x2 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelRequestsFail, eval_time: 2m, exp_alerts: [] }
+      - { alertname: EvenkeelRequestsFail, eval_time: 5m, exp_alerts: [] }
+      - alertname: EvenkeelRequestsFail
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: critical }
+            exp_annotations:
+              summary: 'A worker is unreachable or fails nearly all requests, or a rollout has halted'
+              description: '`evenkeel cluster health` names the worker or release. Check its address and log, or roll back.'
+              runbook_url: docs/guides/workers.md#failing-requests-halt-a-rollout
+
+  - name: the check moves, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="moves"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="moves"}
+        values: 0 0 1x15 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelMovesFail, eval_time: 15m, exp_alerts: [] }
+      - { alertname: EvenkeelMovesFail, eval_time: 18m, exp_alerts: [] }
+      - alertname: EvenkeelMovesFail
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'Moves keep failing'
+              description: '`evenkeel cluster health` names a shard or broker. Check the log of that broker.'
+              runbook_url: docs/guides/rebalancing.md#when-moves-fail
+
+  - name: the check placement, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="placement"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="placement"}
+        values: 0 0 1x30 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelPlacementBlocked, eval_time: 30m, exp_alerts: [] }
+      - { alertname: EvenkeelPlacementBlocked, eval_time: 33m, exp_alerts: [] }
+      - alertname: EvenkeelPlacementBlocked
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'Shards wait for capacity or for a broker, or the planner fails'
+              description: '`evenkeel cluster health` names the cause, and what to do.'
+              runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
+
+  - name: the check zones, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="zones"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="zones"}
+        values: 0 0 1x60 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelZonePolicyBroken, eval_time: 60m, exp_alerts: [] }
+      - { alertname: EvenkeelZonePolicyBroken, eval_time: 63m, exp_alerts: [] }
+      - alertname: EvenkeelZonePolicyBroken
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'Some shards break their zone policy'
+              description: 'Run `evenkeel placement plan` to see why. Run brokers in more zones, or choose another policy.'
+              runbook_url: docs/guides/zones.md#choose-a-policy
+
+  - name: the check constraints, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="constraints"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="constraints"}
+        values: 0 0 1x60 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelConstraintsUnmet, eval_time: 60m, exp_alerts: [] }
+      - { alertname: EvenkeelConstraintsUnmet, eval_time: 63m, exp_alerts: [] }
+      - alertname: EvenkeelConstraintsUnmet
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'A resource lacks brokers that meet its constraints, or has copies elsewhere'
+              description: '`evenkeel cluster health` names the resource. Start or label brokers, or alter the resource.'
+              runbook_url: docs/guides/resources.md#place-copies-by-label-or-zone

@@ -281,3 +281,176 @@ groups:
           summary: 'No backup has been made for 26 hours'
           description: 'Run `evenkeel backup cluster.backup`, and check the job that should do it.'
           runbook_url: docs/guides/backup.md#make-a-backup
+
+      - alert: EvenkeelCertificateFilesUnusable
+        expr: evenkeel_certificate_files_unusable == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The TLS files of {{ $labels.node }} do not work, so the node could not start again'
+          description: 'Replace the files before the node restarts. `evenkeel cluster health` says what is wrong.'
+          runbook_url: docs/guides/secure.md#renew-a-certificate
+
+      - alert: EvenkeelBrokerEvicted
+        expr: max by (job, broker) (evenkeel_broker_evicted unless on (job, node) evenkeel_raft_ready == 0) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Broker {{ $labels.broker }} is evicted'
+          description: 'Mend and readmit the broker, or remove it.'
+          runbook_url: docs/guides/brokers.md#evict-a-broker
+
+      - alert: EvenkeelBrokerDiskUnhealthy
+        expr: max by (job, broker) (evenkeel_broker_disk_health unless on (job, node) evenkeel_raft_ready == 0) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Broker {{ $labels.broker }} reports a slow or failed disk'
+          description: 'Check the disk. The broker gets no leaderships meanwhile.'
+          runbook_url: docs/guides/brokers.md#a-brokers-disk
+
+      - alert: EvenkeelBrokerOverCap
+        expr: max by (job, broker) (evenkeel_broker_copies_over_cap unless on (job, node) evenkeel_raft_ready == 0) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'Broker {{ $labels.broker }} has more copies than its `maxShards`'
+          description: 'If the copies have nowhere to go, add a broker or raise a cap.'
+          runbook_url: docs/guides/brokers.md#change-the-settings-of-a-running-broker
+
+      - alert: EvenkeelNeededMovesStopped
+        expr: max by (job) (evenkeel_placement_stopped_moves{urgency="needed"}) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'Drains or re-replications have waited an hour for a pause or cancellation to end'
+          description: '`evenkeel placement status` names the pause or cancellation. End it.'
+          runbook_url: docs/guides/rebalancing.md#pause
+
+      # The rules from here on read the checks of `cluster health`, which only a ready Raft leader runs.
+      - alert: EvenkeelTwinCluster
+        expr: max by (job) (evenkeel_health_check_failing{check="twins"}) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Another cluster with the same id runs, so a shard can have two owners'
+          description: '`evenkeel cluster health` names its nodes. Stop one of the two clusters.'
+          runbook_url: docs/guides/recovery.md#two-quorums-run
+
+      # A scrape sees the difference only while the members are at the same index or mark. The range remembers it.
+      - alert: EvenkeelStatesDiffer
+        expr: max by (job) (max_over_time(evenkeel_health_check_failing{check="hashes"}[10m])) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Two members have different states at the same index'
+          description: 'Compare the hashes with `evenkeel cluster status`. Stop the member that differs, keep its directory, and replace the member.'
+          runbook_url: docs/guides/backup.md#a-nodes-disk-is-lost
+
+      - alert: EvenkeelTokenExpiresSoon
+        expr: max by (job) (evenkeel_health_check_failing{check="tokens"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The token of a broker, or the last admin token, expires soon or has expired'
+          description: '`evenkeel cluster health` names the tokens. Replace and revoke them.'
+          runbook_url: docs/guides/secure.md#tokens
+
+      - alert: EvenkeelRestoreUnfinished
+        expr: max by (job) (evenkeel_health_check_failing{check="restore"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Shards still wait for brokers after a restore'
+          description: '`evenkeel cluster health` names the brokers. Start or evict them.'
+          runbook_url: docs/guides/recovery.md#shards-wait-after-a-restore
+
+      - alert: EvenkeelCopiesLoseGround
+        expr: max by (job) (evenkeel_health_check_failing{check="lag"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Some copies fall further behind their leaders'
+          description: '`evenkeel cluster health` names a copy. Raise the limits on copying, or slow the producers.'
+          runbook_url: docs/guides/rebalancing.md#follow-a-copy
+
+      - alert: EvenkeelBrokerUnresponsive
+        expr: max by (job) (evenkeel_health_check_failing{check="unresponsive"}) == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'A broker does not confirm or drain its shards, and is not evicted'
+          description: '`evenkeel cluster health` names the broker. Check its log, and restart or evict it.'
+          runbook_url: docs/guides/brokers.md#unresponsive-brokers
+
+      - alert: EvenkeelWorkersFail
+        expr: max by (job) (evenkeel_health_check_failing{check="workers"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Handlers of workers fail, or the last worker of a resource has crashed'
+          description: '`evenkeel cluster health` names the workers. Read their logs.'
+          runbook_url: docs/guides/workers.md#workers-that-fail
+
+      - alert: EvenkeelWorkersShareAddress
+        expr: max by (job) (evenkeel_health_check_failing{check="addresses"}) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Workers share an address, so requests cannot find their owner'
+          description: '`evenkeel cluster health` names the workers. Give each an address of its own.'
+          runbook_url: docs/guides/workers.md#several-workers-on-one-machine
+
+      - alert: EvenkeelWorkersCrash
+        expr: max by (job) (evenkeel_health_check_failing{check="crashes"}) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Workers keep crashing'
+          description: '`evenkeel cluster health` names the release and a worker. Read its log.'
+          runbook_url: docs/guides/workers.md#workers-that-fail
+
+      - alert: EvenkeelRequestsFail
+        expr: max by (job) (evenkeel_health_check_failing{check="requests"}) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'A worker is unreachable or fails nearly all requests, or a rollout has halted'
+          description: '`evenkeel cluster health` names the worker or release. Check its address and log, or roll back.'
+          runbook_url: docs/guides/workers.md#failing-requests-halt-a-rollout
+
+      - alert: EvenkeelMovesFail
+        expr: max by (job) (evenkeel_health_check_failing{check="moves"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Moves keep failing'
+          description: '`evenkeel cluster health` names a shard or broker. Check the log of that broker.'
+          runbook_url: docs/guides/rebalancing.md#when-moves-fail
+
+      - alert: EvenkeelPlacementBlocked
+        expr: max by (job) (evenkeel_health_check_failing{check="placement"}) == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Shards wait for capacity or for a broker, or the planner fails'
+          description: '`evenkeel cluster health` names the cause, and what to do.'
+          runbook_url: docs/guides/troubleshooting.md#why-does-nothing-move
+
+      - alert: EvenkeelZonePolicyBroken
+        expr: max by (job) (evenkeel_health_check_failing{check="zones"}) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'Some shards break their zone policy'
+          description: 'Run `evenkeel placement plan` to see why. Run brokers in more zones, or choose another policy.'
+          runbook_url: docs/guides/zones.md#choose-a-policy
+
+      - alert: EvenkeelConstraintsUnmet
+        expr: max by (job) (evenkeel_health_check_failing{check="constraints"}) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'A resource lacks brokers that meet its constraints, or has copies elsewhere'
+          description: '`evenkeel cluster health` names the resource. Start or label brokers, or alter the resource.'
+          runbook_url: docs/guides/resources.md#place-copies-by-label-or-zone

@@ -7,10 +7,11 @@ import {
   type ControlNode,
   type CpuStatus,
   type DiskStatus,
+  type NodeStatus,
   type RaftStatusView,
 } from '../node/index.ts';
 import { Conditions, countCauses, type CauseCount } from '../views/index.ts';
-import type { ListenerSettings } from '../wire/index.ts';
+import { failingChecks, type CheckName, type ListenerSettings } from '../wire/index.ts';
 import { placementFigures, type PlacementFigures } from './placement-figures.ts';
 
 /** How long a scrape waits for another member, ms. */
@@ -59,7 +60,7 @@ interface Probe {
   readonly peer: string;
   /** Null if the peer did not reply. */
   readonly roundTripMs: number | null;
-  readonly release: string | null;
+  readonly status: NodeStatus | null;
 }
 
 /** The sources, and the figures that take time to get. One scrape gets them once. */
@@ -69,6 +70,7 @@ export interface Scrape extends Sources {
   readonly placement: PlacementFigures;
   /** The shards that are not served. */
   readonly causes: readonly CauseCount[];
+  readonly failing: readonly CheckName[];
   readonly raft: RaftStatusView;
 }
 
@@ -82,14 +84,17 @@ export async function scrape(sources: Sources): Promise<Scrape> {
   ]);
   const usedBytes = await storage.usedBytes();
   const placement = await placementFigures(node.state, clock);
-  const causes = await countCauses(new Conditions(node.state, observed), clock);
-  return { ...sources, peers, usedBytes, placement, causes, raft: node.raftStatus() };
+  const conditions = new Conditions(node.state, observed);
+  const causes = await countCauses(conditions, clock);
+  const replies = peers.flatMap(({ peer, status }) => (status === null ? [] : [{ ...status, id: peer }]));
+  const failing = await failingChecks({ node, clock, conditions, peers: replies }, PROBE_MS);
+  return { ...sources, peers, usedBytes, placement, causes, failing, raft: node.raftStatus() };
 }
 
 function probe({ node, clock }: Sources, peer: string): Promise<Probe> {
   const beganAtMs = clock.now();
   return node.askMember(peer, 'node.status', {}, PROBE_MS).then(
-    ({ version }) => ({ peer, roundTripMs: clock.now() - beganAtMs, release: version }),
-    () => ({ peer, roundTripMs: null, release: null }),
+    (status) => ({ peer, roundTripMs: clock.now() - beganAtMs, status }),
+    () => ({ peer, roundTripMs: null, status: null }),
   );
 }

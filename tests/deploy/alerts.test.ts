@@ -17,9 +17,13 @@ it('the alerts fire in their cases, and only then', () => {
 
 it.each(SCENES)('with the metrics of a real node, these alerts fire when $name: $alerts', async (scene) => {
   const world = await played(scene);
-  const samples = (await world.outcome(world.nodes[0]!.running.metricsText!())).matchAll(
-    /^(evenkeel_\w+)\{(.*)\} ([\d.]+)$/gm,
+  // Only the Raft leader runs the health checks, so the test scrapes it too.
+  const scraped = world.nodes.filter(
+    ({ running }, index) =>
+      index === 0 || (scene.cause !== 'no_quorum' && running.node.leadership().established),
   );
+  const texts = await world.outcome(Promise.all(scraped.map(({ running }) => running.metricsText!())));
+  const samples = texts.join('').matchAll(/^(evenkeel_\w+)\{(.*)\} ([\d.]+)$/gm);
   const series = [
     ...Array.from(samples, ([, name, labels, value]) => [`${name}{job="evenkeel",${labels}}`, value]),
     ...['n1', 'n2', 'n3'].map((node) => [`up{job="evenkeel",instance="${node}"}`, 1]),

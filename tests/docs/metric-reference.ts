@@ -26,19 +26,22 @@ export function metrics(): string {
 
 interface Rule {
   readonly alert: string;
+  readonly expr: string;
   readonly for: string;
   readonly labels: { readonly severity: string };
   readonly annotations: Readonly<Record<'summary' | 'description' | 'runbook_url', string>>;
 }
 
-export function alerts(): string {
+export function alertRules(): Rule[] {
   const { groups } = parse(readPage('deploy/prometheus/alerts.yml')) as { groups: { rules: Rule[] }[] };
-  const rows = groups
-    .flatMap(({ rules }) => rules)
-    .map(({ alert, for: after, labels, annotations }) => {
-      const summary = annotations.summary.replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, '`<$1>`');
-      const guide = posix.relative('docs/reference', annotations.runbook_url);
-      return [`[\`${alert}\`](${guide})`, labels.severity, after, summary, annotations.description];
-    });
+  return groups.flatMap(({ rules }) => rules);
+}
+
+export function alerts(): string {
+  const rows = alertRules().map(({ alert, for: after, labels, annotations }) => {
+    const summary = annotations.summary.replaceAll(/\{\{ \$labels\.(\w+) \}\}/g, '`<$1>`');
+    const guide = posix.relative('docs/reference', annotations.runbook_url);
+    return [`[\`${alert}\`](${guide})`, labels.severity, after, summary, annotations.description];
+  });
   return table(['alert', 'severity', 'after', 'meaning', 'what to do'], rows);
 }

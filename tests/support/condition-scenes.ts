@@ -15,6 +15,7 @@ interface Scene {
 
 export const SHARED = { resources: { jobs: { shards: 8, exclusive: false } } };
 const UNSERVED = { condition: 'unserved', answers: false, alerts: ['EvenkeelShardsUnserved'] };
+const FAILING = { ...UNSERVED, alerts: [...UNSERVED.alerts, 'EvenkeelWorkersFail'] };
 
 export function cutOff(world: ServiceWorld, ids: readonly string[], isCut = true): void {
   for (const id of ids)
@@ -46,7 +47,7 @@ export const SCENES: readonly Scene[] = [
     name: 'the handlers of the only worker throw',
     cause: 'handler_fails',
     shards: 8,
-    ...UNSERVED,
+    ...FAILING,
     play: (world) =>
       world.worker('w1', {
         onActivate: () => Promise.reject(new Error('no `database`\u001b[2J\n    at connect')),
@@ -56,7 +57,7 @@ export const SCENES: readonly Scene[] = [
     name: 'the last worker has crashed',
     cause: 'no_worker',
     shards: 8,
-    ...UNSERVED,
+    ...FAILING,
     play: async (world) => (await world.workers(['w1']))[0].process.kill(),
   },
   {

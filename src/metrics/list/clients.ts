@@ -53,6 +53,11 @@ export const LISTENER_METRICS = [
     'When the certificate of this node expires. 0 without TLS',
     ({ listeners }) => (listeners.keys?.expiresAtMs ?? 0) / 1_000,
   ),
+  gauge(
+    'certificate_files_unusable',
+    '1 if the TLS files have changed and do not work, so that this node could not start again',
+    ({ listeners }) => Number(listeners.keys?.areFilesUnusable === true),
+  ),
   total(
     'connections_refused_total',
     'Connections and requests that a port turned away before any handler saw them',

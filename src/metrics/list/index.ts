@@ -5,6 +5,7 @@ import { BROKER_METRICS } from './brokers.ts';
 import { CLIENT_METRICS, LISTENER_METRICS } from './clients.ts';
 import { CLOCK_METRICS } from './clock.ts';
 import { CPU_METRICS } from './cpu.ts';
+import { HEALTH_METRICS } from './health.ts';
 import { HISTORY_METRICS } from './history.ts';
 import { LOAD_METRICS } from './load.ts';
 import { MOVE_METRICS } from './moves.ts';
@@ -27,6 +28,7 @@ export const METRICS: Readonly<Record<string, readonly Metric[]>> = {
   'Load and size': LOAD_METRICS,
   Moves: MOVE_METRICS,
   Planner: PLANNER_METRICS,
+  Health: HEALTH_METRICS,
   History: HISTORY_METRICS,
   Deprecated: DEPRECATED_METRICS,
 };

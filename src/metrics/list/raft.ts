@@ -20,7 +20,7 @@ export const RAFT_METRICS = [
   gauge(
     'cluster_mixed_releases',
     '1 if a member that answers runs another release than this node',
-    ({ peers }) => Number(peers.some(({ release }) => release !== null && release !== VERSION)),
+    ({ peers }) => Number(peers.some(({ status }) => (status?.version ?? VERSION) !== VERSION)),
   ),
   gauge('raft_term', 'Current term', ({ raft }) => raft.term),
   gauge('raft_is_leader', '1 if this node is the leader', ({ raft }) => Number(raft.role === 'leader')),

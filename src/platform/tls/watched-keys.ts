@@ -70,6 +70,11 @@ export class WatchedKeys implements RotatingKeys {
     return Date.parse(this.#loaded.shortest.validTo);
   }
 
+  /** Whether the files have changed and do not work. The old keys stay in use then. */
+  get areFilesUnusable(): boolean {
+    return this.#problem !== null;
+  }
+
   /** Why an operator has to act; empty if all is well. */
   get problems(): string[] {
     const unusable = this.#problem === null ? null : `it could not start again, because ${this.#problem}`;

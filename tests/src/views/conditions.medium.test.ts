@@ -27,6 +27,16 @@ async function answering(world: ServiceWorld): Promise<number> {
     .length;
 }
 
+it('the unwanted shards of a service do not hide the blocked shards of another resource', async () => {
+  const world = await played(SCENES.find(({ name }) => name.includes('restarted without the resource'))!);
+  await world.call('resource.create', { name: 'orders', shards: 2, replicationFactor: 1 });
+  await world.advance(20_000);
+  const { checks } = await world.call('cluster.health', LOCAL);
+  expect(checks.find(({ name }) => name === 'placement')?.findings).toMatchObject([
+    { fields: { shards: 2 } },
+  ]);
+});
+
 describe('every surface says the same', () => {
   it.each(SCENES)('when $name', async (scene) => {
     const { cause, condition, shards, answers } = scene;
@@ -48,7 +58,9 @@ describe('every surface says the same', () => {
     const [counts] = (await world.call('placement.replication', { ...LOCAL, resource: 'jobs' })).items;
     expect(counts?.conditions).toMatchObject({ [condition]: shards });
 
-    const leaders = (await world.call('cluster.health', LOCAL)).checks.find(({ name }) => name === 'leaders');
+    const { healthy, checks } = await world.call('cluster.health', LOCAL);
+    expect(healthy).toBe(isWell);
+    const leaders = checks.find(({ name }) => name === 'leaders');
     expect([leaders?.ok, leaders?.unknown]).toEqual([isWell, condition === 'unknown' || undefined]);
     if (!isWell && cause !== 'no_quorum')
       expect(leaders?.findings).toMatchObject([{ code: cause, fields: { shards } }]);

@@ -5,6 +5,7 @@ import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { durationText } from '../../../views/index.ts';
 import type { MemberRow } from '../methods/cluster.ts';
 import { fact } from './facts.ts';
+import { differingState } from './hashes.ts';
 import type { Finding } from './table.ts';
 
 /** The check of the state's size fails above this, %. */
@@ -156,26 +157,7 @@ function sizeCheck({ state, maxStateBytes }: ControlNode): Finding {
   };
 }
 
-/** Members must have the same state at the same index. A difference is an internal error that no retry repairs. */
 function hashesCheck(members: readonly MemberRow[]): Finding {
-  const byIndex = new Map<string, string>();
-  for (const member of members) {
-    const points = [
-      member.hashAt === null ? null : { at: `mark ${member.hashAt.index}`, hash: member.hashAt.hash },
-      member.stateHash === null ? null : { at: `index ${member.appliedIndex}`, hash: member.stateHash },
-    ];
-    for (const point of points) {
-      if (point === null) continue;
-      const other = byIndex.get(point.at) ?? point.hash;
-      if (other !== point.hash) {
-        const detail =
-          `${member.id} has another state than a member at the same ${point.at}; ` +
-          'compare their hashes with evenkeel cluster status, and stop the member that differs from the others';
-        return { name: 'hashes', ok: false, detail, facts: [fact('state_differs', { member: member.id })] };
-      }
-      byIndex.set(point.at, point.hash);
-    }
-  }
   const detail = exceptUnreached('members have the same state at the same index', members);
-  return { name: 'hashes', ok: true, detail };
+  return differingState(members) ?? { name: 'hashes', ok: true, detail };
 }

@@ -54,10 +54,11 @@ test.each<[string, Partial<Keys>]>([
 ])('if %s, a node does not start, and a running one keeps its keys and says so once', async (why, change) => {
   const directory = directoryWith(first);
   const { keys, lines, look } = await watch(directory);
+  expect(keys.areFilesUnusable).toBe(false);
   writeKeys(directory, change);
   await look();
   await look();
-  expect(keys.current).toEqual(first);
+  expect([keys.current, keys.areFilesUnusable]).toEqual([first, true]);
   expect(lines).toEqual([expect.stringContaining(why)]);
   await expect(watch(directory)).rejects.toThrow(why);
 });
