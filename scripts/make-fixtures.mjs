@@ -1,6 +1,6 @@
 // Makes tests/fixtures/RELEASE with the code of that release: `npx tsx scripts/make-fixtures.mjs RELEASE [CHECKOUT]`.
 // RELEASE is a commit. CHECKOUT is a built tree of it; without one, the script takes it from git history.
-// `make-fixtures.mjs unreleased .` makes the scene of the formats that no release has yet.
+// `make-fixtures.mjs unreleased .` makes only the scenes of the newest formats, for formats that no release has yet.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -19,6 +19,8 @@ const ROOT = join(import.meta.dirname, '..');
 const ORDERS = ['stream:orders/0', 'stream:orders/1', 'stream:orders/2'];
 /** LevelDB's own diary, and the locks. */
 const LEFT_OUT = /(^|\/)(LOG|LOG\.old|LOCK|lock\/.*)$/;
+/** A Kafka run lowers a throttle of this many bytes a second, and records the old rate in `throttles.json`. */
+const HIGH_FOREIGN_RATE = '9000000000';
 
 const [release, given] = process.argv.slice(2);
 if (release === undefined) throw new Error('usage: make-fixtures.mjs RELEASE [CHECKOUT]');
@@ -107,7 +109,8 @@ async function midMove(cluster) {
   writeFileSync(join(target, 'export.json'), `${JSON.stringify(file, null, 2)}\n`);
 }
 
-async function saveRelease(cluster, tree) {
+async function saveRelease(tree) {
+  const cluster = await emptyCluster(tree);
   // Each scene continues on the directories of the one before.
   for (const [name, scene] of Object.entries({
     'log-only': logOnly,
@@ -125,29 +128,38 @@ async function saveRelease(cluster, tree) {
     write('kafka-run', await kafkaRun(tree));
   }
   if (cluster.canPark) {
-    rmSync(data, { recursive: true });
-    const fresh = await ReleaseCluster.load(tree, data);
+    const fresh = await emptyCluster(tree);
     await save('stranded', fresh, await stranded(fresh, data));
   }
+  if (cluster.canTrim) await saveNewestFormats(tree);
   write('random-logs', await randomLogs(tree));
+}
+
+/** Saves the scenes in which each file has the highest format that the tree writes. */
+async function saveNewestFormats(tree) {
+  const full = await emptyCluster(tree);
+  const more = await everyField(full, data);
+  writeFileSync(join(target, 'every-field.json'), await full.cli('export'));
+  await full.cli('backup', join(target, 'every-field.backup'));
+  await save('every-field', full, more);
+
+  const trimming = await emptyCluster(tree);
+  await trimmed(trimming);
+  await save('trimmed', trimming);
+
+  write('kafka-lowered-rate', await kafkaRun(tree, HIGH_FOREIGN_RATE));
+}
+
+function emptyCluster(tree) {
+  rmSync(data, { recursive: true, force: true });
+  return ReleaseCluster.load(tree, data);
 }
 
 try {
   const tree = given === undefined ? buildRelease(release) : resolve(given);
   rmSync(target, { recursive: true, force: true });
   mkdirSync(target, { recursive: true });
-  const cluster = await ReleaseCluster.load(tree, data);
-  if (release === 'unreleased') {
-    const more = await everyField(cluster, data);
-    writeFileSync(join(target, 'export.json'), await cluster.cli('export'));
-    await cluster.cli('backup', join(target, 'cluster.backup'));
-    await save('every-field', cluster, more);
-    rmSync(data, { recursive: true });
-    const fresh = await ReleaseCluster.load(tree, data);
-    await trimmed(fresh);
-    await save('trimmed', fresh);
-    write('kafka-run', await kafkaRun(tree, '9000000000'));
-  } else await saveRelease(cluster, tree);
+  await (release === 'unreleased' ? saveNewestFormats(tree) : saveRelease(tree));
 } finally {
   rmSync(scratch, { recursive: true, force: true });
 }

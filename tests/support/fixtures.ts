@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import type { Policy } from '../../placement/index.ts';
@@ -19,12 +19,18 @@ export const COMMITS = {
   '0.2.0': '143a11c6',
   '0.3.0': 'b35f6dd7',
   '0.4.0': '9737ed5c',
+  '0.5.0': 'd69622e9',
 } as const;
 export type Release = keyof typeof COMMITS;
-/** `unreleased` has a scene of the formats that no release has yet. */
+/** The folder `unreleased` exists only while the sources write a format that no release has. */
 export type FixtureSet = Release | 'unreleased';
 export const RELEASES = Object.keys(COMMITS) as readonly Release[];
 export const releasesFrom = (first: Release) => RELEASES.slice(RELEASES.indexOf(first));
+/** The sets that have the scenes `every-field`, `trimmed` and `kafka-lowered-rate`, oldest first. */
+export const SETS_OF_NEWEST_FORMATS: readonly FixtureSet[] = [
+  ...releasesFrom('0.5.0'),
+  ...(existsSync(fixturePath('unreleased', '.')) ? (['unreleased'] as const) : []),
+];
 /** The scenes that every release has. 0.2.0 adds `restored`, 0.3.0 `mid-deploy` and `kafka-run`, and 0.4.0 `stranded`. */
 export const SCENES = ['log-only', 'snapshot', 'mid-move'] as const;
 export const NODES = ['n1', 'n2', 'n3'] as const;

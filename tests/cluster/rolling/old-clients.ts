@@ -7,7 +7,7 @@ import { decodeBackup } from '../../../src/backup/index.ts';
 import type * as client from '../../../src/client/index.ts';
 import { ERRORS } from '../../../src/errors.ts';
 import { temporaryDirectory } from '../../support/data-directories.ts';
-import { RELEASES, type Release } from '../../support/fixtures.ts';
+import { RELEASES, releasesFrom, type Release } from '../../support/fixtures.ts';
 import { Process, until } from '../../support/processes/cluster.ts';
 import { earlier } from './upgrade.ts';
 
@@ -68,9 +68,13 @@ export function testClientsOf(name: Release): void {
         await run('backup ~/one.backup');
       }
       await run('backup verify ~/one.backup');
-      // It would lose the parked shard.
-      await run('restore ~/one.backup --data-dir ~/restored --force', ERRORS.limit_exceeded.exit);
-      expect(readdirSync(path)).not.toContain('restored');
+      // A CLI before 0.5.0 reads only a part of the backup and would lose the parked shard, so it must refuse.
+      const readsWhole = releasesFrom('0.5.0').includes(name);
+      await run(
+        'restore ~/one.backup --data-dir ~/restored --force',
+        readsWhole ? 0 : ERRORS.limit_exceeded.exit,
+      );
+      expect(readdirSync(path).includes('restored')).toBe(readsWhole);
       const stored = readdirSync(join(path, 'backups'));
       expect(stored).toHaveLength(1);
       const { state } = decodeBackup(readFileSync(join(path, 'backups', stored[0]!)), 'the backup');

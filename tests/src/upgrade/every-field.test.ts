@@ -1,16 +1,22 @@
 import { readFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { policyFields, type FieldTable } from '../../../placement/model/index.ts';
 import { decodeBackup } from '../../../src/backup/index.ts';
 import { ADDED_EVENTS } from '../../../src/state/tables/history-row.ts';
 import * as tables from '../../../src/state/types.ts';
-import { fixturePath, NODES, readFixture, type RestoredFixture } from '../../support/fixtures.ts';
+import {
+  fixturePath,
+  NODES,
+  readFixture,
+  SETS_OF_NEWEST_FORMATS,
+  type RestoredFixture,
+} from '../../support/fixtures.ts';
 import { agreed, expectRecords, expectRows, startBrokers, worldOf } from './fixture-world.ts';
 import { parseClusterFile } from '../../../src/cluster-file/index.ts';
 
-const fixture = readFixture<RestoredFixture>('unreleased', 'every-field');
-
-test('the scene uses every field and event that release 0.3.0 lacks', () => {
+// If this fails, use the new field in the scene, and run `npx tsx scripts/make-fixtures.mjs unreleased .`.
+test('the newest scene uses every field and event that release 0.3.0 lacks', () => {
+  const fixture = readFixture<RestoredFixture>(SETS_OF_NEWEST_FORMATS.at(-1)!, 'every-field');
   const unused = (table: FieldTable, rows: readonly object[]) =>
     Object.keys(table).filter((key) => (table[key]!.since ?? 0) > 4 && !rows.some((row) => key in row));
   expect([
@@ -23,25 +29,31 @@ test('the scene uses every field and event that release 0.3.0 lacks', () => {
   ]).toEqual([]);
 });
 
-test('the newest cluster version opens from logs and snapshots', async () => {
-  const world = await worldOf('unreleased', 'every-field');
-  const lives = NODES.map((id) => world.begin(id));
-  const state = await agreed(world, lives);
-  expectRows(state, fixture);
-  expect(state.origin).toEqual(fixture.origin);
-  await startBrokers(world);
-  await world.advance(30_000);
-  await expectRecords(world, state, fixture);
-});
+describe.each(SETS_OF_NEWEST_FORMATS)('a cluster with every field of %s', (set) => {
+  const fixture = readFixture<RestoredFixture>(set, 'every-field');
 
-test('its backup is read whole', () => {
-  const { state } = decodeBackup(readFileSync(fixturePath('unreleased', 'cluster.backup')), 'the backup');
-  expect([state.origin, state.clusterVersion]).toEqual([fixture.origin, fixture.clusterVersion]);
-  expect(state.assignments.get('stream:jobs/0')?.parked?.reason).toBe('a bad record');
-});
+  test('opens from logs and snapshots', async () => {
+    const world = await worldOf(set, 'every-field');
+    const lives = NODES.map((id) => world.begin(id));
+    const state = await agreed(world, lives);
+    expectRows(state, fixture);
+    expect(state.origin).toEqual(fixture.origin);
+    await startBrokers(world);
+    await world.advance(30_000);
+    await expectRecords(world, state, fixture);
+  });
 
-test('its export is read whole', () => {
-  const text = readFileSync(fixturePath('unreleased', 'export.json'), 'utf8');
-  expect(JSON.parse(text)).toMatchObject({ version: 2, policy: { balanceTotals: false } });
-  expect(parseClusterFile(text)).toEqual(JSON.parse(text));
+  test('has a backup of format 2 that is read whole', () => {
+    const bytes = readFileSync(fixturePath(set, 'every-field.backup'));
+    expect(JSON.parse(bytes.toString().split('\n')[1]!)).toMatchObject({ format: 2 });
+    const { state } = decodeBackup(bytes, 'the backup');
+    expect([state.origin, state.clusterVersion]).toEqual([fixture.origin, fixture.clusterVersion]);
+    expect(state.assignments.get('stream:jobs/0')?.parked?.reason).toBe('a bad record');
+  });
+
+  test('has an export of version 2 that is read whole', () => {
+    const text = readFileSync(fixturePath(set, 'every-field.json'), 'utf8');
+    expect(JSON.parse(text)).toMatchObject({ version: 2, policy: { balanceTotals: false } });
+    expect(parseClusterFile(text)).toEqual(JSON.parse(text));
+  });
 });

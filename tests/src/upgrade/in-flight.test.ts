@@ -1,7 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { joinCluster } from '../../../src/client/index.ts';
 import { readPlanJson } from '../../../src/kafka/output/plan-file.ts';
-import { NODES, readFixture, releasesFrom, type RestoredFixture } from '../../support/fixtures.ts';
+import {
+  NODES,
+  readFixture,
+  releasesFrom,
+  SETS_OF_NEWEST_FORMATS,
+  type RestoredFixture,
+} from '../../support/fixtures.ts';
 import { FakeKafka, isMoving, type FakePartition } from '../kafka/support/fake-kafka.ts';
 import { Operator } from '../kafka/support/runs.ts';
 import { agreed, expectRecords, expectRows, startBrokers, worldOf } from './fixture-world.ts';
@@ -47,9 +53,14 @@ describe.each(releasesFrom('0.3.0'))('what %s left in flight', (release) => {
   });
 });
 
-describe.each([...releasesFrom('0.3.0'), 'unreleased' as const])('written by %s', (release) => {
+describe.each([
+  ...releasesFrom('0.3.0').map((set) => ({ set, scene: 'kafka-run' })),
+  ...SETS_OF_NEWEST_FORMATS.map((set) => ({ set, scene: 'kafka-lowered-rate' })),
+])('the scene $scene of $set', ({ set, scene }) => {
   test("a Kafka plan in mid-run goes on to its end, and gives somebody else's throttle back", async () => {
-    const { files, settings, settingsBefore, partitions } = readFixture<KafkaFixture>(release, 'kafka-run');
+    const { files, settings, settingsBefore, partitions } = readFixture<KafkaFixture>(set, scene);
+    const format = SETS_OF_NEWEST_FORMATS.includes(set) ? 2 : 1;
+    expect(JSON.parse(files['throttles.json']!)).toMatchObject({ format });
     const kafka = new FakeKafka([1, 2, 3, 4], partitions);
     for (const stored of partitions)
       Object.assign(kafka.partition(stored.name), stored, { behind: new Map(stored.behind) });

@@ -1,36 +1,42 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { BROKERS, NODES, readFixture, unpack } from '../../support/fixtures.ts';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { BROKERS, NODES, readFixture, SETS_OF_NEWEST_FORMATS, unpack } from '../../support/fixtures.ts';
 import { agreed, startBrokers, worldOf } from './fixture-world.ts';
 import { runCli } from '../../support/worlds/cli.ts';
 
 const SHARD = 'stream:orders/0';
-const fixture = readFixture('unreleased', 'trimmed');
 
-test('only the brokers that have had a trimmed log have format 3', () => {
-  const formats = BROKERS.map((id) => JSON.parse(atob(fixture.files[`${id}/broker.json`]!)).formatVersion);
-  expect(formats).toEqual([3, 3, 2, 2]);
-});
+describe.each(SETS_OF_NEWEST_FORMATS)('the trimmed logs of %s', (set) => {
+  const fixture = readFixture(set, 'trimmed');
 
-test('directories of format 3 open with their records at their offsets', async () => {
-  const world = await worldOf('unreleased', 'trimmed');
-  await agreed(
-    world,
-    NODES.map((id) => world.begin(id)),
-  );
-  const [, leader] = await startBrokers(world);
-  await world.advance(30_000);
-  const { start, records } = await world.outcome(leader!.read(SHARD));
-  const found = records.map(({ payload, ...rest }) => ({ ...rest, value: Buffer.from(payload).toString() }));
-  expect([start, found]).toEqual([40, fixture.records[SHARD]]);
-});
+  test('only the brokers that have had a trimmed log have format 3', () => {
+    const formats = BROKERS.map((id) => JSON.parse(atob(fixture.files[`${id}/broker.json`]!)).formatVersion);
+    expect(formats).toEqual([3, 3, 2, 2]);
+  });
 
-test('doctor counts only the records that a trimmed copy still has', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'evenkeel-test-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  unpack(fixture, directory);
-  expect((await runCli(['doctor', join(directory, 'b1')])).out).toContain('dropped copies: 1, records: 20');
-  expect((await runCli(['doctor', join(directory, 'b2')])).out).toContain('shards: 1, records: 20');
+  test('directories of format 3 open with their records at their offsets', async () => {
+    const world = await worldOf(set, 'trimmed');
+    await agreed(
+      world,
+      NODES.map((id) => world.begin(id)),
+    );
+    const [, leader] = await startBrokers(world);
+    await world.advance(30_000);
+    const { start, records } = await world.outcome(leader!.read(SHARD));
+    const found = records.map(({ payload, ...rest }) => ({
+      ...rest,
+      value: Buffer.from(payload).toString(),
+    }));
+    expect([start, found]).toEqual([40, fixture.records[SHARD]]);
+  });
+
+  test('doctor counts only the records that a trimmed copy still has', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'evenkeel-test-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    unpack(fixture, directory);
+    expect((await runCli(['doctor', join(directory, 'b1')])).out).toContain('dropped copies: 1, records: 20');
+    expect((await runCli(['doctor', join(directory, 'b2')])).out).toContain('shards: 1, records: 20');
+  });
 });
