@@ -1,0 +1,36 @@
+// The tests of the last two releases that may fail with this package. A break has no place here: mend it.
+import type { Release } from '../../support/fixtures.ts';
+
+export interface Difference {
+  readonly releases: readonly Release[];
+  /** The file and the titles, joined by ` > `. */
+  readonly test: string;
+  /** The failure that is allowed. Any other failure of the test still counts. */
+  readonly failure: RegExp;
+  /** The wrong result that a later release has corrected, or the addition that the test rules out. */
+  readonly reason: string;
+}
+
+export const DIFFERENCES: readonly Difference[] = [
+  {
+    releases: ['0.4.0'],
+    test: 'tests/src/upgrade/migration.test.ts > data of a newer release are refused as newer > a cluster file',
+    failure: /expected error to match asymmetric matcher/,
+    reason:
+      'The test uses version 2 as a format of the future. Release 0.5.0 added that version, so `newer_format` would now be a wrong answer.',
+  },
+  {
+    releases: ['0.4.0'],
+    test: 'tests/placement/model/layout/event.test.ts > a change of the policy is an event only if a layout depends on the setting',
+    failure: /expected 'zonePolicy balanceTotals restoreAfter/,
+    reason:
+      'The test lists every policy key that a layout depends on. Release 0.5.0 added `balanceTotals`, which corrects the uneven totals of copies in uneven zones.',
+  },
+  {
+    releases: ['0.4.0'],
+    test: 'tests/src/client/worker/worker.test.ts > joining > names mistake 2 in the options',
+    failure: /but got 'joinCluster: resources must be an obj/,
+    reason:
+      'The example in the error message advised 64 shards, and release 0.5.0 advises 256. The call is refused as before, with the same code.',
+  },
+];

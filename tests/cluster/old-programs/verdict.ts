@@ -1,0 +1,20 @@
+import type { Difference } from './differences.ts';
+import type { Outcome } from './run.ts';
+
+const explains = ({ test, failure }: Difference, { name, status, message }: Outcome): boolean =>
+  name === test && status === 'failed' && failure.test(message);
+
+/** Returns a line for each failure that no difference explains, and for each difference that has not occurred. */
+export function problemsOf(outcomes: readonly Outcome[], differences: readonly Difference[]): string[] {
+  const unexplained = outcomes.filter(
+    (outcome) => outcome.status === 'failed' && !differences.some((each) => explains(each, outcome)),
+  );
+  // A test that this machine skips says nothing about its entry.
+  const stale = differences.filter(
+    ({ test }) => !outcomes.some(({ name, status }) => name === test && status !== 'passed'),
+  );
+  return [
+    ...unexplained.map(({ name, message }) => `${name} fails: ${message}`),
+    ...stale.map(({ test }) => `${test} no longer differs: remove its entry from differences.ts`),
+  ];
+}

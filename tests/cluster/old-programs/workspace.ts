@@ -1,0 +1,85 @@
+// Puts the tests and examples of an earlier release around the package that this checkout has built.
+import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { SOURCE_FOLDERS } from './exports.ts';
+import { Selection } from './selection.ts';
+
+const ROOT = join(import.meta.dirname, '../../..');
+const PACKAGE_FILES = ['dist', 'package.json'];
+const USES_EXAMPLES = /examples['/]|example-service/;
+
+export interface Workspace {
+  readonly folder: string;
+  /** The test files that qualify, as paths from the folder. */
+  readonly files: readonly string[];
+  readonly allFiles: readonly string[];
+  /** The test files that run an example, whether they qualify or not. */
+  readonly exampleFiles: readonly string[];
+}
+
+/**
+ * Copies a built release into the directory, with today's package in place of its own. The copy has no sources, so no
+ * test can pass on the old code.
+ */
+export function prepareWorkspace(release: string, directory: string): Workspace {
+  const folder = join(directory, 'evenkeel');
+  const isCopied = (path: string): boolean => {
+    const top = relative(release, path).split('/')[0]!;
+    // The folders of the sources also hold pages of the manual, whose commands some tests run.
+    if (SOURCE_FOLDERS.includes(top)) return !path.endsWith('.ts');
+    return top !== 'node_modules' && !PACKAGE_FILES.includes(top);
+  };
+  cpSync(release, folder, { recursive: true, filter: isCopied });
+  for (const name of PACKAGE_FILES) cpSync(join(ROOT, name), join(folder, name), { recursive: true });
+  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+  // Node looks here for a library that the old tests use and this checkout has dropped.
+  symlinkSync(join(release, 'node_modules'), join(directory, 'node_modules'));
+
+  const selection = new Selection(release);
+  const allFiles = readdirSync(join(release, 'tests'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.test.ts'))
+    .map((name) => `tests/${name}`);
+  // The tests in `tests/deploy/` check the release's deployment files, and need programs that npm does not install.
+  const files = allFiles.filter(
+    (file) => !file.startsWith('tests/deploy/') && selection.includes(join(release, file)),
+  );
+  for (const { file, text } of selection.rewritten())
+    writeFileSync(join(folder, relative(release, file)), text);
+  writeFileSync(
+    join(folder, 'vitest.config.ts'),
+    `export default ${JSON.stringify(configOf(folder, files))};`,
+  );
+  const exampleFiles = allFiles.filter(
+    (file) =>
+      file.startsWith('tests/cluster/') && USES_EXAMPLES.test(readFileSync(join(release, file), 'utf8')),
+  );
+  return { folder, files, allFiles, exampleFiles };
+}
+
+function configOf(folder: string, files: readonly string[]): object {
+  const project = (name: string, include: readonly string[], runs: string): object => ({
+    cacheDir: join(folder, '.cache'),
+    test: {
+      name,
+      include,
+      env: { TEST_RUNS: runs },
+      setupFiles: ['tests/support/fixed-seed.ts'],
+      // Node loads the package, as it does for a program.
+      server: { deps: { external: [join(folder, 'dist')] } },
+      testTimeout: 600_000,
+      hookTimeout: 120_000,
+    },
+  });
+  const isCluster = (file: string): boolean => file.startsWith('tests/cluster/');
+  // The tests of real clusters need all their random runs, because they check that enough cases have occurred.
+  const projects = [
+    project('cluster', files.filter(isCluster), '1'),
+    project(
+      'unit',
+      files.filter((file) => !isCluster(file)),
+      '0.1',
+    ),
+  ];
+  // More files at a time would starve each other's elections.
+  return { test: { projects, maxWorkers: 3 } };
+}
