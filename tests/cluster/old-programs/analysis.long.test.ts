@@ -71,10 +71,11 @@ test.each([
   ['a listed failure', 'a', 'failed', 'got 2', []],
   ['a listed test that is skipped', 'a', 'skipped', '', []],
   ['a listed test that fails in another way', 'a', 'failed', 'got 3', ['a fails']],
+  ['a listed test with a second failure', 'a', 'failed', 'got 2, got 3', ['a fails']],
   ['a listed test that passes', 'a', 'passed', '', ['a no longer differs']],
   ['another failure in place of the listed one', 'b', 'failed', 'got 2', ['b fails', 'a no longer differs']],
 ])('the verdict on %s', (_, name, status, message, expected) => {
-  expect(problemsOf([{ name, status, message }], [LISTED]).map((line) => line.split(':')[0])).toEqual(
-    expected,
-  );
+  expect(
+    problemsOf([{ name, status, failures: message.split(', ') }], [LISTED]).map((line) => line.split(':')[0]),
+  ).toEqual(expected);
 });

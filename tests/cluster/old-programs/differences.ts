@@ -33,4 +33,11 @@ export const DIFFERENCES: readonly Difference[] = [
     reason:
       'The example in the error message advised 64 shards, and release 0.5.0 advises 256. The call is refused as before, with the same code.',
   },
+  {
+    releases: ['0.4.0'],
+    test: 'tests/docs/commands.test.ts > the commands of docs/guides/kafka.md work, and print what it shows',
+    failure: /^AssertionError: evenkeel kafka (levels|plan|assign) /,
+    reason:
+      'These reports were silent about the loss of a rack, and release 0.5.0 added a table and notes. `kafka assign` prints them to standard error, so its result is the same.',
+  },
 ];

@@ -8,7 +8,8 @@ export interface Outcome {
   /** The file and the titles, joined by ` > `. A file that fails outside its tests has only its path. */
   readonly name: string;
   readonly status: string;
-  readonly message: string;
+  /** A test with soft assertions can have several. */
+  readonly failures: readonly string[];
 }
 
 interface FileReport {
@@ -49,7 +50,7 @@ export async function runTests(folder: string, signal: AbortSignal): Promise<Out
   const outcomes = testResults.flatMap((file) => outcomesOf(relative(folder, file.name), file));
   // The report lacks the errors that no test has caught.
   const unhandled = /Unhandled Errors[^]*/.exec(errors)?.[0];
-  if (unhandled !== undefined) outcomes.push({ name: 'the run', status: 'failed', message: unhandled });
+  if (unhandled !== undefined) outcomes.push({ name: 'the run', status: 'failed', failures: [unhandled] });
   return outcomes;
 }
 
@@ -57,9 +58,9 @@ function outcomesOf(path: string, { status, message, assertionResults }: FileRep
   const tests = assertionResults.map((test) => ({
     name: [path, ...test.ancestorTitles, test.title].join(' > '),
     status: test.status,
-    message: test.failureMessages.join('\n'),
+    failures: test.failureMessages,
   }));
   const failsOutsideTests =
     status === 'failed' && (message !== '' || tests.every((test) => test.status !== 'failed'));
-  return failsOutsideTests ? [...tests, { name: path, status, message }] : tests;
+  return failsOutsideTests ? [...tests, { name: path, status, failures: [message] }] : tests;
 }

@@ -117,7 +117,7 @@ export class Selection {
     const module: Module = { file, text, sharesState, names: new Map(), setup: [], tests: [], edits: [] };
     this.#modules.set(file, module);
     for (const statement of statements) {
-      if (statement.source || statement.specifiers?.length > 0) this.#addImport(module, statement);
+      if (statement.source || statement.specifiers?.length) this.#addImport(module, statement);
       else this.#addStatement(module, module, statement);
     }
     return module;
@@ -158,13 +158,13 @@ export class Selection {
     const from: string | undefined = node.source?.value;
     if (from !== undefined && !from.startsWith('.')) {
       if (/^evenkeel(\/|$)/.test(from))
-        for (const { local } of node.specifiers) module.names.set(local.name, PACKAGE);
+        for (const { local } of node.specifiers ?? []) module.names.set(local.name, PACKAGE);
       return;
     }
     const target = from === undefined ? module.file : join(dirname(module.file), from);
     const isSource = this.#exports.isSource(target);
     const keyword = node.type === 'ImportDeclaration' ? 'import' : 'export';
-    const specifiers: Node[] = isType(node) ? [] : (node.specifiers ?? []);
+    const specifiers = isType(node) ? [] : (node.specifiers ?? []);
     if (specifiers.length === 0 && !isType(node)) {
       module.setup.push(unitNeeding(() => this.#whole(target)));
       return;

@@ -1,8 +1,8 @@
 import type { Difference } from './differences.ts';
 import type { Outcome } from './run.ts';
 
-const explains = ({ test, failure }: Difference, { name, status, message }: Outcome): boolean =>
-  name === test && status === 'failed' && failure.test(message);
+const explains = ({ test, failure }: Difference, { name, failures }: Outcome): boolean =>
+  name === test && failures.every((each) => failure.test(each));
 
 /** Returns a line for each failure that no difference explains, and for each difference that has not occurred. */
 export function problemsOf(outcomes: readonly Outcome[], differences: readonly Difference[]): string[] {
@@ -14,7 +14,7 @@ export function problemsOf(outcomes: readonly Outcome[], differences: readonly D
     ({ test }) => !outcomes.some(({ name, status }) => name === test && status !== 'passed'),
   );
   return [
-    ...unexplained.map(({ name, message }) => `${name} fails: ${message}`),
+    ...unexplained.map(({ name, failures }) => `${name} fails: ${failures.join('\n')}`),
     ...stale.map(({ test }) => `${test} no longer differs: remove its entry from differences.ts`),
   ];
 }
