@@ -159,8 +159,15 @@ export async function append(
 ): Promise<Appended> {
   const led = host.serve(shard);
   beginAppend(host, led);
-  // While an append waits for room, the lease or the leadership may end.
-  const recheck = (): void => beginAppend(host, host.serve(shard));
+  // While an append waits for room, the lease or the leadership may end. A broker that closes still finishes the append.
+  const recheck = (): void => {
+    if (!host.mayAcknowledge(led))
+      throw new EvenkeelError(
+        'unavailable',
+        `the lease on ${shard} ended before the append was stored; resolve its leader and retry`,
+      );
+    beginAppend(host, led);
+  };
   let offset: number;
   try {
     offset = await led.append(payloads, whenFull === 'wait' ? recheck : undefined);

@@ -55,6 +55,14 @@ describe("brokers on the kit, with an author's storage", () => {
     });
   });
 
+  /** Each sync takes a tenth of a second. */
+  function slowStorage(): MemoryStorage {
+    const storage = new MemoryStorage();
+    const create = storage.create.bind(storage);
+    storage.create = async (id) => ({ ...(await create(id)), sync: () => w.world.pause(100) });
+    return storage;
+  }
+
   describe('that start 2,000 appends of 16 KiB at once', () => {
     const burst = (broker: Started, options?: AppendOptions) => {
       const payload = new Uint8Array(16 * 1024);
@@ -69,6 +77,16 @@ describe("brokers on the kit, with an author's storage", () => {
     it('store them all, in order', async () => {
       const [leader] = await pair();
       expect(resultsOf(await w.outcome(burst(leader)))).toEqual(offsets(2_000));
+    });
+
+    it('store them all before a close, if no other broker can take the shard', async () => {
+      const broker = await start('b1', slowStorage());
+      await w.write({ type: 'createResource', resource: resource('orders', 1, { replicationFactor: 1 }) });
+      await serves(broker);
+      await append(broker, 'a');
+      const outcomes = burst(broker);
+      await w.outcome(broker.close());
+      expect(resultsOf(await outcomes)).toEqual(offsets(2_000));
     });
 
     it('get `overloaded` beyond 16 MiB if they ask for that', async () => {
