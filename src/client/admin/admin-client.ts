@@ -103,7 +103,7 @@ export class AdminClient {
     this.#calls += 1;
     try {
       // Nothing checks the answer here. A test holds the nodes to the same schemas that these types come from.
-      if (method === 'export' && given['version'] === undefined) return await this.#export(given, expiresAt);
+      if (method === 'export') return await this.#export(given, expiresAt);
       return isWrite(method, given)
         ? await this.#write(method, given, expiresAt)
         : await this.#retry({ method, params: given, expiresAt });
@@ -139,16 +139,17 @@ export class AdminClient {
   }
 
   /** Asks for the newest format, because an older one leaves out settings, and a plan of the file would then differ from the cluster's. */
-  async #export(params: Params, expiresAt: number): Promise<AdminAnswer> {
+  async #export(
+    { version = CLUSTER_FILE_VERSION, ...params }: Params,
+    expiresAt: number,
+  ): Promise<AdminAnswer> {
     try {
-      return await this.#retry({
-        method: 'export',
-        params: { ...params, version: CLUSTER_FILE_VERSION },
-        expiresAt,
-      });
+      return await this.#retry({ method: 'export', params: { ...params, version }, expiresAt });
     } catch (error) {
-      // Nodes before 0.5.0 refuse the parameter. If the caller's own params are wrong, this call fails too.
-      if (!(error instanceof EvenkeelError) || error.code !== 'invalid_argument') throw error;
+      // Nodes before 0.5.0 refuse the parameter, and return the first format. If the other params are wrong, this call fails too.
+      const isKnownFormat = version === 1 || version === CLUSTER_FILE_VERSION;
+      if (!isKnownFormat || !(error instanceof EvenkeelError) || error.code !== 'invalid_argument')
+        throw error;
       return this.#retry({ method: 'export', params, expiresAt });
     }
   }

@@ -41,7 +41,9 @@ describe('an admin client', () => {
     const { node, client, ended, param } = admin();
     node.next('export', 'invalid_argument');
     expect(await ended(client.call('export'))).toHaveProperty('revision');
-    expect(param('export', 'version')).toEqual([2, undefined]);
+    node.next('export', 'invalid_argument');
+    expect(await ended(client.call('export', { version: 1 }))).toHaveProperty('revision');
+    expect(param('export', 'version')).toEqual([2, undefined, 1, undefined]);
   });
 
   it('moves on by one node, however many calls fail there', async () => {
