@@ -17,5 +17,7 @@ export function setup(): void {
       (name) => changedAtMs(join(ROOT, folder, name)) > builtAtMs,
     ),
   );
-  if (isStale) execFileSync('npm', ['run', '--silent', 'build'], { cwd: ROOT, stdio: 'inherit' });
+  if (!isStale) return;
+  process.stdout.write('building the package, because a source has changed\n');
+  execFileSync('npm', ['run', '--silent', 'build'], { cwd: ROOT, stdio: 'inherit' });
 }

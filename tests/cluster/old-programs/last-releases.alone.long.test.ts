@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { buildRelease, hasRelease } from '../../../scripts/build-release.mjs';
 import { temporaryDirectory } from '../../support/data-directories.ts';
 import { COMMITS, RELEASES } from '../../support/fixtures.ts';
+import { lacksProgram } from '../../support/processes/installed.ts';
 import { DIFFERENCES } from './differences.ts';
 import { runTests } from './run.ts';
 import { problemsOf } from './verdict.ts';
@@ -19,7 +20,7 @@ test.for(LAST_RELEASES)(
   'the examples and tests of %s pass with this package, apart from the listed differences',
   { timeout: 3_600_000 },
   async (release, { annotate, signal, skip }) => {
-    skip(!hasRelease(COMMITS[release]), 'a shallow clone lacks its commit');
+    if (!hasRelease(COMMITS[release])) lacksProgram({ skip }, 'a shallow clone lacks its commit');
     const { path, remove } = await temporaryDirectory();
     onTestFinished(remove);
     const { folder, files, allFiles, exampleFiles } = prepareWorkspace(buildRelease(COMMITS[release]), path);

@@ -7,6 +7,7 @@ import { buildRelease, hasRelease } from '../../../scripts/build-release.mjs';
 import { temporaryDirectory } from '../../support/data-directories.ts';
 import { COMMITS } from '../../support/fixtures.ts';
 import { Process } from '../../support/processes/cluster.ts';
+import { lacksProgram } from '../../support/processes/installed.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const PROGRAMS = join(import.meta.dirname, 'programs');
@@ -25,9 +26,10 @@ async function outputOf(program: string, packageFolder: string): Promise<string>
   return run.stdout;
 }
 
-test.skipIf(!hasRelease(OLD)).each(readdirSync(PROGRAMS))(
+test.for(readdirSync(PROGRAMS))(
   '%s prints the same with this package as with 0.4.0',
-  async (program) => {
+  async (program, { skip }) => {
+    if (!hasRelease(OLD)) lacksProgram({ skip }, 'a shallow clone lacks its commit');
     const expected = await outputOf(program, buildRelease(OLD));
     expect(expected).not.toBe('');
     expect(await outputOf(program, ROOT)).toBe(expected);

@@ -334,6 +334,7 @@ describe('with limited credentials', () => {
     'broker undrain ads-w-2',
     'broker uncordon ads-w-2',
     'broker undamp ads-w-2',
+    'broker remove ads-w-2',
     'placement pause --resource ads-w',
     'placement resume --resource ads-w',
     'stream alter ads-w --label team=x',

@@ -6,7 +6,7 @@ import { finalAct } from '../../framework/confirm.ts';
 import { waitUntilEmpty } from './drain.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
-import { withWait, type WaitOptions } from '../../framework/wait/wait.ts';
+import { withClusterWait, type WaitOptions } from '../../framework/wait/wait.ts';
 
 /** `broker.remove` returns these for a broker that came back, has copies again, or was removed already. */
 const KEPT: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['stale_incarnation', 'refused', 'not_found']);
@@ -19,7 +19,10 @@ interface RemoveOptions extends WaitOptions {
 /** Adds `broker remove`. */
 export function addRemove(noun: CliCommand, environment: CliEnvironment): void {
   const down = new Option('--down', 'remove all brokers that are down or have left, if they have no copies');
-  const command = withWait(noun.command('remove [broker]'), 'the broker has no copies, and then remove it')
+  const command = withClusterWait(
+    noun.command('remove [broker]'),
+    'the broker has no copies, and then remove it',
+  )
     .description('remove a broker that has stopped and has no copies')
     .option(
       '--force',

@@ -24,6 +24,7 @@ function withFewerBlocked(concerns: Concerns, shards: number): Concerns {
   const counts = Object.entries(concerns.blocked.reasons)
     .map(([reason, count]) => [reason, reason === 'no_destination' ? count - shards : count] as const)
     .filter(([, count]) => count > 0);
-  const example = counts.length === 0 ? null : concerns.blocked.example;
+  // The leader's example may be one of the unwanted shards.
+  const example = counts.length === 0 ? null : 'see `evenkeel placement plan`';
   return { ...concerns, blocked: { reasons: Object.fromEntries(counts), example } };
 }
