@@ -103,7 +103,10 @@ export class AdminClient {
     this.#calls += 1;
     try {
       // Nothing checks the answer here. A test holds the nodes to the same schemas that these types come from.
-      if (method === 'export') return await this.#export(given, expiresAt);
+      if (method === 'export') {
+        const answer = await this.#export(given, expiresAt);
+        return given['version'] === undefined ? inOldestFormat(answer as AdminResult<'export'>) : answer;
+      }
       return isWrite(method, given)
         ? await this.#write(method, given, expiresAt)
         : await this.#retry({ method, params: given, expiresAt });
@@ -265,6 +268,12 @@ const UNCERTAIN: ReadonlySet<ErrorCode> = new Set([
 ]);
 /** After these errors another node may succeed. */
 const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['unreachable', 'unavailable', 'no_leader', 'overloaded']);
+
+/** Returns the export as version 1, which every release reads, unless that would change its meaning. */
+function inOldestFormat(answer: AdminResult<'export'>): AdminResult<'export'> {
+  const { balanceTotals, ...policy } = answer.cluster.policy;
+  return balanceTotals === true ? { ...answer, cluster: { ...answer.cluster, version: 1, policy } } : answer;
+}
 
 function olderNode({ code, message, data }: EvenkeelError, endpoint: string): EvenkeelError {
   const text = `${message}: it needs nodes of release ${VERSION}, like this client (asked: ${endpoint})`;

@@ -31,7 +31,8 @@ describe('an admin client', () => {
   });
 
   it('asks for an export in the newest format that it reads, unless the caller names one', async () => {
-    const { client, ended, param } = admin();
+    const { node, client, ended, param } = admin();
+    node.always['export'] = { cluster: { version: 1, policy: {} } };
     await ended(client.call('export'));
     await ended(client.call('export', { version: 1 }));
     expect(param('export', 'version')).toEqual([2, 1]);
@@ -39,6 +40,7 @@ describe('an admin client', () => {
 
   it('gets an export from a node that knows only the first format', async () => {
     const { node, client, ended, param } = admin();
+    node.always['export'] = { cluster: { version: 1, policy: {} } };
     node.next('export', 'invalid_argument');
     expect(await ended(client.call('export'))).toHaveProperty('revision');
     node.next('export', 'invalid_argument');
