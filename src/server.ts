@@ -187,7 +187,12 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
 
   const raft = await startRaft(options, { directory, peers, configuration, machine });
   storage = null;
-  stoppers.add(() => raft.stop());
+  stoppers.add(() => {
+    const stopped = raft.stop();
+    // Raft waits for its last write. It has stopped first, so it does not take the failure of that write for a fatal error.
+    directory.loss?.release();
+    return stopped;
+  });
   const node = new LocalNode({
     nodeId: memberId,
     clusterId,
@@ -197,6 +202,7 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
     state: machine.view,
     feed,
     maxStateBytes: config.maxStateBytes,
+    hasLostFiles: () => directory.loss?.isLost === true,
     peers,
     logger,
   });
@@ -241,6 +247,8 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
     reserveBytes: config.diskReserveBytes,
     slowMs: config.raft.electionTimeoutMs,
     check: () => directory.check(),
+    findLoss: async () => (await directory.loss?.check()) ?? null,
+    tidy: () => directory.storage.tidy(),
     onDamage: (error) => stopItself(asError(error)),
   });
   stoppers.add(() => diskWatch.stop());

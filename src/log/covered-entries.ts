@@ -1,4 +1,4 @@
-import type { KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
+import type { KeyRange, KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
 import { entryKey, readEntryIndex } from './keys.ts';
 
 /**
@@ -21,8 +21,24 @@ export class CoveredEntries {
    * @param base the snapshot's index
    */
   async load(store: KeyValueStore, base: number): Promise<void> {
-    const [row] = await store.range({ gte: entryKey(0), lt: entryKey(base + 1), limit: 1 });
-    this.#first = row === undefined ? base + 1 : readEntryIndex(row[0]);
+    this.#first = 0;
+    await this.skipMissing(store, base);
+  }
+
+  /** The keys whose deletions have been taken. */
+  get deleted(): KeyRange {
+    return { gte: entryKey(0), lt: entryKey(this.#first) };
+  }
+
+  /** Whether the store may still have an entry up to `base`. */
+  remainUpTo(base: number): boolean {
+    return this.#first <= base;
+  }
+
+  /** Moves on to the next stored entry. A snapshot from a peer may cover millions of entries that this member never had. */
+  async skipMissing(store: KeyValueStore, base: number): Promise<void> {
+    const [row] = await store.range({ gte: entryKey(this.#first), lt: entryKey(base + 1), limit: 1 });
+    this.#first = Math.max(this.#first, row === undefined ? base + 1 : readEntryIndex(row[0]));
   }
 
   /** Returns the deletions to add to a write of `entries` entries. */

@@ -9,6 +9,7 @@ import type { Logger } from '../platform/logging/logger.ts';
 import { damaged } from './damage.ts';
 import { BOOT_KEY, END_KEY, ENTRIES_END, HARD_STATE_KEY, entryKey } from './keys.ts';
 import { LogStorage } from './log-storage.ts';
+import { LossWatch } from './loss-watch.ts';
 import { Mark } from './mark.ts';
 import { decodeBootCount, encodeBootCount } from './records.ts';
 
@@ -66,6 +67,8 @@ export interface DataDirectory {
   /** Whether this start has migrated it. */
   readonly wasMigrated: boolean;
   readonly storage: LogStorage;
+  /** Absent if the disk cannot track files. */
+  readonly loss: LossWatch | undefined;
   /**
    * Reads the files of the open store.
    * @throws EvenkeelError `corrupt`, with the name of a damaged file
@@ -150,11 +153,17 @@ async function openParts(
     const wasMigrated = found !== null && (await upgrade(options, found, store, mark));
     const bootCount = await countBoot(store, mark, directory);
     const identity = found?.identity ?? (await writeIdentity(options, newIdentity(options)));
-    const storage = new LogStorage({ store, mark, directory, onClosed: unlock });
+    const tracker = await disk.trackFiles?.({
+      store: join(directory, 'store'),
+      open: [join(directory, 'mark')],
+      present: [join(directory, 'identity.json')],
+    });
+    const loss = tracker && new LossWatch(tracker);
+    const storage = new LogStorage({ store, mark, loss, directory, onClosed: unlock });
     const check = (): Promise<void> => checkStore(disk, directory);
     const makeVoid = (reason: string): Promise<void> =>
       disk.replaceFile(join(directory, VOID), Buffer.from(reason));
-    return { identity, bootCount, hasState, wasMigrated, storage, check, makeVoid };
+    return { identity, bootCount, hasState, wasMigrated, storage, loss, check, makeVoid };
   } catch (error) {
     await mark.close();
     throw error;

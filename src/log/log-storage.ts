@@ -14,6 +14,7 @@ import { damaged } from './damage.ts';
 import { GuardedStore } from './guarded-store.ts';
 import { ENTRIES_END, HARD_STATE_KEY, entryKey } from './keys.ts';
 import { LogTail } from './log-tail.ts';
+import type { LossWatch } from './loss-watch.ts';
 import { missingFrom, type Mark, type MarkValue } from './mark.ts';
 import { decodeEntry, decodeHardState, encodeEntry, encodeHardState } from './records.ts';
 import { SnapshotStore } from './snapshot-store.ts';
@@ -25,6 +26,7 @@ const LOAD_PAGE = 1_000;
 export interface LogStorageOptions {
   readonly store: KeyValueStore;
   readonly mark: Mark;
+  readonly loss?: LossWatch | undefined;
   /** Named in error messages. */
   readonly directory: string;
   /** Runs after the store is closed. Releases the directory's lock. */
@@ -43,12 +45,16 @@ export class LogStorage implements RaftStorage {
   #tail: LogTail | null = null;
   readonly #covered = new CoveredEntries();
   #hardState: HardState = NEW_HARD_STATE;
+  /** The index of the snapshot that is on disk. During a write, the tail may already have a later one. */
+  #storedBase = 0;
+  #hasWrittenSinceTidy = false;
+  #tidying: Promise<void> | null = null;
   #writing = false;
   #closed = false;
 
   constructor(options: LogStorageOptions) {
     this.#options = options;
-    this.#store = new GuardedStore(options.store);
+    this.#store = new GuardedStore(options.store, options.loss);
     this.#snapshots = new SnapshotStore({ store: this.#store, damaged: (what) => this.#damaged(what) });
   }
 
@@ -68,6 +74,10 @@ export class LogStorage implements RaftStorage {
     if (missing !== null) throw this.#damaged(missing);
     await this.#covered.load(this.#store, tail.base);
     this.#tail = tail;
+    this.#storedBase = tail.base;
+    // An earlier process may have deleted much without getting the space back.
+    this.#store.reclaim(this.#covered.deleted);
+    this.#store.reclaim(this.#snapshots.deleted);
     return { hardState: this.#hardState, snapshot, entries };
   }
 
@@ -97,17 +107,39 @@ export class LogStorage implements RaftStorage {
   }
 
   readChunk(snapshot: Snapshot, offset: number): Promise<Uint8Array | null> {
+    // A chunk that is missing would count as damage, and stop the member.
+    if (this.#options.loss?.isLost === true) return Promise.resolve(null);
     return this.#snapshots.readChunk(snapshot, offset);
+  }
+
+  /** Deletes the entries that the snapshot covers, if no write has come to do that since the last call. Call it regularly. */
+  async tidy(): Promise<void> {
+    if (this.#hasWrittenSinceTidy) this.#hasWrittenSinceTidy = false;
+    else await (this.#tidying ??= this.#deleteCovered().finally(() => (this.#tidying = null)));
   }
 
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
     const { mark, store, onClosed } = this.#options;
+    if (this.#tidying !== null) await this.#tidying.catch(() => {});
     const closed = await Promise.allSettled([mark.close(), store.close()]);
     await onClosed();
     const failed = closed.find((result) => result.status === 'rejected');
     if (failed !== undefined) throw failed.reason;
+  }
+
+  async #deleteCovered(): Promise<void> {
+    const mayGoOn = (): boolean =>
+      this.#tail !== null &&
+      !this.#closed &&
+      !this.#hasWrittenSinceTidy &&
+      this.#covered.remainUpTo(this.#storedBase);
+    while (mayGoOn()) {
+      await this.#covered.skipMissing(this.#store, this.#storedBase);
+      if (mayGoOn()) await this.#store.write(this.#covered.takeDeletions(this.#storedBase, 0));
+      this.#store.reclaim(this.#covered.deleted);
+    }
   }
 
   async #write(batch: StorageWrite, tail: LogTail): Promise<void> {
@@ -117,14 +149,20 @@ export class LogStorage implements RaftStorage {
     // Synced, because a mark ahead of the store looks like lost data. Other writes start in this turn, before it applies.
     if (lowered !== null) await mark.set(lowered);
     const operations = this.#snapshots.replace(batch.snapshot, batch.pinned);
+    const changesSnapshots = operations.length > 0;
     if (batch.snapshot !== null) this.#takeSnapshot(batch.snapshot, tail, operations);
     this.#append(batch.entries, tail, operations);
     if (batch.hardState !== null) {
       operations.push({ type: 'put', key: HARD_STATE_KEY, value: encodeHardState(batch.hardState) });
     }
     if (operations.length === 0) return;
-    operations.push(...this.#covered.takeDeletions(tail.base, batch.entries.length));
+    const deletions = this.#covered.takeDeletions(tail.base, batch.entries.length);
+    operations.push(...deletions);
+    this.#hasWrittenSinceTidy = true;
     await this.#store.write(operations);
+    this.#storedBase = tail.base;
+    if (deletions.length > 0) this.#store.reclaim(this.#covered.deleted);
+    if (changesSnapshots) this.#store.reclaim(this.#snapshots.deleted);
     const before = this.#hardState;
     this.#hardState = batch.hardState ?? before;
     const changed = before.term !== this.#hardState.term || before.votedFor !== this.#hardState.votedFor;

@@ -1,5 +1,5 @@
 import { isSameSnapshot, type Snapshot, type SnapshotMeta, type SnapshotWriter } from '../../raft/index.ts';
-import type { KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
+import type { KeyRange, KeyValueStore, StoreOperation } from '../platform/disk/disk.ts';
 import { ChunkWriter, deletionsOf } from './chunk-writer.ts';
 import { chunkKey, RECEIVED_KEY, SNAPSHOT_KEY } from './keys.ts';
 import { decodeChunk, decodeSnapshotRecord, encodeSnapshotRecord, type SnapshotRecord } from './records.ts';
@@ -46,6 +46,12 @@ export class SnapshotStore {
       from = id + 1;
     }
     return current?.snapshot ?? null;
+  }
+
+  /** The keys of all chunks before those of the oldest snapshot that is still needed. */
+  get deleted(): KeyRange {
+    const ids = [...this.#whole, this.#received?.record].flatMap((record) => record?.id ?? []);
+    return { gte: chunkKey(0, 0), lt: chunkKey(Math.min(this.#lastId, ...ids), 0) };
   }
 
   /** Begins a snapshot of this member's own state. */

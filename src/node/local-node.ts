@@ -26,6 +26,8 @@ export interface LocalNodeOptions {
   readonly feed: ChangeFeed;
   readonly maxStateBytes: number | undefined;
   readonly clocks?: WallClocks;
+  /** Whether the files of its data directory are gone. The member then applies no further entry. */
+  readonly hasLostFiles?: () => boolean;
   readonly peers: PeerCaller;
   readonly logger: Logger;
 }
@@ -88,8 +90,16 @@ export class LocalNode implements ControlNode {
   }
 
   async #confirm(deadlineMs: number, waitForApply: boolean): Promise<void> {
+    const { raft, hasLostFiles } = this.#options;
+    // A member without files would wait in vain. It serves the read if it is up to date, so that `backup` works.
+    const cannotCatchUp = waitForApply && hasLostFiles?.() === true;
     try {
-      await this.#options.raft.readBarrier(this.clock.now() + deadlineMs, waitForApply);
+      const index = await raft.readBarrier(this.clock.now() + deadlineMs, waitForApply && !cannotCatchUp);
+      if (cannotCatchUp && raft.status().appliedIndex < index)
+        throw new EvenkeelError(
+          'unavailable',
+          `${this.nodeId} has lost its files, and is behind: ask another node`,
+        );
     } catch (error) {
       // `outcome_unknown` is for writes. A read without a quorum has had no effect.
       if (error instanceof RaftError && error.code === 'deadlineExceeded') {
@@ -146,6 +156,7 @@ export class LocalNode implements ControlNode {
     const status = raft.status();
     const { voters, outgoing, members } = status.configuration;
     const voting = new Set([...voters, ...outgoing]);
+    const isStuck = status.role !== 'leader' && this.#options.hasLostFiles?.() === true;
     const role = status.role === 'preCandidate' ? 'candidate' : status.role;
     return {
       role: voting.has(this.nodeId) ? role : 'learner',
@@ -162,7 +173,7 @@ export class LocalNode implements ControlNode {
         isMember: Object.hasOwn(members, applicant.id),
         waitingMs: Math.round(clock.now() - sinceMs),
       })),
-      ready: status.caughtUp && status.leaderId !== null,
+      ready: status.caughtUp && status.leaderId !== null && !isStuck,
     };
   }
 

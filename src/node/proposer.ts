@@ -39,7 +39,7 @@ export interface ProposerParts {
     Pick<ControlNode, 'nodeId' | 'maxStateBytes' | 'clusterTimeMs' | 'activity' | 'state' | 'readBarrier'>;
   readonly raft: Pick<RaftNode, 'propose'>;
   readonly peers: Pick<PeerCaller, 'call'>;
-  readonly disks: Pick<DiskGuard, 'refusal'>;
+  readonly disks: Pick<DiskGuard, 'refusal' | 'lossRefusal'>;
 }
 
 /**
@@ -88,7 +88,7 @@ export class Proposer {
       if (leaderId !== null) {
         let result: CommandResult | null = null;
         try {
-          if (local) this.#checkSpace(command);
+          if (local) this.#checkDisks(command, options.inTerm ?? null);
           result = local ? await this.#proposeHere(data, tryMs) : await this.#forward(leaderId, data, tryMs);
         } catch (error) {
           if (error instanceof SilentLeader && options.request !== undefined) unknown = error;
@@ -113,7 +113,7 @@ export class Proposer {
       throw new EvenkeelError('protocol_error', 'a command bound to one term must not be forwarded');
     }
     checkCommand(envelope.command);
-    this.#checkSpace(envelope.command);
+    this.#checkDisks(envelope.command, null);
     const { version, request, command, by } = envelope;
     // Use the leader's limit, and its time, because a follower's cluster time stands still.
     const entry = encodeCommand({
@@ -137,8 +137,11 @@ export class Proposer {
     if (refusal !== null) throw refusal;
   }
 
-  #checkSpace({ type }: Command): void {
-    const refusal = CAN_WAIT.has(type) ? this.#disks.refusal() : null;
+  /** Callers learn at once that a write cannot succeed. The leader's own commands, which name their term, just time out. */
+  #checkDisks({ type }: Command, inTerm: number | null): void {
+    const refusal =
+      (inTerm === null ? this.#disks.lossRefusal() : null) ??
+      (CAN_WAIT.has(type) ? this.#disks.refusal() : null);
     if (refusal !== null) throw refusal;
   }
 

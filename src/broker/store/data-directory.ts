@@ -1,5 +1,5 @@
 import type { Random } from '../../platform/random.ts';
-import type { Disk, KeyValueStore } from '../../platform/disk/disk.ts';
+import type { Disk, KeyValueStore, TrackedFiles } from '../../platform/disk/disk.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { sealOldStore } from '../../upgrade/3a7cf9e/broker-directory.ts';
 import { RecordStore } from './record-store.ts';
@@ -10,6 +10,7 @@ import { StoreMark } from './mark.ts';
 export interface BrokerDirectory {
   readonly identity: IdentityFile;
   readonly records: RecordStore;
+  readonly files: TrackedFiles;
   close(): Promise<void>;
 }
 
@@ -38,6 +39,7 @@ export async function openBrokerDirectory(
     return {
       identity,
       records,
+      files: { store: `${path}/records`, open: [`${path}/mark`], present: [`${path}/broker.json`] },
       async close() {
         await records.close();
         await mark.close();

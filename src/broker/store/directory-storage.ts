@@ -15,6 +15,7 @@ import type { Disk, KeyValueStore } from '../../platform/disk/disk.ts';
 import { SyncTimes } from '../../platform/disk/sync-times.ts';
 import { openBrokerDirectory, type BrokerDirectory } from './data-directory.ts';
 import { DiskJudge } from './disk-health.ts';
+import { watchForLoss } from './loss-watch.ts';
 import type { DroppedLog } from './record-store.ts';
 
 const DEFAULT_KEEP_DROPPED_MS = 24 * 3_600_000;
@@ -42,6 +43,7 @@ export class DirectoryStorage implements BrokerStorage {
   /** The kept copies that the operator has asked to delete. */
   #released: DroppedLog[] = [];
   #freeBytes: number | null = null;
+  #stopWatching: () => void = () => {};
 
   constructor(options: DirectoryStorageOptions) {
     this.#options = options;
@@ -53,7 +55,16 @@ export class DirectoryStorage implements BrokerStorage {
   async open(fail: (error: Error) => void): Promise<readonly FoundLog[]> {
     const { disk, dataDir, clock } = this.#options;
     this.#opened = await openBrokerDirectory(disk, dataDir, this.#options, (store) => this.#measured(store));
-    const { records } = this.#opened;
+    const { records, files } = this.#opened;
+    try {
+      await records.reclaimLeftovers();
+      const tracker = await disk.trackFiles?.(files);
+      if (tracker !== undefined)
+        this.#stopWatching = watchForLoss(tracker, clock, (error) => records.fail(error));
+    } catch (error) {
+      await this.#opened.close();
+      throw error;
+    }
     records.wallNow = () => clock.wallNow();
     records.onFailure = fail;
     if (this.#options.deleteKept === true) this.#release(records.dropped.filter(({ kept }) => kept));
@@ -124,6 +135,7 @@ export class DirectoryStorage implements BrokerStorage {
   }
 
   close(): Promise<void> {
+    this.#stopWatching();
     return this.#directory.close();
   }
 

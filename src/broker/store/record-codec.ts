@@ -30,6 +30,11 @@ const CRC_BYTES = 4;
 const EPOCH_BYTES = 8;
 const RECORD_KEY_BYTES = 13;
 
+/** What a record takes in a table beside its payload: its checksum, offset and epoch, its key, and LevelDB's own fields. */
+export const STORED_RECORD_OVERHEAD_BYTES = 36;
+/** No log has this id or a higher one. */
+export const END_ID = 0xffff_ffff;
+
 export const METAS = { gte: Uint8Array.of(META), lt: Uint8Array.of(META + 1) };
 
 export const POSITION_KEY = Uint8Array.of('p'.charCodeAt(0));

@@ -1,5 +1,5 @@
 import type { LogPosition } from '../../../placement/model/index.ts';
-import type { KeyValueStore, StoreOperation } from '../../platform/disk/disk.ts';
+import type { KeyRange, KeyValueStore, StoreOperation } from '../../platform/disk/disk.ts';
 import { asError } from '../../platform/thrown.ts';
 import type { FoundLog, LogId, LogStorage, StoredPosition, StoredRecord } from '../../client/kit/index.ts';
 import {
@@ -7,15 +7,18 @@ import {
   decodePosition,
   encodeMeta,
   encodePosition,
+  END_ID,
   metaKey,
   METAS,
   POSITION_KEY,
+  recordKey,
   type ShardMeta,
 } from './record-codec.ts';
 import { SEAL, StoreSeal } from './seal.ts';
-import { deleteRecords, StoredLog } from './stored-log.ts';
+import { deleteRecords, DELETES_PER_WRITE, StoredLog } from './stored-log.ts';
 
 const METAS_PER_READ = 1_000;
+const ORPHAN_BYTES_PER_READ = 8 * 1024 * 1024;
 /** The most operations in one synced write. */
 const MAX_BATCH_OPERATIONS = 4_096;
 
@@ -67,7 +70,7 @@ export class RecordStore {
   readonly logs = new Map<string, StoredLog>();
   readonly #seal = new StoreSeal();
   readonly #store: KeyValueStore;
-  readonly #found: Required<FoundLog>[] = [];
+  readonly #found: (Required<FoundLog> & { readonly log: StoredLog })[] = [];
   /** By id, in the order in which they were set aside. */
   readonly #dropped = new Map<number, DroppedMeta>();
   #seen: StoredPosition | null = null;
@@ -179,15 +182,18 @@ export class RecordStore {
   }
 
   /**
-   * Deletes the logs that were set aside at or before that time, ms since 1970, except those kept for good. A slow copy of a trimmed
-   * shard begins again and again. So a log also goes once a later one is set aside that begins after its end.
+   * Deletes the logs that were set aside at or before that time, ms since 1970, except those kept for good. A log goes sooner if
+   * a later log of its shard begins after its end: retention has then given up every record that it has.
    */
   purge(untilMs: number): Promise<void> {
     const { dropped } = this;
-    const keyOf = ({ shard, resourceRevision }: DroppedLog): string => `${shard} ${resourceRevision}`;
-    const lastStarts = new Map(dropped.map((log) => [keyOf(log), log.start ?? -1]));
+    const keyOf = ({ shard, resourceRevision }: LogId): string => `${shard} ${resourceRevision}`;
+    const inUse = dropped.flatMap(({ shard }) => this.logs.get(shard)?.description ?? []);
+    const latestStarts = new Map<string, number>();
+    for (const log of dropped) latestStarts.set(keyOf(log), log.start ?? -1);
+    for (const log of inUse) if (log.start !== undefined) latestStarts.set(keyOf(log), log.start);
     const isDue = (log: DroppedLog): boolean =>
-      log.droppedAtMs <= untilMs || log.end <= lastStarts.get(keyOf(log))!;
+      log.droppedAtMs <= untilMs || log.end <= latestStarts.get(keyOf(log))!;
     return this.deleteDropped(dropped.filter((log) => !log.kept && isDue(log)));
   }
 
@@ -198,12 +204,38 @@ export class RecordStore {
       // The description goes first: after a crash, a log that has lost some records must not come back into use.
       await this.#write([{ type: 'delete', key: metaKey(id) }]);
       await deleteRecords((operations) => this.#write(operations), id, start, end);
+      this.#store.reclaim?.({ gte: recordKey(id, 0), lt: recordKey(id + 1, 0) });
+    }
+  }
+
+  /**
+   * Frees the space that earlier processes have left in use: that of records which they trimmed or deleted, and of records whose
+   * deletion a crash has interrupted. Call it before the first `create`, which may take the id of such records.
+   */
+  async reclaimLeftovers(): Promise<void> {
+    const logs = [...this.#dropped.values(), ...this.#found.map(({ log }) => log.description)];
+    let firstUnusedId = 1;
+    for (const { id, start = 0 } of [...logs.sort((a, b) => a.id - b.id), { id: END_ID }]) {
+      const gte = recordKey(firstUnusedId, 0);
+      if (firstUnusedId < id) await this.#deleteOrphans({ gte, lt: recordKey(id, 0) });
+      this.#store.reclaim?.({ gte, lt: recordKey(id, start) });
+      firstUnusedId = id + 1;
     }
   }
 
   async close(): Promise<void> {
     while (this.#writing !== null) await this.#writing;
     await this.#store.close();
+  }
+
+  async #deleteOrphans({ gte: first, lt }: KeyRange): Promise<void> {
+    for (let gte = first; ;) {
+      const rows = await this.#range({ gte, lt, limit: DELETES_PER_WRITE, maxBytes: ORPHAN_BYTES_PER_READ });
+      const last = rows.at(-1);
+      if (last === undefined) return;
+      await this.#write(rows.map(([key]) => ({ type: 'delete', key })));
+      gte = last[0];
+    }
   }
 
   #adopt(meta: ShardMeta): Required<FoundLog> & { readonly log: StoredLog } {
@@ -219,6 +251,7 @@ export class RecordStore {
       {
         range: (options) => this.#range(options),
         write: (operations) => this.#write(operations),
+        reclaim: (range) => this.#store.reclaim?.(range),
         fail: (error) => this.#fail(error),
         allowTrims: () => this.allowTrims(),
         setAside: (old, keep, isUnclaimed) => this.#setAside(old, keep, isUnclaimed),

@@ -7,13 +7,14 @@ import {
   type StoredRecord,
 } from '../../client/kit/index.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { KeyValueStore, StoreOperation } from '../../platform/disk/disk.ts';
+import type { KeyRange, KeyValueStore, StoreOperation } from '../../platform/disk/disk.ts';
 import {
   decodeRecord,
   encodeMeta,
   encodeRecord,
   metaKey,
   recordKey,
+  STORED_RECORD_OVERHEAD_BYTES,
   type ShardMeta,
 } from './record-codec.ts';
 import { SizeIndex } from './size-index.ts';
@@ -21,11 +22,13 @@ import { SizeIndex } from './size-index.ts';
 export const DELETES_PER_WRITE = 4_000;
 /** How many records the check at start reads at a time. Most records are small, but one may have a mebibyte. */
 const CHECKED_PER_READ = 256;
+const CHECKED_BYTES_PER_READ = 8 * 1024 * 1024;
 
 /** What a shard's log uses of the store. */
 interface Access {
   readonly range: KeyValueStore['range'];
   readonly write: KeyValueStore['write'];
+  readonly reclaim: (range: KeyRange) => void;
   /** Ends the store because the log is damaged, as after a failed write. Returns the error to throw. */
   readonly fail: (error: unknown) => Error;
   /** Resolves once the directory's format allows a log that begins after offset 0. */
@@ -48,14 +51,18 @@ export class StoredLog implements LogStorage {
     this.#meta = meta;
   }
 
-  /** The bytes of the payloads. After a truncation, a trim or a restore it is an estimate. */
+  /** What the records take on disk. After a truncation, a trim or a restore it is an estimate. */
   get sizeBytes(): number {
-    return this.#sizes.bytes;
+    return this.#sizes.bytes + STORED_RECORD_OVERHEAD_BYTES * Math.max(0, this.#meta.end - this.#start);
   }
 
-  /** Returns the offset from which the log has this many bytes; its start if it has fewer. */
+  /** Returns the offset from which the log has this many bytes of payloads; its start if it has fewer. */
   offsetOfLast(bytes: number): number {
     return this.#start + this.#sizes.recordsBeyond(bytes);
+  }
+
+  get description(): ShardMeta {
+    return this.#meta;
   }
 
   get wasKept(): boolean {
@@ -65,8 +72,11 @@ export class StoredLog implements LogStorage {
   /** Reads every record once. Throws as `read` does. */
   async check(): Promise<void> {
     const { end } = this.#meta;
-    for (let at = this.#start; at < end; at += CHECKED_PER_READ)
-      this.#count(await this.read(at, Math.min(CHECKED_PER_READ, end - at)));
+    for (let at = this.#start; at < end;) {
+      const records = await this.readSome(at, Math.min(CHECKED_PER_READ, end - at), CHECKED_BYTES_PER_READ);
+      this.#count(records);
+      at += records.length;
+    }
   }
 
   /** Estimates its size from its last records, where a check would take too long. */
@@ -149,6 +159,7 @@ export class StoredLog implements LogStorage {
         { type: 'put', key: metaKey(id), value: encodeMeta(meta) },
       ]);
       this.#meta = meta;
+      this.#store.reclaim({ gte: recordKey(id, 0), lt: recordKey(id, until) });
     }
   }
 

@@ -14,6 +14,9 @@ export const STORAGE_METRICS = [
   gauge('disk_nearly_full', '1 if the disk has less free space than its reserve', ({ storage }) =>
     Number(storage.disk().nearlyFull),
   ),
+  gauge('disk_files_lost', '1 if files of the data directory are gone or replaced', ({ storage }) =>
+    Number(storage.disk().lost !== undefined),
+  ),
   gauge('disk_used_bytes', 'Size of the data directory', ({ usedBytes }) => usedBytes),
   histogram({
     name: 'disk_sync_seconds',

@@ -21,6 +21,8 @@ const RETRY_MS = 30_000;
 /** How long sending a report may take, ms. */
 const REPORT_DEADLINE_MS = 1_000;
 
+const hasLostFiles = ({ lost }: DiskStatus): boolean => lost !== undefined;
+
 /** Starts to watch this member's disk, and reports to the leader's `DiskGuard` while it is in trouble. */
 export function watchDisk(node: ControlNode, options: Omit<DiskWatchOptions, 'onTrouble'>): DiskWatch {
   const watch = new DiskWatch({
@@ -36,7 +38,7 @@ export function watchDisk(node: ControlNode, options: Omit<DiskWatchOptions, 'on
 }
 
 /**
- * The leader's view of the members' disks. Members report while their disk is nearly full or slow.
+ * The leader's view of the members' disks. Members report while their disk is nearly full or slow, or has lost its files.
  *
  * If no quorum has free space left, the leader refuses the writes that can wait, so that the cluster's own writes fit
  * for longer. If only its own disk is in trouble, it hands the leadership over.
@@ -54,6 +56,16 @@ export class DiskGuard {
       this.#take(report, node.nodeId);
       return {};
     });
+  }
+
+  /** Returns the reason why no write can succeed any more, or null. */
+  lossRefusal(): EvenkeelError | null {
+    if (this.#canCommit()) return null;
+    const lost = [...this.#troubled(hasLostFiles).keys()].sort().join(', ');
+    return new EvenkeelError(
+      'disk_failed',
+      `too few members can store a write, because the files of ${lost} are gone or replaced. Stop no node: run \`evenkeel backup FILE\` now, and restore that`,
+    );
   }
 
   /** Returns the reason why writes that can wait are refused now, or null. */
@@ -84,9 +96,17 @@ export class DiskGuard {
   #handOver(nowMs: number): void {
     const troubled = this.#troubled(() => true);
     const better = successors(this.#parts.raft).filter((member) => !troubled.has(member));
-    if (better.length === 0 || nowMs < this.#nextTryMs) return;
+    // Members without files cannot vote. If the rest are no quorum, a hand-over would leave nobody to serve a backup.
+    if (better.length === 0 || !this.#canCommit() || nowMs < this.#nextTryMs) return;
     this.#nextTryMs = nowMs + RETRY_MS;
     unawaited(handOver(this.#parts, this.#logger, better));
+  }
+
+  /** Whether the members that still have their files are a quorum. */
+  #canCommit(): boolean {
+    if (this.#reports.size === 0) return true;
+    const lost = this.#troubled(hasLostFiles);
+    return lost.size === 0 || isQuorum(this.#parts.raft.status().configuration, (id) => !lost.has(id));
   }
 
   /** The members with a current report that has this trouble. */

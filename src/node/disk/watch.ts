@@ -23,6 +23,8 @@ export interface DiskStatus {
   readonly syncMs: number;
   /** A sync took an election timeout or longer. */
   readonly slow: boolean;
+  /** Which file of the data directory is gone or replaced. Such a member stores nothing more. */
+  readonly lost?: string | undefined;
 }
 
 export interface DiskWatchOptions {
@@ -34,10 +36,14 @@ export interface DiskWatchOptions {
   readonly slowMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called after each look that finds the disk nearly full or slow. */
+  /** Called after each look that finds the disk nearly full or slow, or its files lost. */
   onTrouble(status: DiskStatus): void;
   /** Reads the files of the store. Rejects if one has turned bad. */
   check(): Promise<void>;
+  /** Returns which file is gone or replaced, or `null`. */
+  findLoss?(): Promise<string | null>;
+  /** Deletes what the store no longer needs. */
+  tidy?(): Promise<void>;
   /** The store is damaged: the member must stop. */
   onDamage(error: unknown): void;
 }
@@ -47,6 +53,7 @@ export class DiskWatch {
   readonly #options: DiskWatchOptions;
   #status: DiskStatus;
   #freeBytes: number | null = null;
+  #lost: string | null = null;
   #isAsking = false;
   readonly #timer: ResettableTimer;
   #stopped = false;
@@ -78,30 +85,43 @@ export class DiskWatch {
     const { reserveBytes, syncs, slowMs, clock } = this.#options;
     this.#timer.set(() => this.start(), LOOK_EVERY_MS);
     // The question may hang with the disk. Until it is answered, the looks go on with the last answer.
-    if (!this.#isAsking) await this.#askForSpace();
+    if (!this.#isAsking) await this.#askDisk();
     if (this.#stopped) return;
-    const freeBytes = this.#freeBytes;
+    const [freeBytes, lost] = [this.#freeBytes, this.#lost];
     const syncMs = syncs.takeLongestMs();
     const nearlyFull = freeBytes !== null && freeBytes < reserveBytes;
     const before = this.#status;
-    this.#status = { freeBytes, reserveBytes, nearlyFull, syncMs, slow: syncMs >= slowMs };
+    this.#status = {
+      freeBytes,
+      reserveBytes,
+      nearlyFull,
+      syncMs,
+      slow: syncMs >= slowMs,
+      ...(lost !== null && { lost }),
+    };
     this.#log(before, this.#status);
-    if (nearlyFull || this.#status.slow) this.#options.onTrouble(this.#status);
+    if (nearlyFull || this.#status.slow || lost !== null) this.#options.onTrouble(this.#status);
+    if (lost !== null) return;
+    // If the disk has failed, Raft's next write stops the member.
+    this.#options.tidy?.().catch(() => {});
     this.#checkStore(clock.now());
   }
 
-  async #askForSpace(): Promise<void> {
+  async #askDisk(): Promise<void> {
     const { disk, directory } = this.#options;
     this.#isAsking = true;
     this.#freeBytes = await disk.freeBytes(directory);
+    this.#lost = (await this.#options.findLoss?.()) ?? null;
     this.#isAsking = false;
   }
 
   #checkStore(nowMs: number): void {
     if (nowMs < this.#nextCheckMs) return;
     this.#nextCheckMs = nowMs + CHECK_EVERY_MS;
-    this.#options.check().catch((error: unknown) => {
-      if (this.#stopped) return;
+    this.#options.check().catch(async (error: unknown) => {
+      // Files that vanish during the check are a loss, after which the member must keep running.
+      const lost = (await this.#options.findLoss?.()) ?? null;
+      if (this.#stopped || lost !== null) return;
       const { logger } = this.#options;
       if (!isSystemRefusal(error)) this.#options.onDamage(error);
       else
@@ -112,8 +132,12 @@ export class DiskWatch {
     });
   }
 
-  #log(before: DiskStatus, { freeBytes, reserveBytes, nearlyFull, syncMs, slow }: DiskStatus): void {
+  #log(before: DiskStatus, { freeBytes, reserveBytes, nearlyFull, syncMs, slow, lost }: DiskStatus): void {
     const { logger, directory, slowMs } = this.#options;
+    if (lost !== undefined && before.lost === undefined) {
+      const text = `${lost}, so this node stores nothing more. Keep it running, because its memory may hold the last copy of the state: run \`evenkeel backup FILE\` now, and then \`evenkeel cluster health\``;
+      logger.error({ directory }, text);
+    }
     if (nearlyFull && !before.nearlyFull) {
       const text = `less than ${bytesText(reserveBytes)} are free for ${directory}: free some space before the disk is full`;
       logger.warn({ freeBytes, reserveBytes }, text);

@@ -10,6 +10,8 @@ export interface Disk {
    * @throws EvenkeelError `corrupt`, with the name of a damaged file; `disk_failed` if a file cannot be read
    */
   checkStore(directory: string): Promise<void>;
+  /** Starts to track the files of a data directory whose store is open. A simulated disk cannot lose files unnoticed, and lacks this. */
+  trackFiles?(files: TrackedFiles): Promise<FileTracker>;
   makeDirectory(directory: string): Promise<void>;
   /** Returns the names in a directory, sorted; empty if the directory does not exist. */
   list(directory: string): Promise<string[]>;
@@ -34,6 +36,21 @@ export interface Disk {
   lock(path: string): Promise<() => Promise<void>>;
 }
 
+/** The paths that a process relies on in its data directory. */
+export interface TrackedFiles {
+  /** The directory of its store. */
+  readonly store: string;
+  /** Files that it keeps open. */
+  readonly open: readonly string[];
+  /** Files that must exist, but that it may replace itself. */
+  readonly present: readonly string[];
+}
+
+export interface FileTracker {
+  /** Returns which file is gone or was replaced, in words; `null` if all are in place. It never rejects. */
+  findLoss(): Promise<string | null>;
+}
+
 /**
  * A file of fixed size. A write without `sync` survives the end of the process but not a power cut. Either
  * may tear it.
@@ -42,6 +59,12 @@ export interface FixedFile {
   read(): Promise<Uint8Array>;
   writeAt(offset: number, data: Uint8Array, options: { sync: boolean }): Promise<void>;
   close(): Promise<void>;
+}
+
+/** The keys from `gte` up to, but without, `lt`. */
+export interface KeyRange {
+  readonly gte: Uint8Array;
+  readonly lt: Uint8Array;
 }
 
 export interface KeyValueStore {
@@ -56,6 +79,11 @@ export interface KeyValueStore {
   }): Promise<[Uint8Array, Uint8Array][]>;
   /** Carries out all operations in order, or none. Resolves once they are synced to disk. */
   write(operations: readonly StoreOperation[]): Promise<void>;
+  /**
+   * Says that every key of the range is deleted, so that the store gives their space back soon. It is only a hint, and never
+   * changes what the store returns. A store whose deletions free their space by themselves lacks this.
+   */
+  reclaim?(range: KeyRange): void;
   close(): Promise<void>;
 }
 

@@ -2,13 +2,18 @@ import { constants } from 'node:fs';
 import { access, open, mkdir, readdir, readFile, realpath, rename, rm, stat, statfs } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import type { ClassicLevel } from 'classic-level';
 import { Level } from 'level';
-import type { Disk, FixedFile, KeyValueStore } from './disk.ts';
+import { createSystemClock } from '../clock.ts';
+import type { Disk, FixedFile, KeyRange, KeyValueStore } from './disk.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { causeCode, codeOf, diskError, isSystemRefusal, reasonOf } from './errors.ts';
+import { trackFiles } from './file-tracker.ts';
 import { findDamagedTable } from './leveldb-tables.ts';
+import { Reclaimer } from './reclaimer.ts';
 
-type Store = Level<Uint8Array, Uint8Array>;
+/** In Node, `Level` is `ClassicLevel`. Its type leaves out the methods that browsers lack, such as `compactRange`. */
+type Store = ClassicLevel<Uint8Array, Uint8Array>;
 
 /**
  * The size of LevelDB's memtable. Above the default of 4 MiB, because most log entries are deleted before
@@ -33,6 +38,7 @@ export function createLevelDisk(): Disk {
   return {
     openStore,
     checkStore,
+    trackFiles,
     makeDirectory,
     list,
     readFile: readWhole,
@@ -84,10 +90,18 @@ async function readLogs(directory: string): Promise<void> {
 class LevelStore implements KeyValueStore {
   readonly #db: Store;
   readonly #path: string;
+  readonly #reclaimer: Reclaimer;
 
   constructor(db: Store, path: string) {
     this.#db = db;
     this.#path = path;
+    this.#reclaimer = new Reclaimer(
+      {
+        sizeOf: ({ gte, lt }) => db.approximateSize(gte, lt),
+        compact: ({ gte, lt }) => db.compactRange(gte, lt),
+      },
+      createSystemClock(),
+    );
   }
 
   async get(key: Uint8Array): Promise<Uint8Array | null> {
@@ -133,8 +147,13 @@ class LevelStore implements KeyValueStore {
     }
   }
 
+  reclaim(range: KeyRange): void {
+    this.#reclaimer.add(range);
+  }
+
   async close(): Promise<void> {
     try {
+      await this.#reclaimer.stop();
       await this.#db.close();
       openHere.delete(this.#path);
     } catch (error) {
@@ -324,13 +343,13 @@ async function openLockStore(path: string): Promise<Store> {
 }
 
 async function openLevel(path: string, createIfMissing: boolean): Promise<Store> {
-  const db: Store = new Level<Uint8Array, Uint8Array>(path, {
+  const db = new Level<Uint8Array, Uint8Array>(path, {
     keyEncoding: 'view',
     valueEncoding: 'view',
     createIfMissing,
     compression: false,
     writeBufferSize: WRITE_BUFFER_BYTES,
-  });
+  }) as Store;
   await db.open();
   return db;
 }

@@ -32,6 +32,7 @@ export class SyncTimes {
     return {
       get: (key) => store.get(key),
       range: (options) => store.range(options),
+      reclaim: (range) => store.reclaim?.(range),
       close: () => store.close(),
       write: (operations) => this.measure(() => store.write(operations)),
     };

@@ -328,8 +328,10 @@ test('hazard 31: after its first failed write the storage refuses every other', 
   failNext = true;
   const chunk = writer.append(Uint8Array.of(1));
   const beside = again.storage.write(batch({ entries: run(3, 3, 1) }));
-  await expect(chunk, 'a chunk counts as any other write').rejects.toThrow('input/output error');
-  await expect(beside, 'LevelDB may lose it').rejects.toThrow('input/output error');
+  await Promise.all([
+    expect(chunk, 'a chunk counts as any other write').rejects.toThrow('input/output error'),
+    expect(beside, 'LevelDB may lose it').rejects.toThrow('input/output error'),
+  ]);
   await again.storage.close();
 });
 

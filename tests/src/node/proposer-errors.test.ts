@@ -23,7 +23,7 @@ function proposed(
       onLeadership: () => () => undefined,
       clusterTimeMs: () => 0,
     },
-    disks: { refusal: () => null },
+    disks: { refusal: () => null, lossRefusal: () => null },
     raft: { propose: () => expect.unreachable() },
     peers: { call: () => expect.unreachable() },
     ...parts,

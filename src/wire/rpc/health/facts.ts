@@ -12,6 +12,7 @@ export const FACTS = {
   member_unreachable: ['member', 'address'],
   member_not_ready: ['member'],
   directory_lost: ['member'],
+  files_lost: ['member'],
   disk_nearly_full: ['member', 'freeBytes'],
   disk_slow: ['member', 'syncMs'],
   cpu_short: ['member', 'latePercent'],

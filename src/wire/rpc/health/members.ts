@@ -17,6 +17,7 @@ const diskStatus = z.object({
   nearlyFull: z.boolean(),
   syncMs: z.number(),
   slow: z.boolean(),
+  lost: z.string().optional(),
 }) satisfies z.ZodType<DiskStatus>;
 
 /** Returns the checks of the nodes: their quorum, directories, disks and states. */
@@ -130,18 +131,36 @@ function disksCheck(disks: ReadonlyMap<string, DiskStatus>, members: readonly Me
       ...(slow ? [`a sync of ${id} took ${durationText(syncMs)}; check its disk`] : []),
     ];
   });
-  const ok = problems.length === 0;
+  const losses = lossTexts(disks, members);
+  const ok = problems.length + losses.length === 0;
   return {
     name: 'disks',
     ok,
     detail: ok
       ? exceptUnreached('disks have free space and sync in time', members)
-      : problems.sort().join('; '),
+      : [...losses, ...problems.sort()].join('; '),
+    ...(losses.length > 0 && { guide: 'backup', command: 'evenkeel backup evenkeel.backup' }),
     facts: [...disks].flatMap(([member, disk]) => [
+      ...(disk.lost === undefined ? [] : [fact('files_lost', { member })]),
       ...(disk.nearlyFull ? [fact('disk_nearly_full', { member, ...disk })] : []),
       ...(disk.slow ? [fact('disk_slow', { member, ...disk })] : []),
     ]),
   };
+}
+
+/** Names the running members whose files are gone or replaced, and then says what to do. */
+function lossTexts(disks: ReadonlyMap<string, DiskStatus>, members: readonly MemberRow[]): string[] {
+  const losses = [...disks].flatMap(([id, { lost }]) =>
+    lost === undefined ? [] : `${id} stores nothing more, because ${lost}`,
+  );
+  if (losses.length === 0) return [];
+  const voters = members.filter(({ voter }) => voter);
+  const withFiles = voters.filter(({ id }) => disks.has(id) && disks.get(id)?.lost === undefined);
+  const advice =
+    withFiles.length > voters.length / 2
+      ? 'make a backup, then restart that node on an empty directory and run `evenkeel member replace`'
+      : 'no write can succeed, and only memory may hold the state: stop no node before you have made a backup, and then restore it';
+  return [...losses.sort(), advice];
 }
 
 /** A full state takes nothing new, so an operator has to make it smaller before that. */

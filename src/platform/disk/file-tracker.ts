@@ -1,0 +1,142 @@
+/**
+ * Notices that the files of a data directory are gone or replaced while a process uses them.
+ *
+ * A process writes to open files, and an open file needs no name. So after `rm`, `mv` or the restore of an older copy, every
+ * write and sync still succeeds, but the next start finds none of those writes. The tracker compares what the names lead to with
+ * what the process has open.
+ */
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { FileTracker, TrackedFiles } from './disk.ts';
+import { codeOf, diskError } from './errors.ts';
+import { readTables } from './leveldb-tables.ts';
+
+/** The list of a large store's tables takes long to read, so the pause after it is this many times as long as the reading. */
+const PAUSE_PER_LISTING = 200;
+
+interface Seen {
+  readonly path: string;
+  /** No other file can get this number while the process keeps the file open. */
+  readonly inode: bigint;
+  readonly bytes: bigint;
+}
+
+/** Starts to track the files of a directory whose store is open. */
+export async function trackFiles(files: TrackedFiles): Promise<FileTracker> {
+  try {
+    const manifest = (await readFile(join(files.store, 'CURRENT'), 'latin1')).trim();
+    const open = [...files.open, join(files.store, 'LOCK'), join(files.store, manifest)];
+    return new LevelFileTracker(
+      files,
+      manifest,
+      await Promise.all(open.map(see)),
+      await seeNewestLog(files.store),
+    );
+  } catch (error) {
+    throw diskError(error, `cannot read the files of ${files.store}`);
+  }
+}
+
+class LevelFileTracker implements FileTracker {
+  readonly #files: TrackedFiles;
+  /** LevelDB begins a new manifest only when it opens the store. */
+  readonly #manifest: string;
+  /** The files that stay open. None of them ever shrinks. */
+  readonly #open: Seen[];
+  /** The log of LevelDB's recent writes. LevelDB begins a new one before it deletes the last. */
+  #log: Seen;
+  #nextListingMs = 0;
+  #search: Promise<string | null> | null = null;
+
+  constructor(files: TrackedFiles, manifest: string, open: Seen[], log: Seen) {
+    this.#files = files;
+    this.#manifest = manifest;
+    this.#open = open;
+    this.#log = log;
+  }
+
+  findLoss(): Promise<string | null> {
+    // Two searches at once could note their sizes in the wrong order.
+    return (this.#search ??= this.#findLoss().finally(() => (this.#search = null)));
+  }
+
+  async #findLoss(): Promise<string | null> {
+    try {
+      await Promise.all(this.#files.present.map((path) => stat(path)));
+      return (await this.#findReplaced()) ?? (await this.#findLostLog()) ?? (await this.#findLostTable());
+    } catch (error) {
+      // Any other error, such as a lack of file handles, proves no loss.
+      return isMissing(error) ? `${(error as NodeJS.ErrnoException).path} is gone` : null;
+    }
+  }
+
+  async #findReplaced(): Promise<string | null> {
+    for (const [i, before] of this.#open.entries()) {
+      const now = await see(before.path);
+      if (isReplaced(before, now)) return `${now.path} was replaced`;
+      this.#open[i] = now;
+    }
+    const current = join(this.#files.store, 'CURRENT');
+    return (await readFile(current, 'latin1')).trim() === this.#manifest ? null : `${current} was replaced`;
+  }
+
+  async #findLostLog(): Promise<string | null> {
+    const before = this.#log;
+    const now = await see(before.path).catch((error: unknown) => {
+      if (isMissing(error)) return seeNewestLog(this.#files.store, before.path);
+      throw error;
+    });
+    if (now.path === before.path && isReplaced(before, now)) return `${now.path} was replaced`;
+    this.#log = now;
+    return null;
+  }
+
+  async #findLostTable(): Promise<string | null> {
+    const beganMs = performance.now();
+    if (beganMs < this.#nextListingMs) return null;
+    const { store } = this.#files;
+    const tables = [...(await readTables(store)).keys()];
+    const names = new Set(await readdir(store));
+    this.#nextListingMs = beganMs + PAUSE_PER_LISTING * (performance.now() - beganMs);
+    const missing = tables.filter((name) => !names.has(name));
+    if (missing.length === 0) return null;
+    // A compaction may have replaced these tables after the first reading.
+    const inUse = await readTables(store);
+    const lost = missing.find((name) => inUse.has(name));
+    return lost === undefined ? null : `${join(store, lost)} is gone`;
+  }
+}
+
+const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(codeOf(error) ?? '');
+
+/** A copy over the file keeps its inode, but an older copy is shorter. */
+const isReplaced = (before: Seen, now: Seen): boolean =>
+  now.inode !== before.inode || now.bytes < before.bytes;
+
+async function see(path: string): Promise<Seen> {
+  const { ino, size } = await stat(path, { bigint: true });
+  return { path, inode: ino, bytes: size };
+}
+
+/**
+ * Returns the log with the highest number.
+ *
+ * @param atLeast - the path of a log that the store has had. If no later log exists, the error names this one as missing.
+ */
+async function seeNewestLog(store: string, atLeast = join(store, '000000.log')): Promise<Seen> {
+  const newest = async (): Promise<string> =>
+    (await readdir(store))
+      .filter((name) => /^\d+\.log$/.test(name))
+      .map((name) => join(store, name))
+      .reduce((a, b) => (b.length > a.length || (b.length === a.length && b > a) ? b : a), atLeast);
+  // A busy store may move on to its next log during the listing, or between the listing and the look at the file.
+  for (let path = await newest(); ;) {
+    try {
+      return await see(path);
+    } catch (error) {
+      const next = await newest();
+      if (next === path) throw error;
+      path = next;
+    }
+  }
+}
