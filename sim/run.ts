@@ -10,6 +10,7 @@ import { scheduleFaults } from './faults/families.ts';
 import { Injector } from './faults/injector.ts';
 import { revertsOf } from './faults/operator.ts';
 import {
+  APPEND_BURSTS,
   BUSY_STREAMS,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
@@ -25,6 +26,7 @@ import type { SimPlan } from './plan.ts';
 import { KEYS } from './scenario.ts';
 import { playOverload } from './services/overload.ts';
 import { playService } from './services/run.ts';
+import { playBursts } from './streams/bursts.ts';
 import { playStreams } from './streams/run.ts';
 import { IMPORT_MS } from './targets/server-operations.ts';
 import type { Member, SimTarget } from './targets/target.ts';
@@ -128,6 +130,10 @@ class Run {
     if (this.#plan.faults.includes(WRONG_CLOCKS)) return playWrongClocks(world, this.#plan.seed);
     if (this.#plan.faults.includes(BUSY_STREAMS)) {
       this.#recovered = await playStreams(world, this.#plan.seed);
+      return;
+    }
+    if (this.#plan.faults.includes(APPEND_BURSTS)) {
+      this.#recovered = await playBursts(world, this.#plan.seed);
       return;
     }
     const witness = new Witness(this.#cluster, this.#history);

@@ -15,6 +15,8 @@ export const NODES_OVERLOADED = 'nodesOverloaded';
 export const WRONG_CLOCKS = 'wrongClocks';
 /** Streams whose producers never pause (`sim/streams/`). */
 export const BUSY_STREAMS = 'busyStreams';
+/** Large appends to many shards at once, over a slow link (`sim/streams/bursts.ts`). */
+export const APPEND_BURSTS = 'appendBursts';
 /** One trouble of a service, with containment and without (`sim/containment/`). */
 export const CONTAINMENT_COMPARED = 'containmentCompared';
 /** Workers that die, or only seem to (`sim/services/deaths.ts`). */
@@ -25,6 +27,7 @@ const OWN_RUNS = [
   NODES_OVERLOADED,
   WRONG_CLOCKS,
   BUSY_STREAMS,
+  APPEND_BURSTS,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
 ];

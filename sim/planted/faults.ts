@@ -967,4 +967,18 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  {
+    name: 'link-ignored',
+    fault: 'a leader sends records without waiting for its link',
+    target: 'server',
+    seeds: 10,
+    only: 'appendBursts',
+    edits: [
+      {
+        file: 'src/client/kit/copy/link.ts',
+        find: 'return this.#connection.bufferedBytes >= FULL_BYTES;',
+        replace: 'return this.#connection.bufferedBytes < 0;',
+      },
+    ],
+  },
 ];

@@ -6,6 +6,8 @@ import type { StoredRecord } from './storage/storage.ts';
 const MIB = 1024 * 1024;
 /** The most bytes of appends without an answer. One stuck shard leaves room for the others. */
 const MAX_QUEUED_BYTES = { shard: 16 * MIB, broker: 48 * MIB };
+/** Beyond the broker's limit, a shard without appends still takes one, until the broker has this many bytes. */
+const MAX_BYTES_FOR_IDLE_SHARDS = 2 * MAX_QUEUED_BYTES.broker;
 /** What a waiting append takes in memory beside its records. */
 const APPEND_OVERHEAD_BYTES = 512;
 /** A write takes no further append once it has this size. */
@@ -14,6 +16,8 @@ const WRITE_BYTES = 4 * MIB;
 /** The appends of all shards of a broker that have no answer yet. */
 export interface Queued {
   bytes: number;
+  /** The queues that are empty and have appends waiting, in the order of their turns. No answer of their own can wake them. */
+  readonly starved: Set<() => void>;
 }
 
 interface Append {
@@ -36,8 +40,8 @@ interface Group {
 }
 
 interface Writer {
-  /** Returns a promise if the next write must wait for it. */
-  turn(): Promise<void> | null;
+  /** Resolves when the next write may begin. */
+  turn(): Promise<void>;
   /** Resolves with the log's new end once the records are synced. */
   write(records: readonly StoredRecord[]): Promise<number>;
   onWritten(records: readonly StoredRecord[], end: number): void;
@@ -55,7 +59,6 @@ export class AppendQueue {
   readonly #shard: string;
   readonly #writer: Writer;
   readonly #ofBroker: Queued;
-  /** An empty queue has room, so appends wait here only while earlier ones have no answer. */
   readonly #waiting: WaitingAppend[] = [];
   readonly #unwritten: Append[] = [];
   /** In the order of the log, without gaps. */
@@ -76,13 +79,13 @@ export class AppendQueue {
 
   /** Whether every append has its answer. */
   get isIdle(): boolean {
-    return this.#bytes === 0;
+    return this.#bytes === 0 && this.#waiting.length === 0;
   }
 
   /**
    * Resolves with the offset of the first record, once `acknowledge` has passed the last.
    *
-   * @param recheck - lets the append wait for room. It is called after the wait, and throws if the append may no longer be stored.
+   * @param recheck - lets the append wait for room. It is called during the wait, and throws if the append may no longer be stored.
    * @throws `overloaded` if there is no room, and no `recheck`.
    */
   add(records: readonly StoredRecord[], recheck?: () => void): Promise<number> {
@@ -93,6 +96,7 @@ export class AppendQueue {
         this.#beginWriting();
       } else if (recheck !== undefined) {
         this.#waiting.push({ ...append, recheck });
+        if (this.#bytes === 0) this.#ofBroker.starved.add(this.#admitWaiting);
       } else {
         const message = `appends to ${this.#shard} arrive faster than its copies take them, and this one was not stored: wait for answers, and retry`;
         reject(new EvenkeelError('overloaded', message));
@@ -125,21 +129,29 @@ export class AppendQueue {
         offset += records.length;
       }
     }
-    this.#admitWaiting();
+    this.#useRoom();
   }
 
   /** Rejects the appends that are written, with `outcome_unknown`. */
   giveUp(why: string): void {
     for (const { appends } of this.#unacknowledged.splice(0))
       this.#reject(appends, new EvenkeelError('outcome_unknown', why));
-    this.#admitWaiting();
+    this.#useRoom();
   }
 
-  /** An empty queue takes an append of any size, so that stuck shards cannot block the others of their broker. */
+  /** An empty queue has a higher limit, so that a few stuck shards cannot block the others of their broker. */
   get #hasRoom(): boolean {
-    return (
-      this.isIdle || (this.#bytes < MAX_QUEUED_BYTES.shard && this.#ofBroker.bytes < MAX_QUEUED_BYTES.broker)
-    );
+    if (this.#bytes === 0) return this.#ofBroker.bytes < MAX_BYTES_FOR_IDLE_SHARDS;
+    return this.#bytes < MAX_QUEUED_BYTES.shard && this.#ofBroker.bytes < MAX_QUEUED_BYTES.broker;
+  }
+
+  /** Gives the room that answers have made to the starved queues first, and then to this one. */
+  #useRoom(): void {
+    for (const admitWaiting of this.#ofBroker.starved) {
+      if (this.#ofBroker.bytes >= MAX_BYTES_FOR_IDLE_SHARDS) break;
+      admitWaiting();
+    }
+    this.#admitWaiting();
   }
 
   #admit(append: Append): void {
@@ -147,22 +159,25 @@ export class AppendQueue {
     this.#unwritten.push(append);
   }
 
-  #admitWaiting(): void {
+  /** Rejects the appends that may no longer be stored even if there is no room, so that they do not outwait their leadership. */
+  readonly #admitWaiting = (): void => {
+    if (this.#waiting.length === 0) return;
     let taken = 0;
     for (const append of this.#waiting) {
-      if (!this.#hasRoom) break;
-      taken++;
       try {
         append.recheck();
+        if (!this.#hasRoom) break;
         this.#admit(append);
       } catch (error) {
         append.reject(error);
       }
+      taken++;
     }
-    if (taken === 0) return;
     this.#waiting.splice(0, taken);
+    if (this.#bytes === 0 && this.#waiting.length > 0) this.#ofBroker.starved.add(this.#admitWaiting);
+    else this.#ofBroker.starved.delete(this.#admitWaiting);
     this.#beginWriting();
-  }
+  };
 
   #beginWriting(): void {
     if (!this.#isWriting && this.#unwritten.length > 0) unawaited(this.#writeAll());
@@ -171,13 +186,12 @@ export class AppendQueue {
   async #writeAll(): Promise<void> {
     this.#isWriting = true;
     while (this.#unwritten.length > 0) {
-      // Even without a pause, this lets the appends of one turn share the write.
       await this.#writer.turn();
       const appends = this.#unwritten.splice(0, this.#groupSize());
       const records = appends.flatMap((each) => each.records);
       const end = await this.#writer.write(records).catch((error: unknown) => this.#reject(appends, error));
       if (end === undefined) {
-        this.#admitWaiting();
+        this.#useRoom();
         continue;
       }
       this.#unacknowledged.push({ from: end - records.length, records, appends });

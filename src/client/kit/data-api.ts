@@ -2,7 +2,9 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Connection } from '../../platform/net/net.ts';
 import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
+import { Semaphore, type Gate } from '../../platform/semaphore.ts';
 import type { LedShard } from './led-shard.ts';
+import { MAX_RUNNING_READS, ReadTurns } from './read-turns.ts';
 import { MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
 import type { StoredRecord } from './storage/storage.ts';
 
@@ -64,7 +66,12 @@ type Fields = Readonly<Record<string, unknown>>;
  *
  * `shard` is the present name. With `shardId` in its place, a request reaches the same records after any rename.
  */
-export function serveData(host: DataHost, connection: Connection): void {
+export function serveData(
+  host: DataHost,
+  connection: Connection,
+  readsOfBroker: Gate = new Semaphore(MAX_RUNNING_READS.broker),
+): void {
+  const reads = new ReadTurns(connection, readsOfBroker);
   connection.onMessage = (frame) => {
     let message: Fields;
     try {
@@ -76,7 +83,7 @@ export function serveData(host: DataHost, connection: Connection): void {
       return;
     }
     const { id, type } = message;
-    respond(host, message)
+    respond(host, message, reads)
       .then((fields) => connection.send(JSON.stringify({ id, type: `${String(type)}.ok`, ...fields })))
       .catch((error: unknown) => {
         const known = error instanceof EvenkeelError ? error : new EvenkeelError('internal', String(error));
@@ -88,13 +95,13 @@ export function serveData(host: DataHost, connection: Connection): void {
   };
 }
 
-async function respond(host: DataHost, message: Fields): Promise<object> {
+async function respond(host: DataHost, message: Fields, reads: ReadTurns): Promise<object> {
   switch (message['type']) {
     case 'append':
       // A client on the network must not be able to fill the broker's memory.
       return append(host, shardIn(host, message), payloadsIn(message), { whenFull: 'refuse' });
     case 'read':
-      return asText(await read(host, shardIn(host, message), message));
+      return reads.run(async () => asText(await read(host, shardIn(host, message), message)));
     default:
       throw new EvenkeelError('unknown_method', 'the request type must be append or read');
   }

@@ -1,5 +1,6 @@
 import { isAhead, type LogPosition } from '../../../placement/model/shard/newest.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { nextTurn } from '../../platform/slices.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { AppendQueue } from './append-queue.ts';
@@ -20,7 +21,7 @@ import {
   type InSyncState,
 } from './in-sync.ts';
 import type { ShardLog } from './storage/shard-log.ts';
-import { MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
+import { MAX_BYTES_PER_READ, MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
 import type { StoredRecord } from './storage/storage.ts';
 import { appendRefusal } from '../session/min-in-sync.ts';
 
@@ -208,12 +209,24 @@ export class LedShard {
     }
     if (this.isIdle) this.#progressAtMs = this.#clock.now();
     const records = payloads.map((payload) => ({ epoch: this.recordEpoch, payload }));
-    return this.#appends.add(records, recheck);
+    if (recheck === undefined) return this.#appends.add(records);
+    return this.#appends.add(records, () => {
+      this.#assertOpen();
+      recheck();
+    });
   }
 
   /** Reads for a consumer. Copies in sync are served from memory, so this may be the only read that shows a hanging disk. */
   read(from: number, limit: number): Promise<readonly StoredRecord[]> {
-    return this.#reads.measure(() => this.log.read(from, limit));
+    return this.#reads.measure(() => this.log.readFitting(from, limit, MAX_BYTES_PER_READ));
+  }
+
+  /**
+   * Tells the copies of a trimmed log how far it is acknowledged. They otherwise learn that only with the next records, and cannot
+   * trim the last batch of a shard that has gone quiet. As leaders, they would then serve records that were trimmed long ago.
+   */
+  shareAcknowledged(): void {
+    if (this.log.start > 0) this.#followers.shareAcknowledged();
   }
 
   /** A copy asks for all records from its end on. */
@@ -337,10 +350,11 @@ export class LedShard {
     }
   }
 
-  #turn(): Promise<void> | null {
+  /** Even without a pause, the event loop gets a turn. Appends from all sockets then share the write, also if the storage blocks. */
+  #turn(): Promise<void> {
     const pause = this.#pacer.pauseFor(this.#row.state === 'active' ? this.#followers.takeNeed() : null);
     if (pause !== null) this.#answerWaiters();
-    return pause;
+    return pause ?? nextTurn(this.#clock);
   }
 
   #written(records: readonly StoredRecord[], end: number): void {

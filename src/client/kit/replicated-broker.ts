@@ -2,6 +2,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { logGiveUp } from '../../platform/give-up.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import type { Listener, Route } from '../../platform/net/net.ts';
+import { Semaphore } from '../../platform/semaphore.ts';
 import { sleep } from '../../platform/waits.ts';
 import { asError } from '../../platform/thrown.ts';
 import type { CloseOptions } from '../session/shutdown.ts';
@@ -23,6 +24,7 @@ import {
 } from './data-api.ts';
 import { dataHostFor } from './port/data-access.ts';
 import { BrokerPort } from './port/port.ts';
+import { MAX_RUNNING_READS } from './read-turns.ts';
 import { ServedShards } from './served-shards.ts';
 import { openStore, type Store } from './storage/store.ts';
 
@@ -250,11 +252,12 @@ export class ReplicatedBroker {
   }
 
   #data(): Route {
+    const reads = new Semaphore(MAX_RUNNING_READS.broker);
     return {
       subprotocols: [DATA_SUBPROTOCOL],
       maxPayloadBytes: MAX_DATA_FRAME_BYTES,
       onConnection: (connection) =>
-        serveData(dataHostFor(connection, this.#served, this.#options.clusterId), connection),
+        serveData(dataHostFor(connection, this.#served, this.#options.clusterId), connection, reads),
     };
   }
 

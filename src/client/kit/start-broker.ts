@@ -35,7 +35,7 @@ export interface Broker {
    */
   append(shard: string, payloads: readonly Uint8Array[], options?: AppendOptions): Promise<Appended>;
   /**
-   * Returns acknowledged records from an offset on, at most 1,000. By default it begins with the oldest.
+   * Returns acknowledged records from an offset on, at most 1,000 or 8 MiB. By default it begins with the oldest.
    *
    * @throws {EvenkeelError} `unavailable` (ask the leader), `too_few_in_sync` or `invalid_argument`; `not_found` with
    *   `data.start` if the offset is trimmed.

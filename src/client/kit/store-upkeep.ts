@@ -31,6 +31,7 @@ export class StoreUpkeep {
   beat(): void {
     const { store, led } = this.#options;
     for (const { log, acknowledged } of led.values()) store.catalog.noteAcknowledged(log, acknowledged);
+    for (const shard of led.values()) shard.shareAcknowledged();
     store.catalog.beat();
     this.#reportDisk();
     this.#tidy();

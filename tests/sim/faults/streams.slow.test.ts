@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { drawPlan, runPlan, SERVER_TARGET } from '../../../sim/index.ts';
+import { scaled } from '../../support/scale.ts';
 
 it.each([1, 2, 3, 4, 5, 6, 7, 8])(
   'copies catch up and moves end under busy producers, in seed %i',
@@ -7,5 +8,13 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])(
     const result = await runPlan(drawPlan(seed, { brokers: true, only: ['busyStreams'] }), SERVER_TARGET);
     expect(result.failure).toBeNull();
     expect(result.virtualMs).toBeGreaterThan(20_000);
+  },
+);
+
+it.each(Array.from({ length: scaled(20) }, (_, n) => n + 1))(
+  'a burst of appends over a slow link costs no copy, in seed %i',
+  async (seed) => {
+    const result = await runPlan(drawPlan(seed, { brokers: true, only: ['appendBursts'] }), SERVER_TARGET);
+    expect(result.failure).toBeNull();
   },
 );

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { recordKey } from '../../../src/broker/store/record-codec.ts';
 import { RecordStore } from '../../../src/broker/store/record-store.ts';
 import { ManualStore, someRecords } from '../../support/fakes/manual-disk.ts';
 import { logsOf } from '../../support/fakes/shard-logs.ts';
@@ -34,6 +35,26 @@ it('a trim leaves the last 16 acknowledged records, and a read below them names 
   expect(await read({ from: 84 })).toMatchObject({
     error: { code: 'not_found', data: { reason: 'trimmed', start: 85 } },
   });
+});
+
+it('a follower of a quiet shard can trim its last batch, and as leader serves no trimmed record', async () => {
+  const { w, row, leader, follower, append, read, trim } = await oneShard();
+  await append(900);
+  await trim(leader, 1e6);
+  await w.advance(3_000);
+  expect(await trim(follower, 1e6)).toBe(985);
+  await w.write({ type: 'setDrain', broker: leader, drain: true });
+  await w.until('the drain', () => !row().replicas.includes(leader));
+  await w.calm();
+  expect(await read({ limit: 1 })).toMatchObject({ start: 985, end: 1_001 });
+});
+
+it('a read returns the first 8 MiB of large records', async () => {
+  const { w, leader } = await oneShard();
+  const { broker } = w.of(leader);
+  await w.outcome(broker.append(SHARD, Array(12).fill(new Uint8Array(900 * 1024))));
+  const { records, end } = await w.outcome(broker.read(SHARD, 101));
+  expect({ records: records.length, end }).toEqual({ records: 9, end: 113 });
 });
 
 it('a trimmed shard is drained off its leader, and keeps its offsets', async () => {
@@ -95,4 +116,34 @@ it('a copy that begins again and again leaves one dropped log, beside those that
   await store.purge(-1);
   expect(store.dropped).toMatchObject([{ start: 10, kept: true }, { start: 30 }]);
   expect(await store.readDropped(store.dropped[0]!, 10, 100)).toHaveLength(5);
+});
+
+it.each([
+  ['is deleted at once if a later log of its shard begins after its end', 10, 0],
+  ['stays while the shard still has some of its records', 9, 1],
+])('a log that is set aside %s', async (_, start, left) => {
+  const store = await RecordStore.open(new ManualStore());
+  const id = { shard: SHARD, resourceRevision: 1 };
+  const old = store.create(id);
+  await old.append(Array(10).fill({ epoch: 1, payload: Uint8Array.of(1) }));
+  await old.drop(false);
+  await store.create(id).trim?.(start);
+  await store.purge(-1);
+  expect(store.dropped).toHaveLength(left);
+});
+
+it('records whose deletion a crash has interrupted are deleted at the next start, and no others', async () => {
+  const disk = new ManualStore();
+  const before = await RecordStore.open(disk);
+  const logs = [0, 1, 2, 3].map((n) => before.create({ shard: `stream:s/${n}`, resourceRevision: 1 }));
+  for (const log of logs) await log.append(Array(3).fill({ epoch: 1, payload: Uint8Array.of(1) }));
+  for (const log of logs.slice(1)) await log.drop(false);
+  const write = disk.write.bind(disk);
+  const isOfRecord = ({ key }: { key: Uint8Array }) => key[0] === recordKey(0, 0)[0];
+  disk.write = (operations) => write(operations.filter((operation) => !isOfRecord(operation)));
+  await before.deleteDropped(before.dropped.filter(({ id }) => id !== 3));
+  disk.write = write;
+  await (await RecordStore.open(disk)).reclaimLeftovers();
+  const rows = await disk.range({ gte: recordKey(0, 0), lt: recordKey(9, 0), limit: 100 });
+  expect(rows.map(([key]) => Buffer.from(key).readUInt32BE(1))).toEqual([1, 1, 1, 3, 3, 3]);
 });

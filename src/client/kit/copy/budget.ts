@@ -18,7 +18,7 @@ interface Destination {
 /** What all shards of a broker share when they send to copies that are out of sync: a rate, and a window for each destination. */
 export class CopyBudget {
   readonly bytesPerSecond: number;
-  readonly queued: Queued = { bytes: 0 };
+  readonly queued: Queued = { bytes: 0, starved: new Set() };
   readonly #clock: Pick<Clock, 'now'>;
   readonly #destinations = new Map<string, Destination>();
   #spentUntilMs = -Infinity;

@@ -1,6 +1,7 @@
 import type { SyncTimes } from '../../../platform/disk/sync-times.ts';
 import { differ, tailStart, type Digests } from '../storage/digest.ts';
 import type { ShardLog } from '../storage/shard-log.ts';
+import type { Link } from './link.ts';
 import type { SendToCopy } from './protocol.ts';
 
 /** A copy's request for the records from its end on. */
@@ -13,6 +14,10 @@ export interface FollowRequest extends Digests {
   readonly start?: number | undefined;
   /** The most records that it takes in one message, if that is less than usual. */
   readonly maxRecords?: number;
+  /** Whether its release reads the message `acknowledged`. */
+  readonly readsAcknowledged?: boolean;
+  /** Without it, records are sent at once. */
+  readonly link?: Link;
   readonly send: SendToCopy;
 }
 

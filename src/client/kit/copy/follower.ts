@@ -7,6 +7,7 @@ import { bytesOf, fitting } from '../storage/sizes.ts';
 import type { StoredRecord } from '../storage/storage.ts';
 import { CatchUp } from './catch-up.ts';
 import type { FollowRequest } from './comparisons.ts';
+import type { Link, Sender } from './link.ts';
 import type { Need } from './pacer.ts';
 import { RECORD_BYTES_PER_MESSAGE, RECORDS_PER_MESSAGE, type SendToCopy } from './protocol.ts';
 import { Throttle, type Amount, type ThrottleOptions } from './throttle.ts';
@@ -39,6 +40,8 @@ export class Follower {
   readonly #leader: Leader;
   readonly #throttle: Throttle;
   readonly #maxRecords: number;
+  readonly #link: Link | undefined;
+  readonly #readsAcknowledged: boolean;
   readonly #expiry: ResettableTimer;
   /** `null` while it is in sync. */
   #catchUp: CatchUp | null;
@@ -50,7 +53,31 @@ export class Follower {
   /** How long its last message took, if that one reached the end of the log; ms. */
   #nearInMs: number | null = null;
 
-  constructor({ broker, incarnation, send, end, maxRecords = Infinity }: FollowRequest, leader: Leader) {
+  /** The acknowledged offset that the copy was last told. */
+  #toldAcknowledged = 0;
+  /** Since when it has waited for the link without that time being taken off its lag, ms. */
+  #queuedSinceMs: number | null = null;
+  readonly #sender: Sender = {
+    onProgress: () => this.#excuseWait(),
+    onTurn: () => {
+      this.#excuseWait();
+      this.#queuedSinceMs = null;
+      this.sendNext();
+    },
+  };
+
+  constructor(request: FollowRequest, leader: Leader) {
+    const {
+      broker,
+      incarnation,
+      send,
+      end,
+      link,
+      maxRecords = Infinity,
+      readsAcknowledged = false,
+    } = request;
+    this.#link = link;
+    this.#readsAcknowledged = readsAcknowledged;
     this.#maxRecords = maxRecords;
     this.#expiry = new ResettableTimer(leader.clock);
     this.incarnation = incarnation;
@@ -103,12 +130,26 @@ export class Follower {
   close(): void {
     this.#send = null;
     this.#throttle.close();
+    this.#link?.leave(this.#sender);
     this.#endMessage();
+  }
+
+  /** Tells the copy how far its records are acknowledged, unless it knows that, or learns it with the next records. */
+  shareAcknowledged(): void {
+    const end = Math.min(this.#leader.acknowledged(), this.#end);
+    if (!this.#readsAcknowledged || this.#underWay !== null || end <= this.#toldAcknowledged) return;
+    this.#toldAcknowledged = end;
+    const { shard, epoch } = this.#leader.currentRow();
+    this.#send?.({ type: 'acknowledged', shard, epoch, end });
   }
 
   readonly sendNext = (): void => {
     const { log, clock } = this.#leader;
     if (this.#underWay !== null || this.#send === null || this.#end >= log.end) return;
+    if (this.#link?.takeTurn(this.#sender) === false) {
+      this.#queuedSinceMs ??= clock.now();
+      return;
+    }
     const isFree = this.#leader.waitsFor(this.#broker);
     const allowed = isFree ? WHOLE_MESSAGE : this.#throttle.allowance(log.end - this.#end);
     if (allowed === null) return;
@@ -120,6 +161,17 @@ export class Follower {
     if (recent !== null) this.#deliver(fitting(recent, bytes));
     else this.#read({ records, bytes }).catch(this.#leader.onFailure);
   };
+
+  /**
+   * A copy does not lag while the link is busy with other shards. The wait is excused only after the link has moved, so that a
+   * follower that reads nothing leaves the in-sync set as soon as ever.
+   */
+  #excuseWait(): void {
+    const [copy, nowMs] = [this.#broker, this.#leader.clock.now()];
+    this.#leader.take({ type: 'waits', copy, nowMs: this.#queuedSinceMs ?? nowMs });
+    this.#leader.take({ type: 'sent', copy, nowMs });
+    this.#queuedSinceMs = nowMs;
+  }
 
   #isWorthAPause(roundTripMs: number): boolean {
     // A copy that wakes from a stall answers a message that reached the end long ago.

@@ -66,6 +66,10 @@ export class Followers {
     for (const follower of this.#byBroker.values()) follower.appended(amount);
   }
 
+  shareAcknowledged(): void {
+    for (const follower of this.#byBroker.values()) follower.shareAcknowledged();
+  }
+
   sendToAll(): void {
     for (const follower of this.#byBroker.values()) follower.sendNext();
   }

@@ -23,6 +23,8 @@ export type FollowMessage =
       readonly incarnation: number;
       /** The follower reads frames that have a list of messages. Once it has got one, it sends such frames too. */
       readonly lists?: true;
+      /** The follower reads the message `acknowledged`. */
+      readonly acknowledged?: true;
     }
   /** Asks for all records from `end` on. `lastEpoch` is the epoch of the record before `end`; 0 if there is none. */
   | ({
@@ -49,6 +51,8 @@ export type LeadMessage =
       /** The leader has acknowledged the records below this offset. Absent before release 0.4.0. */
       readonly acknowledged?: number;
     }
+  /** The leader has acknowledged the records below `end`, and has no further ones to send. */
+  | { readonly type: 'acknowledged'; readonly shard: string; readonly epoch: number; readonly end: number }
   /** The follower's log differs from the leader's from `to` on: it removes those records and asks again. */
   | ({
       readonly type: 'truncate';

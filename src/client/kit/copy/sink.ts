@@ -82,7 +82,7 @@ export class CopySink {
     this.#ask(log.shard, epoch);
   }
 
-  /** Whether the leader has compared the log with its own, and has sent the next records. */
+  /** Whether the leader has compared the log with its own, and has found that it continues there. */
   hasContinued(shard: string): boolean {
     return this.#followed.get(shard)?.hasContinued === true;
   }
@@ -127,7 +127,7 @@ export class CopySink {
       this.#connection = null;
       this.#scheduleDial();
     };
-    this.#send({ type: 'hello', clusterId, broker: self, incarnation, lists: true });
+    this.#send({ type: 'hello', clusterId, broker: self, incarnation, lists: true, acknowledged: true });
     for (const [shard, { epoch }] of this.#followed) this.#ask(shard, epoch);
   }
 
@@ -204,6 +204,10 @@ export class CopySink {
         }
         return;
       }
+      case 'acknowledged':
+        followed.hasContinued = true;
+        this.#options.onAcknowledged?.(log, Math.min(log.end, message.end));
+        return;
       case 'truncate':
         // The leader must see the difference itself, since it may still count this copy as in sync.
         if (await hasOtherRecords(log, message)) return this.#ask(shard, epoch, message.to);
@@ -235,6 +239,7 @@ function readLead(message: unknown): LeadMessage {
     typeof m['shard'] === 'string' &&
     isCount(m['epoch']) &&
     (m['type'] === 'refused' ||
+      (m['type'] === 'acknowledged' && isCount(m['end'])) ||
       (m['type'] === 'truncate' && isCount(m['to']) && isCount(m['beginAt'] ?? 0)) ||
       (m['type'] === 'records' &&
         isCount(m['from']) &&

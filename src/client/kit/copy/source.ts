@@ -2,18 +2,19 @@ import { brokerCodec, MSGPACK_SUBPROTOCOL } from '../../../protocol/index.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Connection } from '../../../platform/net/net.ts';
 import { CLOSE } from '../../../platform/net/close-codes.ts';
+import { Link } from './link.ts';
 import { Outbox } from './outbox.ts';
 import type { FollowMessage } from './protocol.ts';
 import type { LedShard } from '../led-shard.ts';
 import { MAX_RECORDS_PER_APPEND } from '../storage/sizes.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
-/** A follower that leaves this much unread is disconnected; it dials again. Bytes. */
+/** Records wait for the `Link`, so only a follower that asks without reading can leave this many bytes unread. It is disconnected. */
 const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
 
 export interface CopySourceHost {
   readonly clusterId: string;
-  readonly clock: Pick<Clock, 'defer'>;
+  readonly clock: Clock;
   /** The shard, if this broker leads it and has opened it. */
   led(shard: string): LedShard | undefined;
   /** The lowest incarnation of a broker that may copy; 0 if this one has seen none. */
@@ -28,9 +29,11 @@ export class CopySource {
   readonly #host: CopySourceHost;
   readonly #connection: Connection;
   readonly #outbox: Outbox;
+  readonly #link: Link;
   readonly #following = new Set<string>();
   #broker: string | null = null;
   #incarnation = 0;
+  #readsAcknowledged = false;
   #isEnded = false;
 
   constructor(host: CopySourceHost, connection: Connection) {
@@ -40,6 +43,7 @@ export class CopySource {
       if (connection.bufferedBytes > MAX_UNREAD_BYTES) connection.terminate();
       else connection.send(frame);
     });
+    this.#link = new Link(connection, host.clock);
     connection.onMessage = (frame) => this.#take(frame);
     connection.onClose = () => this.#ended();
   }
@@ -63,6 +67,7 @@ export class CopySource {
   #handle(message: FollowMessage): void {
     if (message.type === 'hello') {
       this.#outbox.readsLists = message.lists === true;
+      this.#readsAcknowledged = message.acknowledged === true;
       this.#greet(message);
       return;
     }
@@ -87,6 +92,8 @@ export class CopySource {
           broker,
           incarnation: this.#incarnation,
           send: this.#outbox.send,
+          link: this.#link,
+          readsAcknowledged: this.#readsAcknowledged,
           // Releases before 0.5.0 give a whole message to their storage.
           maxRecords: this.#outbox.readsLists ? Infinity : MAX_RECORDS_PER_APPEND,
         });

@@ -1,4 +1,6 @@
-import { deepStrictEqual } from 'node:assert';
+import { deepStrictEqual, ok } from 'node:assert';
+import { createSystemClock } from '../../../platform/clock.ts';
+import { within } from '../../../platform/waits.ts';
 import { withEpochs } from './shard-logs.ts';
 import type {
   Awaitable,
@@ -9,6 +11,9 @@ import type {
   NoteName,
   StoredRecord,
 } from './storage.ts';
+
+/** A second `open` that has not ended after this time counts as waiting for the lock, ms. */
+const LOCK_WAIT_MS = 5_000;
 
 /** One check of a storage. */
 export interface StorageCheck {
@@ -70,6 +75,29 @@ class Trial {
       throw error;
     });
     this.#isOpen = true;
+  }
+
+  /** Whether a second `open` of the same place fails or waits. */
+  async isLocked(): Promise<boolean> {
+    const openSecond = async (): Promise<BrokerStorage> => {
+      const second = this.#make();
+      await second.open(() => {});
+      return second;
+    };
+    const opening = openSecond();
+    // An `open` that waits gets the lock when the check ends, and must give it back too.
+    const closed = opening.then((second) => second.close?.()).catch(() => {});
+    const isLocked = await within(
+      createSystemClock(),
+      LOCK_WAIT_MS,
+      opening.then(
+        () => false,
+        () => true,
+      ),
+      () => true,
+    );
+    if (!isLocked) await closed;
+    return isLocked;
   }
 
   async filled(id: LogId, records: readonly StoredRecord[]): Promise<LogStorage> {
@@ -148,9 +176,13 @@ const CHECKS: Checks = {
   },
   async 'a log that is listed as dropped can be restored'(trial) {
     await (await trial.filled(A, some(3, 1))).drop(false);
-    if (!trial.storage.dropped?.length) return;
-    const found = await trial.storage.restore?.(A);
-    deepStrictEqual([found?.end, trial.storage.dropped.length], [3, 0]);
+    if (!trial.storage.dropped?.length || trial.storage.restore === undefined) return;
+    const found = await trial.storage.restore(A);
+    deepStrictEqual(
+      { end: found?.end, dropped: trial.storage.dropped.length },
+      { end: 3, dropped: 0 },
+      'restore must return the whole log, and take it off the list `dropped`',
+    );
     if (found) await expectRecords(found.log, 0, some(3, 1));
   },
   async 'a storage that says which dropped logs it keeps says so of the right ones'(trial) {
@@ -180,6 +212,14 @@ async function trimmedLogs(trial: Trial): Promise<boolean> {
 }
 
 const DURABLE_CHECKS: Checks = {
+  async 'a storage that is open cannot be opened a second time'(trial) {
+    // Without `close`, only the end of the process could release a lock, and no other check could restart the storage.
+    if (trial.storage.close === undefined) return;
+    ok(
+      await trial.isLocked(),
+      'open must lock the storage: two brokers on one storage would overwrite each other',
+    );
+  },
   async 'a restart finds where a trimmed log begins'(trial) {
     if (!(await trimmedLogs(trial))) return;
     await trial.restart();

@@ -11,6 +11,8 @@ const RECORDS_PER_READ = 256;
 export interface ShardLogHost {
   /** Returns a promise if something must be stored before the next change. */
   beforeChange(): Promise<void> | null;
+  /** Makes a call of the storage, now or in a later turn of the event loop. Without it, calls are made at once. */
+  readonly call?: (<T>(call: () => Awaitable<T>) => Awaitable<T>) | undefined;
   /** The storage has failed, so the broker must stop. Returns the error to throw. */
   fail(error: unknown): Error;
 }
@@ -168,7 +170,7 @@ export class ShardLog {
       this.#start = start;
       this.#end = Math.max(this.#end, start);
       this.#epochs = epochsFrom(this.#epochs, start, this.#end);
-      await this.#change(() => this.#storage.trim?.(start));
+      await this.#change(() => this.#call(() => this.#storage.trim?.(start)));
     });
   }
 
@@ -178,7 +180,7 @@ export class ShardLog {
       if (end >= this.#end) return;
       if (end < this.#start) throw new Error(`${this.shard} cannot be cut below its start`);
       this.#cut(end);
-      await this.#change(() => this.#storage.truncate(end));
+      await this.#change(() => this.#call(() => this.#storage.truncate(end)));
     });
   }
 
@@ -187,7 +189,7 @@ export class ShardLog {
     return this.#inTurn(async () => {
       this.#isDropped = true;
       this.#cut(0);
-      await this.#change(() => this.#storage.drop(keep, isUnclaimed));
+      await this.#change(() => this.#call(() => this.#storage.drop(keep, isUnclaimed)));
     });
   }
 
@@ -201,7 +203,7 @@ export class ShardLog {
     const areGone = (): boolean => this.#truncations !== truncations || from < this.#start;
     if (count <= 0 || areGone()) return [];
     try {
-      const records = await read(count);
+      const records = await this.#call(() => read(count));
       return areGone() ? [] : records;
     } catch (error) {
       if (areGone()) return [];
@@ -213,7 +215,7 @@ export class ShardLog {
     const epochs = epochsWith(this.#epochs, this.#end, records);
     await this.#change(async () => {
       for (let at = 0; at === 0 || at < records.length; at += MAX_RECORDS_PER_APPEND)
-        await this.#storage.append(records.slice(at, at + MAX_RECORDS_PER_APPEND));
+        await this.#call(() => this.#storage.append(records.slice(at, at + MAX_RECORDS_PER_APPEND)));
     });
     this.#epochs = epochs;
     this.#end += records.length;
@@ -234,10 +236,15 @@ export class ShardLog {
       const before = this.#host.beforeChange();
       if (before !== null) await before;
       await change();
-      if (this.#storage.sync !== undefined && !this.#isDropped) await this.#storage.sync();
+      if (this.#storage.sync !== undefined && !this.#isDropped)
+        await this.#call(() => this.#storage.sync?.());
     } catch (error) {
       throw this.#host.fail(error);
     }
+  }
+
+  #call<T>(call: () => Awaitable<T>): Awaitable<T> {
+    return this.#host.call === undefined ? call() : this.#host.call(call);
   }
 
   #inTurn<T>(run: () => Promise<T>): Promise<T> {

@@ -2,11 +2,11 @@ import { EvenkeelError } from '../../../errors.ts';
 import { asError } from '../../../platform/thrown.ts';
 import { epochsFrom, searchEpochs } from './epochs.ts';
 import { readExactly, ShardLog, type ShardLogHost } from './shard-log.ts';
-import type { BrokerStorage, DroppedLog, FoundLog, LogStorage } from './storage.ts';
+import type { Awaitable, BrokerStorage, DroppedLog, FoundLog, LogStorage } from './storage.ts';
 
 type LogsStorage = Pick<BrokerStorage, 'create' | 'dropped' | 'restore'>;
 
-export interface ShardLogsOptions {
+export interface ShardLogsOptions extends Pick<ShardLogHost, 'call'> {
   /** Returns a promise if something must be stored before the next change of a log. */
   readonly beforeChange?: () => Promise<void> | null;
   /** Called once, before the call that failed rejects. */
@@ -28,6 +28,7 @@ export class ShardLogs {
   constructor(storage: LogsStorage, found: readonly Required<FoundLog>[], options: ShardLogsOptions = {}) {
     this.#storage = storage;
     this.#host = {
+      call: options.call,
       beforeChange: () => {
         if (this.#ended !== null) throw this.#ended;
         return options.beforeChange?.() ?? null;
@@ -75,7 +76,8 @@ export class ShardLogs {
     if (raced !== undefined) return raced;
     const adopt = (log: LogStorage): ShardLog =>
       this.#adopt({ shard, resourceRevision, log, start: 0, end: 0, epochs: [] });
-    const created = this.#storage.create({ shard, resourceRevision });
+    const create = (): Awaitable<LogStorage> => this.#storage.create({ shard, resourceRevision });
+    const created = this.#host.call?.(create) ?? create();
     return 'then' in created ? this.#inTurn(shard, async () => adopt(await created)) : adopt(created);
   }
 

@@ -1,8 +1,10 @@
+import type { Clock } from '../../../platform/clock.ts';
 import type { StoreCount } from '../../session/store-count.ts';
 import { Catalog } from './catalog.ts';
 import { StoreIdentity, type StoreOwner } from './identity.ts';
 import { Seen } from './seen.ts';
 import { ShardLogs, withEpochs } from './shard-logs.ts';
+import { StorageTurns } from './storage-turns.ts';
 import type { BrokerStorage, FoundLog } from './storage.ts';
 
 /** What the kit keeps in an open storage. */
@@ -17,7 +19,7 @@ export interface Store {
 /** @throws what the storage throws, `wrong_directory` or `corrupt`. The storage is then closed. */
 export async function openStore(
   storage: BrokerStorage,
-  owner: StoreOwner,
+  owner: StoreOwner & { readonly clock: Clock },
   onFailure: (error: Error) => void,
 ): Promise<Store> {
   const found = await storage.open(onFailure);
@@ -29,7 +31,11 @@ export async function openStore(
     const catalog = await Catalog.open(storage);
     const beforeChange = (): Promise<void> | null =>
       catalog.beforeChange()?.then(async () => void (await seen.beforeChange())) ?? seen.beforeChange();
-    const records = new ShardLogs(storage, logs, { beforeChange, onFailure });
+    const records = new ShardLogs(storage, logs, {
+      beforeChange,
+      onFailure,
+      call: new StorageTurns(owner.clock).run,
+    });
     const close = async (): Promise<void> => {
       await records.close();
       await storage.close?.();

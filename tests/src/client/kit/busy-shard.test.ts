@@ -84,6 +84,39 @@ describe('appends', () => {
     expect([later.map(({ now }) => now), counts.syncs]).toEqual([[1, 3, 6], 2]);
   });
 
+  it('that arrive in one turn of the event loop share a write, even if promises resolve in between', async () => {
+    const { clock, counts, lead } = broker();
+    const { led } = lead();
+    for (let n = 0; n < 5; n++) {
+      void led.append(payloads(1));
+      for (let step = 0; step < 20; step++) await Promise.resolve();
+    }
+    await clock.advance(10 * SYNC_MS);
+    expect({ end: led.log.end, syncs: counts.syncs }).toEqual({ end: 5, syncs: 1 });
+  });
+
+  it('of many idle shards are taken up to 96 MiB, and the others wait or are refused', async () => {
+    const { clock, lead } = broker();
+    const shards = Array.from({ length: 300 }, () => lead().led);
+    const countStored = () => shards.filter(({ log }) => log.end > 0).length;
+    const waiting = Promise.all(shards.map((led) => led.append(payloads(1, MIB), () => {})));
+    await expect(lead().led.append(payloads(1))).rejects.toMatchObject({ code: 'overloaded' });
+    await clock.advance(SYNC_MS);
+    expect(countStored()).toBe(96);
+    await clock.advance(3 * SYNC_MS);
+    expect(await waiting).toEqual(Array(300).fill(0));
+  });
+
+  it('that wait for the room of other shards are refused when their leadership ends', async () => {
+    const { lead } = broker();
+    void lead().led.append(payloads(100, MIB));
+    const { led } = lead();
+    const waiting = led.append(payloads(1), () => {});
+    led.close();
+    await expect(waiting).rejects.toMatchObject({ code: 'unavailable' });
+    expect(led.isIdle).toBe(true);
+  });
+
   it('get `overloaded` beyond 16 MiB of a shard or 48 MiB of a broker, and are not stored', async () => {
     const { clock, lead } = broker();
     const shards = [1, 2, 3, 4].map(() => lead().led);

@@ -7,7 +7,14 @@ import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 import { logsOf } from '../../../../support/fakes/shard-logs.ts';
 
 const shard = 's/0';
-const HELLO = { type: 'hello', clusterId: 'test', broker: 'b1', incarnation: 3, lists: true };
+const HELLO = {
+  type: 'hello',
+  clusterId: 'test',
+  broker: 'b1',
+  incarnation: 3,
+  lists: true,
+  acknowledged: true,
+};
 const follow = (end: number, lastEpoch: number, epoch = 5) => ({
   type: 'follow',
   shard,

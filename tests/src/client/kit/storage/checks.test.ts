@@ -46,6 +46,24 @@ describe('the checks of a storage', () => {
     expect(await failed({ prepare: () => () => new MemoryStorage(), durable: false })).toEqual([]);
   });
 
+  it('fail a storage that can be opened twice', async () => {
+    const prepare = () => {
+      const storage = Object.assign(new MemoryStorage(), { close() {} });
+      return () => storage;
+    };
+    expect(await failed({ prepare })).toEqual(['a storage that is open cannot be opened a second time']);
+  });
+
+  it('pass a storage that lists dropped logs, but cannot restore them', async () => {
+    const prepare = () => {
+      const storage = Object.assign(new MemoryStorage(), {
+        dropped: [{ shard: 's/0', resourceRevision: 1 }],
+      });
+      return () => storage;
+    };
+    expect(await failed({ prepare })).toEqual([]);
+  });
+
   it.each<[string, (log: LogStorage) => Partial<LogStorage>]>([
     ['a restart finds every log', () => ({ sync() {} })],
     ['dropped logs do not return', () => ({ drop() {} })],

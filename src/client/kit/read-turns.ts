@@ -1,0 +1,47 @@
+import { EvenkeelError } from '../../errors.ts';
+import type { Connection } from '../../platform/net/net.ts';
+import { inSeries, Semaphore, type Gate } from '../../platform/semaphore.ts';
+
+/** How many reads of `/data` run at a time. Each takes up to `MAX_BYTES_PER_READ`, and a multiple of that as JSON. */
+export const MAX_RUNNING_READS = { connection: 4, broker: 16 };
+const MAX_OPEN_READS = 10_000;
+/** A client that leaves this many bytes of answers unread gets no further records. */
+const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
+
+/** Lets the reads of one connection run a few at a time. A request is small and its answer large, so a client could otherwise fill the broker's memory. */
+export class ReadTurns {
+  readonly #connection: Pick<Connection, 'bufferedBytes'>;
+  readonly #gate: Gate;
+  #open = 0;
+
+  /** @param ofBroker - the gate that all connections share. */
+  constructor(connection: Pick<Connection, 'bufferedBytes'>, ofBroker: Gate) {
+    this.#connection = connection;
+    this.#gate = inSeries(new Semaphore(MAX_RUNNING_READS.connection), ofBroker);
+  }
+
+  /** Runs the read in its turn. @throws `overloaded` */
+  run<T>(read: () => Promise<T>): Promise<T> {
+    if (this.#open >= MAX_OPEN_READS)
+      return Promise.reject(overloaded(`${MAX_OPEN_READS} reads have no answer yet`));
+    this.#open++;
+    return new Promise((resolve) => {
+      const end = (): void => {
+        this.#open--;
+        this.#gate.leave(begin);
+      };
+      const begin = (): void => resolve(this.#readIfWanted(read).finally(end));
+      this.#gate.enter(begin);
+    });
+  }
+
+  async #readIfWanted<T>(read: () => Promise<T>): Promise<T> {
+    if (this.#connection.bufferedBytes > MAX_UNREAD_BYTES)
+      throw overloaded('earlier answers are still unread');
+    return read();
+  }
+}
+
+function overloaded(why: string): EvenkeelError {
+  return new EvenkeelError('overloaded', `${why} on this connection: take some answers, and retry`);
+}
