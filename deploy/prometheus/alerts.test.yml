@@ -716,3 +716,19 @@ tests:
               summary: 'A resource lacks brokers that meet its constraints, or has copies elsewhere'
               description: '`evenkeel cluster health` names the resource. Start or label brokers, or alter the resource.'
               runbook_url: docs/guides/resources.md#place-copies-by-label-or-zone
+
+  - name: a node whose files are gone
+    interval: 1m
+    input_series:
+      - series: evenkeel_disk_files_lost{job="evenkeel",node="n1"}
+        values: 0 1x5
+    alert_rule_test:
+      - { alertname: EvenkeelFilesLost, eval_time: 1m, exp_alerts: [] }
+      - alertname: EvenkeelFilesLost
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, node: n1, severity: critical }
+            exp_annotations:
+              summary: 'Files of n1 are gone or replaced, so it stores nothing more'
+              description: 'Stop no node before you have made a backup. `evenkeel cluster health` says what to do then.'
+              runbook_url: docs/guides/backup.md#files-vanish-under-a-running-node

@@ -235,6 +235,15 @@ groups:
           description: 'Free some space or enlarge the disk.'
           runbook_url: docs/guides/deploy.md#a-disk-is-full-or-slow
 
+      - alert: EvenkeelFilesLost
+        expr: evenkeel_disk_files_lost == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Files of {{ $labels.node }} are gone or replaced, so it stores nothing more'
+          description: 'Stop no node before you have made a backup. `evenkeel cluster health` says what to do then.'
+          runbook_url: docs/guides/backup.md#files-vanish-under-a-running-node
+
       - alert: EvenkeelDiskSlow
         expr: histogram_quantile(0.99, rate(evenkeel_disk_sync_seconds_bucket[5m])) > 0.3
         for: 5m
