@@ -14,6 +14,7 @@ import {
   BUSY_STREAMS,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
+  DISKS_FILL,
   NODES_OVERLOADED,
   OPERATOR_MISTAKES,
   QUORUM_RESTORED,
@@ -27,6 +28,7 @@ import { KEYS } from './scenario.ts';
 import { playOverload } from './services/overload.ts';
 import { playService } from './services/run.ts';
 import { playBursts } from './streams/bursts.ts';
+import { playFilling } from './streams/filling.ts';
 import { playStreams } from './streams/run.ts';
 import { IMPORT_MS } from './targets/server-operations.ts';
 import type { Member, SimTarget } from './targets/target.ts';
@@ -40,6 +42,13 @@ import type { SimRandom } from './world/random.ts';
 import { SimWorld } from './world/world.ts';
 import { compareContainment } from './containment/compare.ts';
 import { playDeaths } from './services/deaths.ts';
+
+/** The runs of brokers under load. Each returns how many records were acknowledged. */
+const STREAM_RUNS = [
+  [BUSY_STREAMS, playStreams],
+  [APPEND_BURSTS, playBursts],
+  [DISKS_FILL, playFilling],
+] as const;
 
 /** The shortest run. */
 const LEAST_MS = 60_000;
@@ -128,12 +137,9 @@ class Run {
     if (this.#plan.faults.includes(WORKER_DEATHS)) return playDeaths(world, this.#plan.seed);
     if (this.#plan.faults.includes(NODES_OVERLOADED)) return playOverload(world, this.#plan.seed);
     if (this.#plan.faults.includes(WRONG_CLOCKS)) return playWrongClocks(world, this.#plan.seed);
-    if (this.#plan.faults.includes(BUSY_STREAMS)) {
-      this.#recovered = await playStreams(world, this.#plan.seed);
-      return;
-    }
-    if (this.#plan.faults.includes(APPEND_BURSTS)) {
-      this.#recovered = await playBursts(world, this.#plan.seed);
+    for (const [name, play] of STREAM_RUNS) {
+      if (!this.#plan.faults.includes(name)) continue;
+      this.#recovered = await play(world, this.#plan.seed);
       return;
     }
     const witness = new Witness(this.#cluster, this.#history);

@@ -732,3 +732,67 @@ tests:
               summary: 'Files of n1 are gone or replaced, so it stores nothing more'
               description: 'Stop no node before you have made a backup. `evenkeel cluster health` says what to do then.'
               runbook_url: docs/guides/backup.md#files-vanish-under-a-running-node
+
+  - name: broker b1 is short of disk space
+    interval: 1m
+    input_series:
+      - series: evenkeel_broker_disk_space{job="evenkeel",node="n1",broker="b1"}
+        values: 0 1x9
+    alert_rule_test:
+      - { alertname: EvenkeelBrokerDiskLow, eval_time: 1m, exp_alerts: [] }
+      - alertname: EvenkeelBrokerDiskLow
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, broker: b1, severity: warning }
+            exp_annotations:
+              summary: 'Broker b1 is short of disk space'
+              description: 'Enlarge its disk or delete records, before it refuses appends.'
+              runbook_url: docs/guides/brokers.md#disk-space
+
+  - name: the disk of broker b1 is full, so it refuses appends
+    interval: 1m
+    input_series:
+      - series: evenkeel_broker_disk_space{job="evenkeel",node="n1",broker="b1"}
+        values: 1 2x9
+    alert_rule_test:
+      - { alertname: EvenkeelBrokerDiskFull, eval_time: 1m, exp_alerts: [] }
+      - alertname: EvenkeelBrokerDiskFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, broker: b1, severity: critical }
+            exp_annotations:
+              summary: 'The disk of broker b1 is full, so it refuses appends'
+              description: 'Enlarge its disk or delete records. The broker goes on by itself.'
+              runbook_url: docs/guides/brokers.md#disk-space
+
+  - name: the certificate of broker b1 expires within 14 days
+    interval: 1m
+    input_series:
+      - series: evenkeel_broker_certificate_expiry_timestamp_seconds{job="evenkeel",node="n1",broker="b1"}
+        values: 1209650x9
+    alert_rule_test:
+      - { alertname: EvenkeelBrokerCertificateExpiresSoon, eval_time: 5m, exp_alerts: [] }
+      - alertname: EvenkeelBrokerCertificateExpiresSoon
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, broker: b1, severity: warning }
+            exp_annotations:
+              summary: 'The certificate of broker b1 expires within 14 days'
+              description: 'Renew it. The broker loads the new one without a restart.'
+              runbook_url: docs/guides/secure.md#renew-a-certificate
+
+  - name: the certificate of broker b1 expires within two days, or has expired
+    interval: 1m
+    input_series:
+      - series: evenkeel_broker_certificate_expiry_timestamp_seconds{job="evenkeel",node="n1",broker="b1"}
+        values: 172850x9
+    alert_rule_test:
+      - { alertname: EvenkeelBrokerCertificateExpiresNow, eval_time: 1m, exp_alerts: [] }
+      - alertname: EvenkeelBrokerCertificateExpiresNow
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, broker: b1, severity: critical }
+            exp_annotations:
+              summary: 'The certificate of broker b1 expires within two days, or has expired'
+              description: 'Renew it now. Clients and followers cannot connect to a broker whose certificate has expired.'
+              runbook_url: docs/guides/secure.md#renew-a-certificate

@@ -309,6 +309,42 @@ groups:
           description: 'Mend and readmit the broker, or remove it.'
           runbook_url: docs/guides/brokers.md#evict-a-broker
 
+      - alert: EvenkeelBrokerDiskLow
+        expr: max by (job, broker) (evenkeel_broker_disk_space) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Broker {{ $labels.broker }} is short of disk space'
+          description: 'Enlarge its disk or delete records, before it refuses appends.'
+          runbook_url: docs/guides/brokers.md#disk-space
+
+      - alert: EvenkeelBrokerDiskFull
+        expr: max by (job, broker) (evenkeel_broker_disk_space) == 2
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The disk of broker {{ $labels.broker }} is full, so it refuses appends'
+          description: 'Enlarge its disk or delete records. The broker goes on by itself.'
+          runbook_url: docs/guides/brokers.md#disk-space
+
+      - alert: EvenkeelBrokerCertificateExpiresSoon
+        expr: 2 * 86400 <= min by (job, broker) (evenkeel_broker_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The certificate of broker {{ $labels.broker }} expires within 14 days'
+          description: 'Renew it. The broker loads the new one without a restart.'
+          runbook_url: docs/guides/secure.md#renew-a-certificate
+
+      - alert: EvenkeelBrokerCertificateExpiresNow
+        expr: min by (job, broker) (evenkeel_broker_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The certificate of broker {{ $labels.broker }} expires within two days, or has expired'
+          description: 'Renew it now. Clients and followers cannot connect to a broker whose certificate has expired.'
+          runbook_url: docs/guides/secure.md#renew-a-certificate
+
       - alert: EvenkeelBrokerDiskUnhealthy
         expr: max by (job, broker) (evenkeel_broker_disk_health unless on (job, node) evenkeel_raft_ready == 0) > 0
         for: 5m

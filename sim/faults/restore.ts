@@ -17,6 +17,8 @@ export const WRONG_CLOCKS = 'wrongClocks';
 export const BUSY_STREAMS = 'busyStreams';
 /** Large appends to many shards at once, over a slow link (`sim/streams/bursts.ts`). */
 export const APPEND_BURSTS = 'appendBursts';
+/** Brokers whose disks fill up (`sim/streams/filling.ts`). */
+export const DISKS_FILL = 'brokerDisksFill';
 /** One trouble of a service, with containment and without (`sim/containment/`). */
 export const CONTAINMENT_COMPARED = 'containmentCompared';
 /** Workers that die, or only seem to (`sim/services/deaths.ts`). */
@@ -28,6 +30,7 @@ const OWN_RUNS = [
   WRONG_CLOCKS,
   BUSY_STREAMS,
   APPEND_BURSTS,
+  DISKS_FILL,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
 ];

@@ -981,4 +981,18 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  {
+    name: 'full-disk-ignored',
+    fault: 'a leader takes appends until its disk is full',
+    target: 'server',
+    seeds: 10,
+    only: 'brokerDisksFill',
+    edits: [
+      {
+        file: 'src/client/kit/led-shard.ts',
+        find: 'if (this.#isDiskFull?.() === true) {',
+        replace: 'if (this.#isDiskFull === null) {',
+      },
+    ],
+  },
 ];

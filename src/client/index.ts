@@ -36,6 +36,7 @@ export type {
   Inventory,
   InventoryResource,
   LoadReportMessage,
+  CertificateMessage,
   RequestCountsMessage,
   Registration,
   ShardReportMessage,
@@ -86,6 +87,7 @@ export type { BrokerLog } from './kit/broker-options.ts';
 export type {
   Awaitable,
   BrokerStorage,
+  DiskSpace,
   DroppedLog,
   EpochStarts,
   FoundLog,

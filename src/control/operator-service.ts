@@ -95,7 +95,9 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const { trouble } = leaderTerm.passes;
   const admitsInMs = restoreWaitMs(leaderTerm.nowMs(), timings, state);
   const losing = leaderTerm.reports.shards.catchUps.losing(state, leaderTerm.nowMs());
+  const vitals = leaderTerm.reports.vitals.list(state.brokers);
   return {
+    ...(vitals.length > 0 && { vitals }),
     ...(losing && { losing }),
     ...(trouble && { planner: trouble }),
     ...(admitsInMs > 0 && { admitsInMs }),
@@ -271,6 +273,9 @@ function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContact
       .list(leaderTerm.nowMs())
       .map(({ broker, requests: count, failed }) => [broker, { requests: { count, failed } }]),
   );
+  const vitals = new Map(
+    leaderTerm.reports.vitals.list(state.brokers).map((each) => [each.broker, { vitals: each }]),
+  );
   const brokers = [...state.brokers.values()]
     .filter(({ lifecycle, imported }) => !imported && (lifecycle === 'live' || lifecycle === 'draining'))
     .map((row) => ({
@@ -278,6 +283,7 @@ function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContact
       connected: liveness.sessionLives(row),
       heardAgoMs: Math.round(liveness.silentForMs(row.id, row.incarnation)),
       ...traffic.get(row.id),
+      ...vitals.get(row.id),
     }));
   return { nowMs: leaderTerm.nowMs(), brokers };
 }

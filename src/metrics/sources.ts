@@ -4,6 +4,7 @@ import type { Guard } from '../access/index.ts';
 import type { LastPlan, PassStats } from '../control/index.ts';
 import {
   askObservations,
+  type BrokerVitals,
   type ControlNode,
   type CpuStatus,
   type DiskStatus,
@@ -71,6 +72,8 @@ export interface Scrape extends Sources {
   /** The shards that are not served. */
   readonly causes: readonly CauseCount[];
   readonly failing: readonly CheckName[];
+  /** Empty unless this node is the Raft leader. */
+  readonly vitals: readonly BrokerVitals[];
   readonly raft: RaftStatusView;
 }
 
@@ -88,7 +91,15 @@ export async function scrape(sources: Sources): Promise<Scrape> {
   const causes = await countCauses(conditions, clock);
   const replies = peers.flatMap(({ peer, status }) => (status === null ? [] : [{ ...status, id: peer }]));
   const failing = await failingChecks({ node, clock, conditions, peers: replies }, PROBE_MS);
-  return { ...sources, peers, usedBytes, placement, causes, failing, raft: node.raftStatus() };
+  const vitals = await listVitals(node);
+  return { ...sources, peers, usedBytes, placement, causes, failing, vitals, raft: node.raftStatus() };
+}
+
+async function listVitals(node: ControlNode): Promise<readonly BrokerVitals[]> {
+  if (node.leadership().leaderId !== node.nodeId) return [];
+  // A leadership that ends during the scrape leaves the series to the next leader.
+  const concerns = await node.askLeader('cluster.concerns', {}, PROBE_MS).catch(() => null);
+  return concerns?.vitals ?? [];
 }
 
 function probe({ node, clock }: Sources, peer: string): Promise<Probe> {

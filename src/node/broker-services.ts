@@ -8,6 +8,7 @@ import type {
   LoadReportMessage,
   ShardResult,
   UnservedMessage,
+  CertificateMessage,
   RequestCountsMessage,
 } from '../protocol/index.ts';
 
@@ -107,10 +108,15 @@ export interface HeartbeatParams extends SessionParams {
   readonly unserved?: readonly UnservedMessage[];
   readonly moreUnserved?: true;
   readonly freeBytes?: number;
+  readonly diskSpace?: 'low' | 'full';
+  readonly certificate?: CertificateMessage;
   /** Its process has not run for this long, which has cost it its lease. */
   readonly stalledMs?: number;
   readonly requests?: RequestCountsMessage;
 }
+
+/** What a broker's last heartbeat has said about its disk space and its certificate. */
+export type BrokerVitals = Pick<HeartbeatParams, 'broker' | 'freeBytes' | 'diskSpace' | 'certificate'>;
 
 export interface HeartbeatAnswer {
   readonly lifecycle: Lifecycle;

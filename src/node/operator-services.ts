@@ -14,6 +14,7 @@ import type {
 import type { Cancellations, MoveRequest } from '../../placement/walk/index.ts';
 import type { RequestRef } from '../command/index.ts';
 import type { Decision } from '../state/index.ts';
+import type { BrokerVitals } from './broker-services.ts';
 
 /** The parameters of a service that takes none. */
 export type NoParams = Readonly<Record<string, never>>;
@@ -168,6 +169,8 @@ export interface Concerns {
   readonly unapproved?: { readonly layout: number; readonly moves: number };
   /** Present while copies fall further behind. */
   readonly losing?: LosingCopies;
+  /** Present if brokers report their disk space or certificates. */
+  readonly vitals?: readonly BrokerVitals[];
 }
 
 /** How a copy that is out of sync advances. Rates are `null` until they are measured. */
@@ -210,6 +213,7 @@ export interface BrokerContacts {
     readonly connected: boolean;
     readonly heardAgoMs: number;
     readonly requests?: { readonly count: number; readonly failed: number };
+    readonly vitals?: BrokerVitals;
   }[];
 }
 

@@ -316,6 +316,14 @@ export const MAX_UNSERVED_SHARDS = 1_000;
 export const MAX_UNSERVED_GROUPS = 32;
 export const MAX_ERROR_CHARS = 200;
 
+/** What a heartbeat says about the certificate on a broker's own port. */
+export interface CertificateMessage {
+  /** The end of the certificate, or of an issuer if that comes first, ms since 1970. */
+  readonly expiresAtMs: number;
+  /** Present if an operator has to act, as in the last tenth of the certificate's life. `cluster health` shows it. */
+  readonly problem?: string;
+}
+
 /** Shards that a broker leads and does not serve, for one reason. Every heartbeat repeats them. */
 export interface UnservedMessage {
   readonly cause: ReportedCause;

@@ -64,6 +64,7 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   evicted: ['A broker is evicted', BROKERS],
   unresponsive: ['A broker does not respond', BROKERS],
   storage: ["A broker's disk is slow or has failed", BROKERS],
+  space: ['A broker is short of disk space', BROKERS],
   stopping: ['A broker is stopping', BROKERS],
   modes: ['A broker in maintenance cannot stop yet', BROKERS],
   settings: ['A broker is over its cap', BROKERS],

@@ -2,6 +2,7 @@ import type { DiskHealth } from '../../../placement/model/index.ts';
 import type {
   BrokerLog,
   BrokerStorage,
+  DiskSpace,
   FoundLog,
   Identity,
   LogId,
@@ -17,6 +18,7 @@ import { openBrokerDirectory, type BrokerDirectory } from './data-directory.ts';
 import { DiskJudge } from './disk-health.ts';
 import { watchForLoss } from './loss-watch.ts';
 import type { DroppedLog } from './record-store.ts';
+import { SpaceGauge } from './space-gauge.ts';
 
 const DEFAULT_KEEP_DROPPED_MS = 24 * 3_600_000;
 
@@ -27,7 +29,7 @@ export interface DirectoryStorageOptions extends StoreOwner {
   readonly keepDroppedMs?: number | undefined;
   /** Deletes the copies that it has at its start because a restored cluster could not take them. It names the other kept copies. */
   readonly deleteKept?: boolean | undefined;
-  /** The disk space that new copies must leave free. None by default. */
+  /** The disk space that new copies must leave free, and below which health warns. None by default. */
   readonly keepFreeBytes?: number | undefined;
   readonly clock: Clock;
   readonly log: BrokerLog;
@@ -42,13 +44,14 @@ export class DirectoryStorage implements BrokerStorage {
   #opened: BrokerDirectory | null = null;
   /** The kept copies that the operator has asked to delete. */
   #released: DroppedLog[] = [];
-  #freeBytes: number | null = null;
+  readonly #space: SpaceGauge;
   #stopWatching: () => void = () => {};
 
   constructor(options: DirectoryStorageOptions) {
     this.#options = options;
     this.#syncs = new SyncTimes(options.clock);
     this.#reads = new SyncTimes(options.clock);
+    this.#space = new SpaceGauge(options);
   }
 
   /** @throws `directory_in_use`, `wrong_directory`, `newer_format` or `corrupt`. */
@@ -68,7 +71,8 @@ export class DirectoryStorage implements BrokerStorage {
     records.wallNow = () => clock.wallNow();
     records.onFailure = fail;
     if (this.#options.deleteKept === true) this.#release(records.dropped.filter(({ kept }) => kept));
-    this.#freeBytes = await disk.freeBytes(dataDir);
+    records.onQueued = this.#space.noteWrite;
+    await this.#space.measure();
     return records.found;
   }
 
@@ -110,18 +114,22 @@ export class DirectoryStorage implements BrokerStorage {
   }
 
   async upkeep(): Promise<void> {
-    const { disk, dataDir, clock, log, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
+    const { clock, log, keepDroppedMs = DEFAULT_KEEP_DROPPED_MS } = this.#options;
     const { records } = this.#directory;
     const released = this.#released.splice(0);
     for (const { shard, start = 0, end } of released)
       log.warn({ shard, records: end - start }, 'deleting a kept copy, as asked');
     await records.deleteDropped(released);
     await records.purge(clock.wallNow() - keepDroppedMs);
-    this.#freeBytes = await disk.freeBytes(dataDir);
+    await this.#space.measure();
   }
 
   freeBytes(): number | null {
-    return this.#freeBytes === null ? null : this.#freeBytes - (this.#options.keepFreeBytes ?? 0);
+    return this.#space.bytesForCopies;
+  }
+
+  space(): DiskSpace {
+    return this.#space.judge();
   }
 
   health(): DiskHealth {

@@ -62,6 +62,8 @@ export class RecordStore {
   onFailure: (error: Error) => void = () => {};
   /** Called after each synced write; `writes` counts all writes since the store was made. */
   onWritten: (writes: number) => void = () => {};
+  /** Called with about the size of each write, before the write waits for its turn. */
+  onQueued: (bytes: number) => void = () => {};
   /** Returns the time at which a log is set aside, ms since 1970. */
   wallNow: () => number = () => 0;
   /** Called before each trim. It raises the format of the directory. */
@@ -278,6 +280,7 @@ export class RecordStore {
   /** Resolves once synced. Writes that wait share one sync. */
   #write(operations: readonly StoreOperation[]): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
+    this.onQueued(sizeOf(operations));
     return new Promise((resolve, reject) => {
       this.#waiting.push({ operations, resolve, reject });
       this.#writing ??= this.#drain();
@@ -328,6 +331,12 @@ export class RecordStore {
     for (const { reject } of this.#waiting.splice(0)) reject(this.#failure);
     return this.#failure;
   }
+}
+
+function sizeOf(operations: readonly StoreOperation[]): number {
+  let bytes = 0;
+  for (const each of operations) bytes += each.key.length + (each.type === 'put' ? each.value.length : 0);
+  return bytes;
 }
 
 function isDropped(meta: ShardMeta): meta is DroppedMeta {

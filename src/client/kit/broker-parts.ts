@@ -18,6 +18,7 @@ import type { BrokerPort } from './port/port.ts';
 import { Reporter } from './reporter.ts';
 import { stalledAmong, type ServedShards } from './served-shards.ts';
 import { ShardKeeper } from './shard-keeper.ts';
+import { SpaceReporter } from './space-reporter.ts';
 import type { LogId } from './storage/storage.ts';
 import { storeCountOf, type Store } from './storage/store.ts';
 import { StoreUpkeep } from './store-upkeep.ts';
@@ -122,6 +123,7 @@ export class BrokerParts {
   #newClient(): BrokerClient {
     const { clusterId, net, controlNet = net, clock, random, endpoints, token } = this.#options;
     const { store, address } = this.#owner;
+    const space = new SpaceReporter(this.#options);
     return new BrokerClient({
       net: controlNet,
       clock,
@@ -131,7 +133,9 @@ export class BrokerParts {
       clusterId,
       nonExclusive: true,
       reportDeath: this.#options.reportDeath ?? true,
-      unserved: () => stalledAmong(this.keeper.led),
+      unserved: () => stalledAmong(this.keeper.led, space.fullForMs()),
+      diskSpace: () => space.report(),
+      certificate: () => this.#owner.port.certificate,
       freeBytes: () => this.#options.storage.freeBytes?.() ?? null,
       registration: registrationOf(this.#options, address),
       store: storeCountOf(store, {
@@ -163,6 +167,7 @@ export class BrokerParts {
       view: client.view,
       copyRate,
       copyBytesPerSecond: this.#options.copyBytesPerSecond,
+      space: () => this.#options.storage.space?.(),
       onUnfit: (broker) => this.#warnOfUnfit(broker),
       incarnation: () => (client.isViewCurrent ? client.incarnation : null),
       onChange: (shard) => this.#reporter.changed(shard),

@@ -11,6 +11,7 @@ export type { StoredPosition } from './storage/seen.ts';
 export { ShardLogs } from './storage/shard-logs.ts';
 export type {
   BrokerStorage,
+  DiskSpace,
   EpochStarts,
   FoundLog,
   LogId,

@@ -30,6 +30,8 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
   readonly budget?: CopyBudget;
   /** Called when a copy cannot follow, because this log is trimmed and the copy's broker cannot trim. */
   readonly onUnfit?: ((broker: string) => void) | undefined;
+  /** Whether the broker's disk has no room for appends. */
+  readonly isDiskFull?: (() => boolean) | undefined;
   readonly self: string;
   readonly row: WatchedAssignment;
   /** This broker's leadership of the epoch just before, if it had that. */
@@ -55,6 +57,7 @@ export class LedShard {
   readonly #pacer: Pacer;
   readonly #reads: Leader['reads'];
   readonly #onUnfit: LedShardOptions['onUnfit'];
+  readonly #isDiskFull: LedShardOptions['isDiskFull'];
   #row: WatchedAssignment;
   /** The end of the log when the epoch began. Earlier leaders acknowledged a part of it; how much is not known. */
   readonly #opened: LogPosition;
@@ -78,6 +81,7 @@ export class LedShard {
       if (!this.#closed) options.onFailure(error);
     };
     this.#onUnfit = options.onUnfit;
+    this.#isDiskFull = options.isDiskFull;
     this.#pacer = new Pacer(clock);
     this.#appends = new AppendQueue(
       row.name ?? row.shard,
@@ -196,7 +200,7 @@ export class LedShard {
    *
    * @param recheck - lets the append wait for room instead of getting `overloaded`: see `AppendQueue.add`.
    * @returns the first record's offset, once every in-sync copy has the records on disk.
-   * @throws `unavailable`, `too_few_in_sync`, `limit_exceeded`, `overloaded`, or `outcome_unknown` if the epoch ends or too
+   * @throws `unavailable`, `too_few_in_sync`, `limit_exceeded`, `overloaded`, `no_space`, or `outcome_unknown` if the epoch ends or too
    * many copies fall out of sync first.
    */
   async append(payloads: readonly Uint8Array[], recheck?: () => void): Promise<number> {
@@ -400,6 +404,10 @@ export class LedShard {
     }
     const refusal = this.#tooFew();
     if (refusal !== null) throw refusal;
+    if (this.#isDiskFull?.() === true) {
+      const message = `the disk of broker ${this.#state.self} is full, and this append to ${this.#row.name ?? shard} was not stored: free some space there, and retry`;
+      throw new EvenkeelError('no_space', message);
+    }
   }
 
   #tooFew(): EvenkeelError | null {

@@ -118,8 +118,18 @@ export class ServedShards implements DataHost {
   }
 }
 
-/** Yields the shards whose appends get no answer. */
-export function* stalledAmong(led: ReadonlyMap<string, LedShard>): Iterable<UnservedShard> {
-  for (const [shard, { stalledForMs: forMs }] of led)
-    if (forMs >= BLOCKED_MS) yield { shard, cause: 'appends_stall', forMs };
+/**
+ * Yields the shards whose appends get no answer, or are refused because the disk is full.
+ *
+ * @param fullForMs - for how long the disk has been full, if it is.
+ */
+export function* stalledAmong(
+  led: ReadonlyMap<string, LedShard>,
+  fullForMs: number | null = null,
+): Iterable<UnservedShard> {
+  for (const [shard, { stalledForMs: forMs }] of led) {
+    if (fullForMs !== null)
+      yield { shard, cause: 'appends_stall', forMs: fullForMs, error: 'the disk is full' };
+    else if (forMs >= BLOCKED_MS) yield { shard, cause: 'appends_stall', forMs };
+  }
 }

@@ -14,6 +14,8 @@ import type { Catalog } from './storage/catalog.ts';
 import { LAST_RECORDS } from './storage/digest.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import type { ShardLogs } from './storage/shard-logs.ts';
+import { refusesAppends } from './storage/space.ts';
+import type { DiskSpace } from './storage/storage.ts';
 
 export interface ShardKeeperOptions {
   readonly self: string;
@@ -26,6 +28,8 @@ export interface ShardKeeperOptions {
   readonly view: BrokerView;
   readonly copyRate: number;
   readonly copyBytesPerSecond?: number | undefined;
+  /** Returns how much room the storage has. Without it, there is always enough. */
+  readonly space?: () => DiskSpace | undefined;
   /** Called when a broker cannot copy a trimmed log. */
   readonly onUnfit?: (broker: string) => void;
   /** This broker's incarnation; `null` while the view is older than its registration and must not be acted on. */
@@ -196,6 +200,7 @@ export class ShardKeeper {
         copyRate,
         budget: this.#budget,
         onUnfit: this.#options.onUnfit,
+        isDiskFull: () => refusesAppends(this.#options.space?.()),
         onChange: () => onChange(shard),
         onFailure,
       });
@@ -268,8 +273,19 @@ export class ShardKeeper {
     if (known?.address === address && known.incarnation === incarnation) return known;
     const cut = this.#cut.bind(this);
     const onAcknowledged = catalog.noteAcknowledged.bind(catalog);
+    const lacksSpace = (): boolean => this.#options.space?.() === 'exhausted';
     const net = netTo(broker);
-    const sink = new CopySink({ net, clock, clusterId, self, address, incarnation, cut, onAcknowledged });
+    const sink = new CopySink({
+      net,
+      clock,
+      clusterId,
+      self,
+      address,
+      incarnation,
+      cut,
+      onAcknowledged,
+      lacksSpace,
+    });
     this.#sinks.set(broker, sink);
     return sink;
   }

@@ -30,7 +30,7 @@ export interface Broker {
    * Appends 1 to 1,000 records of at most 1 MiB each. It resolves once every copy in sync has synced them. Appends to one
    * shard are stored in the order of the calls, and wait in memory while the shard is busy.
    *
-   * @throws {EvenkeelError} `unavailable` (ask the leader), `too_few_in_sync`, or with `whenFull: 'refuse'` also `overloaded`, if
+   * @throws {EvenkeelError} `unavailable` (ask the leader), `too_few_in_sync`, `no_space`, or with `whenFull: 'refuse'` also `overloaded`, if
    *   nothing was stored; `outcome_unknown` if the records may or may not survive; `invalid_argument`; `limit_exceeded`.
    */
   append(shard: string, payloads: readonly Uint8Array[], options?: AppendOptions): Promise<Appended>;

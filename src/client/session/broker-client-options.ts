@@ -1,6 +1,11 @@
 import type { Random } from '../../platform/random.ts';
 import type { EvenkeelError } from '../../errors.ts';
-import type { BrokerAnswers, Registration, RequestCountsMessage } from '../../protocol/index.ts';
+import type {
+  BrokerAnswers,
+  Registration,
+  RequestCountsMessage,
+  CertificateMessage,
+} from '../../protocol/index.ts';
 import type { ViewUpdate } from './broker-view.ts';
 import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
 import { DURATION, FLAG, FUNCTION, OBJECT, required, TEXT, type Rules } from '../connecting/option-checks.ts';
@@ -31,6 +36,10 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly unserved?: (() => Iterable<UnservedShard>) | undefined;
   /** Called before each heartbeat. Returns the disk space that new copies may take, or `null` if that is unknown. */
   readonly freeBytes?: (() => number | null) | undefined;
+  /** Called before each heartbeat. `low`: the disk will soon be full. `full`: the broker refuses appends. Both fail `cluster health`. */
+  readonly diskSpace?: (() => 'low' | 'full' | null) | undefined;
+  /** Called before each heartbeat. Returns the state of the certificate on the broker's own port, or `null` if it has none. */
+  readonly certificate?: (() => CertificateMessage | null) | undefined;
   /** Called before each heartbeat of a worker. Returns what it has counted since the last call. */
   readonly requests?: (() => RequestCountsMessage) | undefined;
   /** `false`: `view.brokers` has only this broker. That suits a worker, which copies from no other. Default: `true`. */
@@ -52,6 +61,8 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   reportDeath: FLAG,
   unserved: FUNCTION,
   freeBytes: FUNCTION,
+  diskSpace: FUNCTION,
+  certificate: FUNCTION,
   requests: FUNCTION,
   otherBrokers: { expected: 'true or false', accepts: (value) => typeof value === 'boolean' },
   encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },

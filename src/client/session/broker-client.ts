@@ -69,6 +69,7 @@ export class BrokerClient {
     this.#heartbeatFields = () => ({
       ...unservedFields(given.unserved?.() ?? []),
       ...spaceFields(given.freeBytes?.()),
+      ...vitalFields(given),
       ...(given.requests && { requests: given.requests() }),
       ...this.#stall,
     });
@@ -405,4 +406,9 @@ export class BrokerClient {
 function spaceFields(bytes: number | null | undefined): { freeBytes?: number } {
   const freeBytes = Math.max(0, Math.floor(bytes ?? NaN));
   return Number.isSafeInteger(freeBytes) ? { freeBytes } : {};
+}
+
+function vitalFields(given: Pick<BrokerClientOptions, 'diskSpace' | 'certificate'>): object {
+  const [diskSpace, certificate] = [given.diskSpace?.(), given.certificate?.()];
+  return { ...(diskSpace && { diskSpace }), ...(certificate && { certificate }) };
 }

@@ -50,6 +50,7 @@ function unlessRefused<T>(step: () => T): T | null {
 function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: HeartbeatParams): void {
   recordContact(leaderTerm, state, params);
   leaderTerm.reports.freeSpace.note(params);
+  leaderTerm.reports.vitals.note(params);
   leaderTerm.leases.stalls.note(params);
   leaderTerm.reports.owners.note(params, leaderTerm.nowMs());
   leaderTerm.workers.traffic.note(params, leaderTerm.nowMs());

@@ -9,6 +9,7 @@ import { FreeSpace } from './free-space.ts';
 import { OwnerReports } from './owner-reports.ts';
 import { Recovery } from './recovery.ts';
 import { ReportBook } from './report-book.ts';
+import { Vitals } from './vitals.ts';
 
 interface Term {
   readonly leases: Leases;
@@ -22,6 +23,7 @@ export class BrokerReports {
   readonly shards: ReportBook;
   readonly owners = new OwnerReports();
   readonly freeSpace = new FreeSpace();
+  readonly vitals = new Vitals();
   readonly loads: LoadRecorder;
   readonly recovery: Recovery;
   /** `null` in a dry run, which takes no step of a move. */
@@ -56,6 +58,7 @@ export class BrokerReports {
     } else if (change.kind === 'brokerRemoved') {
       this.owners.forget(change.id);
       this.freeSpace.forget(change.id);
+      this.vitals.forget(change.id);
     }
   }
 

@@ -1,4 +1,5 @@
 import { DISK_HEALTHS, isServing, LIFECYCLES, MODES } from '../../../placement/model/index.ts';
+import type { BrokerVitals } from '../../node/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 import { isMissing } from '../../views/broker-modes.ts';
 import { keptStores, refusedStores } from '../../views/records-aside.ts';
@@ -11,6 +12,20 @@ function perBroker(name: string, help: string, read: (row: BrokerRow, scrape: Sc
     help,
     (scrape) =>
       Array.from(scrape.node.state.brokers.values(), (row) => [{ broker: row.id }, read(row, scrape)]),
+    { broker: [] },
+  );
+}
+
+/** A series for each broker that reports the figure. Only the Raft leader has them. */
+function perReport(name: string, help: string, read: (vitals: BrokerVitals) => number | undefined): Metric {
+  return gauge(
+    name,
+    `${help}. Only the leader has it`,
+    ({ vitals }) =>
+      vitals.flatMap((each) => {
+        const value = read(each);
+        return value === undefined ? [] : [[{ broker: each.broker }, value] as const];
+      }),
     { broker: [] },
   );
 }
@@ -64,6 +79,21 @@ export const BROKER_METRICS = [
     Number(shutdown === 'stopping'),
   ),
   perBroker('broker_evicted', '1 if the broker is evicted', ({ evicted }) => Number(evicted !== undefined)),
+  perReport(
+    'broker_disk_free_bytes',
+    'Free disk space of the broker beside its reserve',
+    ({ freeBytes }) => freeBytes,
+  ),
+  perReport(
+    'broker_disk_space',
+    'What the broker reports about its disk space: 0 ok, 1 low, 2 full',
+    ({ diskSpace }) => [undefined, 'low', 'full'].indexOf(diskSpace),
+  ),
+  perReport(
+    'broker_certificate_expiry_timestamp_seconds',
+    "When the certificate on the broker's own port expires",
+    ({ certificate }) => certificate && certificate.expiresAtMs / 1_000,
+  ),
   perBroker(
     'broker_disk_health',
     'What the broker reports about its disk: 0 ok, 1 slow, 2 failed',

@@ -249,6 +249,7 @@ function readInventoryResource(f: Fields): InventoryResource {
 
 function readHeartbeat(f: Fields): BrokerRequest {
   const freeBytes = optional(f, 'freeBytes', integer);
+  const diskSpace = optional(f, 'diskSpace', (fields, key) => oneOf(fields, key, ['low', 'full']));
   const stalledMs = optional(f, 'stalledMs', integer);
   return {
     type: 'heartbeat',
@@ -256,12 +257,30 @@ function readHeartbeat(f: Fields): BrokerRequest {
     ...readUnserved(f),
     ...readRequestCounts(f),
     ...(freeBytes !== null && { freeBytes }),
+    ...(diskSpace !== null && { diskSpace }),
+    ...readCertificate(f),
     ...(stalledMs !== null && { stalledMs }),
   };
 }
 
-function readError(f: Fields): string | undefined {
-  const error = optional(f, 'error', string)?.slice(0, MAX_ERROR_CHARS);
+/** The last moment that a date can name, ms since 1970. */
+const LAST_DATE_MS = 8.64e15;
+
+function readCertificate(f: Fields): Pick<HeartbeatParams, 'certificate'> {
+  const certificate = optional(f, 'certificate', map);
+  if (certificate === null) return {};
+  // A long text is cut and not refused, since a refused heartbeat would cost the lease.
+  const problem = readError(certificate, 'problem');
+  return {
+    certificate: {
+      expiresAtMs: Math.min(integer(certificate, 'expiresAtMs'), LAST_DATE_MS),
+      ...(problem && { problem }),
+    },
+  };
+}
+
+function readError(f: Fields, key = 'error'): string | undefined {
+  const error = optional(f, key, string)?.slice(0, MAX_ERROR_CHARS);
   return error && printable(withoutSecrets(error));
 }
 

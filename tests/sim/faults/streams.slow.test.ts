@@ -18,3 +18,11 @@ it.each(Array.from({ length: scaled(20) }, (_, n) => n + 1))(
     expect(result.failure).toBeNull();
   },
 );
+
+it.each(Array.from({ length: scaled(10) }, (_, n) => n + 1))(
+  'brokers whose disks fill warn, stay up, and take appends after a trim, in seed %i',
+  async (seed) => {
+    const result = await runPlan(drawPlan(seed, { brokers: true, only: ['brokerDisksFill'] }), SERVER_TARGET);
+    expect(result.failure).toBeNull();
+  },
+);

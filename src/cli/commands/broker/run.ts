@@ -89,7 +89,11 @@ export function addBrokerRun(noun: CliCommand, environment: CliEnvironment): voi
       parseSize,
     )
     .option('--seed-records <n>', 'records to append to a shard that opens empty', parseCount, 0)
-    .option('--keep-free <size>', 'disk space that new copies must leave free (0)', parseAnySize)
+    .option(
+      '--keep-free <size>',
+      'disk space that new copies must leave free; below it, health warns (0)',
+      parseAnySize,
+    )
     .option(
       '--keep-dropped <duration>',
       'how long a copy that the cluster took away stays on disk (24h)',

@@ -1,4 +1,5 @@
 import { MODES } from '../../../../placement/model/broker/broker.ts';
+import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { releaseOf } from '../../../../placement/model/broker/traits.ts';
 import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
 import { findingLines, modeLines } from '../../../views/broker-modes.ts';
@@ -50,8 +51,22 @@ export function brokerText(broker: BrokerItem, nowMs: number | null): string {
     const own = typeof value === 'object' ? pairsText(value ?? {}) || 'none' : value;
     return `an operator has set its ${key}; it registered with ${own}`;
   });
-  const notes = [...modeLines(broker, nowMs), ...findingLines(broker), ...overrides];
+  const notes = [...modeLines(broker, nowMs), ...findingLines(broker), ...vitalLines(broker), ...overrides];
   return [brokerTable([broker], nowMs, true), ...(notes.length > 0 ? ['', ...notes] : [])].join('\n');
+}
+
+function vitalLines({ freeBytes, diskSpace, certificateExpiresAtMs }: BrokerItem): string[] {
+  const verdict =
+    diskSpace && { low: 'it is short of space', full: 'it is full, and refuses appends' }[diskSpace];
+  const disk = [freeBytes !== undefined && `${bytesText(freeBytes)} free beside its reserve`, verdict].filter(
+    Boolean,
+  );
+  return [
+    ...(disk.length === 0 ? [] : [`disk: ${disk.join('; ')}`]),
+    ...(certificateExpiresAtMs === undefined
+      ? []
+      : [`certificate: valid until ${new Date(certificateExpiresAtMs).toISOString()}`]),
+  ];
 }
 
 function contactText(broker: BrokerItem, nowMs: number): string {

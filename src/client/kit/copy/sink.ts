@@ -22,6 +22,9 @@ const RETRY_MS = 200;
 /** A copy often sees a new epoch a moment before its leader, so the wait after a refusal is short at first. */
 const AFTER_REFUSAL = { firstMs: 10, maxMs: RETRY_MS };
 
+/** How often a copy whose disk is full looks for room, ms. */
+const SPACE_POLL_MS = 1_000;
+
 /** A leader's word that a copy's log is not the beginning of its own. */
 export type Cut = Extract<LeadMessage, { type: 'truncate' }>;
 
@@ -36,6 +39,8 @@ export interface CopySinkOptions {
   readonly incarnation: number;
   /** Gives up the records of a log from `to` on, unless `isFollowed` says that the leader's word no longer counts. */
   readonly cut: (log: ShardLog, cut: Cut, isFollowed: () => boolean) => Promise<void>;
+  /** Whether the disk has no room for further records. */
+  readonly lacksSpace?: () => boolean;
   /** Called when the leader has acknowledged the records of a log below `end`. */
   readonly onAcknowledged?: (log: ShardLog, end: number) => void;
 }
@@ -45,6 +50,7 @@ interface Followed {
   readonly epoch: number;
   readonly backoff: Backoff;
   hasContinued?: true;
+  waitsForSpace?: boolean;
 }
 
 /** Copies every shard that one other broker leads, over one connection. It dials again until it is closed. */
@@ -191,6 +197,7 @@ export class CopySink {
     const { shard } = log;
     switch (message.type) {
       case 'records': {
+        if (this.#options.lacksSpace?.() === true) return this.#askOnceThereIsSpace(followed);
         const records = message.records.map(([of, payload]) => ({ epoch: of, payload }));
         const end = await log.appendAt(message.from, records);
         if (end === null) {
@@ -214,14 +221,30 @@ export class CopySink {
         await this.#options.cut(log, message, () => !this.#closed && this.#followed.get(shard) === followed);
         this.#ask(shard, epoch);
         return;
-      case 'refused': {
-        const timer = this.#options.clock.setTimeout(() => {
-          this.#retries.delete(timer);
-          this.#ask(shard, epoch);
-        }, followed.backoff.next());
-        this.#retries.add(timer);
-      }
+      case 'refused':
+        this.#retryAfter(followed.backoff.next(), () => this.#ask(shard, epoch));
     }
+  }
+
+  /** The copy stays silent meanwhile, so the leader takes it out of the in-sync set like any copy that lags. */
+  #askOnceThereIsSpace(followed: Followed): void {
+    const { log, epoch } = followed;
+    if (followed.waitsForSpace === true) return;
+    followed.waitsForSpace = true;
+    this.#retryAfter(SPACE_POLL_MS, () => {
+      followed.waitsForSpace = false;
+      if (this.#followed.get(log.shard) !== followed) return;
+      if (this.#options.lacksSpace?.() === true) this.#askOnceThereIsSpace(followed);
+      else this.#ask(log.shard, epoch);
+    });
+  }
+
+  #retryAfter(delayMs: number, retry: () => void): void {
+    const timer = this.#options.clock.setTimeout(() => {
+      this.#retries.delete(timer);
+      retry();
+    }, delayMs);
+    this.#retries.add(timer);
   }
 }
 

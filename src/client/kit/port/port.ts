@@ -4,6 +4,7 @@ import { RefusalLog } from '../../../platform/net/refusal-log.ts';
 import { messageOf } from '../../../platform/thrown.ts';
 import { withMutualTls } from '../../../platform/tls/mutual.ts';
 import type { WatchedKeys } from '../../../platform/tls/watched-keys.ts';
+import type { CertificateMessage } from '../../../protocol/index.ts';
 import type { ReplicatedBrokerOptions } from '../broker-options.ts';
 import { ownerProblem } from './certificates.ts';
 
@@ -30,6 +31,13 @@ export class BrokerPort {
       throw new EvenkeelError('invalid_argument', 'copyTls (--copy-tls) needs tlsDir (--tls-dir)');
     this.#options = options;
     this.#refusals = new RefusalLog('broker', { clock: options.clock, logger: options.log });
+  }
+
+  /** What heartbeats say about the certificate in use; `null` without TLS. */
+  get certificate(): CertificateMessage | null {
+    if (this.#keys === null) return null;
+    const { expiresAtMs, problems } = this.#keys;
+    return { expiresAtMs, ...(problems.length > 0 && { problem: problems.join(', and ') }) };
   }
 
   /** Throws what `listen` would about the keys. Opening a large storage first could take minutes. */

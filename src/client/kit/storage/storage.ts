@@ -72,6 +72,15 @@ export interface FoundLog extends LogId {
   readonly epochs?: EpochStarts;
 }
 
+/**
+ * How much room a storage has for further records.
+ *
+ * - `low`: `cluster health` warns
+ * - `full`: the broker also refuses appends with `no_space`, but still copies from other leaders
+ * - `exhausted`: the broker stores no record at all. Trims and drops still reach the storage
+ */
+export type DiskSpace = 'ok' | 'low' | 'full' | 'exhausted';
+
 /** The texts that the kit keeps beside the logs: the store's id, the last revision seen, and what a restore needs. */
 export type NoteName = 'identity' | 'seen' | 'catalog';
 
@@ -107,4 +116,6 @@ export interface BrokerStorage {
   health?(): DiskHealth;
   /** Called before each heartbeat: the disk space that new copies may take, as `upkeep` has last measured it. `null`: unknown. */
   freeBytes?(): number | null;
+  /** Called before each write and heartbeat, so it must do no I/O. Without it, the space is `low` while `freeBytes` is 0 or less. */
+  space?(): DiskSpace;
 }

@@ -1,13 +1,25 @@
 import * as z from 'zod';
 import { EvenkeelError } from '../../../errors.ts';
-import type { ControlNode } from '../../../node/index.ts';
+import type { Concerns, ControlNode } from '../../../node/index.ts';
+import { firstLines } from '../../../platform/text/lists.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
+/** The brokers' certificates often end together, so only some are named. */
+const MAX_BROKERS_NAMED = 5;
+
 const answer = z.object({ problems: z.array(z.string()) });
 
-/** Returns no check if no member that can be reached uses TLS. */
-export async function certificateChecks(node: ControlNode, timeoutMs: number): Promise<Finding[]> {
+/**
+ * Returns no check if no broker, and no member that can be reached, uses TLS.
+ *
+ * @param ofLeader - the Raft leader's facts, or a text that says why there are none.
+ */
+export async function certificateChecks(
+  node: ControlNode,
+  timeoutMs: number,
+  ofLeader: Promise<Concerns | string>,
+): Promise<Finding[]> {
   const asked = node.raftStatus().members.map(async ({ id }) => {
     try {
       const { problems } = answer.parse(await node.askMember(id, 'node.keys', {}, timeoutMs));
@@ -18,17 +30,30 @@ export async function certificateChecks(node: ControlNode, timeoutMs: number): P
     }
   });
   const answers = (await Promise.all(asked)).filter((problems) => problems !== null);
-  if (answers.length === 0) return [];
-  const detail = answers
-    .flat()
-    .map(({ member, problem }) => `${member}: ${problem}`)
-    .join('; ');
+  const concerns = await ofLeader;
+  const brokers = (typeof concerns === 'string' ? [] : (concerns.vitals ?? [])).filter(
+    ({ certificate }) => certificate,
+  );
+  if (answers.length + brokers.length === 0) return [];
+  const ofBrokers = brokers.flatMap(({ broker, certificate }) =>
+    certificate?.problem === undefined ? [] : { broker, problem: certificate.problem },
+  );
+  const detail = [
+    ...answers.flat().map(({ member, problem }) => `${member}: ${problem}`),
+    ...firstLines(
+      ofBrokers.map(({ broker, problem }) => `broker ${broker}: ${problem}`),
+      MAX_BROKERS_NAMED,
+    ),
+  ].join('; ');
   return [
     {
       name: 'certificates',
       ok: detail === '',
-      detail: detail || "no member's certificate is about to expire",
-      facts: answers.flat().map((found) => fact('certificate_problem', found)),
+      detail: detail || `no ${brokers.length === 0 ? "member's " : ''}certificate is about to expire`,
+      facts: [
+        ...answers.flat().map((found) => fact('certificate_problem', found)),
+        ...ofBrokers.map((found) => fact('broker_certificate', found)),
+      ],
     },
   ];
 }

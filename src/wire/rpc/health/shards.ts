@@ -35,6 +35,7 @@ import { fact } from './facts.ts';
 import { lagChecks } from './lag.ts';
 import { modeChecks } from './modes.ts';
 import { serviceChecks } from './service.ts';
+import { spaceChecks } from './space.ts';
 import { stopChecks } from './stops.ts';
 import type { Finding } from './table.ts';
 import { catchUpSchema } from '../schemas/catch-up.ts';
@@ -79,6 +80,18 @@ export const concernsSchema = z.object({
       worst: z.array(catchUpSchema.extend({ shard: z.string(), leader: z.string() })),
     })
     .exactOptional(),
+  vitals: z
+    .array(
+      z.object({
+        broker: z.string(),
+        freeBytes: z.number().exactOptional(),
+        diskSpace: z.enum(['low', 'full']).exactOptional(),
+        certificate: z
+          .object({ expiresAtMs: z.number(), problem: z.string().exactOptional() })
+          .exactOptional(),
+      }),
+    )
+    .exactOptional(),
 }) satisfies z.ZodType<Concerns>;
 
 /**
@@ -109,6 +122,7 @@ export async function shardChecks(
     ...lagChecks(known?.losing),
     ...ofService,
     ...brokerStateChecks(state, known),
+    ...spaceChecks(known?.vitals),
     brokersCheck(state, known, await listDue(state, clock, known?.nowMs ?? state.timeMs)),
     ...(await modeChecks(state, clock, known)),
     movesCheck(failing, state, known?.nowMs ?? state.timeMs),

@@ -62,6 +62,7 @@ export const CHECKS = {
   crashes: { severity: 'risk', guide: 'workers', command: BROKERS },
   requests: { severity: 'outage', guide: 'workers', command: BROKERS },
   storage: { severity: 'risk', guide: 'brokers', command: BROKERS },
+  space: { severity: 'risk', guide: 'brokers', command: BROKERS },
   stopping: { severity: 'planned', guide: 'brokers', command: BROKERS },
   modes: { severity: 'risk', guide: 'brokers', command: BROKERS },
   settings: { severity: 'risk', guide: 'brokers', command: BROKERS },

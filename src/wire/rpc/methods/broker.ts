@@ -52,6 +52,16 @@ const brokerItem = brokerRowSchema
       })
       .optional()
       .describe('the last hundred or so requests of a worker that has had any within a minute'),
+    freeBytes: counterSchema
+      .optional()
+      .describe('its free disk space beside its reserve, if it reports that'),
+    diskSpace: z
+      .enum(['low', 'full'])
+      .optional()
+      .describe('present if it is short of space; with `full` it refuses appends'),
+    certificateExpiresAtMs: counterSchema
+      .optional()
+      .describe('the end of the certificate on its own port, ms since 1970'),
     restoreAtMs: counterSchema
       .nullable()
       .describe(
@@ -78,6 +88,7 @@ async function viewer(
     );
     const load = loads.get(row.id) ?? emptyLoad();
     const contact = heard.get(row.id);
+    const { freeBytes, diskSpace, certificate } = contact?.vitals ?? {};
     return {
       ...brokerRow(row),
       ...load,
@@ -88,6 +99,9 @@ async function viewer(
       connected: contacts === null ? null : contact?.connected === true,
       heardAgoMs: contact?.heardAgoMs ?? null,
       ...(contact?.requests && { requests: contact.requests }),
+      ...(freeBytes !== undefined && { freeBytes }),
+      ...(diskSpace && { diskSpace }),
+      ...(certificate && { certificateExpiresAtMs: certificate.expiresAtMs }),
       restoreAtMs: load.copies === 0 || policy.paused || isServing(row) ? null : replacedAtMs(row, policy),
     };
   };

@@ -46,16 +46,17 @@ async function checksFor(context: RpcContext): Promise<Finding[]> {
 async function clusterChecks(context: RpcContext): Promise<Finding[]> {
   const { node } = context;
   const timeoutMs = Math.min(MEMBER_TIMEOUT_MS, context.remainingMs());
+  const ofLeader = askConcerns(node, timeoutMs);
   const [members, disks, cpu, twins, certificates, history, versions, concerns, conditions] =
     await Promise.all([
       askMembers(context),
       askDisks(node, timeoutMs),
       cpuChecks(node, timeoutMs),
       twinChecks(node, timeoutMs),
-      certificateChecks(node, timeoutMs),
+      certificateChecks(node, timeoutMs, ofLeader),
       historyChecks(node, timeoutMs),
       versionChecks(node, timeoutMs),
-      askConcerns(node, timeoutMs),
+      ofLeader,
       conditionsNow(context, undefined, timeoutMs),
     ]);
   const ofMembers = memberChecks(node, members, disks);

@@ -1,0 +1,31 @@
+import type { BrokerVitals, HeartbeatParams } from '../../node/index.ts';
+import type { BrokerRow } from '../../state/index.ts';
+
+/** What each broker has last said about the things that it can run out of: disk space, and the life of its certificate. */
+export class Vitals {
+  readonly #reported = new Map<string, BrokerVitals & { readonly incarnation: number }>();
+
+  note({ broker, incarnation, freeBytes, diskSpace, certificate }: HeartbeatParams): void {
+    // Workers report none of these, and a fleet has thousands.
+    if ((freeBytes ?? diskSpace ?? certificate) === undefined) return this.forget(broker);
+    this.#reported.set(broker, {
+      broker,
+      incarnation,
+      ...(freeBytes !== undefined && { freeBytes }),
+      ...(diskSpace !== undefined && { diskSpace }),
+      ...(certificate !== undefined && { certificate }),
+    });
+  }
+
+  forget(broker: string): void {
+    this.#reported.delete(broker);
+  }
+
+  /** Returns the reports of the brokers' present processes. Those of brokers that are down stay, since they may show the cause. */
+  list(brokers: ReadonlyMap<string, BrokerRow>): BrokerVitals[] {
+    return [...this.#reported.values()].flatMap(({ incarnation, ...vitals }) => {
+      const row = brokers.get(vitals.broker);
+      return row?.incarnation === incarnation && row.lifecycle !== 'left' ? vitals : [];
+    });
+  }
+}

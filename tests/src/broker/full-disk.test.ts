@@ -1,0 +1,42 @@
+import { expect, it } from 'vitest';
+import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
+
+const SHARD = 'stream:s/0';
+const MIB = 2 ** 20;
+
+/** One shard with two copies. Their stores are tiny, so each broker has a reserve of 12 MiB. */
+async function oneShard() {
+  const w = await LoadedWorld.start(2, { replicationFactor: 2 });
+  const { leader, replicas } = w.rows[0]!;
+  const append = () => w.outcome(w.request('append', SHARD, { records: ['a'] }));
+  const leaveFree = async (id: string, mib: number) => {
+    w.disk(id).faults.freeBytes = mib * MIB;
+    await w.advance(3_000);
+  };
+  await append();
+  return { w, leader, follower: replicas.find((id) => id !== leader)!, append, leaveFree };
+}
+
+it('a leader whose disk is full refuses appends, serves reads, and goes on once it has room', async () => {
+  const { w, leader, append, leaveFree } = await oneShard();
+  await leaveFree(leader, 10);
+  expect(await append()).toMatchObject({ error: { code: 'no_space', retriable: true } });
+  expect(await w.outcome(w.request('read', SHARD, {}))).toMatchObject({ end: 1 });
+  await leaveFree(leader, 100);
+  expect(await append()).toMatchObject({ offset: 1 });
+});
+
+it('a follower uses a third of its reserve, then falls out of sync, and returns once it has room', async () => {
+  const { w, leader, follower, append, leaveFree } = await oneShard();
+  const seen = () => ({ inSync: w.rows[0]!.inSync.length, end: w.of(follower).broker.copies()[0]?.end });
+  await leaveFree(follower, 10);
+  await append();
+  expect(seen()).toEqual({ inSync: 2, end: 2 });
+  await leaveFree(follower, 5);
+  expect(await append()).toMatchObject({ offset: 2 });
+  await w.advance(20_000);
+  expect({ ...seen(), leader: w.rows[0]!.leader }).toEqual({ inSync: 1, end: 2, leader });
+  await leaveFree(follower, 100);
+  await w.calm();
+  expect(seen()).toEqual({ inSync: 2, end: 3 });
+});
