@@ -109,7 +109,7 @@ export class Conditions {
         error: parkedText(row.parked, nowMs),
       };
     }
-    const error = cause === 'handler_fails' ? reported?.error : undefined;
+    const error = cause === 'handler_fails' || cause === 'appends_stall' ? reported?.error : undefined;
     const ownMs = cause === reported?.cause ? reported.forMs : waitedMs;
     const forMs = this.observed && (this.#absentForMs(leader, this.observed.nowMs) ?? ownMs ?? null);
     return { condition: conditionFor(cause), cause, forMs, ...(error !== undefined && { error }) };

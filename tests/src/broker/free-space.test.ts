@@ -48,8 +48,9 @@ describe('a copy onto a broker with little disk space', () => {
       const { blocked } = await w.outcome(w.nodes.get('n1')!.node.askLeader('cluster.concerns', {}, 1_000));
       expect(blocked).toEqual({
         reasons: { no_space: 1 },
+        // Of its 60 MiB, the broker keeps a little over 12 for the work of its store.
         example: expect.stringContaining(
-          'b2 has 60 MiB of disk space for new copies, and this one needs 125 MiB',
+          'b2 has 47 MiB of disk space for new copies, and this one needs 125 MiB',
         ),
       });
       sizeBytes *= 2;
