@@ -26,7 +26,7 @@ export interface ShardCondition {
   readonly cause: ShardCause | null;
   /** For how long it has been so, ms; `null` if it is served, or if that is not known. */
   readonly forMs: number | null;
-  /** The first line of what its handler has thrown, or why it is parked. */
+  /** The first line of what its handler has thrown, why it is parked, or why its appends are refused. */
   readonly error?: string;
 }
 

@@ -1,6 +1,7 @@
 import type { DiskSpace } from '../../client/kit/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
+import { unawaited } from '../../platform/unawaited.ts';
 
 const MIB = 2 ** 20;
 /** LevelDB writes new tables before it deletes the old ones. At worst it rewrites twelve tables of 16 MiB at once. */
@@ -56,7 +57,7 @@ export class SpaceGauge {
 
   /** Also begins a measurement if the last one is old, because a broker may take appends while it gets no heartbeats. */
   judge(): DiskSpace {
-    if (this.#options.clock.now() - this.#free.atMs >= FREE_AGE_MS) void this.measure();
+    if (this.#options.clock.now() - this.#free.atMs >= FREE_AGE_MS) unawaited(this.measure());
     const [free, working] = [this.#freeBytes ?? Infinity, this.#workingBytes];
     // A disk that is full stays so until it has a little more room, or each compaction would let a few appends through.
     this.#isFull = free < (this.#isFull ? 1.6 : 1.5) * working;

@@ -52,7 +52,12 @@ it('a follower of a quiet shard can trim its last batch, and as leader serves no
 it('a read returns the first 8 MiB of large records', async () => {
   const { w, leader } = await oneShard();
   const { broker } = w.of(leader);
-  await w.outcome(broker.append(SHARD, Array(12).fill(new Uint8Array(900 * 1024))));
+  await w.outcome(
+    broker.append(
+      SHARD,
+      Array.from({ length: 12 }, () => new Uint8Array(900 * 1024)),
+    ),
+  );
   const { records, end } = await w.outcome(broker.read(SHARD, 101));
   expect({ records: records.length, end }).toEqual({ records: 9, end: 113 });
 });
@@ -125,7 +130,7 @@ it.each([
   const store = await RecordStore.open(new ManualStore());
   const id = { shard: SHARD, resourceRevision: 1 };
   const old = store.create(id);
-  await old.append(Array(10).fill({ epoch: 1, payload: Uint8Array.of(1) }));
+  await old.append(Array.from({ length: 10 }, () => ({ epoch: 1, payload: Uint8Array.of(1) })));
   await old.drop(false);
   await store.create(id).trim?.(start);
   await store.purge(-1);
@@ -136,7 +141,8 @@ it('records whose deletion a crash has interrupted are deleted at the next start
   const disk = new ManualStore();
   const before = await RecordStore.open(disk);
   const logs = [0, 1, 2, 3].map((n) => before.create({ shard: `stream:s/${n}`, resourceRevision: 1 }));
-  for (const log of logs) await log.append(Array(3).fill({ epoch: 1, payload: Uint8Array.of(1) }));
+  for (const log of logs)
+    await log.append(Array.from({ length: 3 }, () => ({ epoch: 1, payload: Uint8Array.of(1) })));
   for (const log of logs.slice(1)) await log.drop(false);
   const write = disk.write.bind(disk);
   const isOfRecord = ({ key }: { key: Uint8Array }) => key[0] === recordKey(0, 0)[0];

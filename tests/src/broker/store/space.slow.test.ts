@@ -46,7 +46,7 @@ async function fill(shards: number) {
   const logs = Array.from({ length: shards }, (_, n) =>
     storage.create({ shard: `stream:s/${n}`, resourceRevision: 1 }),
   );
-  const records = Array(16).fill({ epoch: 1, payload: new Uint8Array(4096) });
+  const records = Array.from({ length: 16 }, () => ({ epoch: 1, payload: new Uint8Array(4096) }));
   for (let round = 0; round < 2048 / shards; round++)
     await Promise.all(logs.map(async (log) => log.append(records)));
   return { logs, end: 32_768 / shards };
@@ -80,7 +80,7 @@ it('a directory that has kept trimmed and deleted records shrinks after a start'
   await storage.upkeep();
   await storage.close();
   expect(await usedMib()).toBeGreaterThan(100);
-  expect(await open()).toMatchObject(Array(2).fill({ start: end - 2, end }));
+  expect(await open()).toMatchObject(Array.from({ length: 2 }, () => ({ start: end - 2, end })));
   await shrinks();
 });
 
@@ -88,7 +88,7 @@ it("a log's size is within a tenth of what its small records take on disk", asyn
   await open();
   const log = storage.create({ shard: 'stream:s/0', resourceRevision: 1 });
   for (let n = 0; n < 100; n++)
-    await log.append(Array(1_000).fill({ epoch: 1, payload: new Uint8Array(10) }));
+    await log.append(Array.from({ length: 1_000 }, () => ({ epoch: 1, payload: new Uint8Array(10) })));
   await storage.close();
   const [found] = await open();
   expect(found!.log.sizeBytes! / ((await usedMib()) * MIB)).toBeCloseTo(1, 0.7);
