@@ -27,25 +27,27 @@ export class GuardedStore implements KeyValueStore {
   }
 
   async write(operations: readonly StoreOperation[]): Promise<void> {
-    this.check();
+    if (!this.isWritable) return this.refuse();
     try {
-      if (this.#loss?.isLost !== true) await this.#store.write(operations);
+      await this.#store.write(operations);
     } catch (error) {
       this.fail(error);
-      // A write that needs a new file may be the first sign that the directory is gone.
-      if (this.#loss !== undefined) await this.#loss.check();
     }
-    if (this.#loss?.isLost === true) await this.#loss.hold();
-    this.check();
+    if (!this.isWritable) return this.refuse();
+  }
+
+  get isWritable(): boolean {
+    return this.#failure === null && this.#loss?.isLost !== true;
+  }
+
+  /** Throws the first failure, or waits if the files are lost. A failed write may be the first sign of that loss. */
+  async refuse(): Promise<never> {
+    if (this.#loss !== undefined && (await this.#loss.check()) !== null) await this.#loss.hold();
+    throw this.#failure ?? new Error('the store is writable');
   }
 
   reclaim(range: KeyRange): void {
     this.#store.reclaim?.(range);
-  }
-
-  /** Throws the first failure, if there was one. */
-  check(): void {
-    if (this.#failure !== null) throw this.#failure;
   }
 
   /** Refuses all writes from now on. */

@@ -86,7 +86,7 @@ export class LogStorage implements RaftStorage {
     if (tail === null || this.#closed) throw new Error('the storage was written before load or after close');
     if (this.#writing) throw new Error('two storage writes overlap');
     if (this.#options.mark.failure !== null) this.#store.fail(this.#options.mark.failure);
-    this.#store.check();
+    if (!this.#store.isWritable) return this.#store.refuse();
     this.#writing = true;
     try {
       await this.#write(batch, tail);

@@ -72,8 +72,8 @@ export interface Scrape extends Sources {
   /** The shards that are not served. */
   readonly causes: readonly CauseCount[];
   readonly failing: readonly CheckName[];
-  /** Empty unless this node is the Raft leader. */
-  readonly vitals: readonly BrokerVitals[];
+  /** By broker. Empty unless this node is the Raft leader. */
+  readonly vitals: ReadonlyMap<string, BrokerVitals>;
   readonly raft: RaftStatusView;
 }
 
@@ -91,7 +91,7 @@ export async function scrape(sources: Sources): Promise<Scrape> {
   const causes = await countCauses(conditions, clock);
   const replies = peers.flatMap(({ peer, status }) => (status === null ? [] : [{ ...status, id: peer }]));
   const failing = await failingChecks({ node, clock, conditions, peers: replies }, PROBE_MS);
-  const vitals = await listVitals(node);
+  const vitals = new Map((await listVitals(node)).map((each) => [each.broker, each]));
   return { ...sources, peers, usedBytes, placement, causes, failing, vitals, raft: node.raftStatus() };
 }
 

@@ -68,7 +68,7 @@ export class RecordStore {
   wallNow: () => number = () => 0;
   /** Called before each trim. It raises the format of the directory. */
   allowTrims: () => Promise<void> = async () => {};
-  /** By shard: the log that is in use, or was last. */
+  /** By shard: the log that is in use. */
   readonly logs = new Map<string, StoredLog>();
   readonly #seal = new StoreSeal();
   readonly #store: KeyValueStore;
@@ -254,6 +254,7 @@ export class RecordStore {
         range: (options) => this.#range(options),
         write: (operations) => this.#write(operations),
         reclaim: (range) => this.#store.reclaim?.(range),
+        forget: (log) => void (this.logs.get(meta.shard) === log && this.logs.delete(meta.shard)),
         fail: (error) => this.#fail(error),
         allowTrims: () => this.allowTrims(),
         setAside: (old, keep, isUnclaimed) => this.#setAside(old, keep, isUnclaimed),

@@ -33,6 +33,8 @@ interface Access {
   readonly fail: (error: unknown) => Error;
   /** Resolves once the directory's format allows a log that begins after offset 0. */
   readonly allowTrims: () => Promise<void>;
+  /** The log is out of use for good. */
+  readonly forget: (log: StoredLog) => void;
   readonly setAside: (meta: ShardMeta, keep: boolean, isUnclaimed: boolean) => Promise<ShardMeta>;
 }
 
@@ -128,7 +130,7 @@ export class StoredLog implements LogStorage {
 
   /** With 0, the records are set aside. */
   async truncate(end: number): Promise<void> {
-    if (end === 0) return this.drop(false);
+    if (end === 0) return this.#setAside(false, false);
     const { id, end: before, epochs } = this.#meta;
     this.#truncations++;
     const meta = { ...this.#meta, end, epochs: epochsBelow(epochs, end) };
@@ -164,6 +166,11 @@ export class StoredLog implements LogStorage {
   }
 
   async drop(keep: boolean, isUnclaimed = false): Promise<void> {
+    await this.#setAside(keep, isUnclaimed);
+    this.#store.forget(this);
+  }
+
+  async #setAside(keep: boolean, isUnclaimed: boolean): Promise<void> {
     this.#truncations++;
     this.#meta = await this.#store.setAside(this.#meta, keep, isUnclaimed);
     this.#start = 0;

@@ -16,17 +16,12 @@ function perBroker(name: string, help: string, read: (row: BrokerRow, scrape: Sc
   );
 }
 
-/** A series for each broker that reports the figure. Only the Raft leader has them. */
+/** A figure from the brokers' heartbeats, which only the Raft leader gets. */
 function perReport(name: string, help: string, read: (vitals: BrokerVitals) => number | undefined): Metric {
-  return gauge(
+  return perBroker(
     name,
-    `${help}. Only the leader has it`,
-    ({ vitals }) =>
-      vitals.flatMap((each) => {
-        const value = read(each);
-        return value === undefined ? [] : [[{ broker: each.broker }, value] as const];
-      }),
-    { broker: [] },
+    `${help}. 0 if unknown, as on any node but the leader`,
+    ({ id }, { vitals }) => read(vitals.get(id) ?? { broker: id }) ?? 0,
   );
 }
 

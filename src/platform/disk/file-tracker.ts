@@ -9,7 +9,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FileTracker, TrackedFiles } from './disk.ts';
 import { codeOf, diskError } from './errors.ts';
-import { readTables } from './leveldb-tables.ts';
+import { TablesInUse } from './leveldb-tables.ts';
 
 /** The list of a large store's tables takes long to read, so the pause after it is this many times as long as the reading. */
 const PAUSE_PER_LISTING = 200;
@@ -45,12 +45,14 @@ class LevelFileTracker implements FileTracker {
   readonly #open: Seen[];
   /** The log of LevelDB's recent writes. LevelDB begins a new one before it deletes the last. */
   #log: Seen;
+  readonly #tables: TablesInUse;
   #nextListingMs = 0;
   #search: Promise<string | null> | null = null;
 
   constructor(files: TrackedFiles, manifest: string, open: Seen[], log: Seen) {
     this.#files = files;
     this.#manifest = manifest;
+    this.#tables = new TablesInUse(join(files.store, manifest));
     this.#open = open;
     this.#log = log;
   }
@@ -95,13 +97,13 @@ class LevelFileTracker implements FileTracker {
     const beganMs = performance.now();
     if (beganMs < this.#nextListingMs) return null;
     const { store } = this.#files;
-    const tables = [...(await readTables(store)).keys()];
+    const tables = [...(await this.#tables.list())];
     const names = new Set(await readdir(store));
     this.#nextListingMs = beganMs + PAUSE_PER_LISTING * (performance.now() - beganMs);
     const missing = tables.filter((name) => !names.has(name));
     if (missing.length === 0) return null;
     // A compaction may have replaced these tables after the first reading.
-    const inUse = await readTables(store);
+    const inUse = await this.#tables.list();
     const lost = missing.find((name) => inUse.has(name));
     return lost === undefined ? null : `${join(store, lost)} is gone`;
   }

@@ -1,5 +1,7 @@
+import { createReadStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import { codeOf, diskError } from './errors.ts';
 
@@ -51,18 +53,50 @@ export async function readTables(directory: string): Promise<ReadonlyMap<string,
   const manifest = /^MANIFEST-\d{1,20}$/.test(name) ? await readOrNull(join(directory, name)) : null;
   const tables = new Map<number, number>();
   try {
-    for (const edit of logRecords(manifest ?? Buffer.alloc(0))) applyEdit(new Cursor(edit), tables);
+    for (const { edit } of logRecords(manifest ?? Buffer.alloc(0), 0)) applyEdit(new Cursor(edit), tables);
   } catch (error) {
     if (error instanceof RangeError) return new Map();
     throw error;
   }
-  return new Map(Array.from(tables, ([number, bytes]) => [`${String(number).padStart(6, '0')}.ldb`, bytes]));
+  return new Map(Array.from(tables, ([number, bytes]) => [tableName(number), bytes]));
 }
 
-function* logRecords(log: Buffer): Generator<Buffer> {
+/** Follows the tables of an open store. Its manifest grows for as long as the store is open, so each edit is read only once. */
+export class TablesInUse {
+  readonly #manifest: string;
+  readonly #tables = new Map<number, number>();
+  #readBytes = 0;
+
+  /** @param manifest - the path of the manifest. */
+  constructor(manifest: string) {
+    this.#manifest = manifest;
+  }
+
+  /** Returns the names of the tables' files. Calls must not overlap. */
+  async list(): Promise<Set<string>> {
+    const start = this.#readBytes;
+    for (const { edit, end } of logRecords(
+      await buffer(createReadStream(this.#manifest, { start })),
+      start,
+    )) {
+      applyEdit(new Cursor(edit), this.#tables);
+      this.#readBytes = end;
+    }
+    return new Set(Array.from(this.#tables.keys(), tableName));
+  }
+}
+
+const tableName = (number: number): string => `${String(number).padStart(6, '0')}.ldb`;
+
+/**
+ * Yields the whole records in a part of a log, each with the offset in the file at which it ends.
+ *
+ * @param start - the offset in the file at which the part begins.
+ */
+function* logRecords(log: Buffer, start: number): Generator<{ edit: Buffer; end: number }> {
   let parts: Buffer[] = [];
   for (let at = 0; at + LOG_HEADER_BYTES <= log.byteLength;) {
-    const left = LOG_BLOCK_BYTES - (at % LOG_BLOCK_BYTES);
+    const left = LOG_BLOCK_BYTES - ((start + at) % LOG_BLOCK_BYTES);
     const length = log.readUInt16LE(at + 4);
     const type = log.readUInt8(at + 6);
     if (left < LOG_HEADER_BYTES || type === 0) {
@@ -74,7 +108,7 @@ function* logRecords(log: Buffer): Generator<Buffer> {
     parts.push(log.subarray(at + LOG_HEADER_BYTES, end));
     at = end;
     if (!LAST_OR_FULL.includes(type)) continue;
-    yield Buffer.concat(parts);
+    yield { edit: Buffer.concat(parts), end: start + end };
     parts = [];
   }
 }

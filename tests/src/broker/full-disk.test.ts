@@ -40,3 +40,15 @@ it('a follower uses a third of its reserve, then falls out of sync, and returns 
   await w.calm();
   expect(seen()).toEqual({ inSync: 2, end: 3 });
 });
+
+it('a follower without room can trim after a restart, although it is out of sync', async () => {
+  const { w, follower, append, leaveFree } = await oneShard();
+  await w.outcome(w.request('append', SHARD, { records: Array(99).fill('a') }));
+  await leaveFree(follower, 5);
+  await append();
+  w.of(follower).process.kill();
+  w.add(follower);
+  await w.advance(15_000);
+  expect(w.rows[0]!.inSync).not.toContain(follower);
+  expect(await w.outcome(w.of(follower).broker.trim(SHARD, 50))).toBe(50);
+});

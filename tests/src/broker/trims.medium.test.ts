@@ -132,6 +132,7 @@ it.each([
   const old = store.create(id);
   await old.append(Array.from({ length: 10 }, () => ({ epoch: 1, payload: Uint8Array.of(1) })));
   await old.drop(false);
+  expect(store.logs.size).toBe(0);
   await store.create(id).trim?.(start);
   await store.purge(-1);
   expect(store.dropped).toHaveLength(left);

@@ -38,7 +38,7 @@ function proposerOf(
       },
       clusterTimeMs,
     },
-    disks: { refusal },
+    disks: { refusal, lossRefusal: () => null },
     raft: {
       async propose(data, endMs) {
         here.push({ data, deadlineMs: endMs - clock.now() });

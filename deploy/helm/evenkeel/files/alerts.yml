@@ -329,7 +329,7 @@ groups:
           runbook_url: docs/guides/brokers.md#disk-space
 
       - alert: EvenkeelBrokerCertificateExpiresSoon
-        expr: 2 * 86400 <= min by (job, broker) (evenkeel_broker_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        expr: 2 * 86400 <= max by (job, broker) (evenkeel_broker_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -338,7 +338,7 @@ groups:
           runbook_url: docs/guides/secure.md#renew-a-certificate
 
       - alert: EvenkeelBrokerCertificateExpiresNow
-        expr: min by (job, broker) (evenkeel_broker_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
+        expr: max by (job, broker) (evenkeel_broker_certificate_expiry_timestamp_seconds > 0) - time() < 2 * 86400
         for: 1m
         labels: { severity: critical }
         annotations:

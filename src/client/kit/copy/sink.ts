@@ -24,6 +24,8 @@ const AFTER_REFUSAL = { firstMs: 10, maxMs: RETRY_MS };
 
 /** How often a copy whose disk is full looks for room, ms. */
 const SPACE_POLL_MS = 1_000;
+/** After this many looks it asks its leader all the same, because the leader may have trimmed all that the copy has. */
+const SPACE_POLLS = 30;
 
 /** A leader's word that a copy's log is not the beginning of its own. */
 export type Cut = Extract<LeadMessage, { type: 'truncate' }>;
@@ -197,7 +199,7 @@ export class CopySink {
     const { shard } = log;
     switch (message.type) {
       case 'records': {
-        if (this.#options.lacksSpace?.() === true) return this.#askOnceThereIsSpace(followed);
+        if (this.#options.lacksSpace?.() === true) return this.#passOver(followed, message);
         const records = message.records.map(([of, payload]) => ({ epoch: of, payload }));
         const end = await log.appendAt(message.from, records);
         if (end === null) {
@@ -226,15 +228,26 @@ export class CopySink {
     }
   }
 
-  /** The copy stays silent meanwhile, so the leader takes it out of the in-sync set like any copy that lags. */
-  #askOnceThereIsSpace(followed: Followed): void {
+  /**
+   * Leaves out records for which the disk has no room. The leader gets no answer, and so takes the copy out of the in-sync set like
+   * any copy that lags. The message still shows that the log continues the leader's, and a trim needs that to make room.
+   */
+  #passOver(followed: Followed, { from, acknowledged = 0 }: Extract<LeadMessage, { type: 'records' }>): void {
+    if (from === followed.log.end) {
+      followed.hasContinued = true;
+      this.#options.onAcknowledged?.(followed.log, Math.min(from, acknowledged));
+    }
+    if (followed.waitsForSpace !== true) this.#askOnceThereIsSpace(followed, SPACE_POLLS);
+  }
+
+  #askOnceThereIsSpace(followed: Followed, pollsLeft: number): void {
     const { log, epoch } = followed;
-    if (followed.waitsForSpace === true) return;
     followed.waitsForSpace = true;
     this.#retryAfter(SPACE_POLL_MS, () => {
       followed.waitsForSpace = false;
       if (this.#followed.get(log.shard) !== followed) return;
-      if (this.#options.lacksSpace?.() === true) this.#askOnceThereIsSpace(followed);
+      if (pollsLeft > 1 && this.#options.lacksSpace?.() === true)
+        this.#askOnceThereIsSpace(followed, pollsLeft - 1);
       else this.#ask(log.shard, epoch);
     });
   }

@@ -9,8 +9,11 @@ import type { LedShard } from '../led-shard.ts';
 import { MAX_RECORDS_PER_APPEND } from '../storage/sizes.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
-/** Records wait for the `Link`, so only a follower that asks without reading can leave this many bytes unread. It is disconnected. */
-const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
+/**
+ * A follower that leaves this many bytes unread is disconnected. Records wait for the `Link`, but after a failover many shards may
+ * read theirs from the storage at once, and send them together. So this is well above the appends that a broker works on.
+ */
+const MAX_UNREAD_BYTES = 256 * 1024 * 1024;
 
 export interface CopySourceHost {
   readonly clusterId: string;

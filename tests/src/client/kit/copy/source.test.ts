@@ -154,10 +154,10 @@ describe('the connection of a follower to its leader', () => {
     }
   });
 
-  it('is dropped once more than 64 MiB are unread', () => {
+  it('is dropped once more than 256 MiB are unread', () => {
     const { connection } = told(HELLO);
     for (const beyond of [0, 1]) {
-      connection.bufferedBytes = 64 * 1024 * 1024 + beyond;
+      connection.bufferedBytes = 256 * 1024 * 1024 + beyond;
       connection.say({ ...FOLLOW, epoch: 1 });
     }
     expect([connection.sent.length, connection.closedWith]).toEqual([1, 1006]);
