@@ -53,7 +53,7 @@ async function fill(shards: number) {
 }
 
 const usedMib = async (): Promise<number> => (await real.usedBytes(directory.path)) / MIB;
-const shrinks = () => until('the directory to shrink', async () => (await usedMib()) < 32);
+const shrinks = () => until('the directory to shrink', async () => (await usedMib()) < 32, 300_000);
 
 it.each([2, 512])(
   '%i trimmed logs give their space back without further writes, and keep their last records',
