@@ -34,7 +34,7 @@ export class VirtualWorld {
   /** Lets time pass until the condition is true. Throws after `boundMs`. */
   async until(what: string, holds: () => boolean, boundMs = DEFAULT_BOUND_MS): Promise<void> {
     await this.world.run({ untilMs: this.world.nowMs + boundMs, until: holds });
-    if (!holds()) throw new Error(`not within ${boundMs} virtual ms: ${what}`);
+    if (!holds()) throw new Error(`waited in vain for ${what}, for ${boundMs} virtual ms`);
   }
 
   /** Lets time pass until the promise has settled, and returns its value or throws its error. */
