@@ -14,7 +14,8 @@ function drawSetting(random: SimRandom): Setting {
   return {
     shards: random.pick([8, 60, 220]),
     recordBytes: random.pick([256 * KIB, KIB * KIB]),
-    linkBytesPerMs: random.pick([3_000, 12_500, 125_000]),
+    // On a link below 50 Mbit/s, the 16 MiB of one shard can take longer than a copy may lag.
+    linkBytesPerMs: random.pick([6_250, 12_500, 125_000]),
     syncMs: random.pick([2, 8]),
     delayMs: random.pick([1, 10]),
     diskBytesPerMs: 500_000,
