@@ -30,7 +30,7 @@ export function prepareWorkspace(release: string, directory: string): Workspace 
     return top !== 'node_modules' && !PACKAGE_FILES.includes(top);
   };
   cpSync(release, folder, { recursive: true, filter: isCopied });
-  for (const name of PACKAGE_FILES) cpSync(join(ROOT, name), join(folder, name), { recursive: true });
+  copyPackage(folder);
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
   // Node looks here for a library that the old tests use and this checkout has dropped.
   symlinkSync(join(release, 'node_modules'), join(directory, 'node_modules'));
@@ -54,6 +54,14 @@ export function prepareWorkspace(release: string, directory: string): Workspace 
       file.startsWith('tests/cluster/') && USES_EXAMPLES.test(readFileSync(join(release, file), 'utf8')),
   );
   return { folder, files, allFiles, exampleFiles };
+}
+
+/** Leaves out the script `prepare`. If an old test made npm run it, it would delete `dist`, which no sources could rebuild. */
+function copyPackage(folder: string): void {
+  cpSync(join(ROOT, 'dist'), join(folder, 'dist'), { recursive: true });
+  const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  delete manifest.scripts.prepare;
+  writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest, null, 2));
 }
 
 function configOf(folder: string, files: readonly string[]): object {
