@@ -40,4 +40,16 @@ export const DIFFERENCES: readonly Difference[] = [
     reason:
       'These reports were silent about the loss of a rack, and release 0.5.0 added a table and notes. `kafka assign` prints them to standard error, so its result is the same.',
   },
+  ...[
+    "tests/cluster/console/file.test.ts > the views pass axe-core and fit the window: 'light', 1280 px",
+    "tests/cluster/console/file.test.ts > the views pass axe-core and fit the window: 'dark', 375 px",
+    'tests/cluster/console/live.test.ts > an approval in one tab levels the example, while another tab shows it live',
+    'tests/cluster/console/live.test.ts > a lost node, quorum and connection each get a banner, every view still opens, and the page recovers',
+  ].map((test): Difference => ({
+    releases: ['0.4.0'],
+    test,
+    failure: /waiting for getByRole.*(Levels|all level)/,
+    reason:
+      'The test finds parts of the console by the word "level", which release 0.5.0 replaced with "balance". Only people read those headings.',
+  })),
 ];
