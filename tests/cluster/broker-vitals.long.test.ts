@@ -1,3 +1,4 @@
+import { appendFileSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { inDays, TestAuthority, writeKeys } from '../support/certificates.ts';
@@ -24,7 +25,7 @@ async function startBroker(...flags: string[]) {
     '--cluster-id',
     cluster.clusterId,
     '--data-dir',
-    join(cluster.directory, 'b1'),
+    join(cluster.directory, 'b1', 'data'),
     '--listen',
     '127.0.0.1:0',
   ];
@@ -42,11 +43,21 @@ const failing = (name: string): Promise<string> =>
 it('a broker whose disk fills is named, refuses appends, and takes them again after a trim', async ({
   skip,
 }) => {
-  disk = SmallDisk.mount(join(cluster.directory, 'b1'), 80);
+  disk = SmallDisk.mount(join(cluster.directory, 'b1'), 160);
   if (disk === null) return skip('only a user that may mount a file system can test a full disk');
-  // Seeding ends at the first refusal, long before all these records are stored.
-  const broker = await startBroker('--seed-records', '5000000');
+  const broker = await startBroker('--seed-records', '700000');
   await cli('stream create s --shards 1 --replication-factor 1 --wait');
+  await until('the records', async () =>
+    (await cli('broker read s/0 --from 699999')).stdout.includes('699999'),
+  );
+  // The records take over 30 MiB, so the reserve is about 60. The ballast leaves less than that, but enough for a compaction.
+  // It is topped up, because a compaction under way gives space back.
+  const mounted = join(cluster.directory, 'b1');
+  await until('a full disk', async () => {
+    const { bavail, bsize } = statfsSync(mounted);
+    appendFileSync(join(mounted, 'ballast'), new Uint8Array(Math.max(0, bavail * bsize - 42 * 2 ** 20)));
+    return (await cli('broker show b1')).stdout.includes('it is full');
+  });
   expect(await failing('appends')).toContain('the disk is full');
   expect(await failing('space')).toContain('the disk of b1 is full');
   expect((await cli('broker append s/0 x --timeout 1s')).stderr).toContain('the disk of broker b1 is full');
