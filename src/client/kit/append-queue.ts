@@ -1,24 +1,16 @@
 import { EvenkeelError } from '../../errors.ts';
 import { unawaited } from '../../platform/unawaited.ts';
+import type { AppendBacklog } from './append-backlog.ts';
 import { bytesOf, MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
 import type { StoredRecord } from './storage/storage.ts';
 
 const MIB = 1024 * 1024;
-/** The most bytes of appends without an answer. One stuck shard leaves room for the others. */
-const MAX_QUEUED_BYTES = { shard: 16 * MIB, broker: 48 * MIB };
-/** Beyond the broker's limit, a shard without appends still takes one, until the broker has this many bytes. */
-const MAX_BYTES_FOR_IDLE_SHARDS = 2 * MAX_QUEUED_BYTES.broker;
+/** The most bytes of a shard's appends without an answer. One stuck shard leaves room for the others. */
+const MAX_QUEUED_BYTES = 16 * MIB;
 /** What a waiting append takes in memory beside its records. */
 const APPEND_OVERHEAD_BYTES = 512;
 /** A write takes no further append once it has this size. */
 const WRITE_BYTES = 4 * MIB;
-
-/** The appends of all shards of a broker that have no answer yet. */
-export interface Queued {
-  bytes: number;
-  /** The queues that are empty and have appends waiting, in the order of their turns. No answer of their own can wake them. */
-  readonly starved: Set<() => void>;
-}
 
 interface Append {
   readonly records: readonly StoredRecord[];
@@ -40,6 +32,8 @@ interface Group {
 }
 
 interface Writer {
+  /** Returns the copies that must have an append before it is acknowledged. */
+  requiredCopies(): readonly string[];
   /** Resolves when the next write may begin. */
   turn(): Promise<void>;
   /** Resolves with the log's new end once the records are synced. */
@@ -58,15 +52,17 @@ interface Writer {
 export class AppendQueue {
   readonly #shard: string;
   readonly #writer: Writer;
-  readonly #ofBroker: Queued;
+  readonly #ofBroker: AppendBacklog;
   readonly #waiting: WaitingAppend[] = [];
   readonly #unwritten: Append[] = [];
   /** In the order of the log, without gaps. */
   readonly #unacknowledged: Group[] = [];
   #bytes = 0;
+  /** The set of copies under which the broker counts `#bytes`. It changes only while the queue is empty. */
+  #copies = '';
   #isWriting = false;
 
-  constructor(shard: string, writer: Writer, ofBroker: Queued) {
+  constructor(shard: string, writer: Writer, ofBroker: AppendBacklog) {
     this.#shard = shard;
     this.#writer = writer;
     this.#ofBroker = ofBroker;
@@ -91,12 +87,12 @@ export class AppendQueue {
   add(records: readonly StoredRecord[], recheck?: () => void): Promise<number> {
     return new Promise((resolve, reject) => {
       const append = { records, bytes: bytesOf(records) + APPEND_OVERHEAD_BYTES, resolve, reject };
-      if (this.#waiting.length === 0 && this.#hasRoom) {
+      if (this.#waiting.length === 0 && this.#findRoom()) {
         this.#admit(append);
         this.#beginWriting();
       } else if (recheck !== undefined) {
         this.#waiting.push({ ...append, recheck });
-        if (this.#bytes === 0) this.#ofBroker.starved.add(this.#admitWaiting);
+        if (this.#bytes === 0) this.#ofBroker.starved.set(this.#admitWaiting, this.#copies);
       } else {
         const message = `appends to ${this.#shard} arrive faster than its copies take them, and this one was not stored: wait for answers, and retry`;
         reject(new EvenkeelError('overloaded', message));
@@ -140,17 +136,15 @@ export class AppendQueue {
   }
 
   /** An empty queue has a higher limit, so that a few stuck shards cannot block the others of their broker. */
-  get #hasRoom(): boolean {
-    if (this.#bytes === 0) return this.#ofBroker.bytes < MAX_BYTES_FOR_IDLE_SHARDS;
-    return this.#bytes < MAX_QUEUED_BYTES.shard && this.#ofBroker.bytes < MAX_QUEUED_BYTES.broker;
+  #findRoom(): boolean {
+    if (this.#bytes > 0) return this.#bytes < MAX_QUEUED_BYTES && this.#ofBroker.hasRoomForBusyShard;
+    this.#copies = this.#writer.requiredCopies().toSorted().join();
+    return this.#ofBroker.hasRoomForIdleShard(this.#copies);
   }
 
   /** Gives the room that answers have made to the starved queues first, and then to this one. */
   #useRoom(): void {
-    for (const admitWaiting of this.#ofBroker.starved) {
-      if (this.#ofBroker.bytes >= MAX_BYTES_FOR_IDLE_SHARDS) break;
-      admitWaiting();
-    }
+    this.#ofBroker.wakeStarved();
     this.#admitWaiting();
   }
 
@@ -166,7 +160,7 @@ export class AppendQueue {
     for (const append of this.#waiting) {
       try {
         append.recheck();
-        if (!this.#hasRoom) break;
+        if (!this.#findRoom()) break;
         this.#admit(append);
       } catch (error) {
         append.reject(error);
@@ -174,7 +168,8 @@ export class AppendQueue {
       taken++;
     }
     this.#waiting.splice(0, taken);
-    if (this.#bytes === 0 && this.#waiting.length > 0) this.#ofBroker.starved.add(this.#admitWaiting);
+    if (this.#bytes === 0 && this.#waiting.length > 0)
+      this.#ofBroker.starved.set(this.#admitWaiting, this.#copies);
     else this.#ofBroker.starved.delete(this.#admitWaiting);
     this.#beginWriting();
   };
@@ -221,6 +216,6 @@ export class AppendQueue {
 
   #count(bytes: number): void {
     this.#bytes += bytes;
-    this.#ofBroker.bytes += bytes;
+    this.#ofBroker.count(this.#copies, bytes);
   }
 }

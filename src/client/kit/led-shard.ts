@@ -86,12 +86,13 @@ export class LedShard {
     this.#appends = new AppendQueue(
       row.name ?? row.shard,
       {
+        requiredCopies: () => requiredCopies(this.#state),
         turn: () => this.#turn(),
         write: (records) => log.append(records, () => this.#assertOpen()),
         onWritten: (records, end) => this.#written(records, end),
         onEmpty: () => void (this.#row.state === 'draining' && this.#onChange()),
       },
-      budget.queued,
+      budget.appends,
     );
     this.#followers = new Followers({
       ...{ log, clock, reads, copyRate, budget, onFailure },

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../platform/clock.ts';
-import type { Queued } from '../append-queue.ts';
+import { AppendBacklog } from '../append-backlog.ts';
 
 export const DEFAULT_COPY_BYTES_PER_SECOND = 64 * 1024 * 1024;
 /** What may be on its way to one broker's copies out of sync. Its copies in sync wait behind that on the connection. */
@@ -18,7 +18,7 @@ interface Destination {
 /** What all shards of a broker share when they send to copies that are out of sync: a rate, and a window for each destination. */
 export class CopyBudget {
   readonly bytesPerSecond: number;
-  readonly queued: Queued = { bytes: 0, starved: new Set() };
+  readonly appends = new AppendBacklog();
   readonly #clock: Pick<Clock, 'now'>;
   readonly #destinations = new Map<string, Destination>();
   #spentUntilMs = -Infinity;
@@ -65,7 +65,7 @@ export class CopyBudget {
   }
 
   #roomOf({ bytes }: Destination): number {
-    const room = WINDOW_BYTES + this.queued.bytes - bytes;
+    const room = WINDOW_BYTES + this.appends.bytes - bytes;
     return room < LEAST_BYTES ? 0 : room;
   }
 }

@@ -23,7 +23,7 @@ function broker(bytesPerSecond?: number) {
   const budget = new CopyBudget(clock, bytesPerSecond);
   const counts = { syncs: 0, read: 0, sentBytes: 0 };
 
-  function lead(backlog: readonly Uint8Array[] = [], copyRate = Infinity) {
+  function lead(backlog: readonly Uint8Array[] = [], copyRate = Infinity, inSync = ['b1']) {
     const records: StoredRecord[] = backlog.map((payload) => ({ epoch: 4, payload }));
     const storage = {
       append: (more: readonly StoredRecord[]) => records.push(...more),
@@ -37,7 +37,7 @@ function broker(bytesPerSecond?: number) {
       { beforeChange: () => null, fail: (error) => error as Error },
     );
     const led = new LedShard({
-      ...{ self: 'b1', row: shownRow('s/0', ['b1', 'b2'], { inSync: ['b1'] }), log, clock, copyRate, budget },
+      ...{ self: 'b1', row: shownRow('s/0', ['b1', 'b2'], { inSync }), log, clock, copyRate, budget },
       ...{
         reads: new SyncTimes(clock),
         onChange() {},
@@ -105,6 +105,17 @@ describe('appends', () => {
     expect(countStored()).toBe(96);
     await clock.advance(3 * SYNC_MS);
     expect(await waiting).toEqual(Array(300).fill(0));
+  });
+
+  it('that wait for a silent follower leave room for the shards that do not need it', async () => {
+    const { clock, lead } = broker();
+    const stuck = Array.from({ length: 300 }, () => lead([], Infinity, ['b1', 'b2']).led);
+    for (const led of stuck) void led.append(payloads(1, MIB), () => {});
+    const others = Array.from({ length: 5 }, () => lead().led.append(payloads(1, MIB), () => {}));
+    const answers = outcomeOf(Promise.all(others));
+    await clock.advance(5 * SYNC_MS);
+    expect(answers.now).toEqual([0, 0, 0, 0, 0]);
+    expect(stuck.filter(({ log }) => log.end > 0)).toHaveLength(96);
   });
 
   it('that wait for the room of other shards are refused when their leadership ends', async () => {
