@@ -15,7 +15,9 @@ export class AppendBacklog {
    * The queues that are empty and have appends waiting, in the order of their turns, each with its set of copies.
    * No answer of their own can wake them.
    */
-  readonly starved = new Map<() => void, string>();
+  readonly #starved = new Map<() => void, string>();
+  /** The same queues by set of copies, so that an answer need not look at those of other sets. */
+  readonly #starvedByCopies = new Map<string, Set<() => void>>();
 
   get bytes(): number {
     return this.#bytes;
@@ -37,7 +39,35 @@ export class AppendBacklog {
     this.#bytes += bytes;
   }
 
-  wakeStarved(): void {
-    for (const [wake, copies] of this.starved) if (this.hasRoomForIdleShard(copies)) wake();
+  /** A queue that is starved already keeps its turn. */
+  addStarved(wake: () => void, copies: string): void {
+    if (this.#starved.get(wake) !== copies) this.#leaveSet(wake);
+    this.#starved.set(wake, copies);
+    this.#starvedByCopies.set(copies, (this.#starvedByCopies.get(copies) ?? new Set()).add(wake));
+  }
+
+  removeStarved(wake: () => void): void {
+    this.#leaveSet(wake);
+    this.#starved.delete(wake);
+  }
+
+  /** @param copies - the set whose appends have got answers. No other set can have gained room in its reserve. */
+  wakeStarved(copies: string): void {
+    for (const wake of this.#starved.keys()) {
+      if (this.#bytes >= MAX_BYTES_FOR_IDLE_SHARDS) break;
+      wake();
+    }
+    for (const wake of this.#starvedByCopies.get(copies) ?? []) {
+      if (!this.hasRoomForIdleShard(copies)) break;
+      wake();
+    }
+  }
+
+  #leaveSet(wake: () => void): void {
+    const copies = this.#starved.get(wake);
+    if (copies === undefined) return;
+    const queues = this.#starvedByCopies.get(copies);
+    queues?.delete(wake);
+    if (queues?.size === 0) this.#starvedByCopies.delete(copies);
   }
 }

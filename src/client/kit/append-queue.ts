@@ -92,7 +92,7 @@ export class AppendQueue {
         this.#beginWriting();
       } else if (recheck !== undefined) {
         this.#waiting.push({ ...append, recheck });
-        if (this.#bytes === 0) this.#ofBroker.starved.set(this.#admitWaiting, this.#copies);
+        if (this.#bytes === 0) this.#ofBroker.addStarved(this.#admitWaiting, this.#copies);
       } else {
         const message = `appends to ${this.#shard} arrive faster than its copies take them, and this one was not stored: wait for answers, and retry`;
         reject(new EvenkeelError('overloaded', message));
@@ -144,7 +144,7 @@ export class AppendQueue {
 
   /** Gives the room that answers have made to the starved queues first, and then to this one. */
   #useRoom(): void {
-    this.#ofBroker.wakeStarved();
+    this.#ofBroker.wakeStarved(this.#copies);
     this.#admitWaiting();
   }
 
@@ -169,8 +169,8 @@ export class AppendQueue {
     }
     this.#waiting.splice(0, taken);
     if (this.#bytes === 0 && this.#waiting.length > 0)
-      this.#ofBroker.starved.set(this.#admitWaiting, this.#copies);
-    else this.#ofBroker.starved.delete(this.#admitWaiting);
+      this.#ofBroker.addStarved(this.#admitWaiting, this.#copies);
+    else this.#ofBroker.removeStarved(this.#admitWaiting);
     this.#beginWriting();
   };
 

@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { AppendBacklog } from '../../../../src/client/kit/append-backlog.ts';
 import { CopyBudget } from '../../../../src/client/kit/copy/budget.ts';
 import type { LeadMessage } from '../../../../src/client/kit/copy/protocol.ts';
 import { LedShard } from '../../../../src/client/kit/led-shard.ts';
@@ -116,6 +117,17 @@ describe('appends', () => {
     await clock.advance(5 * SYNC_MS);
     expect(answers.now).toEqual([0, 0, 0, 0, 0]);
     expect(stuck.filter(({ log }) => log.end > 0)).toHaveLength(96);
+  });
+
+  it('that wait for room cost no work when other shards get their answers', async () => {
+    const { clock, lead } = broker();
+    const looks = vi.spyOn(AppendBacklog.prototype, 'hasRoomForIdleShard');
+    onTestFinished(() => looks.mockRestore());
+    const shards = Array.from({ length: 1_000 }, () => lead().led);
+    const answers = Promise.all(shards.map((led) => led.append(payloads(1, MIB), () => {})));
+    await clock.advance(20 * SYNC_MS);
+    await answers;
+    expect(looks.mock.calls.length).toBeLessThan(20 * shards.length);
   });
 
   it('that wait for the room of other shards are refused when their leadership ends', async () => {
