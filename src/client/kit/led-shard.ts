@@ -164,9 +164,13 @@ export class LedShard {
     return this.acknowledged;
   }
 
-  /** The offset from which producers or copies still need the records. */
-  get neededFrom(): number {
-    return Math.min(this.#acknowledged, this.#followers.needFrom);
+  /**
+   * Returns the offset from which producers or copies still need the records.
+   *
+   * @param acknowledgedBefore - how far earlier leaderships have acknowledged the log. Below `minInSync`, this one acknowledges nothing.
+   */
+  neededFrom(acknowledgedBefore: number): number {
+    return Math.min(Math.max(this.#acknowledged, acknowledgedBefore), this.#followers.needFrom);
   }
 
   /** Whether `update` may take this row. A fence keeps the appends under way, so that they get their answers. */

@@ -101,7 +101,8 @@ export class ShardKeeper {
   /** Gives up the records below an offset, as far as every copy in sync can still compare its log with this one. */
   trim(log: ShardLog, before: number): Promise<void> {
     return log.trim(() => {
-      const neededFrom = this.led.get(log.shard)?.neededFrom ?? this.#options.catalog.acknowledgedEnd(log);
+      const acknowledged = this.#options.catalog.acknowledgedEnd(log);
+      const neededFrom = this.led.get(log.shard)?.neededFrom(acknowledged) ?? acknowledged;
       return this.#isOfItsShard(log) ? Math.min(before, neededFrom - LAST_RECORDS) : 0;
     });
   }

@@ -5,8 +5,8 @@ const SHARD = 'stream:s/0';
 const MIB = 2 ** 20;
 
 /** One shard with two copies. Their stores are tiny, so each broker has a reserve of 12 MiB. */
-async function oneShard() {
-  const w = await LoadedWorld.start(2, { replicationFactor: 2 });
+async function oneShard(stream: { minInSync?: number } = {}) {
+  const w = await LoadedWorld.start(2, { replicationFactor: 2, ...stream });
   const { leader, replicas } = w.rows[0]!;
   const append = () => w.outcome(w.request('append', SHARD, { records: ['a'] }));
   const leaveFree = async (id: string, mib: number) => {
@@ -51,4 +51,18 @@ it('a follower without room can trim after a restart, although it is out of sync
   await w.advance(15_000);
   expect(w.rows[0]!.inSync).not.toContain(follower);
   expect(await w.outcome(w.of(follower).broker.trim(SHARD, 50))).toBe(50);
+});
+
+it('a leader without room can trim after a restart, although too few copies are in sync', async () => {
+  const { w, leader, follower, append, leaveFree } = await oneShard({ minInSync: 2 });
+  await w.outcome(w.request('append', SHARD, { records: Array(99).fill('a') }));
+  await leaveFree(follower, 5);
+  await append();
+  await leaveFree(leader, 10);
+  w.of(leader).process.kill();
+  w.add(leader);
+  await w.advance(40_000);
+  expect(w.rows[0]).toMatchObject({ leader, inSync: [leader] });
+  // The record at offset 100 was never acknowledged, and the kit keeps the 16 before it.
+  expect(await w.outcome(w.of(leader).broker.trim(SHARD, 101))).toBe(84);
 });
