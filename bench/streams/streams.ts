@@ -3,9 +3,10 @@
  *   npm run bench -- streams [--scenes rates,balance,restart,join,drain,kill] [--release DIR]
  *                            [--producers 64] [--batch 1] [--record-bytes 100] [--busy-shards 12]
  *   npm run bench -- streams --scenes large [--large-mib 2048]
+ *   npm run bench -- streams --scenes rates --max-shard-size 16MiB --record-bytes 16384 --rate-s 20
  * Nodes and brokers are processes with default settings. The cluster is that of `examples/lopsided.json`, and the producers
- * append to its lopsided stream. `--release` names another built checkout to measure. The exit code is 1 if a scene
- * does not end, or loses a record.
+ * append to its lopsided stream. `--release` names another built checkout to measure. `--max-shard-size` makes the
+ * brokers trim, and leaves JetStream out. The exit code is 1 if a scene does not end, or loses a record.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -40,10 +41,12 @@ const { values } = parseArgs({
     'large-mib': { type: 'string', default: '2048' },
     'rate-s': { type: 'string', default: '5' },
     'limit-s': { type: 'string', default: '300' },
+    'max-shard-size': { type: 'string' },
     release: { type: 'string', default: THIS_BUILD },
   },
 });
 const wanted = values.scenes.split(',');
+const maxShardSize = values['max-shard-size'];
 const rateMs = 1_000 * Number(values['rate-s']);
 const traffic: Traffic = {
   producers: Number(values.producers),
@@ -71,6 +74,7 @@ async function printRates(system: string, rateWith: (producers: number) => Promi
 async function rates(): Promise<void> {
   printHead(['single records a second to one shard, by producers', ...PRODUCERS.map(String)]);
   await Site.with(values.release, async (site) => {
+    if (maxShardSize !== undefined) site.brokerFlags = ['--max-shard-size', maxShardSize];
     const shard = await site.oneShard();
     await printRates('evenkeel', async (count) => {
       const producers = new Producers(site, [shard], { ...traffic, producers: count, recordsPerAppend: 1 });
@@ -80,6 +84,7 @@ async function rates(): Promise<void> {
       return rate;
     });
   });
+  if (maxShardSize !== undefined) return;
   const version = natsVersion();
   if (version === null) return console.error('JetStream is not measured: `apt-get install nats-server`');
   await withJetStream((client) =>
@@ -148,6 +153,8 @@ async function large(site: Site): Promise<void> {
 
 const names = ['rates', ...Object.keys(SCENES), 'large'];
 if (!wanted.every((name) => names.includes(name))) throw new Error(`--scenes takes ${names.join(', ')}`);
+if (maxShardSize !== undefined && values.scenes !== 'rates')
+  throw new Error('--max-shard-size needs --scenes rates, because the other scenes read every record back');
 const scenes = Object.entries(SCENES).flatMap(([name, scene]) => (wanted.includes(name) ? [scene] : []));
 if (wanted.includes('rates')) await rates();
 if (wanted.some((name) => name !== 'rates')) printHead(SCENE_COLUMNS);

@@ -14,6 +14,8 @@ interface Broker {
 export class Site {
   readonly cluster: Cluster;
   readonly watcher: Watcher;
+  /** Further flags for the brokers that start from now on. */
+  brokerFlags: readonly string[] = [];
   readonly #brokers = new Map<string, Broker>();
 
   private constructor(cluster: Cluster) {
@@ -71,7 +73,8 @@ export class Site {
     for (const id of ids) {
       const address = this.#brokers.get(id)?.address ?? `127.0.0.1:${(await freePorts(1))[0]}`;
       const place = ['--data-dir', join(cluster.directory, id), '--listen', address];
-      const process = cluster.run(['broker', 'run', '--id', id, '--cluster-id', cluster.clusterId, ...place]);
+      const names = ['--id', id, '--cluster-id', cluster.clusterId];
+      const process = cluster.run(['broker', 'run', ...names, ...place, ...this.brokerFlags]);
       this.#brokers.set(id, { address, line: new DataLine(address), process });
       await process.line(/^ready /);
     }
