@@ -47,6 +47,22 @@ it('a Raft leader that loses its files hands over, and is replaced while the clu
   expect(await cluster.cli('cluster', 'health', '--wait')).toMatchObject({ code: 0 });
 });
 
+it('health passes over a node without files, unless the client knows no other', async () => {
+  cluster = await Cluster.start();
+  const lost = ((await cluster.leader()) + 1) % 3;
+  await lose(lost);
+  const health = (...nodes: number[]) =>
+    cluster.cli('cluster', 'health', '--endpoints', nodes.map((node) => cluster.address(node)).join());
+
+  const { stdout } = await health(lost, (lost + 1) % 3);
+  expect(stdout).toContain('[+] leaders');
+  expect(stdout).toContain(`members: n${lost + 1} has lost its files`);
+  expect(await health(lost)).toMatchObject({
+    code: 10,
+    stdout: expect.stringContaining(`leaders: unknown, because n${lost + 1} has lost its files: ask another`),
+  });
+});
+
 it.each([
   ['two', [0, 1]],
   ['all', [0, 1, 2]],

@@ -107,6 +107,7 @@ export class AdminClient {
         const answer = await this.#export(given, expiresAt);
         return given['version'] === undefined ? inOldestFormat(answer as AdminResult<'export'>) : answer;
       }
+      if (method === 'cluster.health') return await this.#health({ method, params: given, expiresAt });
       return isWrite(method, given)
         ? await this.#write(method, given, expiresAt)
         : await this.#retry({ method, params: given, expiresAt });
@@ -155,6 +156,21 @@ export class AdminClient {
         throw error;
       return this.#retry({ method: 'export', params, expiresAt });
     }
+  }
+
+  /** A node without its files cannot judge shards and brokers. Its answer is returned only if no other node gives a better one. */
+  async #health(attempt: Attempt): Promise<AdminAnswer> {
+    let answer = await this.#retry(attempt);
+    for (let left = this.#endpoints.length - 1; left > 0 && isFromNodeWithoutFiles(answer); left -= 1) {
+      if (this.#link !== null) this.#moveOn(this.#link);
+      try {
+        answer = await this.#retry(attempt);
+      } catch (error) {
+        if (!(error instanceof EvenkeelError)) throw error;
+        break;
+      }
+    }
+    return answer;
   }
 
   async #write(method: AdminMethod, params: Params, expiresAt: number): Promise<AdminAnswer> {
@@ -273,6 +289,13 @@ const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['unreachable', 'unavailable',
 function inOldestFormat(answer: AdminResult<'export'>): AdminResult<'export'> {
   const { balanceTotals, ...policy } = answer.cluster.policy;
   return balanceTotals === true ? { ...answer, cluster: { ...answer.cluster, version: 1, policy } } : answer;
+}
+
+function isFromNodeWithoutFiles(health: AdminAnswer): boolean {
+  const { checks } = health as AdminResult<'cluster.health'>;
+  return checks.some(
+    ({ unknown, findings }) => unknown && findings?.some(({ code }) => code === 'files_lost'),
+  );
 }
 
 function olderNode({ code, message, data }: EvenkeelError, endpoint: string): EvenkeelError {

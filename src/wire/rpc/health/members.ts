@@ -29,7 +29,7 @@ export function memberChecks(
   const leader = leaderCheck(node, members);
   return [
     leader,
-    membersCheck(members, leader.ok),
+    membersCheck(members, disks, leader.ok),
     applicantsCheck(node, members, leader.ok),
     disksCheck(disks, members),
     hashesCheck(members),
@@ -44,14 +44,21 @@ export async function askDisks(
 ): Promise<ReadonlyMap<string, DiskStatus>> {
   const disks = new Map<string, DiskStatus>();
   const asked = node.raftStatus().members.map(async ({ id }) => {
-    try {
-      disks.set(id, diskStatus.parse(await node.askMember(id, 'node.disk', {}, timeoutMs)));
-    } catch (error) {
-      if (!(error instanceof EvenkeelError)) throw error;
-    }
+    const disk = await askDisk(node, id, timeoutMs);
+    if (disk !== null) disks.set(id, disk);
   });
   await Promise.all(asked);
   return disks;
+}
+
+/** Returns null if the member cannot be reached. */
+export async function askDisk(node: ControlNode, id: string, timeoutMs: number): Promise<DiskStatus | null> {
+  try {
+    return diskStatus.parse(await node.askMember(id, 'node.disk', {}, timeoutMs));
+  } catch (error) {
+    if (!(error instanceof EvenkeelError)) throw error;
+    return null;
+  }
 }
 
 /** A Raft leader that has lost its majority does not know so at once, so the voters that answer count too. */
@@ -83,7 +90,15 @@ function leaderCheck(node: ControlNode, members: readonly MemberRow[]): Finding 
   };
 }
 
-function membersCheck(members: readonly MemberRow[], hasQuorum: boolean): Finding {
+function membersCheck(
+  members: readonly MemberRow[],
+  disks: ReadonlyMap<string, DiskStatus>,
+  hasQuorum: boolean,
+): Finding {
+  const whyNotReady = (id: string): string => {
+    if (disks.get(id)?.lost !== undefined) return 'has lost its files; see the check disks';
+    return hasQuorum ? 'is still catching up' : 'waits for a Raft leader';
+  };
   const lacking = members.filter(({ ready }) => !ready);
   const detail =
     lacking.length === 0
@@ -92,7 +107,7 @@ function membersCheck(members: readonly MemberRow[], hasQuorum: boolean): Findin
           .map(({ id, address, role }) =>
             role === 'unreachable'
               ? `${id} cannot be reached at ${address}; start it or check the network`
-              : `${id} ${hasQuorum ? 'is still catching up' : 'waits for a Raft leader'}`,
+              : `${id} ${whyNotReady(id)}`,
           )
           .join('; ');
   const facts = lacking.map(({ id: member, address, role }) =>

@@ -6,10 +6,11 @@ import { askMembers, MEMBER_TIMEOUT_MS } from './cluster.ts';
 import { certificateChecks } from '../health/certificates.ts';
 import { clockChecks } from '../health/clocks.ts';
 import { cpuChecks } from '../health/cpu.ts';
+import { fact } from '../health/facts.ts';
 import { historyChecks } from '../health/history.ts';
 import { withRestoreWait } from '../health/restore.ts';
 import { limitedChecks } from '../health/limited.ts';
-import { askDisks, memberChecks } from '../health/members.ts';
+import { askDisk, askDisks, memberChecks } from '../health/members.ts';
 import { askConcerns, stateChecks } from '../health/state.ts';
 import { asCheck, checkSchema, STATE_CHECKS, type Finding } from '../health/table.ts';
 import { tokenChecks } from '../health/tokens.ts';
@@ -29,7 +30,7 @@ const health = defineRead({
   },
   http: { verb: 'GET', path: '/cluster/health' },
   async handler(context) {
-    const checks = await checksFor(context);
+    const checks = await withOwnLoss(context, await checksFor(context));
     return { healthy: checks.every(({ ok }) => ok), checks: checks.map(asCheck) };
   },
 });
@@ -41,6 +42,26 @@ async function checksFor(context: RpcContext): Promise<Finding[]> {
   if (node.file === undefined) return clusterChecks(context);
   const concerns = await askConcerns(node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs()));
   return stateChecks(context, concerns, await conditionsNow(context));
+}
+
+/**
+ * A node without its files never catches up, so its unknown checks name that loss as their cause. The finding `files_lost` in an
+ * unknown check makes `AdminClient` ask the next node.
+ */
+async function withOwnLoss(context: RpcContext, checks: Finding[]): Promise<Finding[]> {
+  const { node } = context;
+  const { ready, leaderId } = node.raftStatus();
+  if (ready) return checks;
+  const disk = await askDisk(node, node.nodeId, MEMBER_TIMEOUT_MS);
+  if (disk?.lost === undefined) return checks;
+  const hasQuorum = leaderId !== null && !checks.some(({ name, ok }) => name === 'leader' && !ok);
+  const cause = {
+    ...(hasQuorum && { detail: `unknown, because ${node.nodeId} has lost its files: ask another node` }),
+    facts: [fact('files_lost', { member: node.nodeId })],
+  };
+  return checks.map((check) =>
+    check.unknown && STATE_CHECKS.includes(check.name) ? { ...check, ...cause } : check,
+  );
 }
 
 async function clusterChecks(context: RpcContext): Promise<Finding[]> {
