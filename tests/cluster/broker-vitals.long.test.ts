@@ -58,7 +58,7 @@ it('a broker whose disk fills is named, refuses appends, and takes them again af
     appendFileSync(join(mounted, 'ballast'), new Uint8Array(Math.max(0, bavail * bsize - 42 * 2 ** 20)));
     return (await cli('broker show b1')).stdout.includes('it is full');
   });
-  expect(await failing('appends')).toContain('the disk is full');
+  expect(await failing('appends')).toMatch(/the disk is full: .*broker maintenance b1 on --wait/);
   expect(await failing('space')).toContain('the disk of b1 is full');
   expect((await cli('broker append s/0 x --timeout 1s')).stderr).toContain('the disk of broker b1 is full');
   expect((await cli('broker show b1')).stdout).toContain('disk: 0 B free beside its reserve; it is full');

@@ -49,7 +49,10 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Rows) => str
   unreported: readTheLog,
   parked: ({ shard }) => `mend the cause, then run evenkeel shard resume ${shard}`,
   too_few_in_sync: () => 'start missing brokers, or lower minInSync',
-  appends_stall: ({ broker }) => `check the disks and links of ${broker} and its followers`,
+  appends_stall: ({ broker, error }) =>
+    error === 'the disk is full'
+      ? `free some space, or let another copy in sync lead: evenkeel broker maintenance ${broker} on --wait`
+      : `check the disks and links of ${broker} and its followers`,
 };
 
 /** Returns the checks `leaders`, `appends`, `workers` and `deploy`. All but the first are listed only while they apply. */

@@ -7,6 +7,10 @@ import type { Finding } from './table.ts';
 const MAX_NAMED = 5;
 const ADVICE = 'enlarge the disk, or delete records by a lower --max-shard-size or --keep-dropped';
 
+const fullAdvice = (broker: string): string =>
+  `A full broker keeps its leaderships, and a failover may give it more: \`evenkeel broker maintenance ${broker} on --wait\` hands them to other copies in sync. ` +
+  'As a follower, it stalls appends for 10 s once it takes no more records';
+
 /** Returns the check of the brokers' disk space. It is listed only while a broker is short of space. */
 export function spaceChecks(vitals: readonly BrokerVitals[] = []): Finding[] {
   const short = [
@@ -19,11 +23,13 @@ export function spaceChecks(vitals: readonly BrokerVitals[] = []): Finding[] {
       ? `the disk of ${broker} is full, so it refuses appends`
       : `${broker} is short of disk space, with ${bytesText(freeBytes)} left beside its reserve`,
   );
+  const full = short.find(({ diskSpace }) => diskSpace === 'full');
+  const advice = full === undefined ? ADVICE : `${ADVICE}. ${fullAdvice(full.broker)}`;
   return [
     {
       name: 'space',
       ok: false,
-      detail: `${firstLines(lines, MAX_NAMED).join('; ')}: ${ADVICE}`,
+      detail: `${firstLines(lines, MAX_NAMED).join('; ')}: ${advice}`,
       facts: short.map(({ broker, diskSpace, freeBytes = 0 }) =>
         diskSpace === 'full'
           ? fact('broker_disk_full', { broker })

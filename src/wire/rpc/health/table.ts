@@ -50,7 +50,7 @@ export const CHECKS = {
   restore: { severity: 'outage', guide: 'backup', command: SHARDS },
   kept: { severity: 'risk', guide: 'recovery', command: BROKERS },
   leaders: { severity: 'outage', guide: 'troubleshooting', command: SHARDS },
-  appends: { severity: 'outage', guide: 'resources', command: SHARDS },
+  appends: { severity: 'outage', guide: 'troubleshooting', command: SHARDS },
   copies: { severity: 'risk', guide: 'brokers', command: SHARDS },
   lag: { severity: 'risk', guide: 'rebalancing', command: SHARDS },
   // The brokers
