@@ -61,7 +61,7 @@ it('a broker whose disk fills is named, refuses appends, and takes them again af
   expect(await failing('appends')).toMatch(/the disk is full: .*broker maintenance b1 on --wait/);
   expect(await failing('space')).toContain('the disk of b1 is full');
   expect((await cli('broker append s/0 x --timeout 1s')).stderr).toContain('the disk of broker b1 is full');
-  expect((await cli('broker show b1')).stdout).toContain('disk: 0 B free beside its reserve; it is full');
+  expect((await cli('broker show b1')).stdout).toContain('disk: 0 B free for new copies; it is full');
   expect(await metrics()).toMatch(/^evenkeel_broker_disk_space\{.*broker="b1".*\} 2$/m);
   expect(broker.running).toBe(true);
 

@@ -76,7 +76,7 @@ export const BROKER_METRICS = [
   perBroker('broker_evicted', '1 if the broker is evicted', ({ evicted }) => Number(evicted !== undefined)),
   perReport(
     'broker_disk_free_bytes',
-    'Free disk space of the broker beside its reserve',
+    'Disk space of the broker that new copies may take',
     ({ freeBytes }) => freeBytes,
   ),
   perReport(

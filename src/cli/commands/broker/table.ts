@@ -56,9 +56,12 @@ export function brokerText(broker: BrokerItem, nowMs: number | null): string {
 }
 
 function vitalLines({ freeBytes, diskSpace, certificateExpiresAtMs }: BrokerItem): string[] {
-  const verdict =
-    diskSpace && { low: 'it is short of space', full: 'it is full, and refuses appends' }[diskSpace];
-  const disk = [freeBytes !== undefined && `${bytesText(freeBytes)} free beside its reserve`, verdict].filter(
+  // A broker that has filled up needs a margin before it takes appends again, so it may have free space and still refuse them.
+  const full = freeBytes
+    ? 'it was full, and refuses appends until it has a little more room'
+    : 'it is full, and refuses appends';
+  const verdict = diskSpace && { low: 'it is short of space, but takes appends', full }[diskSpace];
+  const disk = [freeBytes !== undefined && `${bytesText(freeBytes)} free for new copies`, verdict].filter(
     Boolean,
   );
   return [

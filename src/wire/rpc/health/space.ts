@@ -21,7 +21,7 @@ export function spaceChecks(vitals: readonly BrokerVitals[] = []): Finding[] {
   const lines = short.map(({ broker, diskSpace, freeBytes = 0 }) =>
     diskSpace === 'full'
       ? `the disk of ${broker} is full, so it refuses appends`
-      : `${broker} is short of disk space, with ${bytesText(freeBytes)} left beside its reserve`,
+      : `${broker} still takes appends, but is short of disk space, with ${bytesText(freeBytes)} left for new copies beyond its reserve and its --keep-free`,
   );
   const full = short.find(({ diskSpace }) => diskSpace === 'full');
   const advice = full === undefined ? ADVICE : `${ADVICE}. ${fullAdvice(full.broker)}`;

@@ -54,7 +54,7 @@ const brokerItem = brokerRowSchema
       .describe('the last hundred or so requests of a worker that has had any within a minute'),
     freeBytes: counterSchema
       .optional()
-      .describe('its free disk space beside its reserve, if it reports that'),
+      .describe('the disk space that new copies may take, if it reports that'),
     diskSpace: z
       .enum(['low', 'full'])
       .optional()

@@ -8,3 +8,7 @@ it('advises maintenance only for a broker that is full', () => {
   expect(detailOf('full')).toContain('evenkeel broker maintenance b1 on --wait');
   expect(detailOf('low')).not.toContain('maintenance');
 });
+
+it('does not pass the space for new copies off as the space for appends', () => {
+  expect(detailOf('low')).toMatch(/b1 still takes appends.* 0 B left for new copies.*--keep-free/);
+});
