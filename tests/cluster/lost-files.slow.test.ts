@@ -114,6 +114,6 @@ it('a broker that loses its files stops and says why', async () => {
   ).toMatchObject({ code: 0 });
   empty('b1');
   expect(await broker.exited).toEqual({ code: 70, signal: null });
-  expect(broker.stderr).toMatch(/is gone, so the broker can store no record/);
+  expect(broker.stderr).toMatch(/is gone, so the broker can store no record.*only copy.*before any start/);
   await until('health to fail', async () => (await cluster.cli('cluster', 'health')).code === 10);
 });

@@ -20,7 +20,8 @@ export function watchForLoss(tracker: FileTracker, clock: Clock, fail: (error: E
     if (isStopped) return;
     if (loss === null) return schedule();
     const advice =
-      'Start it again, on an empty directory unless you can put the files back: it then copies its shards from the other brokers';
+      'If it may have the only copy of a shard, put the files back before any start: after a start without them, that shard needs `evenkeel shard adopt`. ' +
+      'Otherwise start it on an empty directory, and it copies its shards from the other brokers';
     fail(new EvenkeelError('disk_failed', `${loss}, so the broker can store no record. ${advice}`));
   };
   const schedule = (): void => timer.set(() => unawaited(check()), CHECK_EVERY_MS);
