@@ -41,7 +41,7 @@ describe('a full disk', () => {
       await create(names.at(-1) ?? '');
     }
     expect(await full?.exited).toEqual({ code: 70, signal: null });
-    expect(full?.stderr).toMatch(/No space left on device; free some space and restart the node/);
+    expect(full?.stderr).toMatch(/No space left on device; free some space and start the process again/);
 
     // Without room it does not start, says why, and damages nothing.
     const early = new Process(started.serveArguments(0));

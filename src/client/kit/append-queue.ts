@@ -94,7 +94,10 @@ export class AppendQueue {
         this.#waiting.push({ ...append, recheck });
         if (this.#bytes === 0) this.#ofBroker.addStarved(this.#admitWaiting, this.#copies);
       } else {
-        const message = `appends to ${this.#shard} arrive faster than its copies take them, and this one was not stored: wait for answers, and retry`;
+        const message =
+          this.#bytes >= MAX_QUEUED_BYTES
+            ? `appends to ${this.#shard} arrive faster than its copies take them, and this one was not stored: wait for answers, and retry`
+            : `too many appends wait for answers over all shards of this broker, so this one to ${this.#shard} was not stored: wait for answers, and retry`;
         reject(new EvenkeelError('overloaded', message));
       }
     });

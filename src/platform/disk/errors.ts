@@ -2,7 +2,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { isError } from '../thrown.ts';
 
 const GRANT_ACCESS = 'give this user access to all of its files, for example with `chown -R`';
-const FREE_SPACE = 'free some space and restart the node';
+const FREE_SPACE = 'free some space and start the process again';
 const RAISE_LIMIT = 'raise the limit on open files';
 
 /** Refusals of the system that say nothing about the data. LevelDB gives only their texts. */

@@ -83,10 +83,11 @@ export class WatchedKeys implements RotatingKeys {
 
   get #ending(): string | null {
     const lifeMs = this.expiresAtMs - Date.parse(this.#loaded.shortest.validFrom);
-    if (this.expiresAtMs - this.#options.clock.wallNow() > WARNING_PART * lifeMs) return null;
+    const leftMs = this.expiresAtMs - this.#options.clock.wallNow();
+    if (leftMs > WARNING_PART * lifeMs) return null;
     const which =
       this.#loaded.shortest === this.#loaded.own ? 'the certificate' : 'an issuer of the certificate';
-    return `${which} is valid only until ${new Date(this.expiresAtMs).toISOString()}: renew it`;
+    return `${which} ${leftMs < 0 ? 'expired at' : 'is valid only until'} ${new Date(this.expiresAtMs).toISOString()}: renew it`;
   }
 
   onDistrust(callback: () => void): () => void {

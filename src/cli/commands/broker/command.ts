@@ -25,7 +25,11 @@ export function defineBroker(noun: CliCommand, environment: CliEnvironment): voi
     environment,
     async ({ client }, _options, [id = '']) => {
       const data = await client.call('broker.show', { id });
-      return { data, names: [id], text: () => brokerText(data.broker, data.nowMs) };
+      return {
+        data,
+        names: [id],
+        text: () => brokerText(data.broker, data.nowMs, environment.clock.wallNow()),
+      };
     },
   );
   noun.lazily(

@@ -46,16 +46,24 @@ function marksOf(broker: BrokerItem): string {
 }
 
 /** The broker's row, and a line for each of its modes and overrides. */
-export function brokerText(broker: BrokerItem, nowMs: number | null): string {
+export function brokerText(broker: BrokerItem, nowMs: number | null, wallMs: number): string {
   const overrides = Object.entries(broker.registered ?? {}).map(([key, value]) => {
     const own = typeof value === 'object' ? pairsText(value ?? {}) || 'none' : value;
     return `an operator has set its ${key}; it registered with ${own}`;
   });
-  const notes = [...modeLines(broker, nowMs), ...findingLines(broker), ...vitalLines(broker), ...overrides];
+  const notes = [
+    ...modeLines(broker, nowMs),
+    ...findingLines(broker),
+    ...vitalLines(broker, wallMs),
+    ...overrides,
+  ];
   return [brokerTable([broker], nowMs, true), ...(notes.length > 0 ? ['', ...notes] : [])].join('\n');
 }
 
-function vitalLines({ freeBytes, diskSpace, certificateExpiresAtMs }: BrokerItem): string[] {
+function vitalLines(
+  { freeBytes, diskSpace, certificateExpiresAtMs: endMs }: BrokerItem,
+  wallMs: number,
+): string[] {
   // A broker that has filled up needs a margin before it takes appends again, so it may have free space and still refuse them.
   const full = freeBytes
     ? 'it was full, and refuses appends until it has a little more room'
@@ -66,9 +74,9 @@ function vitalLines({ freeBytes, diskSpace, certificateExpiresAtMs }: BrokerItem
   );
   return [
     ...(disk.length === 0 ? [] : [`disk: ${disk.join('; ')}`]),
-    ...(certificateExpiresAtMs === undefined
+    ...(endMs === undefined
       ? []
-      : [`certificate: valid until ${new Date(certificateExpiresAtMs).toISOString()}`]),
+      : [`certificate: ${endMs < wallMs ? 'expired at' : 'valid until'} ${new Date(endMs).toISOString()}`]),
   ];
 }
 

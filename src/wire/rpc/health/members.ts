@@ -166,15 +166,15 @@ function disksCheck(disks: ReadonlyMap<string, DiskStatus>, members: readonly Me
 /** Names the running members whose files are gone or replaced, and then says what to do. */
 function lossTexts(disks: ReadonlyMap<string, DiskStatus>, members: readonly MemberRow[]): string[] {
   const losses = [...disks].flatMap(([id, { lost }]) =>
-    lost === undefined ? [] : `${id} stores nothing more, because ${lost}`,
+    lost === undefined ? [] : `${id} stores nothing more, because it once found that ${lost}`,
   );
   if (losses.length === 0) return [];
   const voters = members.filter(({ voter }) => voter);
   const withFiles = voters.filter(({ id }) => disks.has(id) && disks.get(id)?.lost === undefined);
   const advice =
     withFiles.length > voters.length / 2
-      ? 'make a backup, then restart that node on an empty directory and run `evenkeel member replace`'
-      : 'no write can succeed, and only memory may hold the state: stop no node before you have made a backup, and then restore it';
+      ? 'make a backup, then restart that node: on its own directory if you have moved that back, or else on an empty one, which then needs `evenkeel member replace`'
+      : 'no write can succeed, and only memory may hold the state: stop no node before you have made a backup. Then restart those nodes if you have moved their own directories back, or else restore the backup';
   return [...losses.sort(), advice];
 }
 

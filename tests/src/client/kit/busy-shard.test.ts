@@ -101,7 +101,10 @@ describe('appends', () => {
     const shards = Array.from({ length: 300 }, () => lead().led);
     const countStored = () => shards.filter(({ log }) => log.end > 0).length;
     const waiting = Promise.all(shards.map((led) => led.append(payloads(1, MIB), () => {})));
-    await expect(lead().led.append(payloads(1))).rejects.toMatchObject({ code: 'overloaded' });
+    await expect(lead().led.append(payloads(1))).rejects.toMatchObject({
+      code: 'overloaded',
+      message: expect.stringContaining('all shards of this broker'),
+    });
     await clock.advance(SYNC_MS);
     expect(countStored()).toBe(96);
     await clock.advance(3 * SYNC_MS);
@@ -150,6 +153,9 @@ describe('appends', () => {
     expect(shards.map(({ log }) => log.end)).toEqual([16, 16, 16, 1]);
     const codes = (await outcomes).flatMap((each) => (each.status === 'rejected' ? each.reason.code : []));
     expect(codes).toEqual(Array(31).fill('overloaded'));
+    expect((await outcomes)[16]).toMatchObject({
+      reason: { message: expect.stringContaining('than its copies') },
+    });
     expect(shards.every(({ isIdle }) => isIdle)).toBe(true);
   });
 });

@@ -22,7 +22,7 @@ function directoryWith(keys: Partial<Keys>): string {
 }
 
 /** The test decides when the files are looked at. */
-async function watch(directory: string) {
+async function watch(directory: string, wallNow = Date.now) {
   const lines: string[] = [];
   const timers: (() => void)[] = [];
   const bell = new Bell();
@@ -32,7 +32,7 @@ async function watch(directory: string) {
     return {};
   };
   const keys = await WatchedKeys.open({
-    ...{ directory, clock: { ...createSystemClock(), setTimeout }, logger: loggerInto(lines) },
+    ...{ directory, clock: { ...createSystemClock(), setTimeout, wallNow }, logger: loggerInto(lines) },
     check: (certificate) => new MemberNames('test', new Map()).problem(certificate, 'n1'),
   });
   const look = (): Promise<void> => {
@@ -95,6 +95,13 @@ test("the log warns in the last tenth of a certificate's life, and not at each l
   await look();
   await look();
   expect(lines).toEqual([expect.stringContaining('renew it')]);
+});
+
+test('a certificate that ends while it is in use is called expired', async () => {
+  let wallMs = Date.now();
+  const { keys } = await watch(directoryWith(first), () => wallMs);
+  wallMs = keys.expiresAtMs + 1;
+  expect(keys.problems).toEqual([expect.stringMatching(/^the certificate expired at .*renew it$/)]);
 });
 
 test('the keys expire with the first certificate of their chain', async () => {
