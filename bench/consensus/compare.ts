@@ -141,6 +141,7 @@ function lossesOf(scene: Scene, [ours = [], theirs = []]: readonly Figures[][]):
 }
 
 const started: Contender[] = [];
+const termsAfterWarmUp = new Map<Contender, number>();
 
 async function warmedUp(starting: Promise<Contender>, loads: readonly Scene['open'][]): Promise<Contender> {
   const contender = await starting;
@@ -150,7 +151,17 @@ async function warmedUp(starting: Promise<Contender>, loads: readonly Scene['ope
     await warmUp(line.call);
     line.close();
   }
+  if (contender.term) termsAfterWarmUp.set(contender, await contender.term());
   return contender;
+}
+
+/** Every election raises the term by one, also an election that fails. */
+async function printElections(sides: readonly Side[]): Promise<void> {
+  console.log('\nRaft elections since the warm-up:');
+  for (const [contender, before] of termsAfterWarmUp) {
+    const name = sides.find((side) => side.contender === contender)?.name;
+    if (contender.term) console.log(`${name}: ${(await contender.term()) - before}`);
+  }
 }
 
 try {
@@ -181,6 +192,7 @@ try {
     print(scene, taking, rounds);
     losses.push(...lossesOf(scene, rounds));
   }
+  await printElections([...sides, ...variants]);
   console.log(
     losses.length === 0
       ? `\nNo loss against ${commit}.`

@@ -19,6 +19,8 @@ export interface Contender {
   readonly pids: readonly number[];
   /** The number of the node that leads, from 0. */
   leader(): Promise<number>;
+  /** Returns the Raft term. Only evenkeel has this. */
+  readonly term?: () => Promise<number>;
   /** Each call gives one of 64 keys a new value. */
   writer(node: number, valueBytes?: number): Promise<Line>;
   /** Each call is a linearizable read of one key. */
@@ -26,6 +28,11 @@ export interface Contender {
   /** Watches all keys on a connection of its own. */
   watcher(node: number, onChange: () => void): Promise<Pick<Line, 'close'>>;
   stop(): Promise<void> | void;
+}
+
+interface Leadership {
+  readonly leaderId: string;
+  readonly term: number;
 }
 
 const keyOf = (n: number): string => `bench-${n % KEYS}`;
@@ -58,13 +65,12 @@ export async function startEvenkeel({
     const socket = await open(node);
     return { call: (n) => socket.call(method, params(n)), close: () => socket.close() };
   };
-  const leader = async (): Promise<number> => {
-    const { leaderId } = await until('a leader', async () => {
+  const leadership = (): Promise<Leadership> =>
+    until('a leader', async () => {
       const socket = await open(0);
-      return (await socket.call('resource.list', {}).finally(() => socket.close())) as { leaderId: string };
+      return (await socket.call('resource.list', {}).finally(() => socket.close())) as Leadership;
     });
-    return Number(leaderId.slice(1)) - 1;
-  };
+  const leader = async (): Promise<number> => Number((await leadership()).leaderId.slice(1)) - 1;
   try {
     if (isSecured) await initSecrets(secrets);
     await cluster.reservePorts();
@@ -83,6 +89,7 @@ export async function startEvenkeel({
   return {
     pids: cluster.nodes.map((node) => node?.child.pid ?? 0),
     leader,
+    term: async () => (await leadership()).term,
     writer: (node, valueBytes = 256) =>
       lineTo(node, 'resource.alter', (n) => ({
         kind: 'cache',
