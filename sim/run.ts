@@ -19,6 +19,7 @@ import {
   OPERATOR_MISTAKES,
   QUORUM_RESTORED,
   SERVICE_TROUBLES,
+  STORE_TROUBLES,
   WRONG_CLOCKS,
 } from './faults/restore.ts';
 import { playWrongClocks } from './mistakes/clocks.ts';
@@ -27,6 +28,7 @@ import type { SimPlan } from './plan.ts';
 import { KEYS } from './scenario.ts';
 import { playOverload } from './services/overload.ts';
 import { playService } from './services/run.ts';
+import { playStoreTrouble } from './stores/run.ts';
 import { playBursts } from './streams/bursts.ts';
 import { playFilling } from './streams/filling.ts';
 import { playStreams } from './streams/run.ts';
@@ -134,6 +136,7 @@ class Run {
     }
     if (this.#plan.faults.includes(SERVICE_TROUBLES)) return playService(world, this.#plan.seed);
     if (this.#plan.faults.includes(CONTAINMENT_COMPARED)) return compareContainment(world, this.#plan.seed);
+    if (this.#plan.faults.includes(STORE_TROUBLES)) return playStoreTrouble(world, this.#plan.seed);
     if (this.#plan.faults.includes(WORKER_DEATHS)) return playDeaths(world, this.#plan.seed);
     if (this.#plan.faults.includes(NODES_OVERLOADED)) return playOverload(world, this.#plan.seed);
     if (this.#plan.faults.includes(WRONG_CLOCKS)) return playWrongClocks(world, this.#plan.seed);

@@ -1,3 +1,4 @@
+import { compareStoreTrouble } from '../stores/run.ts';
 import { playOut } from '../world/play.ts';
 import { SimRandom } from '../world/random.ts';
 import type { SimWorld } from '../world/world.ts';
@@ -12,6 +13,8 @@ const MARGIN = { factor: 1.25, ms: 10_000, activations: 2 };
 /** After its cause has ended, every shard works within the time that the cause has lasted, and this, ms. */
 const RECOVERY_MS = 30_000;
 const LONGEST_MS = 2_400_000;
+/** This part of the seeds also compares a trouble of a store. */
+const STORE_PART = 0.3;
 
 /** Plays one scene with containment and without, and checks that containment does no more harm than the failure. */
 export async function compareContainment(world: SimWorld, seed: number): Promise<void> {
@@ -22,6 +25,7 @@ export async function compareContainment(world: SimWorld, seed: number): Promise
     if (error instanceof Error) error.message += `\n  ${JSON.stringify(scene)}`;
     throw error;
   }
+  if (new SimRandom(seed, 'with a store').chance(STORE_PART)) await compareStoreTrouble(world, seed);
 }
 
 async function compare(world: SimWorld, seed: number, scene: Scene): Promise<void> {

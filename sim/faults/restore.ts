@@ -23,6 +23,8 @@ export const DISKS_FILL = 'brokerDisksFill';
 export const CONTAINMENT_COMPARED = 'containmentCompared';
 /** Workers that die, or only seem to (`sim/services/deaths.ts`). */
 export const WORKER_DEATHS = 'workerDeaths';
+/** A service on `stateByKey` whose store refuses, hangs or is slow (`sim/stores/`). */
+export const STORE_TROUBLES = 'storeTroubles';
 const OWN_RUNS = [
   OPERATOR_MISTAKES,
   SERVICE_TROUBLES,
@@ -33,6 +35,7 @@ const OWN_RUNS = [
   DISKS_FILL,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
+  STORE_TROUBLES,
 ];
 /** By then the founder's directory is written. */
 const DOWN_MS = 1_000;

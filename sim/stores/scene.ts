@@ -1,0 +1,39 @@
+import type { SimRandom } from '../world/random.ts';
+
+/** One trouble of the store behind a service that uses `stateByKey`. Times count from the beginning of the trouble, ms. */
+export interface StoreScene {
+  /** A query that `pauses` goes on when the trouble ends. A query that `hangs` never returns. */
+  readonly effect: 'refuses' | 'pauses' | 'hangs' | 'slow';
+  /** Whose queries it hits. A `newcomer` is a worker that joins when the trouble begins. */
+  readonly scope: 'key' | 'worker' | 'newcomer' | 'release' | 'all';
+  readonly lastsMs: number;
+  /** A planned move that begins together with the trouble. */
+  readonly move: 'none' | 'join' | 'deploy';
+  readonly workers: number;
+  /** The connections of each worker. */
+  readonly pool: number;
+  /** Whether changes reach the store only in `unload`. */
+  readonly savesInUnload: boolean;
+  readonly idleMs: number;
+  readonly electionAtMs: number | null;
+}
+
+export function drawStoreScene(random: SimRandom): StoreScene {
+  const scope = random.pick(['key', 'worker', 'newcomer', 'release', 'all', 'all'] as const);
+  const lastsMs = random.pick([1_000, 3_000, 25_000, 70_000, 70_000]);
+  const moves = { newcomer: 'join', release: 'deploy' } as const;
+  return {
+    effect: random.pick(['refuses', 'refuses', 'pauses', 'hangs', 'hangs', 'slow'] as const),
+    scope,
+    lastsMs,
+    move:
+      scope === 'newcomer' || scope === 'release'
+        ? moves[scope]
+        : random.pick(['none', 'none', 'join', 'join', 'deploy'] as const),
+    workers: 2 + random.below(3),
+    pool: random.pick([2, 10, 1_000]),
+    savesInUnload: random.chance(0.6),
+    idleMs: random.pick([4_000, 60_000]),
+    electionAtMs: random.chance(0.25) ? random.below(lastsMs) : null,
+  };
+}
