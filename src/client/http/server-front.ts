@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { sleep } from '../../platform/waits.ts';
+import { TracedEmit } from './traced-emit.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
 
 const RECHECK_MS = 50;
@@ -66,19 +67,19 @@ export class ServerFront {
     return cut;
   }
 
-  #intercept(server: EventEmitter): void {
-    const emit = server.emit.bind(server);
-    server.emit = (event: string | symbol, ...args: unknown[]): boolean => {
+  #intercept(server: Server | TlsServer): void {
+    const traced = new TracedEmit(server);
+    (server as EventEmitter).emit = (event: string | symbol, ...args: unknown[]): boolean => {
       if (event === 'upgrade') {
         const [request, socket, head] = args as [IncomingMessage, Duplex, Buffer];
-        this.#take({ request, socket, head, deliver: () => emit(event, ...args) });
+        traced.intercept(event, args, (deliver) => this.#take({ request, socket, head, deliver }));
       } else if (event === 'request' || (event === 'checkContinue' && this.route !== null)) {
         const [request, response] = args as [IncomingMessage, ServerResponse];
         // A request that is passed on expects nothing, and the owner's own must not differ.
         if (event === 'checkContinue') response.writeContinue();
         if (!this.#keepsConnections) response.setHeader('connection', 'close');
-        this.#take({ request, response, deliver: () => emit('request', ...args) });
-      } else return emit(event, ...args);
+        traced.intercept('request', args, (deliver) => this.#take({ request, response, deliver }));
+      } else return traced.emit(event, args);
       return true;
     };
   }
