@@ -31,7 +31,7 @@ import {
   type Cluster,
   type MoveQueue,
 } from './walk/index.ts';
-import { failingMoves, reliefMoves, spareMoves, trialMoves } from './service/index.ts';
+import { failingMoves, movesOffFailingLoads, reliefMoves, spareMoves, trialMoves } from './service/index.ts';
 
 /** What the planner remembers of the last layout that it computed. Forgetting it costs only time. */
 interface Memo {
@@ -119,6 +119,7 @@ export class Planner {
     handOverAll(pass, trialMoves(pass));
     handOverForShutdown(pass, adopted?.decided.aims ?? []);
     handOverAll(pass, failingMoves(pass));
+    handOverAll(pass, movesOffFailingLoads(pass));
     handOverAll(pass, spareMoves(pass));
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     handOverAll(pass, reliefMoves(pass, events[0]?.atMs ?? Infinity));

@@ -63,7 +63,7 @@ const WITHOUT_FACE = [
   'src/upgrade/',
   'src/views/',
   'placement/model/',
-  ...['deploy', 'services', 'times'].map((name) => `placement/service/${name}.ts`),
+  ...['deploy', 'failed-keys', 'services', 'times'].map((name) => `placement/service/${name}.ts`),
 ];
 
 /** `placement/index.ts` is the package's public API, so its folders have faces of their own for the rest of us. So has the client's kit. */

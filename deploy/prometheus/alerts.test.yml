@@ -637,7 +637,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: evenkeel, severity: critical }
             exp_annotations:
-              summary: 'A worker is unreachable or fails nearly all requests, or a rollout has halted'
+              summary: 'A worker is unreachable, cannot load keys or fails nearly all requests, or a rollout has halted'
               description: '`evenkeel cluster health` names the worker or release. Check its address and log, or roll back.'
               runbook_url: docs/guides/workers.md#failing-requests-halt-a-rollout
 

@@ -60,6 +60,12 @@ export interface Reports {
   readonly patience?: number;
   /** The failing shards that should go to another worker. Default: all that have not failed on three. */
   readonly mayLeave?: ReadonlySet<string>;
+  /** By resource: the workers that cannot load its keys, so that their shards should leave. Default: none. */
+  readonly cannotLoad?: ReadonlyMap<string, readonly string[]>;
+  /** The shards whose worker is saving their keys, and makes progress. Their fence has no time limit. Default: none. */
+  readonly saving?: ReadonlySet<string>;
+  /** By shard key: why its worker cannot save its keys. Such a shard stays where it is. Default: none. */
+  readonly stuckSaves?: ReadonlyMap<string, string>;
   /** By shard key: those that have been in several crashes of workers. Default: none. */
   readonly suspects?: ReadonlyMap<string, Suspicion>;
   /** By broker: the disk space that new copies may take; `null` until its first heartbeat. Default: no limit. */

@@ -54,10 +54,11 @@ export class Service {
 
   /** Yields the rows that could start a move now. It reads every row of the resource. */
   *movable(): Iterable<Assignment> {
-    const { cluster, written } = this.#pass;
+    const { cluster, written, reports } = this.#pass;
     for (let number = (cluster.resources.get(this.resource)?.shards ?? 0) - 1; number >= 0; number--) {
       const row = cluster.assignments.get(`${this.resource}/${number}`);
       if (row?.state !== 'active' || row.move !== null || written.has(row.shard)) continue;
+      if (reports.stuckSaves?.has(row.shard) === true) continue;
       if (cluster.leaderServes(row) && this.#pass.isHeard(row.leader)) yield row;
     }
   }

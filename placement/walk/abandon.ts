@@ -8,6 +8,7 @@ import {
 } from '../model/index.ts';
 import { canCutOver } from './fence.ts';
 import { byRule, type Pass } from './pass.ts';
+import { whyUnsaved } from './saves.ts';
 
 /** Why a move is abandoned. */
 interface Grounds {
@@ -64,6 +65,13 @@ function fenceTimedOut(pass: Pass, row: Assignment, move: Move): Grounds | null 
   const extraMs = ((pass.reports.patience ?? 1) - 1) * pass.policy.fenceTimeoutMs;
   const until = move.progressAtMs + timeoutMs + extraMs;
   if (canCutOver(pass, row)) return null;
+  const unsaved = whyUnsaved(pass, row);
+  if (unsaved !== null) return { rule: 'unsaved', detail: unsaved, failedAt: null };
+  if (pass.reports.saving?.has(row.shard) === true) {
+    // No row changes if the worker stops reporting its saves, so the walk has to look.
+    pass.wakeAt(Math.max(until, pass.nowMs + pass.policy.passIntervalMs));
+    return null;
+  }
   pass.wakeAt(until);
   if (until > pass.nowMs) return null;
   const detail = `${row.leader} did not report drained within ${timeoutMs} ms (${timeoutMs === pass.policy.fenceTimeoutMs ? 'fenceTimeoutMs' : 'its handOverMs'}) of the fence`;

@@ -11,6 +11,7 @@ import { canCutOver, isNearEnough } from './fence.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isPreparing, prepareMs } from './preparation.ts';
 import { dropAtCutOver } from './replica-to-remove.ts';
+import { waitsForSaves } from './saves.ts';
 
 /** A move before it starts. */
 export type NewMove = Omit<Move, 'step' | 'startedAtMs' | 'progressAtMs'>;
@@ -37,6 +38,7 @@ export function handOver(
   { to, reason }: Pick<Move, 'to' | 'reason'>,
   why: Why,
 ): void {
+  if (waitsForSaves(pass, row)) return;
   const { shard, leader: from, replicas } = row;
   const move = {
     role: 'leader',
@@ -86,6 +88,7 @@ function seatIfJoined(pass: Pass, row: Assignment, move: Move): void {
 function fenceIfReady(pass: Pass, row: Assignment, staged: Move): void {
   const { to } = staged;
   if (!pass.cluster.leaderServes(row) || row.state !== 'active' || isPreparing(pass, row, staged)) return;
+  if (waitsForSaves(pass, row)) return;
   const report = pass.report(row);
   const synced = row.inSync.includes(to);
   if (!synced && (report === null || !isNearEnough(report, pass.policy))) return;

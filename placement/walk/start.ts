@@ -14,6 +14,7 @@ import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isAwaited, isLeased } from './promote.ts';
 import type { QueuedMove, MoveQueue } from './queue.ts';
+import { waitsForSaves } from './saves.ts';
 import { stopWait } from './stopped.ts';
 import { watchedUntilMs } from '../service/index.ts';
 import { lackOfSpace } from './space.ts';
@@ -106,6 +107,7 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
   if (isLater || row.move !== null || pass.written.has(row.shard)) return 'earlier_move';
   // A step for a shard that its leader is about to confirm would be refused as stale.
   if (!pass.cluster.leaderServes(row) || row.state !== 'active') return 'leader';
+  if (waitsForSaves(pass, row)) return 'unsaved';
   if (drops !== null && !pass.serves(drops) && (isLeased(pass, row, drops) || isAwaited(pass, row, drops)))
     return 'leased';
   const { durable, replicationFactor, minInSync = 1 } = pass.cluster.resourceOf(row.shard);

@@ -995,4 +995,46 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  {
+    name: 'failing-loads-ignored',
+    fault: 'a worker that cannot load keys keeps its shards',
+    target: 'server',
+    seeds: 40,
+    only: 'storeTroubles',
+    edits: [
+      {
+        file: 'src/control/workers/rules/failing-loads.ts',
+        find: 'damps(state) ? loadsAtFault(',
+        replace: '!damps(state) ? loadsAtFault(',
+      },
+    ],
+  },
+  {
+    name: 'failed-save-dropped',
+    fault: 'a shard moves although its keys could not be saved',
+    target: 'server',
+    seeds: 40,
+    only: 'storeTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/ownership.ts',
+        find: 'if (this.pendingSaves !== null) return this.#watchSaves(false);',
+        replace: '',
+      },
+    ],
+  },
+  {
+    name: 'thread-proves-death',
+    fault: 'the end of a thread passes for the death of its process',
+    target: 'server',
+    seeds: 10,
+    only: 'workerDeaths',
+    edits: [
+      {
+        file: 'src/client/session/broker-client.ts',
+        find: ' && connecting.net.lifetime?.isThread !== true',
+        replace: '',
+      },
+    ],
+  },
 ];

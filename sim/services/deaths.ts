@@ -1,4 +1,4 @@
-import { AdminClient, joinCluster, type Worker } from '../../src/client/index.ts';
+import { AdminClient, joinCluster, type OwnedShard, type Worker } from '../../src/client/index.ts';
 import { OwnerChecks } from '../checks/owners.ts';
 import { Machines } from '../mistakes/machines.ts';
 import { Nodes } from '../mistakes/nodes.ts';
@@ -13,12 +13,16 @@ const SHARDS = 6;
 const ROUNDS = 12;
 /** Each id has this many machines, so a successor may have a lock whose last holder is long dead. */
 const MACHINES = 2;
+/** How long the work of a process outlasts the thread of its worker, ms. It ends within the lease. */
+const ORPHANED_MS = 1_500;
 
 /** One process of a worker. */
 interface Life {
   readonly id: string;
   readonly process: SimProcess;
   worker: Worker | null;
+  /** The shards on which the process still works, although the thread of its worker has ended. */
+  orphans?: readonly OwnedShard[];
 }
 
 /** Lets workers die, or only seem to, and checks that a shard never has two owners. */
@@ -57,6 +61,19 @@ class Deaths {
       ]);
     }
     await this.#recover();
+    await this.#endThread();
+    await this.#recover();
+  }
+
+  /** Ends a worker that runs in a thread. To the nodes that looks like the exit of its process, which goes on working. */
+  async #endThread(): Promise<void> {
+    const life = this.#start('thread', { isThread: true });
+    while ((life.worker?.shards().length ?? 0) === 0 && life.process.alive) await this.#world.pause(250);
+    life.orphans = life.worker?.shards() ?? [];
+    life.process.beginExit('a bug');
+    life.process.kill();
+    await this.#world.pause(ORPHANED_MS);
+    life.orphans = [];
   }
 
   get #running(): Life[] {
@@ -107,7 +124,7 @@ class Deaths {
       if (this.#world.nowMs > endMs) throw new Error('no progress: some shard has no owner');
   }
 
-  #start(id: string): Life {
+  #start(id: string, { isThread = false } = {}): Life {
     const host = `${id}${this.#random.below(MACHINES)}`;
     const driftPart = this.#random.between(-0.005, 0.005);
     const process = new SimProcess(this.#world, host, {
@@ -117,12 +134,13 @@ class Deaths {
     });
     const life: Life = { id, process, worker: null };
     this.#lives.push(life);
+    const net = this.#machines.network.netOf(process);
     joinCluster({
       id,
       endpoints: ENDPOINTS,
       clock: process.clock,
       random: process.random,
-      net: this.#machines.network.netOf(process),
+      net: { ...net, lifetime: net.lifetime && { ...net.lifetime, isThread } },
       resources: { jobs: { shards: SHARDS } },
       onError: () => {},
       onShard: () => guarded(this.#world, () => this.#look()),
@@ -135,8 +153,8 @@ class Deaths {
 
   /** A frozen process counts as the owner of what it would serve if it continued now. Returns the number of owned shards. */
   #look(): number {
-    const claims = this.#lives.flatMap(({ process, worker }, life) =>
-      (process.alive ? (worker?.shards() ?? []) : []).map(({ shard, epoch }) => ({
+    const claims = this.#lives.flatMap(({ process, worker, orphans = [] }, life) =>
+      (process.alive ? (worker?.shards() ?? []) : orphans).map(({ shard, epoch }) => ({
         owner: `${process.host}#${life}`,
         shard,
         epoch,

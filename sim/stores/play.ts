@@ -95,7 +95,8 @@ export class StorePlay {
   };
 
   async #trouble(): Promise<Pick<StoreOutcome, 'hasMoved' | 'said'>> {
-    const epochs = (): string => [...this.#nodes.node.state.assignments.list()].map((row) => row.epoch).join();
+    const epochs = (): string =>
+      [...this.#nodes.node.state.assignments.list()].map((row) => row.epoch).join();
     const before = epochs();
     const said: StoreOutcome['said'][number][] = [];
     const listen = async (): Promise<void> => {
@@ -150,6 +151,7 @@ export class StorePlay {
       counts().every((count) => Math.abs(count - SHARDS / this.#pods.length) < 1) &&
       counts().reduce((sum, count) => sum + count) === SHARDS;
     for (; !isBalanced(); await this.#world.pause(POLL_MS))
-      if (this.#world.nowMs > endMs) throw new Error(`no progress: the workers have ${counts().join()} shards`);
+      if (this.#world.nowMs > endMs)
+        throw new Error(`no progress: the workers have ${counts().join()} shards`);
   }
 }

@@ -55,13 +55,16 @@ function check(scene: StoreScene, outcome: StoreOutcome): void {
   const late = countFailed(outcome.calls.filter(({ atMs }) => atMs >= outcome.calmFromMs));
   if (late > 0) throw new Error(`unserved: ${late} calls fail long after the trouble`);
   const hasNoCulprit = scope === 'key' || scope === 'all' || effect === 'slow';
-  if (hasNoCulprit && move === 'none' && outcome.hasMoved) throw new Error('bound: the trouble has moved shards');
+  if (hasNoCulprit && move === 'none' && outcome.hasMoved)
+    throw new Error('bound: the trouble has moved shards');
   if (scope === 'key' && move === 'none') checkOtherKeys(scene, outcome);
   if (effect === 'slow' || lastsMs < LONG_MS || scope === 'key') return;
   checkHealth(outcome);
   if (scope === 'newcomer') checkNewcomer(scene, outcome);
   if (scope === 'release' && outcome.stoppedInTrouble.length > 1)
-    throw new Error(`bound: a release that loads nothing has replaced ${outcome.stoppedInTrouble.length} workers`);
+    throw new Error(
+      `bound: a release that loads nothing has replaced ${outcome.stoppedInTrouble.length} workers`,
+    );
 }
 
 /** Only a worker that must exit may lose changes. It must have used its time, and have named their shards. */
@@ -70,17 +73,21 @@ function checkNothingIsLost({ lost, stoppedInTrouble }: StoreOutcome): void {
     .filter(({ tookMs }) => tookMs >= LEAST_CLOSE_MS)
     .flatMap(({ pod }) => pod.errors.flatMap(({ data }) => (data['unsaved'] ?? []) as { shard: number }[]));
   const unexcused = lost.filter(({ key }) => !named.some(({ shard }) => shard === shardOf(key, SHARDS)));
-  if (unexcused.length > 0) throw new Error(`unsafe: planned moves have lost ${unexcused.length} acknowledged changes`);
+  if (unexcused.length > 0)
+    throw new Error(`unsafe: planned moves have lost ${unexcused.length} acknowledged changes`);
 }
 
 /** In a small pool, the queries that wait for one key take the connections of the others. No worker can prevent that. */
 function checkOtherKeys({ pool }: StoreScene, { calls }: StoreOutcome): void {
   const failed = countFailed(calls.filter(({ key }) => key !== BAD_KEY));
-  if (pool > 2 && failed > 0) throw new Error(`unserved: one bad key has failed ${failed} calls of other keys`);
+  if (pool > 2 && failed > 0)
+    throw new Error(`unserved: one bad key has failed ${failed} calls of other keys`);
 }
 
 function checkHealth({ said }: StoreOutcome): void {
-  if (!said.some(({ ok, detail }) => !ok && (detail.includes(REFUSAL) || detail.includes('has not returned'))))
+  if (
+    !said.some(({ ok, detail }) => !ok && (detail.includes(REFUSAL) || detail.includes('has not returned')))
+  )
     throw new Error('untrue: no failed check has named the error of the store');
 }
 

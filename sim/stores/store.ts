@@ -66,7 +66,8 @@ export class Store {
     const effect = isHit() ? this.#scene.effect : null;
     await sleep(clock, effect === 'slow' ? QUERY_MS.slow : QUERY_MS.usual);
     if (effect === 'refuses') throw new Error(REFUSAL);
-    while (effect === 'hangs' || (effect === 'pauses' && isHit())) {
+    const waits = (): boolean => effect === 'hangs' || (effect === 'pauses' && isHit());
+    while (waits()) {
       signal?.throwIfAborted();
       await sleep(clock, PAUSE_POLL_MS);
     }

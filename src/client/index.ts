@@ -68,7 +68,8 @@ export type {
   WorkerOptions,
 } from './worker/options.ts';
 export type { ExitOptions } from './worker/exit.ts';
-export { stateByKey, type KeyedState, type KeyShard, type StateByKeyOptions } from './worker/state-by-key.ts';
+export type { KeyedState, KeyShard, StateByKeyOptions } from './worker/keys/options.ts';
+export { stateByKey } from './worker/keys/state-by-key.ts';
 export type {
   HandleOptions,
   RequestKey,

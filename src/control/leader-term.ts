@@ -240,6 +240,7 @@ export class LeaderTerm {
       ...this.leases.forPlanner(nowMs),
       ...this.outages.forPlanner(nowMs),
       ...this.workers.forPlanner(),
+      ...this.reports.unsaved.forPlanner(),
       freeBytes: this.reports.freeSpace.view(brokers.values()),
     });
   }

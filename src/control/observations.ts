@@ -37,8 +37,22 @@ export function observe(
     absent: owners.flatMap((owner) => absenceOf(leaderTerm, owner)),
     reports,
     waits,
-    ...(shard === undefined && { traffic: leaderTerm.workers.traffic.list(nowMs) }),
+    ...(shard === undefined && {
+      traffic: leaderTerm.workers.traffic.list(nowMs),
+      ...troubledKeys(leaderTerm),
+    }),
   };
+}
+
+function troubledKeys({ workers, reports }: LeaderTerm): Pick<Observations, 'keyLoads' | 'stuckSaves'> {
+  const all = workers.keyLoads.list();
+  const troubled = new Set(all.filter(({ failed }) => failed !== undefined).map(({ resource }) => resource));
+  // Health asks only for the last success.
+  const keyLoads = all
+    .filter(({ resource }) => troubled.has(resource))
+    .map((loads) => ({ ...loads, loadedAtMs: loads.loadedAtMs.slice(-1) }));
+  const stuckSaves = reports.unsaved.listStuck();
+  return { ...(keyLoads.length > 0 && { keyLoads }), ...(stuckSaves.length > 0 && { stuckSaves }) };
 }
 
 /** Shards that are opening come first, because their time decides their condition. */

@@ -7,6 +7,8 @@ import type {
   KeptMessage,
   LoadReportMessage,
   ShardResult,
+  KeyLoadsMessage,
+  UnsavedMessage,
   UnservedMessage,
   CertificateMessage,
   RequestCountsMessage,
@@ -113,6 +115,8 @@ export interface HeartbeatParams extends SessionParams {
   /** Its process has not run for this long, which has cost it its lease. */
   readonly stalledMs?: number;
   readonly requests?: RequestCountsMessage;
+  readonly keyLoads?: readonly KeyLoadsMessage[];
+  readonly unsaved?: UnsavedMessage;
 }
 
 /** What a broker's last heartbeat has said about its disk space and its certificate. */
@@ -126,6 +130,7 @@ export interface HeartbeatAnswer {
   readonly loadReportMs?: number;
   readonly leaseFromRevision?: number;
   readonly halted?: boolean;
+  readonly cannotLoad?: boolean;
 }
 
 export interface ShardReportParams extends OffsetReport {

@@ -247,6 +247,8 @@ export interface BrokerAnswers {
     readonly leaseFromRevision?: number;
     /** For a worker that counts requests: whether the rollout of its release is halted. */
     readonly halted?: boolean;
+    /** The cluster has found that this worker, or its release, cannot load keys. */
+    readonly cannotLoad?: boolean;
   };
   readonly watch: { readonly watchId: number; readonly revision: number; readonly failoverMs?: number };
   readonly unwatch: Readonly<Record<string, never>>;

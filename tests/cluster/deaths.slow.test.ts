@@ -60,6 +60,32 @@ it.runIf(process.platform === 'linux')(
   },
 );
 
+it('the end of a thread proves no death', async () => {
+  const program = join(cluster.directory, 'threaded.mjs');
+  writeFileSync(
+    program,
+    `import { Worker } from 'node:worker_threads';
+    const thread = new Worker(new URL('thread.mjs', import.meta.url), { argv: process.argv.slice(2) });
+    thread.on('error', () => console.log('thread ended'));
+    process.on('SIGHUP', () => thread.postMessage('throw'));
+    setInterval(() => {}, 1000);`,
+  );
+  writeFileSync(
+    join(cluster.directory, 'thread.mjs'),
+    `import './worker.mjs';
+    import { parentPort } from 'node:worker_threads';
+    parentPort.on('message', () => { throw new Error('a bug'); });`,
+  );
+  const victim = new Process([cluster.address(0), 'threaded', 'threaded-a'], {}, program);
+  onTestFinished(async () => void (await victim.kill()));
+  await victim.line(/^owns$/);
+  victim.child.kill('SIGHUP');
+  await victim.line(/^thread ended$/);
+  const explain = async () => (await cluster.cli('shard', 'explain', 'threaded/0')).stdout;
+  await until('the closed connection', async () => (await explain()).includes('has lost its connection'));
+  expect(await explain()).not.toContain('a bug');
+});
+
 it.runIf(process.platform === 'linux')('a lock that is taken or was released proves nothing', async () => {
   const lock = () => SYSTEM_LIFETIME.lock(cluster.directory);
   const first = await lock();

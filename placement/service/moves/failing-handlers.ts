@@ -2,6 +2,7 @@ import { compareShards, failsEverywhere } from '../../model/index.ts';
 import { Successors } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
 import type { ServicePass } from '../service.ts';
+import { isSound } from '../standing.ts';
 
 /**
  * Starts to hand over the shards whose handler keeps failing, each to a worker on which it has not failed. Nobody serves
@@ -22,6 +23,25 @@ export function* failingMoves(pass: ServicePass): Iterable<ServiceMove> {
       pass.wait(row, 'handler_failed', `${detail}, so it stays on ${from}`);
     } else {
       yield { row, to, rule: 'handler_failed', detail: `its handler keeps failing on ${from}` };
+    }
+  }
+}
+
+/** Starts to hand over the shards of workers that cannot load keys. Their callers fail, so nothing holds these moves back either. */
+export function* movesOffFailingLoads(pass: ServicePass): Iterable<ServiceMove> {
+  for (const [resource, workers] of pass.reports.cannotLoad ?? []) {
+    const successors = new Successors(pass);
+    for (const row of pass.service(resource).movable()) {
+      if (pass.ephemeralSlots.isSpent) return;
+      if (!workers.includes(row.leader)) continue;
+      const to = successors.choose(row, undefined);
+      if (to === undefined || !isSound(pass.cluster.brokers.get(to)!)) continue;
+      yield {
+        row,
+        to,
+        rule: 'handler_failed',
+        detail: `${row.leader} cannot load keys, and other workers can`,
+      };
     }
   }
 }

@@ -2,21 +2,24 @@ import type { ServerResponse } from 'node:http';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { ServedShard } from '../worker/options.ts';
-import type { RequestScope } from '../worker/scopes.ts';
+import type { RunningRequest } from '../worker/scopes.ts';
 import { NO_BODY } from './body.ts';
 import { answer, ANSWERS, breakOff, callerOfUpgrade, hasLeft, onEnd, type Caller } from './caller.ts';
 import { isEventStream } from './headers.ts';
 import { ResponseHead } from './response-head.ts';
+import { PATIENT_MS } from './socket-outcome.ts';
 
 /** How often a response is looked at while its shard is leaving or its caller has left. It has no events for all that, ms. */
 const REVIEW_MS = 20;
 /** How long a route that has not begun to answer keeps the turn of its key after its caller has left, ms. */
 const ABANDONED_TURN_MS = 60_000;
+/** How long such a route keeps the turn after it has seen that its caller has left, and is done with its key, ms. */
+const LAST_STEPS_MS = 1_000;
 
 export interface ExchangeOptions {
   readonly clock: Clock;
   readonly shard: Pick<ServedShard, 'signal' | 'leaving'>;
-  readonly scope: RequestScope;
+  readonly running: RunningRequest;
   /** How long a route is waited for after its caller has left, ms. */
   readonly handOverMs: number;
   /** The next request of the key waits for this one. */
@@ -46,17 +49,21 @@ export class Exchange {
   /** What to do at the end; `null` after it. */
   #atEnd: (() => void)[] | null;
   #isWorking = true;
+  readonly #beganAtMs: number;
   #leftAtMs: number | null = null;
+  /** When the route was last known to work, since it has seen that its caller has left. */
+  #noticedAtMs: number | null = null;
 
   constructor(caller: Caller, response: ServerResponse, options: ExchangeOptions) {
     this.#caller = caller;
     this.#response = response;
     this.#options = options;
+    this.#beganAtMs = options.clock.now();
     this.#head = new ResponseHead(response, () => this.#beforeAnswer());
     this.#timer = new ResettableTimer(options.clock);
     // When the shard begins to leave, the route gets a moment to send a last event.
     this.#atEnd = [
-      options.scope.hold(() => (options.shard.signal.aborted ? this.#review() : this.#reviewSoon())),
+      options.running.scope.hold(() => (options.shard.signal.aborted ? this.#review() : this.#reviewSoon())),
     ];
   }
 
@@ -105,13 +112,27 @@ export class Exchange {
 
   /** A route that has the whole request does not stop because its caller has left, and may still write to the store. */
   #mayStillWork(): boolean {
-    const { clock, shard, handOverMs, keepsTurn } = this.#options;
+    const { clock, shard, handOverMs, keepsTurn, running } = this.#options;
     // A stream that is piped into the response never ends it once the caller has left.
     const abandonedMs = keepsTurn && !this.#response.headersSent ? ABANDONED_TURN_MS : handOverMs;
+    if (this.#leftAtMs === null && keepsTurn) this.#watchForNotice();
     this.#leftAtMs ??= clock.now();
+    if (this.#noticedAtMs !== null && running.isKeyInUse()) this.#noticedAtMs = clock.now();
+    if (clock.now() - (this.#noticedAtMs ?? Infinity) >= LAST_STEPS_MS) return false;
     const { complete, method } = this.#caller.request;
     const isUnanswered = complete && (method !== 'GET' || !this.#response.headersSent);
     return isUnanswered && !shard.signal.aborted && clock.now() - this.#leftAtMs < abandonedMs;
+  }
+
+  /**
+   * Some frameworks, such as Koa 2, do not end a response whose caller has left. When the route has returned, they look at
+   * `socket.writable`, and then do nothing. That look is the only sign that the work is over.
+   */
+  #watchForNotice(): void {
+    const { socket } = this.#caller.request;
+    if (!socket.destroyed) return;
+    const noticed = (): false => ((this.#noticedAtMs = this.#options.clock.now()), false);
+    Object.defineProperty(socket, 'writable', { configurable: true, get: noticed, set: () => {} });
   }
 
   #kind(): 'events' | 'download' | 'other' {
@@ -140,8 +161,8 @@ export class Exchange {
 
   #beforeAnswer(): void {
     const { request } = this.#caller;
-    const { scope, shard, isHop } = this.#options;
-    scope.checkLease();
+    const { running, shard, isHop } = this.#options;
+    running.scope.checkLease();
     if (shard.signal.aborted) this.#review();
     if (
       !isHop ||
@@ -155,10 +176,19 @@ export class Exchange {
     this.#response.once('finish', () => request.unpipe().resume());
   }
 
+  /** A caller who leaves at once says nothing about the service. */
+  #countIfUnanswered(): void {
+    const { clock, running } = this.#options;
+    if (this.#response.headersSent || this.#response.writableEnded || !hasLeft(this.#caller)) return;
+    const waitedMs = (this.#leftAtMs ?? clock.now()) - this.#beganAtMs;
+    running.count(waitedMs >= PATIENT_MS && this.#caller.request.complete ? 'failed' : 'skipped');
+  }
+
   #end(): void {
     const atEnd = this.#atEnd ?? [];
     this.#atEnd = null;
     this.#timer.clear();
+    this.#countIfUnanswered();
     for (const callback of atEnd) callback();
   }
 }

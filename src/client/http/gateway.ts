@@ -9,6 +9,7 @@ import { within } from '../../platform/waits.ts';
 import { resourceOf } from '../keys.ts';
 import { ownerHeaders } from '../owner.ts';
 import type { ServedShard, Work } from '../worker/options.ts';
+import type { RequestOutcome } from '../worker/request-counts.ts';
 import type { ScopedWork } from '../worker/scopes.ts';
 import type { WorkerSession } from '../worker/session.ts';
 import { timesOf } from '../worker/handler-times.ts';
@@ -26,6 +27,7 @@ import { Exchange } from './exchange.ts';
 import { Forwarder } from './forwarder.ts';
 import { HOP_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
 import { DEFAULT_KEPT_BODY_BYTES, type HandleOptions } from './options.ts';
+import { countSocketOutcome } from './socket-outcome.ts';
 import { originOf } from './worker-address.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
 import { deadlineFor } from '../../protocol/index.ts';
@@ -45,8 +47,6 @@ interface Given<Name extends string, State, T> {
 interface Call<Name extends string, State, T> extends Omit<Given<Name, State, T>, 'work'> {
   readonly caller: Caller;
   readonly work: ScopedWork<Name, State, T>;
-  /** Absent for an upgrade. */
-  readonly response?: ServerResponse;
 }
 
 /** Takes a worker's HTTP requests and upgrades. It runs each here, passes it to the owner, or answers that it cannot. */
@@ -89,11 +89,11 @@ export class Gateway<Name extends string, State> {
     const { body, maxKeptBytes = DEFAULT_KEPT_BODY_BYTES } = options;
     const caller = callerOfRequest(request, response, bodyOf(request, body, maxKeptBytes));
     const isHop = HOP_HEADER in request.headers;
-    const respond: ScopedWork<Name, State, T> = (shard, scope) => {
+    const respond: ScopedWork<Name, State, T> = (shard, running) => {
       const exchange = new Exchange(caller, response, {
         clock: connecting.clock,
         shard,
-        scope,
+        running,
         isHop,
         handOverMs: this.#handOverMs,
         keepsTurn: via === 'serve' && options.ordered === true,
@@ -103,9 +103,12 @@ export class Gateway<Name extends string, State> {
         onCut: () => monitor.requestGivenUp(),
       });
       const result = exchange.run(() => work(shard));
-      return via === 'serve' ? result.then((value) => exchange.ended(value)) : result;
+      return (via === 'serve' ? result.then((value) => exchange.ended(value)) : result).then((value) => {
+        if (response.statusCode >= 500) running.count('failed');
+        return value;
+      });
     };
-    return this.#take({ resource, key, options, caller, response, work: respond });
+    return this.#take({ resource, key, options, caller, work: respond });
   }
 
   async handleUpgrade<T>(
@@ -117,7 +120,15 @@ export class Gateway<Name extends string, State> {
     const caller = callerOfUpgrade(request, socket, head);
     // A new tunnel would keep the process from ending.
     if (this.#session.state === 'stopped') return this.#giveUp(caller);
-    return this.#take({ ...call, caller, work: (shard) => this.#accept(shard, caller, socket, call.work) });
+    const { connecting, monitor } = this.#session;
+    const accept: ScopedWork<Name, State, T> = async (shard, running) => {
+      const count = (outcome: RequestOutcome): void => monitor.requests.requestEnded(outcome);
+      countSocketOutcome(socket, { clock: connecting.clock, leaving: shard.leaving, count });
+      const value = await this.#accept(shard, caller, socket, call.work);
+      running.count('skipped');
+      return value;
+    };
+    return this.#take({ ...call, caller, work: accept });
   }
 
   /** The caller's answer names no cause, so the operator must get it. */
@@ -133,9 +144,8 @@ export class Gateway<Name extends string, State> {
     const { clock } = this.#session.connecting;
     const { headers } = caller.request;
     const mark = headers[HOP_HEADER]?.toString();
-    const { requests } = this.#session.monitor;
     if (mark !== undefined) {
-      requests.add('receivedHops');
+      this.#session.monitor.requests.hopReceived();
       // Work that passes its headers to another service must not pass the mark on.
       delete headers[HOP_HEADER];
     }
@@ -144,10 +154,7 @@ export class Gateway<Name extends string, State> {
     do {
       const outcome = await this.#runHere(call, endMs);
       if (outcome === 'busy') break;
-      if (outcome !== null) {
-        if ((call.response?.statusCode ?? 0) >= 500) requests.add('failed');
-        return outcome.value;
-      }
+      if (outcome !== null) return outcome.value;
       if (mark !== undefined) {
         this.#session.monitor.requestRefused();
         const owner = ownerHeaders(this.#session.ownerOf(resource, key));
@@ -166,10 +173,13 @@ export class Gateway<Name extends string, State> {
   ): Promise<{ value: T | undefined } | 'busy' | null> {
     const { clock } = this.#session.connecting;
     const call = { isWanted: true, hasBegun: false };
-    const begin: ScopedWork<Name, State, T | undefined> = (shard, scope) => {
-      if (!call.isWanted || hasLeft(caller)) return undefined;
+    const begin: ScopedWork<Name, State, T | undefined> = (shard, request) => {
+      if (!call.isWanted || hasLeft(caller)) {
+        request.count('skipped');
+        return undefined;
+      }
       call.hasBegun = true;
-      return work(shard, scope);
+      return work(shard, request);
     };
     const running = this.#session.tryRun(resource, key, begin, options);
     if (running === null || call.hasBegun) return running;

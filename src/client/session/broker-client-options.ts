@@ -3,7 +3,9 @@ import type { EvenkeelError } from '../../errors.ts';
 import type {
   BrokerAnswers,
   Registration,
+  KeyLoadsMessage,
   RequestCountsMessage,
+  UnsavedMessage,
   CertificateMessage,
 } from '../../protocol/index.ts';
 import type { ViewUpdate } from './broker-view.ts';
@@ -42,6 +44,10 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly certificate?: (() => CertificateMessage | null) | undefined;
   /** Called before each heartbeat of a worker. Returns what it has counted since the last call. */
   readonly requests?: (() => RequestCountsMessage) | undefined;
+  /** Called before each heartbeat of a worker. Returns how the loads of its keys fare, for each resource that has had one. */
+  readonly keyLoads?: (() => readonly KeyLoadsMessage[]) | undefined;
+  /** Called before each heartbeat of a worker. Returns the shards whose keys are still to be saved, or `null`. */
+  readonly unsaved?: (() => UnsavedMessage | null) | undefined;
   /** `false`: `view.brokers` has only this broker. That suits a worker, which copies from no other. Default: `true`. */
   readonly otherBrokers?: boolean;
   readonly encoding?: 'json' | 'msgpack';
@@ -64,6 +70,8 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   diskSpace: FUNCTION,
   certificate: FUNCTION,
   requests: FUNCTION,
+  keyLoads: FUNCTION,
+  unsaved: FUNCTION,
   otherBrokers: { expected: 'true or false', accepts: (value) => typeof value === 'boolean' },
   encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },
   marginMs: DURATION,

@@ -70,10 +70,13 @@ export class BrokerClient {
       ...unservedFields(given.unserved?.() ?? []),
       ...spaceFields(given.freeBytes?.()),
       ...vitalFields(given),
+      ...keyFields(given),
       ...(given.requests && { requests: given.requests() }),
       ...this.#stall,
     });
-    const lifetime = given.reportDeath === true ? connecting.net.lifetime : undefined;
+    // A thread ends with an event `exit` of its own, and with its connections and locks, while the work of its process goes on.
+    const canProveDeath = given.reportDeath === true && connecting.net.lifetime?.isThread !== true;
+    const lifetime = canProveDeath ? connecting.net.lifetime : undefined;
     const lockName = [this.#id, ...connecting.endpoints.toSorted()].join();
     this.#newDeathReporter = () =>
       lifetime &&
@@ -411,4 +414,9 @@ function spaceFields(bytes: number | null | undefined): { freeBytes?: number } {
 function vitalFields(given: Pick<BrokerClientOptions, 'diskSpace' | 'certificate'>): object {
   const [diskSpace, certificate] = [given.diskSpace?.(), given.certificate?.()];
   return { ...(diskSpace && { diskSpace }), ...(certificate && { certificate }) };
+}
+
+function keyFields(given: Pick<BrokerClientOptions, 'keyLoads' | 'unsaved'>): object {
+  const [keyLoads = [], unsaved] = [given.keyLoads?.(), given.unsaved?.()];
+  return { ...(keyLoads.length > 0 && { keyLoads }), ...(unsaved && { unsaved }) };
 }

@@ -50,7 +50,7 @@ const awaited = new Set<object>();
 interface ExitHost<Name extends string, State> {
   readonly session: WorkerSession<Name, State>;
   readonly servers: Servers<Name, State>;
-  readonly close: () => Promise<void>;
+  readonly close: (saveForMs: number) => Promise<void>;
 }
 
 /** Ends the process in order, after a signal or once the worker has stopped for another reason. */
@@ -95,7 +95,8 @@ async function endProcess<Name extends string, State>(
   for (const output of [process.stdout, process.stderr]) output.on('error', () => {});
   const { fronts } = servers;
   for (const front of fronts) front.stopKeepingConnections();
-  await close();
+  // Unsaved keys matter more than the requests that are passed on, so their saves may use the time of the drain.
+  await close(leftMs() - lingerMs);
   if ((await session.stopped) !== null) process.exitCode = 1;
   if (fronts.length > 0) await sleep(clock, Math.min(lingerMs, leftMs()));
   for (const cut of await Promise.all(fronts.map((front) => front.close(Math.min(drainMs, leftMs()))))) {

@@ -1,5 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
+import { counted } from '../../platform/text/counted.ts';
 import { describeThrown } from '../../platform/thrown.ts';
+import type { PendingSaves } from './keys/key-scope.ts';
 import { RequestCounts } from './request-counts.ts';
 
 /**
@@ -57,6 +59,12 @@ interface ShardAt<Name> {
   readonly epoch: number;
 }
 
+interface UnsavedKeys<Name> {
+  readonly resource: Name;
+  readonly shard: number;
+  readonly keys: number;
+}
+
 interface MonitorOptions<Name extends string> {
   readonly id: string;
   readonly onError?: ((error: EvenkeelError) => void) | undefined;
@@ -84,8 +92,10 @@ export class WorkerMonitor<Name extends string> {
   };
   #state: WorkerState = 'joining';
   #hasReportedLoss = false;
-  /** The last time that `onDeactivate` threw, or did not return in time. */
-  lastFailedSave: EvenkeelError | null = null;
+  /** The shards that have just been lost with unsaved keys. They are reported together. */
+  #lost: { readonly shards: UnsavedKeys<Name>[]; error: string | null } | null = null;
+  #lastFailedSave: EvenkeelError | null = null;
+  #reportsStuckSaves = true;
 
   constructor(options: MonitorOptions<Name>) {
     this.#options = options;
@@ -94,6 +104,12 @@ export class WorkerMonitor<Name extends string> {
   /** How many ownerships have begun and not ended. */
   get openOwnerships(): number {
     return this.#counts.shards_acquired_total - this.#counts.shards_released_total;
+  }
+
+  /** The last time that `onDeactivate` threw or did not return in time, or that keys were lost. */
+  get lastFailedSave(): EvenkeelError | null {
+    this.#reportLostKeys();
+    return this.#lastFailedSave;
   }
 
   metrics(gauges: Gauges): WorkerMetric[] {
@@ -130,6 +146,7 @@ export class WorkerMonitor<Name extends string> {
 
   released({ resource, shard, epoch }: ShardAt<Name>, durationMs: number): void {
     this.#counts.shards_released_total++;
+    this.#reportsStuckSaves = true;
     this.#emit({ type: 'released', resource, shard, epoch, durationMs });
   }
 
@@ -139,7 +156,6 @@ export class WorkerMonitor<Name extends string> {
   }
 
   requestEnded(): void {
-    this.requests.add('ended');
     this.#counts.requests_in_flight--;
   }
 
@@ -182,6 +198,31 @@ export class WorkerMonitor<Name extends string> {
     this.report(this.#unsaved(shard, `within ${afterMs} ms (handOverMs and saveMs), so state may be lost`));
   }
 
+  saveFailed(shard: ShardAt<Name>, cause: unknown): void {
+    this.#lastFailedSave = this.handlerFailed(shard, 'failed while it stopped, so state may be lost', cause);
+  }
+
+  /** A store that fails hits many shards at once, so only the first is reported. */
+  savesStuck({ resource, shard }: ShardAt<Name>, { keys, error }: PendingSaves): void {
+    const message =
+      `unload keeps failing for ${counted(keys, 'key')} of ${resource}/${shard}, and perhaps of other shards, ` +
+      `so the worker keeps them and goes on trying: ${error ?? 'no call has returned'}`;
+    this.#counts.hand_over_timeouts_total++;
+    if (this.#reportsStuckSaves)
+      this.report(
+        new EvenkeelError('deadline_exceeded', message, { resource, shard, reason: 'saves_stuck' }),
+      );
+    this.#reportsStuckSaves = false;
+  }
+
+  /** @param error - why the last call of `unload` has failed */
+  keysLost({ resource, shard }: ShardAt<Name>, keys: number, error: string | null): void {
+    if (this.#lost === null) queueMicrotask(() => this.#reportLostKeys());
+    this.#lost ??= { shards: [], error };
+    this.#lost.shards.push({ resource, shard, keys });
+    this.#lost.error ??= error;
+  }
+
   /** The end of a lease hits all shards at once, so only the first is reported. */
   lostBeforeSave(shard: ShardAt<Name>): void {
     const when = 'before the worker lost the shard, so state may be lost, also of its other shards';
@@ -199,10 +240,24 @@ export class WorkerMonitor<Name extends string> {
     queueMicrotask(() => (onError ?? print)(error));
   }
 
+  #reportLostKeys(): void {
+    if (this.#lost === null) return;
+    const { shards, error } = this.#lost;
+    this.#lost = null;
+    const total = shards.reduce((sum, { keys }) => sum + keys, 0);
+    const list = shards.map(({ resource, shard, keys }) => `${keys} of ${resource}/${shard}`).join(', ');
+    const message =
+      `the worker has given its shards up before it could save ${counted(total, 'key')}, so state may be lost: ${list}` +
+      (error === null ? '' : `; unload has failed: ${error}`);
+    const { resource, shard } = shards[0]!;
+    const data = { resource, shard, reason: 'not_saved', unsaved: shards };
+    this.report((this.#lastFailedSave = new EvenkeelError('deadline_exceeded', message, data)));
+  }
+
   #unsaved({ resource, shard }: ShardAt<Name>, when: string): EvenkeelError {
     const message = `onDeactivate of ${resource}/${shard} has not finished ${when}`;
     const data = { resource, shard, reason: 'not_saved' };
-    return (this.lastFailedSave = new EvenkeelError('deadline_exceeded', message, data));
+    return (this.#lastFailedSave = new EvenkeelError('deadline_exceeded', message, data));
   }
 
   #emit(event: WorkerEvent<Name>): void {

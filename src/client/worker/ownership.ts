@@ -6,10 +6,16 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { afterBeginning } from '../begun.ts';
 import { shardOf } from '../keys.ts';
 import { KeyQueues } from './key-queues.ts';
+import type { KeyLoads } from './keys/key-loads.ts';
+import { KeyScope, type PendingSaves, type ShardValues } from './keys/key-scope.ts';
 import { LazySignal } from './lazy-signal.ts';
 import type { WorkerMonitor } from './monitor.ts';
 import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers } from './options.ts';
-import { setScope, type Outcome, type RequestScope, type ScopedWork, type ShardScope } from './scopes.ts';
+import type { RequestOutcome } from './request-counts.ts';
+import { setScope, type Outcome, type RequestScope, type ScopedWork } from './scopes.ts';
+
+/** How often an ownership looks at the saves of `stateByKey` once they have passed its own time limit, ms. */
+const SAVES_POLL_MS = 250;
 
 export interface OwnershipHost<Name extends string, State> {
   readonly clock: Clock;
@@ -20,6 +26,8 @@ export interface OwnershipHost<Name extends string, State> {
   readonly activateMs: number;
   readonly handlers: ShardHandlers<Name, State>;
   readonly monitor: WorkerMonitor<Name>;
+  /** Of the shard's resource. */
+  readonly keyLoads: KeyLoads;
   /** Returns whether the worker may serve the shard, by the clock. If it may not, the host interrupts the ownership. */
   readonly confirmRight: () => boolean;
   readonly isSure: () => boolean;
@@ -30,6 +38,8 @@ interface OwnershipEvents {
   readonly onFailed: (cause: unknown, ranMs: number) => void;
   /** `onActivate` has not returned in time. The ownership is now ending. */
   readonly onStuck: () => void;
+  /** The saves of `stateByKey` make no progress. The ownership goes on trying. */
+  readonly onSavesStuck: () => void;
   /** The phase is `ended`. */
   readonly onEnded: () => void;
 }
@@ -38,7 +48,8 @@ interface OwnershipEvents {
  * - `activating`: `onActivate` runs, and requests wait for it.
  * - `active`: `onShard` and requests run.
  * - `draining`: the shard's signal has aborted. The handlers and the requests under way have `handOverMs` to finish.
- * - `saving`: `onDeactivate` runs. It has `saveMs`, and what draining has left over.
+ * - `saving`: `onDeactivate` runs. It has `saveMs`, and what draining has left over. The saves of `stateByKey` have no such
+ *   limit: they end when they succeed, when the next ownership takes their values, or when the shard is lost.
  * - `ended`: only now may the shard get its next owner.
  *
  * Invariants: the phase only advances; a request begins only in `active`, with the right to serve; the signal of the
@@ -47,7 +58,7 @@ interface OwnershipEvents {
 type Phase = 'activating' | 'active' | 'draining' | 'saving' | 'ended';
 
 /** One unbroken time in which this worker owns a shard, with the handlers and requests that belong to it. */
-export class Ownership<Name extends string, State> implements RequestScope, ShardScope {
+export class Ownership<Name extends string, State> implements RequestScope {
   /** What `owns` returns. It gets its `state` from `onActivate`. */
   readonly shard: OwnedShard<Name>;
   readonly #host: OwnershipHost<Name, State>;
@@ -66,6 +77,7 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
   readonly #waiting: (() => void)[] = [];
   readonly #onAbort = new Set<() => void>();
   #queues: KeyQueues | null = null;
+  #keyScope: KeyScope | null = null;
   #phase: Phase = 'activating';
   /** Whether `onActivate` or `onShard` has not returned. */
   #isInHandler = false;
@@ -97,6 +109,26 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     return this.#phase === 'active';
   }
 
+  get isSaving(): boolean {
+    return this.#phase === 'saving';
+  }
+
+  /** The saves of `stateByKey` that a move of the shard must wait for. */
+  get pendingSaves(): PendingSaves | null {
+    return this.#keyScope?.pendingSaves ?? null;
+  }
+
+  get keyScope(): KeyScope {
+    const { keyLoads: loads, handOverMs, saveMs, shards } = this.#host;
+    return (this.#keyScope ??= new KeyScope({
+      ...{ place: this.#host, loads, handOverMs, releaseMs: handOverMs + saveMs },
+      saveSignal: this.#saving.signal,
+      checkLease: () => this.checkLease(),
+      hasKey: (key) => shardOf(key, shards) === this.shard.shard,
+      reloadShard: () => this.end(),
+    }));
+  }
+
   /** @param prepared what `onPrepare` has returned */
   start(prepared: unknown): void {
     this.#isInHandler = true;
@@ -104,20 +136,30 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
   }
 
   /** Runs a request once the shard is active. Returns `null`, without a call of `work`, if the ownership ends first. */
-  async run<T>(work: ScopedWork<Name, State, T>): Promise<Outcome<T> | null> {
+  async run<T>(key: string, work: ScopedWork<Name, State, T>): Promise<Outcome<T> | null> {
     if (this.#phase === 'activating') await new Promise<void>((resolve) => this.#waiting.push(resolve));
     if (!this.isActive || !this.#host.confirmRight()) return null;
     const { monitor } = this.#host;
     const release = this.hold();
+    const keys = this.#keyScope;
+    let isCounted = false;
+    const count = (outcome: RequestOutcome): void => {
+      if (!isCounted) monitor.requests.requestEnded(outcome);
+      isCounted = true;
+    };
+    const isKeyInUse = (): boolean => keys?.values.some((values) => values.isInUse(key)) === true;
     monitor.requestBegan();
+    keys?.countRequest(key, 1);
     try {
-      const value = await work(this.#forRequest(), this);
+      const value = await work(this.#forRequest(key), { scope: this, count, isKeyInUse });
+      count('succeeded');
       this.checkLease();
       return { value, isLate: this.#serving.isAborted };
     } catch (thrown) {
-      monitor.requests.add('failed');
+      count('failed');
       throw afterBeginning(thrown);
     } finally {
+      keys?.countRequest(key, -1);
       monitor.requestEnded();
       release();
     }
@@ -133,7 +175,7 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     const turn = queues.enter(key, maxQueued);
     if (turn !== null) await turn;
     try {
-      return await this.run(work);
+      return await this.run(key, work);
     } finally {
       queues.leave(key);
     }
@@ -154,14 +196,6 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     if (!this.#saving.isAborted) this.#host.confirmRight();
   }
 
-  get saveSignal(): AbortSignal {
-    return this.#saving.signal;
-  }
-
-  hasKey(key: string): boolean {
-    return shardOf(key, this.#host.shards) === this.shard.shard;
-  }
-
   /** Ends the ownership in order: `owns` and `run` refuse the shard from now on, and the work under way may finish. */
   end(): void {
     if (!this.isOwned) return;
@@ -175,8 +209,14 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     release();
   }
 
+  /** If the shard is leaving, it no longer waits for the loads of its keys. */
+  giveUpLoads(): void {
+    if (this.#phase === 'draining') for (const values of this.#keyScope?.values ?? []) values.failLoads();
+  }
+
   /** The lease is ending. The save waits only this long for the requests. */
   hurry(requestsMs: number): void {
+    for (const values of this.#keyScope?.values ?? []) values.hurry();
     if (this.#phase !== 'draining' || this.#hurry.isSet || this.#host.handlers.onDeactivate === undefined)
       return;
     this.#hurry.set(() => {
@@ -191,10 +231,22 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     // A listener of any signal must find that the shard is not owned.
     const release = this.hold();
     this.end();
-    if (this.#needsSave && !this.#saving.isAborted) this.#host.monitor.lostBeforeSave(this.shard);
+    if (this.#needsSave && !this.#saving.isAborted) this.#reportLoss();
     this.#saving.abort();
     this.#abort(this.#serving);
     release();
+  }
+
+  #reportLoss(): void {
+    const [{ monitor }, keys] = [this.#host, this.#keyScope];
+    const unsaved = keys?.unsavedKeys ?? 0;
+    if (unsaved > 0) monitor.keysLost(this.shard, unsaved, this.pendingSaves?.error ?? null);
+    else if (this.#wholeState === undefined) monitor.lostBeforeSave(this.shard);
+  }
+
+  /** The values of `stateByKey`, if the program keeps no other state for the shard. */
+  get #wholeState(): ShardValues | undefined {
+    return this.#keyScope?.values.find(({ state }) => state === this.#active.state);
   }
 
   get #active(): ActiveShard<Name, State> {
@@ -205,10 +257,14 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     return this.#isActivated && this.#host.handlers.onDeactivate !== undefined;
   }
 
-  #forRequest(): ServedShard<Name, State> {
+  #forRequest(key: string): ServedShard<Name, State> {
     const { resource, shard, epoch, state, signal: leaving } = this.#active;
-    // The runner begins the next ownership, since the worker is still meant to serve the shard.
-    const reload = (): void => this.end();
+    const reload = (): void => {
+      const values = this.#wholeState;
+      if (values !== undefined) values.reload(key);
+      // The runner begins the next ownership, since the worker is still meant to serve the shard.
+      else this.end();
+    };
     return withSure(
       { resource, shard, epoch, state, signal: this.#serving.signal, leaving, reload },
       this.#host.isSure,
@@ -234,6 +290,7 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
         Object.assign(this.shard, { state: await handlers.onActivate(shard) });
       }
       this.#isActivated = true;
+      for (const values of this.#keyScope?.values ?? []) values.activated();
       // The shard has left without it, but the state must still be freed.
       if (this.#phase === 'ended') await this.#deactivate();
       else if (this.isOwned && confirmRight()) {
@@ -268,17 +325,31 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
   }
 
   #save(): void {
-    const { clock, handOverMs, saveMs, monitor } = this.#host;
+    const { clock, handOverMs, saveMs } = this.#host;
     this.#enter('saving');
     this.#hurry.clear();
     this.#abort(this.#serving);
     if (!this.#needsSave) return this.#finish();
     const limitMs = saveMs + Math.max(0, this.#drainingAtMs + handOverMs - clock.now());
-    this.#limit.set(() => {
-      monitor.saveTimedOut(this.shard, Math.round(limitMs));
-      this.#finish();
-    }, limitMs);
+    this.#limit.set(() => this.#saveTimedOut(limitMs), limitMs);
     unawaited(this.#deactivate());
+  }
+
+  #saveTimedOut(afterMs: number): void {
+    if (this.pendingSaves !== null) return this.#watchSaves(false);
+    this.#host.monitor.saveTimedOut(this.shard, Math.round(afterMs));
+    this.#finish();
+  }
+
+  #watchSaves(wasStuck: boolean): void {
+    const { monitor, saveMs } = this.#host;
+    const saves = this.pendingSaves;
+    // A program may have wrapped the handler of `stateByKey`, and its own part gets the usual time.
+    if (saves === null) return this.#limit.set(() => this.#saveTimedOut(saveMs), saveMs);
+    this.#limit.set(() => this.#watchSaves(wasStuck || saves.isStuck), SAVES_POLL_MS);
+    if (!saves.isStuck || wasStuck) return;
+    monitor.savesStuck(this.shard, saves);
+    this.#events.onSavesStuck();
   }
 
   async #deactivate(): Promise<void> {
@@ -286,15 +357,10 @@ export class Ownership<Name extends string, State> implements RequestScope, Shar
     this.checkLease();
     try {
       await handlers.onDeactivate?.(
-        withSure({ ...this.#active, signal: this.saveSignal }, this.#host.isSure),
+        withSure({ ...this.#active, signal: this.#saving.signal }, this.#host.isSure),
       );
     } catch (cause) {
-      if (!isAbort(cause) || !this.#saving.isAborted)
-        monitor.lastFailedSave = monitor.handlerFailed(
-          this.shard,
-          'failed while it stopped, so state may be lost',
-          cause,
-        );
+      if (!isAbort(cause) || !this.#saving.isAborted) monitor.saveFailed(this.shard, cause);
     }
     this.checkLease();
     this.#finish();

@@ -1,13 +1,21 @@
 import { MAX_FAILED_HOPS, type RequestCountsMessage } from '../../protocol/index.ts';
 
+/** A request is `skipped` if it says nothing about the worker, or is counted in another way. */
+export type RequestOutcome = 'succeeded' | 'failed' | 'skipped';
+
 /** Counts requests and hops for the next heartbeat. */
 export class RequestCounts {
   #counts = { ended: 0, failed: 0, receivedHops: 0 };
   /** By owner. */
   readonly #failedHops = new Map<string, number>();
 
-  add(what: 'ended' | 'failed' | 'receivedHops'): void {
-    this.#counts[what]++;
+  requestEnded(outcome: RequestOutcome): void {
+    if (outcome !== 'skipped') this.#counts.ended++;
+    if (outcome === 'failed') this.#counts.failed++;
+  }
+
+  hopReceived(): void {
+    this.#counts.receivedHops++;
   }
 
   hopFailed(to: string): void {

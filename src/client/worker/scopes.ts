@@ -1,5 +1,7 @@
 // What the library's own parts get of an ownership, beyond what a program's handlers and work get.
+import type { KeyScope } from './keys/key-scope.ts';
 import type { OwnedShard, ServedShard } from './options.ts';
+import type { RequestOutcome } from './request-counts.ts';
 
 /** What the work of a request has returned. */
 export interface Outcome<T> {
@@ -20,16 +22,23 @@ export interface RequestScope {
   checkLease(): void;
 }
 
+/** What the work of one request gets beside its shard. */
+export interface RunningRequest {
+  readonly scope: RequestScope;
+  /** Counts the request for the cluster. Only the first call counts, and the end of the work is one. */
+  readonly count: (outcome: RequestOutcome) => void;
+  /** Whether `stateByKey` is loading the request's key, or some work is using its value. */
+  readonly isKeyInUse: () => boolean;
+}
+
 export type ScopedWork<Name extends string, State, T> = (
   shard: ServedShard<Name, State>,
-  scope: RequestScope,
+  request: RunningRequest,
 ) => T | Promise<T>;
 
-/** What `stateByKey` needs of a shard. */
-export interface ShardScope extends Pick<RequestScope, 'checkLease'> {
-  /** The signal that `onDeactivate` will get. */
-  readonly saveSignal: AbortSignal;
-  hasKey(key: string): boolean;
+interface ShardScope {
+  /** It is made when `stateByKey` first asks for it. */
+  readonly keyScope: KeyScope;
 }
 
 /** By the signal of a shard, which survives any copy of the shard that a program makes. */
@@ -40,6 +49,6 @@ export function setScope({ signal }: OwnedShard, scope: ShardScope): void {
 }
 
 /** Returns `undefined` for a shard that a program has made up, as in a test. */
-export function scopeOf({ signal }: OwnedShard): ShardScope | undefined {
-  return scopes.get(signal);
+export function keyScopeOf({ signal }: OwnedShard): KeyScope | undefined {
+  return scopes.get(signal)?.keyScope;
 }

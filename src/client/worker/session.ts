@@ -15,6 +15,7 @@ import type { Owner } from '../owner.ts';
 import { LEASE_RESERVE } from '../session/lease.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
 import { statesNonExclusive } from './exclusivity.ts';
+import { unsavedReport } from './keys/unsaved-report.ts';
 import { WorkerMonitor, type WorkerMetric, type WorkerState } from './monitor.ts';
 import {
   checkedResources,
@@ -106,6 +107,8 @@ export class WorkerSession<Name extends string, State> {
       reportDeath: options.reportDeath ?? true,
       unserved: () => this.#shards.unserved(),
       requests: () => this.monitor.requests.take(),
+      keyLoads: () => this.#shards.keyLoads(),
+      unsaved: () => unsavedReport(this.#shards.pendingSaves(), this.#phase.name === 'member'),
       otherBrokers: false,
       handlers: {
         onRegistered: () => {
@@ -114,8 +117,9 @@ export class WorkerSession<Name extends string, State> {
         },
         onSharedAddress: (other) => this.monitor.report((this.addressConflict = sharedAddress(other))),
         onView: (update) => this.#update(update.kind === 'all' ? 'all' : update.shards),
-        onHeartbeat: ({ leaseMs, loadReportMs, halted }) => {
-          this.#readiness.isHalted = halted === true;
+        onHeartbeat: ({ leaseMs, loadReportMs, halted = false, cannotLoad = false }) => {
+          this.#readiness.noteVerdict({ halted, cannotLoad });
+          if (cannotLoad) this.#shards.giveUpLoads();
           this.#renewed(leaseMs);
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);
         },
@@ -211,7 +215,7 @@ export class WorkerSession<Name extends string, State> {
     { ordered = false, maxQueued = DEFAULT_MAX_QUEUED }: RunOptions,
   ): Promise<Outcome<T> | null> | null {
     const ownership = this.#shards.ownershipOf(resource, key);
-    return ownership && (ordered ? ownership.runInOrder(key, maxQueued, work) : ownership.run(work));
+    return ownership && (ordered ? ownership.runInOrder(key, maxQueued, work) : ownership.run(key, work));
   }
 
   async run<T>(resource: Name, key: string, work: Work<Name, State, T>, options?: RunOptions): Promise<T> {
@@ -250,8 +254,9 @@ export class WorkerSession<Name extends string, State> {
     });
   }
 
-  async close(timeoutMs: number | undefined): Promise<void> {
-    if (this.#phase.name !== 'stopped') await this.#leave(timeoutMs);
+  /** @param saveForMs - how long the saves of `stateByKey` may take, if that is longer than the hand-overs and one last save */
+  async close(timeoutMs: number | undefined, saveForMs = 0): Promise<void> {
+    if (this.#phase.name !== 'stopped') await this.#leave(timeoutMs, saveForMs);
     await this.#shards.idle();
   }
 
@@ -265,11 +270,12 @@ export class WorkerSession<Name extends string, State> {
     this.#onStopped(cause);
   }
 
-  async #leave(givenMs: number | undefined): Promise<void> {
+  async #leave(givenMs: number | undefined, saveForMs: number): Promise<void> {
     const { clock } = this.connecting;
     const { releaseMs, closeMs } = timesOf(this.options);
     const timeoutMs = givenMs ?? closeMs;
     const endMs = clock.now() + timeoutMs;
+    const lastSaveAtMs = clock.now() + Math.max(saveForMs, timeoutMs + releaseMs + 100);
     const earlierFailure = this.monitor.lastFailedSave;
     const quiesce = (): boolean => {
       const left =
@@ -277,7 +283,7 @@ export class WorkerSession<Name extends string, State> {
       if (left > 0) this.monitor.report(cutShort(left, timeoutMs));
       this.#enter('quiescing');
       this.#shards.quiesce();
-      return this.#shards.isIdle;
+      return this.#shards.isIdle || clock.now() >= lastSaveAtMs;
     };
     this.#shards.close();
     this.#enter('closing');
@@ -286,13 +292,15 @@ export class WorkerSession<Name extends string, State> {
       if (!this.#client.isReady && this.options.onDeactivate !== undefined) quiesce();
     }, RECONNECT_MS);
     try {
-      // Each shard ends the wait for its work itself, and reports it.
-      await this.#client.leave(false, { timeoutMs, quiesce, quiesceMs: releaseMs + 100 });
+      // Each shard ends the wait for its work itself, and reports it. Only the saves of `stateByKey` go on until the last moment.
+      await this.#client.leave(false, { timeoutMs, quiesce, quiesceMs: Infinity });
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
       this.monitor.report(error);
     } finally {
       clock.clearTimeout(alone);
+      // The keys that are not saved by now are lost, and reported.
+      this.#enter('stopped');
       const { lastFailedSave } = this.monitor;
       this.stop(lastFailedSave === earlierFailure ? null : lastFailedSave);
     }

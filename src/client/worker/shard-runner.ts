@@ -2,6 +2,7 @@ import { Backoff } from '../../platform/backoff.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { describeThrown } from '../../platform/thrown.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
+import type { PendingSaves } from './keys/key-scope.ts';
 import { Ownership, type OwnershipHost } from './ownership.ts';
 import { TIMES } from '../../../placement/service/times.ts';
 
@@ -24,7 +25,7 @@ export interface RunnerHost<Name extends string, State> extends OwnershipHost<Na
 /**
  * Keeps one shard owned while the worker may serve it, and begins again after a failure.
  *
- * Invariants: an ownership begins only after the one before it has ended; an ownership that is not ending has the epoch
+ * Invariants: an ownership begins only after the one before it has ended, or has nothing left but saves of `stateByKey`; an ownership that is not ending has the epoch
  * that `serve` was last given.
  */
 export class ShardRunner<Name extends string, State> {
@@ -36,6 +37,8 @@ export class ShardRunner<Name extends string, State> {
   readonly #trial: ResettableTimer;
   #epoch: number | null = null;
   #ownership: Ownership<Name, State> | null = null;
+  /** An earlier ownership that is still saving keys. It ends when the next one has taken them over. */
+  #saver: Ownership<Name, State> | null = null;
   #lastEpoch: number | null = null;
   #isQueued = false;
   #failures = 0;
@@ -60,7 +63,11 @@ export class ShardRunner<Name extends string, State> {
   }
 
   get isIdle(): boolean {
-    return this.#ownership === null;
+    return this.#ownership === null && this.#saver === null;
+  }
+
+  get pendingSaves(): PendingSaves | null {
+    return this.#saver?.pendingSaves ?? this.#ownership?.pendingSaves ?? null;
   }
 
   /** Whether the handler keeps failing or has proved to work at this epoch; `null` if neither is known. */
@@ -109,6 +116,7 @@ export class ShardRunner<Name extends string, State> {
     this.#trial.set(
       () => {
         if (watched?.isActive !== true) return this.verify(isAwaited);
+        if (isAwaited && this.#host.keyLoads.isInDoubt) return this.verify(isAwaited);
         this.#isFailing = false;
         this.#host.onVerdict();
       },
@@ -128,12 +136,18 @@ export class ShardRunner<Name extends string, State> {
   hurry(requestsMs: number): void {
     this.serve(null);
     this.#ownership?.hurry(requestsMs);
+    this.#saver?.hurry(requestsMs);
+  }
+
+  giveUpLoads(): void {
+    this.#ownership?.giveUpLoads();
   }
 
   /** Stops at once, because another worker may own the shard at any moment. */
   interrupt(): void {
     this.#turnTo(null);
     this.#ownership?.interrupt();
+    this.#saver?.interrupt();
   }
 
   #turnTo(epoch: number | null): void {
@@ -150,7 +164,14 @@ export class ShardRunner<Name extends string, State> {
   }
 
   get #isDue(): boolean {
-    return this.#epoch !== null && this.#ownership === null && !this.#retry.isSet;
+    return this.#epoch !== null && (this.#ownership === null || this.#mayOvertake) && !this.#retry.isSet;
+  }
+
+  /** Whether the shard is to be served again before its keys are saved: its move was called off, or the saves are stuck. */
+  get #mayOvertake(): boolean {
+    const ending = this.#ownership;
+    const saves = ending?.isSaving === true ? ending.pendingSaves : null;
+    return saves !== null && this.#saver === null && (saves.isStuck || ending?.shard.epoch !== this.#epoch);
   }
 
   #queueIfDue(): void {
@@ -165,17 +186,21 @@ export class ShardRunner<Name extends string, State> {
     // After a pause of the process, this may run before the timer that notices the end of the lease.
     if (epoch === null || !this.#isDue || !this.#host.confirmRight()) return;
     const shard = { resource: this.#resource, shard: this.#shard, epoch };
-    this.#ownership = new Ownership(shard, this.#host, {
+    this.#saver ??= this.#ownership;
+    const ownership: Ownership<Name, State> = new Ownership(shard, this.#host, {
       onFailed: (cause, ranMs) => this.#failed(cause, ranMs),
       onStuck: () => this.#stuck(),
+      onSavesStuck: () => this.#queueIfDue(),
       onEnded: () => {
-        this.#ownership = null;
+        if (this.#saver === ownership) this.#saver = null;
+        else this.#ownership = null;
         this.#queueIfDue();
         this.#host.onIdle();
       },
     });
+    this.#ownership = ownership;
     this.#host.monitor.acquired(shard);
-    this.#ownership.start(this.#host.takePrepared());
+    ownership.start(this.#host.takePrepared());
   }
 
   /** Two more tries would take as long again, so this counts as failing at once. */

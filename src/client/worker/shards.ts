@@ -1,7 +1,12 @@
 import { splitShard } from '../../../placement/model/fields/names.ts';
 import { isFailing } from '../../../placement/model/shard/failing.ts';
 import { EvenkeelError } from '../../errors.ts';
-import type { ShardReportMessage, WatchedAssignment, WatchedBroker } from '../../protocol/index.ts';
+import type {
+  KeyLoadsMessage,
+  ShardReportMessage,
+  WatchedAssignment,
+  WatchedBroker,
+} from '../../protocol/index.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import { shardOf } from '../keys.ts';
 import type { Owner } from '../owner.ts';
@@ -9,6 +14,8 @@ import type { MeasuredShard } from '../session/load-reporter.ts';
 import { SendQueue } from '../session/send-queue.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
 import { Exclusivity } from './exclusivity.ts';
+import { KeyLoads } from './keys/key-loads.ts';
+import type { PendingSaves } from './keys/key-scope.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import type { Ownership, OwnershipHost } from './ownership.ts';
 import { Preparations } from './preparations.ts';
@@ -21,7 +28,7 @@ const REQUESTS_PART = 1 / 8;
 
 interface ShardsOptions<Name extends string, State> extends Omit<
   OwnershipHost<Name, State>,
-  'confirmRight' | 'isSure' | 'shards'
+  'confirmRight' | 'isSure' | 'shards' | 'keyLoads'
 > {
   readonly id: string;
   readonly resources: readonly WorkerResource<Name>[];
@@ -48,6 +55,7 @@ interface Table<Name extends string, State> extends WorkerResource<Name> {
   readonly runners: Map<number, ShardRunner<Name, State>>;
   readonly exclusivity: Exclusivity;
   readonly record: ResourceRecord;
+  readonly keyLoads: KeyLoads;
 }
 
 /** Follows the rows that name a worker: confirms new shards, runs their handlers, and drains those that are fenced. */
@@ -77,7 +85,8 @@ export class WorkerShards<Name extends string, State> {
     for (const resource of options.resources) {
       const exclusivity = new Exclusivity(resource, (error) => options.monitor.report(error));
       const runners = new Map<number, ShardRunner<Name, State>>();
-      const table = { ...resource, runners, exclusivity, record: new ResourceRecord(runners) };
+      const [record, keyLoads] = [new ResourceRecord(runners), new KeyLoads(clock)];
+      const table = { ...resource, runners, exclusivity, record, keyLoads };
       this.#tables.set(resource.given, table).set(resource.key, table);
     }
     this.#confirmations = new SendQueue(client, clock, (ids) =>
@@ -142,6 +151,17 @@ export class WorkerShards<Name extends string, State> {
     return [...assignments.values()].some(({ failed }) => failed?.on[0] === this.#options.id);
   }
 
+  /** Whether `stateByKey` has loaded a key of each resource for which it has tried, and of at least one. */
+  get hasLoadedKeys(): boolean {
+    const tried = [...this.#tables.values()].filter(({ keyLoads }) => keyLoads.hasTried);
+    return tried.length > 0 && tried.every(({ keyLoads }) => keyLoads.hasLoaded);
+  }
+
+  /** The cluster has found that the worker cannot load keys. Loads that hang would only delay the move to a worker that can. */
+  giveUpLoads(): void {
+    for (const runner of this.#runners.values()) runner.giveUpLoads();
+  }
+
   get #own(): WatchedBroker | undefined {
     return this.#options.client.view.brokers.get(this.#options.id);
   }
@@ -169,6 +189,16 @@ export class WorkerShards<Name extends string, State> {
   /** Yields the shards that the worker should serve and does not. */
   *unserved(): Iterable<UnservedShard> {
     for (const [shard, { trouble }] of this.#runners) if (trouble !== null) yield { shard, ...trouble };
+  }
+
+  keyLoads(): KeyLoadsMessage[] {
+    return [...new Set(this.#tables.values())].flatMap(({ key, keyLoads }) => keyLoads.report(key) ?? []);
+  }
+
+  /** Yields the shards, by id, that cannot move before `stateByKey` has saved their keys. */
+  *pendingSaves(): Iterable<[string, PendingSaves]> {
+    for (const [shard, { pendingSaves }] of this.#runners)
+      if (pendingSaves !== null) yield [shard, pendingSaves];
   }
 
   measured(): MeasuredShard[] {
@@ -311,6 +341,7 @@ export class WorkerShards<Name extends string, State> {
         handOverMs,
         saveMs,
         shards: table.shards,
+        keyLoads: table.keyLoads,
         activateMs,
         handlers,
         monitor,

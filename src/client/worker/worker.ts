@@ -174,7 +174,8 @@ export function workerOf<Name extends string, State>(
   session: WorkerSession<Name, State>,
 ): JoinedWorker<Name, State> {
   let closing: Promise<void> | undefined;
-  const close = (timeoutMs?: number): Promise<void> => (closing ??= session.close(timeoutMs));
+  const close = (timeoutMs?: number, saveForMs?: number): Promise<void> =>
+    (closing ??= session.close(timeoutMs, saveForMs));
   const servers = new Servers(session);
   return {
     id,
@@ -188,7 +189,8 @@ export function workerOf<Name extends string, State>(
     run: (resource, key, work, options) => session.run(resource, key, work, options),
     serve: (server, options) => servers.serve(server, options),
     shardFor: (request) => servers.shardFor(request),
-    exitOnSignal: (options = {}) => exitOnSignal({ session, servers, close }, options),
+    exitOnSignal: (options = {}) =>
+      exitOnSignal({ session, servers, close: (saveForMs) => close(undefined, saveForMs) }, options),
     async handle(resource, key, request, response, work, options = {}) {
       checkWork('handle', work);
       checkOptions('handle', options, HANDLE_RULES);

@@ -53,7 +53,9 @@ function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: Heartbe
   leaderTerm.reports.vitals.note(params);
   leaderTerm.leases.stalls.note(params);
   leaderTerm.reports.owners.note(params, leaderTerm.nowMs());
+  leaderTerm.reports.unsaved.note(params);
   leaderTerm.workers.traffic.note(params, leaderTerm.nowMs());
+  leaderTerm.workers.keyLoads.note(params, leaderTerm.nowMs());
 }
 
 function grantLease(
@@ -75,6 +77,7 @@ function grantLease(
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
     ...(requests && { halted: leaderTerm.workers.isHalted(row) }),
+    ...(requests && leaderTerm.workers.cannotLoad(row) && { cannotLoad: true }),
     // It may have been revived, and the shards that it lost before that are older than its row.
     ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),
   };

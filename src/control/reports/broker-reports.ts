@@ -9,6 +9,7 @@ import { FreeSpace } from './free-space.ts';
 import { OwnerReports } from './owner-reports.ts';
 import { Recovery } from './recovery.ts';
 import { ReportBook } from './report-book.ts';
+import { UnsavedShards } from './unsaved-shards.ts';
 import { Vitals } from './vitals.ts';
 
 interface Term {
@@ -24,6 +25,7 @@ export class BrokerReports {
   readonly owners = new OwnerReports();
   readonly freeSpace = new FreeSpace();
   readonly vitals = new Vitals();
+  readonly unsaved: UnsavedShards;
   readonly loads: LoadRecorder;
   readonly recovery: Recovery;
   /** `null` in a dry run, which takes no step of a move. */
@@ -31,6 +33,7 @@ export class BrokerReports {
 
   constructor(term: Term, options: ControlOptions, writing: PassesOptions) {
     this.shards = new ReportBook(writing.nowMs());
+    this.unsaved = new UnsavedShards(options.node.state, () => term.passes.wake());
     this.recovery = new Recovery(options.node.state);
     this.loads = new LoadRecorder({
       ...options,
@@ -59,6 +62,7 @@ export class BrokerReports {
       this.owners.forget(change.id);
       this.freeSpace.forget(change.id);
       this.vitals.forget(change.id);
+      this.unsaved.forget(change.id);
     }
   }
 

@@ -14,7 +14,8 @@ import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
 import { crashedPredecessorOf } from './find-predecessor.ts';
 import type { Facts } from './facts.ts';
 import { ofKind, type Incident, type Suspect } from './incidents.ts';
-import { judge, occasionOf, type Occasion } from './judge.ts';
+import { judge, occasionOf, type Judgement, type Occasion } from './judge.ts';
+import { KeyLoads } from './key-loads.ts';
 import { Traffic } from './traffic.ts';
 import { haltsAtElection, isHalted } from './rules/halted-rollouts.ts';
 
@@ -32,6 +33,7 @@ interface Term extends Proposer {
 /** Keeps the failures of workers from spreading. It keeps the incidents of one term, asks `judge`, and proposes its commands. */
 export class Containment {
   readonly traffic: Traffic;
+  readonly keyLoads: KeyLoads;
   readonly #term: Term;
   readonly #state: StateView;
   readonly #proposals: UpkeepProposals;
@@ -40,25 +42,40 @@ export class Containment {
   /** Those of the incidents that every heartbeat asks for. */
   #halts: readonly ServiceRelease[];
   #mayLeave: ReadonlySet<string> = new Set();
+  #loads: NonNullable<Judgement['loads']> = { cannotLoad: [], halted: [] };
   #dueAtMs = 0;
 
   constructor(term: Term, { node: { state }, log }: ControlOptions) {
     this.#term = term;
     this.#state = state;
     this.traffic = new Traffic(state);
+    this.keyLoads = new KeyLoads(state);
     this.#proposals = new UpkeepProposals(term, log, 'could not contain a failure');
     this.#incidents = this.#halts = haltsAtElection(state, term.nowMs());
   }
 
   /** The shards of a single crash are not yet suspects for the planner, and fail over as usual. */
-  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects'> {
+  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad'> {
     if (!this.#isOn) return {};
     const repeated = [...this.#suspects.values()].filter(({ crashes }) => crashes > 1);
-    return { mayLeave: this.#mayLeave, suspects: new Map(repeated.map((each) => [each.shard, each])) };
+    const cannotLoad = new Map<string, string[]>();
+    for (const { resource, broker } of this.#loads.cannotLoad)
+      cannotLoad.set(resource, [...(cannotLoad.get(resource) ?? []), broker]);
+    return {
+      mayLeave: this.#mayLeave,
+      suspects: new Map(repeated.map((each) => [each.shard, each])),
+      cannotLoad,
+    };
   }
 
   isHalted(worker: Broker): boolean {
     return this.#isOn && isHalted(worker, this.#halts);
+  }
+
+  /** Whether the worker backs off because its loads fail, or its release is halted for that reason. */
+  cannotLoad(worker: Broker): boolean {
+    const { cannotLoad, halted } = this.#loads;
+    return isHalted(worker, halted) || cannotLoad.some(({ broker }) => broker === worker.id);
   }
 
   /** Returns the crashed worker whose place this registration takes, or `null`. Each crash has one successor. */
@@ -75,7 +92,8 @@ export class Containment {
 
   /** Call this for every change, before the planner hears of it. A shard is then parked before it can get its next owner. */
   note(change: Change): void {
-    if (change.kind === 'brokerRemoved') this.traffic.forget(change.id);
+    if (change.kind === 'brokerRemoved')
+      for (const each of [this.traffic, this.keyLoads]) each.forget(change.id);
     if (change.kind === 'removed') this.#suspects.delete(change.shard);
     const occasion = occasionOf(change);
     if (occasion !== null && this.#isOn) this.#judge(occasion);
@@ -90,6 +108,7 @@ export class Containment {
       kind: 'tick',
       unserved,
       traffic: this.traffic.list(nowMs),
+      keyLoads: this.keyLoads.list(),
       isProposing: this.#proposals.isBusy,
     });
   }
@@ -105,7 +124,16 @@ export class Containment {
       { incidents: this.#incidents, suspects: this.#suspects },
       occasion,
     );
-    const { commands, incidents, suspected = [], cleared = [], mayLeave = before } = judgement;
+    const {
+      commands,
+      incidents,
+      suspected = [],
+      cleared = [],
+      mayLeave = before,
+      loads = this.#loads,
+    } = judgement;
+    const hasMoreToMove = loads.cannotLoad.length > this.#loads.cannotLoad.length;
+    this.#loads = loads;
     for (const shard of [...cleared, ...suspected.map((each) => each.shard)]) this.#suspects.delete(shard);
     for (const suspect of suspected) this.#suspects.set(suspect.shard, suspect);
     this.#incidents = incidents;
@@ -115,7 +143,7 @@ export class Containment {
       const subject = 'broker' in command ? { broker: command.broker } : { shard: command.shard };
       if (!this.#proposals.has(subject.broker ?? subject.shard)) this.#proposals.propose(command, subject);
     }
-    if ([...mayLeave].some((shard) => !before.has(shard))) this.#term.passes.wake();
+    if (hasMoreToMove || [...mayLeave].some((shard) => !before.has(shard))) this.#term.passes.wake();
   }
 
   #facts(): Facts {

@@ -1,9 +1,10 @@
-import type { Parked, WorkerTraffic } from '../../../placement/model/index.ts';
+import type { Parked, WorkerLoads, WorkerTraffic } from '../../../placement/model/index.ts';
 import { isCrash, TIMES } from '../../../placement/service/index.ts';
 import type { BrokerRow, Change } from '../../state/index.ts';
 import type { Unserved } from '../outages/unserved-shards.ts';
 import type { Facts } from './facts.ts';
 import { ofKind, type Incident, type Memory, type Ruling } from './incidents.ts';
+import { judgeLoads, type LoadRuling } from './rules/failing-loads.ts';
 import { judgeRollouts } from './rules/halted-rollouts.ts';
 import { judgeHandlers } from './rules/handler-failures.ts';
 import { judgeTrials } from './rules/idle-trials.ts';
@@ -14,6 +15,7 @@ interface Tick {
   readonly kind: 'tick';
   readonly unserved: readonly Pick<Unserved, 'shard' | 'cause' | 'sinceMs'>[];
   readonly traffic: readonly WorkerTraffic[];
+  readonly keyLoads?: readonly WorkerLoads[];
   /** Whether an earlier command is still in flight. */
   readonly isProposing: boolean;
 }
@@ -27,6 +29,8 @@ export type Occasion =
 export interface Judgement extends Ruling {
   /** After a tick: the failing shards that should go to another worker. */
   readonly mayLeave?: ReadonlySet<string>;
+  /** After a tick: what follows from the loads of keys. */
+  readonly loads?: Pick<LoadRuling, 'cannotLoad' | 'halted'>;
 }
 
 /** Returns the commands that follow from the incidents, and the next list of incidents. It changes nothing, and reads no clock. */
@@ -53,18 +57,20 @@ export function occasionOf(change: Change): Occasion | null {
 function judgeTick(
   facts: Facts,
   incidents: readonly Incident[],
-  { unserved, traffic, isProposing }: Tick,
+  { unserved, traffic, keyLoads = [], isProposing }: Tick,
 ): Judgement {
-  const rollouts = judgeRollouts(facts, ofKind(incidents, 'halt'), traffic);
+  const loads = judgeLoads(facts, keyLoads);
+  const rollouts = judgeRollouts(facts, ofKind(incidents, 'halt'), traffic, loads);
   const handlers = judgeHandlers(facts, incidents, unserved);
   const trials = judgeTrials(facts, ofKind(incidents, 'idleTrial'));
-  const dampings = [...rollouts.commands, ...handlers.commands];
+  const dampings = [...rollouts.commands, ...handlers.commands, ...loads.commands];
   const parked = unserved.filter(({ cause }) => cause === 'parked').map(({ shard }) => shard);
   // The state does not show a step that is in flight, so it could be taken on a second worker.
   const retries = isProposing || dampings.length > 0 ? [] : retriesOf(facts, parked);
   return {
     commands: [...dampings, ...retries, ...trials.commands],
     mayLeave: handlers.mayLeave,
+    loads,
     incidents: [
       ...[rollouts, handlers, trials].flatMap((ruling) => ruling.incidents),
       ...ofKind(incidents, 'crashes'),

@@ -98,6 +98,7 @@ export const PLANNER_METRICS = [
     'no_worker',
     'out_of_sync',
     'settling',
+    'unsaved',
   ]),
   byReason('unplaceable', 'Shards that no broker can serve now, by reason', [
     'no_live_broker',

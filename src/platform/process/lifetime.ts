@@ -1,8 +1,11 @@
+import { isMainThread } from 'node:worker_threads';
 import { describeThrown } from '../thrown.ts';
 import type { LifeLock } from './life-lock.ts';
 
 /** How a process lets others know of its death (docs/internals/crashes.md). */
 export interface Lifetime {
+  /** This code runs in a worker thread, whose end says nothing about its process. */
+  readonly isThread?: boolean;
   /** Calls back while the process exits, with the cause. Returns a function that removes the callback. */
   onExit(callback: (cause: string) => void): () => void;
   /** Takes a lock that the kernel frees when the process dies. Returns `null` if it is taken, or if the system has none. */
@@ -19,6 +22,7 @@ let uncaught: { readonly error: unknown; readonly atMs: number } | null = null;
 
 /** Its listeners only observe: they change neither whether the process exits, nor its code. */
 export const SYSTEM_LIFETIME: Lifetime = {
+  isThread: !isMainThread,
   onExit(callback) {
     if (callbacks.size === 0)
       process.on('uncaughtExceptionMonitor', noteUncaught).on('exit', exiting).on('newListener', stayLast);

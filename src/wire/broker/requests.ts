@@ -256,6 +256,8 @@ function readHeartbeat(f: Fields): BrokerRequest {
     incarnation: integer(f, 'incarnation'),
     ...readUnserved(f),
     ...readRequestCounts(f),
+    ...readKeyLoads(f),
+    ...readUnsaved(f),
     ...(freeBytes !== null && { freeBytes }),
     ...(diskSpace !== null && { diskSpace }),
     ...readCertificate(f),
@@ -330,6 +332,41 @@ function readRequestCounts(f: Fields): Pick<HeartbeatParams, 'requests'> {
       ...(failedHops.length > 0 && { failedHops }),
     },
   };
+}
+
+function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
+  const resources = optional(f, 'keyLoads', shards);
+  if (resources === null) return {};
+  const keyLoads = resources.map((each) => {
+    const [loaded, failed] = [optional(each, 'loaded', map), optional(each, 'failed', map)];
+    return {
+      resource: string(each, 'resource'),
+      ...(loaded && { loaded: { agoMs: integer(loaded, 'agoMs'), tookMs: integer(loaded, 'tookMs') } }),
+      ...(failed && {
+        failed: {
+          agoMs: integer(failed, 'agoMs'),
+          firstAgoMs: integer(failed, 'firstAgoMs'),
+          keys: integer(failed, 'keys'),
+          shard: integer(failed, 'shard'),
+          error: readError(failed) ?? '',
+        },
+      }),
+    };
+  });
+  return { keyLoads };
+}
+
+function readUnsaved(f: Fields): Pick<HeartbeatParams, 'unsaved'> {
+  const unsaved = optional(f, 'unsaved', map);
+  if (unsaved === null) return {};
+  const idsIn = (key: string): string[] => {
+    const ids = unsaved[key];
+    if (Array.isArray(ids) && ids.length <= MAX_UNSERVED_SHARDS && ids.every(isShardId))
+      return ids as string[];
+    throw invalid(`unsaved.${key}`, `a list of at most ${MAX_UNSERVED_SHARDS} ids of shards`);
+  };
+  const [saving, stuck, error] = [idsIn('saving'), idsIn('stuck'), readError(unsaved)];
+  return { unsaved: { saving, stuck, stuckKeys: integer(unsaved, 'stuckKeys'), ...(error && { error }) } };
 }
 
 function isShardId(id: unknown): boolean {

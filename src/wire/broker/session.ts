@@ -245,7 +245,7 @@ export class BrokerSession {
     const params = { ...fields, ...this.#signed(fields.incarnation) };
     const isFirst = !this.#hasBeaten;
     this.#hasBeaten = true;
-    if (isFirst || fields.unserved || fields.requests?.failedHops)
+    if (isFirst || fields.unserved || fields.unsaved || fields.requests?.failedHops)
       return this.#ask('broker.heartbeat', params);
     return this.#host.heartbeats.send({
       params,

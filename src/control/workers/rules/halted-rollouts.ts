@@ -16,6 +16,7 @@ import {
 import type { StateView } from '../../../state/index.ts';
 import type { Facts } from '../facts.ts';
 import type { IncidentOf, Ruling, Verdict } from '../incidents.ts';
+import type { LoadRuling } from './failing-loads.ts';
 
 /** The damping is renewed while the halt lasts, and ends with it. Its reason is stored format. */
 const DAMPING = {
@@ -42,22 +43,25 @@ export function judgeRollouts(
   { state, nowMs }: Facts,
   earlier: readonly Halt[],
   traffic: readonly WorkerTraffic[],
+  { halted: haltedByLoads, retried }: Pick<LoadRuling, 'halted' | 'retried'>,
 ): Ruling {
   const { brokers, copies, policy } = state;
   const proven = failingReleases(brokers.values(), traffic)
     .filter((each) => each.isHalted)
     .map((each) => haltOf(each, nowMs));
-  const incidents = [...proven, ...earlier.filter(({ countedAtMs }) => nowMs < countedAtMs)];
+  const unproven = earlier.filter(({ countedAtMs }) => nowMs < countedAtMs);
   const commands: Verdict[] = [];
   for (const worker of brokers.values()) {
     const { id: broker, damping } = worker;
-    if (damping?.reason === DAMPING.reason && !isHalted(worker, incidents))
+    const isHeld = isHalted(worker, proven) || (isHalted(worker, haltedByLoads) && !retried.has(broker));
+    if (damping?.reason === DAMPING.reason && !isHeld && !isHalted(worker, unproven))
       commands.push({ type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' });
-    if (damping !== undefined || !isServing(worker) || !isHalted(worker, proven)) continue;
+    if (damping !== undefined || !isServing(worker) || !isHeld) continue;
     // The requests of a single shard may fail in every release. Further shards will tell.
     if (copies.get(broker) !== 1 && policyInForce(policy).dampForMs > 0)
       commands.push({ type: 'setMode', broker, ...DAMPING });
   }
+  const incidents = [...proven, ...haltedByLoads.map((each) => haltOf(each, nowMs)), ...unproven];
   return { commands, incidents };
 }
 

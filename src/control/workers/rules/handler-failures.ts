@@ -63,7 +63,7 @@ export function judgeHandlers(
   return { commands, mayLeave, incidents: [...activations.values(), ...failures, ...experiments.values()] };
 }
 
-function damps({ policy }: StateView): boolean {
+export function damps({ policy }: StateView): boolean {
   return policyInForce(policy).dampForMs > 0;
 }
 
@@ -84,7 +84,10 @@ function blameOf(state: StateView, row: AssignmentRow, evidence: Evidence, isPro
 }
 
 /** A try that hangs costs much more than one that throws, so the pause after it is at least twice as long as the try. */
-function backOff({ state, nowMs }: Facts, { worker, activationMs }: IncidentOf<'experiment'>): Verdict {
+export function backOff(
+  { state, nowMs }: Facts,
+  { worker, activationMs }: Pick<IncidentOf<'experiment'>, 'worker' | 'activationMs'>,
+): Verdict {
   const { id: broker, incarnation } = worker;
   const { downsAtMs = [nowMs] } = countDown(worker, nowMs, state.policy);
   const forMs = backOffMs(Math.max(TIMES.firstBackOffMs, 2 * activationMs), downsAtMs.length - 1);

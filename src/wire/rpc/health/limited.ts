@@ -73,6 +73,11 @@ function narrowed({ state, observed }: Conditions, scope: Scope): Observed {
       ...observed,
       reports: observed.reports.filter(({ broker }) => unshared.has(broker)),
       traffic: observed.traffic?.filter(({ broker }) => brokers.has(broker)) ?? [],
+      keyLoads:
+        observed.keyLoads?.filter(
+          ({ broker, resource }) => brokers.has(broker) && scope.hasResource(resource),
+        ) ?? [],
+      stuckSaves: observed.stuckSaves?.filter(({ broker }) => unshared.has(broker)) ?? [],
     },
   };
 }

@@ -1,13 +1,18 @@
 import { compareStrings } from '../../../../placement/model/index.ts';
-import { failingReleases, failsNearlyAll } from '../../../../placement/service/index.ts';
+import {
+  failingReleases,
+  failsNearlyAll,
+  releasesThatCannotLoad,
+} from '../../../../placement/service/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { SERVICE_ADDRESS } from '../../../protocol/index.ts';
 import { serviceReleaseText } from '../../../views/deploys.ts';
 import { fact } from './facts.ts';
+import { loadLines } from './key-loads.ts';
 import type { Observed } from './service.ts';
 import type { Finding } from './table.ts';
 
-/** Fails while an owner is unreachable, or a worker or release fails nearly all of its requests. */
+/** Fails while an owner is unreachable, a worker or release fails nearly all of its requests, or keys cannot be loaded. */
 export function requestChecks({ state, observed }: Observed): Finding[] {
   const traffic = observed?.traffic ?? [];
   const unreachable = traffic
@@ -16,10 +21,15 @@ export function requestChecks({ state, observed }: Observed): Finding[] {
     .sort(compareStrings);
   const releases = failingReleases(state.brokers.values(), traffic);
   const failing = releases.filter(({ failsRequests }) => failsRequests);
-  const halted = releases.filter(({ isHalted }) => isHalted);
+  const byLoads = new Set(
+    releasesThatCannotLoad(observed?.keyLoads ?? [], state.brokers).map(serviceReleaseText),
+  );
+  const halted = releases.filter((each) => each.isHalted && !byLoads.has(serviceReleaseText(each)));
   const sick = traffic.filter(failsNearlyAll).sort((a, b) => compareStrings(a.broker, b.broker));
+  const loads = loadLines({ state, observed });
   const places = [...failing.map(serviceReleaseText), ...sick.map(({ broker }) => `worker ${broker}`)];
   const lines = [
+    ...loads.map(({ text }) => text),
     unreachable.length > 0 &&
       `no other worker can reach ${firstOf(unreachable)}: check the address of each, and the network`,
     places.length > 0 && `nearly all requests fail on ${firstOf(places)}: read the workers' logs`,
@@ -37,5 +47,7 @@ export function requestChecks({ state, observed }: Observed): Finding[] {
       }),
     ),
   ];
-  return facts.length === 0 ? [] : [{ name: 'requests', ok: false, detail: lines.join('; '), facts }];
+  const ok = facts.length === 0 && loads.every(({ isNote }) => isNote);
+  const allFacts = [...facts, ...loads.flatMap((line) => line.facts)];
+  return allFacts.length === 0 ? [] : [{ name: 'requests', ok, detail: lines.join('; '), facts: allFacts }];
 }

@@ -115,11 +115,19 @@ function workersCheck({ state, observed }: Observed, counts: readonly CauseCount
     .filter((row) => isServing(row) && hasFailingHandlers(row))
     .map(({ id }) => ({ broker: id, error: errors.get(id) ?? null }))
     .sort((a, b) => compareStrings(a.broker, b.broker));
-  const example = sick.find(({ error }) => error !== null);
   const failing = counts.filter(({ cause }) => cause === 'handler_fails');
   const crashed = counts.filter(({ cause }) => cause === 'no_worker');
   const unused = counts.filter(({ cause }) => cause === 'scaled_to_zero');
+  const stuck = observed?.stuckSaves ?? [];
+  const loadErrors = new Map(observed?.keyLoads?.map(({ broker, failed }) => [broker, failed?.error]));
+  for (const worker of sick) worker.error ??= loadErrors.get(worker.broker) ?? null;
+  const example = sick.find(({ error }) => error !== null);
   const problems = [
+    ...stuck.map(
+      ({ broker, shards, shard, keys, error }) =>
+        `${broker} cannot save ${counted(keys, 'key')} (${error}), so ${shards === 1 ? shard : `${shards} of its shards`} cannot move: ` +
+        'mend the cause, because a stop of the worker would lose their changes',
+    ),
     ...failing.map((count) => failingText(count, state)),
     ...crashed.map(
       ({ resource }) => `no worker of ${resource} runs, and the last did not stop cleanly: start a worker`,
@@ -139,6 +147,7 @@ function workersCheck({ state, observed }: Observed, counts: readonly CauseCount
     facts: [
       ...[...failing, ...crashed, ...unused].map(factOf),
       ...sick.map((row) => fact('worker_failing', row)),
+      ...stuck.map((row) => fact('saves_stuck', row)),
     ],
   };
 }

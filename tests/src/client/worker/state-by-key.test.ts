@@ -95,7 +95,7 @@ it('loses no count while keys of several shards compete for room, expire and are
   await world.outcome(Promise.all(calls));
   await world.outcome(worker.close());
   expect([store.counts, store.loaded, store.most]).toEqual([acknowledged, 0, 5]);
-  expect(refusals).toEqual(new Set(['overloaded', 'unavailable']));
+  expect(refusals).toEqual(new Set(['overloaded']));
 });
 
 it.each([true, false])(

@@ -1,0 +1,96 @@
+// Tells a worker that cannot load keys from a store that is down for all, and from a few bad keys.
+//
+// A worker is at fault if it has failed to load several keys in a row, and another worker has loaded a key between two of
+// those failures. For example, w1 fails at 0 s, 1 s and 2 s, and w2 succeeds at 1 s. Workers whose keys are all loaded give no such
+// proof. Then it counts that they have had no failure either, although keys are spread evenly.
+import { isServing, releaseOf, type Broker, type WorkerLoads } from '../model/index.ts';
+import { FAILED_KEYS } from './failed-keys.ts';
+import type { ServiceRelease } from './failing-requests.ts';
+import { TIMES } from './times.ts';
+
+/** The times of two workers are compared with this margin, for the ways of their heartbeats, ms. */
+const MARGIN_MS = 500;
+
+type Failing = WorkerLoads & Required<Pick<WorkerLoads, 'failed'>>;
+
+export function hasLoaded({ loadedAtMs }: WorkerLoads): boolean {
+  return loadedAtMs.length > 0;
+}
+
+/** Whether the worker's last load has failed. */
+export function hasJustFailed(loads: WorkerLoads): loads is Failing {
+  return loads.failed !== undefined && loads.failed.atMs >= (loads.loadedAtMs.at(-1) ?? -Infinity);
+}
+
+/** Whether several keys in a row have failed lately. */
+export function keepsFailing(loads: WorkerLoads, nowMs: number): boolean {
+  if (!hasJustFailed(loads)) return false;
+  return loads.failed.keys >= FAILED_KEYS.few && nowMs - loads.failed.atMs < TIMES.requestsCountMs;
+}
+
+/** Whether the worker has never loaded a key, and has had to back off. That lasts after its shards have left. */
+export function hasOnlyFailed(loads: WorkerLoads, worker: Broker | undefined): boolean {
+  return hasJustFailed(loads) && !hasLoaded(loads) && worker?.downsAtMs !== undefined;
+}
+
+/** Returns the loads that fail through the fault of their own worker. */
+export function loadsAtFault(
+  all: readonly WorkerLoads[],
+  brokers: ReadonlyMap<string, Broker>,
+  nowMs: number,
+): WorkerLoads[] {
+  return all.filter(hasJustFailed).filter((own) => {
+    if (!keepsFailing(own, nowMs)) return false;
+    // A worker that has never loaded a key says nothing about the store.
+    const peers = all.filter((other) => other !== own && other.resource === own.resource && hasLoaded(other));
+    return isAtFault(own, peers, { nowMs, isRelapse: hasOnlyFailed(own, brokers.get(own.broker)) });
+  });
+}
+
+function isAtFault(
+  own: Failing,
+  peers: readonly WorkerLoads[],
+  { nowMs, isRelapse }: { readonly nowMs: number; readonly isRelapse: boolean },
+): boolean {
+  const { keys, firstAtMs, atMs } = own.failed;
+  const failsForMs = nowMs - firstAtMs;
+  const quietFromMs = Math.min(firstAtMs, nowMs - TIMES.recoveringMs);
+  const arePeersQuiet = peers.every(({ failed }) => failed === undefined || failed.atMs < quietFromMs);
+  if (!arePeersQuiet && keys < FAILED_KEYS.many) return false;
+  // Where loads are slow for all, a load that is overdue may still succeed.
+  const witnesses = peers.filter((peer) => !keepsFailing(peer, nowMs) && failsForMs >= 2 * peer.tookMs);
+  const hasLoadedBetween = ({ loadedAtMs, tookMs }: WorkerLoads): boolean =>
+    loadedAtMs.some((ms) => ms - tookMs > firstAtMs + MARGIN_MS && ms < atMs - MARGIN_MS);
+  if (witnesses.some(hasLoadedBetween)) return true;
+  if (!arePeersQuiet || witnesses.length === 0) return false;
+  if (isRelapse) return true;
+  // A peer's success after the last failure may mean that the store is back for all.
+  const isLatest = peers.every(({ loadedAtMs }) => loadedAtMs.every((ms) => ms < atMs));
+  return isLatest && failsForMs >= TIMES.verdictMs && (!hasLoaded(own) || keys >= FAILED_KEYS.many);
+}
+
+/**
+ * Returns the releases in which more workers have only failed than have loaded a key, while another release has loaded one.
+ *
+ * @param failed - the loads of the workers that have never loaded a key, and are at fault
+ */
+export function releasesThatCannotLoad(
+  all: readonly WorkerLoads[],
+  brokers: ReadonlyMap<string, Broker>,
+  failed = all.filter((loads) => hasOnlyFailed(loads, brokers.get(loads.broker))),
+): ServiceRelease[] {
+  if (failed.length === 0) return [];
+  const loaded = all.filter((loads) => hasLoaded(loads) && isServing(brokers.get(loads.broker)));
+  const releaseFor = ({ broker }: WorkerLoads): string => releaseOf(brokers.get(broker));
+  const found = new Map<string, ServiceRelease>();
+  for (const own of failed) {
+    const { resource } = own;
+    const release = releaseFor(own);
+    const isOwn = (loads: WorkerLoads): boolean =>
+      loads.resource === resource && releaseFor(loads) === release;
+    const hasBetter = loaded.some((loads) => loads.resource === resource && !isOwn(loads));
+    if (hasBetter && failed.filter(isOwn).length > loaded.filter(isOwn).length)
+      found.set(`${resource} ${release}`, { resource, release });
+  }
+  return [...found.values()];
+}

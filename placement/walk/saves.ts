@@ -1,0 +1,16 @@
+// A worker that keeps its state by key saves it after the fence. No move may lose what it has not saved.
+import type { Assignment } from '../model/index.ts';
+import type { Pass } from './pass.ts';
+
+/** Returns why the shard's worker cannot save its keys, for people, or `null` if it has not said so. */
+export function whyUnsaved({ reports }: Pass, { shard, leader }: Assignment): string | null {
+  const error = reports.stuckSaves?.get(shard);
+  return error === undefined ? null : `${leader} cannot save its keys, and keeps it until it can: ${error}`;
+}
+
+/** Returns whether the shard must stay where it is. If so, the pass says why. */
+export function waitsForSaves(pass: Pass, row: Assignment): boolean {
+  const detail = whyUnsaved(pass, row);
+  if (detail !== null) pass.wait(row, 'unsaved', detail);
+  return detail !== null;
+}

@@ -1,0 +1,53 @@
+import type { EvenkeelError } from '../../../errors.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { FUNCTION, OBJECT, required, wholeNumber, type Rules } from '../../connecting/option-checks.ts';
+import type { OwnedShard } from '../options.ts';
+
+/**
+ * The shard of a key, as `load` and `unload` get it. The `epoch` is the one at which the value was loaded. The `signal` aborts
+ * when the call has passed its time limit, when the value is unloaded, and when the shard is lost.
+ */
+export type KeyShard = Pick<OwnedShard, 'resource' | 'shard' | 'epoch' | 'signal'>;
+
+/** What `stateByKey` takes. */
+export interface StateByKeyOptions<Value> {
+  /** Loads a key at its first use. Claim it with the `epoch`, so that the store can refuse the writes of earlier owners. */
+  readonly load: (key: string, shard: KeyShard) => Value | Promise<Value>;
+  /** How long `load` may take, ms; 10,000 by default. Then its signal aborts, and `use` rejects with `deadline_exceeded`. */
+  readonly loadMs?: number | undefined;
+  /**
+   * Saves or frees a value that is idle, or whose shard leaves. If it throws, the value stays loaded and it is called again. A
+   * shard moves only once its values are saved. It is not called once the worker has lost the shard, because it could
+   * overwrite what the next owner has saved.
+   */
+  readonly unload?: ((key: string, value: NoInfer<Value>, shard: KeyShard) => unknown) | undefined;
+  /** How long a value stays loaded after its last use, ms; 60,000 by default. */
+  readonly idleMs?: number | undefined;
+  /** The most values in the worker; 10,000 by default. The one that has been idle longest makes room. */
+  readonly maxKeys?: number | undefined;
+  /** Gets the failures of `unload` for idle values. By default they are written to standard error. */
+  readonly onError?: ((error: EvenkeelError) => void) | undefined;
+  /** Replaces the system's clock. */
+  readonly clock?: Clock | undefined;
+}
+
+/** The state of a shard under `stateByKey`. */
+export interface KeyedState<Value> {
+  /**
+   * Calls `work` with the value of a key, which stays loaded until the work has returned. Calls run concurrently.
+   *
+   * @throws what `load` or `work` throws; `overloaded` if `maxKeys` values are in use; `unavailable` if the shard has left;
+   *   `deadline_exceeded` if the key's `load` or `unload` takes too long; `invalid_argument` for a key of another shard
+   */
+  use<T>(key: string, work: (value: Value) => T | Promise<T>): Promise<T>;
+}
+
+export const STATE_BY_KEY_RULES: Rules<StateByKeyOptions<unknown>> = {
+  load: required(FUNCTION),
+  loadMs: wholeNumber(1, 3_600_000),
+  unload: FUNCTION,
+  idleMs: wholeNumber(1, 7 * 86_400_000),
+  maxKeys: wholeNumber(1),
+  onError: FUNCTION,
+  clock: OBJECT,
+};

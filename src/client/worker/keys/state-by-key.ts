@@ -1,0 +1,62 @@
+import type { EvenkeelError } from '../../../errors.ts';
+import { createSystemClock } from '../../../platform/clock.ts';
+import { checkOptions } from '../../connecting/option-checks.ts';
+import type { ActiveShard, OwnedShard } from '../options.ts';
+import { keyScopeOf } from '../scopes.ts';
+import { KeyedShard, type KeyedHost } from './keyed-shard.ts';
+import { STATE_BY_KEY_RULES, type KeyedState, type StateByKeyOptions } from './options.ts';
+import { Room } from './room.ts';
+import { SaveQueue } from './save-queue.ts';
+
+/** The property by which `onDeactivate` finds the shard of a state. It survives a copy of the state that a program makes. */
+const SHARD = Symbol('evenkeel keys');
+
+/**
+ * Returns the handlers for a service that loads each key at its first use: `onActivate`, and with `unload` also `onDeactivate`.
+ *
+ * @example
+ * const worker = await joinCluster({ id, resources, ...stateByKey({ load: (key, { epoch }) => claimCart(key, epoch) }) });
+ * await worker.run('carts', key, ({ state }) => state.use(key, (cart) => cart.add(item)));
+ */
+export function stateByKey<Value>(options: StateByKeyOptions<Value>): {
+  /** Gives a shard its state, in which no key is loaded yet. */
+  readonly onActivate: (shard: OwnedShard) => KeyedState<Value>;
+  /** Unloads the keys of a shard that leaves. */
+  readonly onDeactivate?: (shard: ActiveShard<string, KeyedState<Value>>) => Promise<void>;
+} {
+  checkOptions('stateByKey', options, STATE_BY_KEY_RULES);
+  const host = hostFor(options);
+  return {
+    onActivate(owned) {
+      const shard = new KeyedShard(host, owned, keyScopeOf(owned));
+      return Object.assign(shard.state, { [SHARD]: shard });
+    },
+    ...(options.unload && {
+      async onDeactivate({ state, signal }) {
+        const shard = (state as { [SHARD]?: KeyedShard<Value> })[SHARD];
+        if (shard === undefined)
+          throw new TypeError('onDeactivate of stateByKey needs the state of its onActivate');
+        await shard.close(signal);
+      },
+    }),
+  };
+}
+
+function hostFor<Value>(options: StateByKeyOptions<Value>): KeyedHost<Value> {
+  const { clock = createSystemClock(), loadMs = 10_000, idleMs = 60_000, maxKeys = 10_000 } = options;
+  return {
+    clock,
+    loadMs,
+    // A program may have written the two as methods.
+    load: options.load.bind(options),
+    unload: options.unload?.bind(options),
+    onError: options.onError ?? print,
+    room: new Room(clock, { maxKeys, idleMs }),
+    queue: new SaveQueue(clock),
+    closing: new WeakMap(),
+  };
+}
+
+function print({ message }: EvenkeelError): void {
+  process.stderr.write(`evenkeel: ${message}\n`);
+}

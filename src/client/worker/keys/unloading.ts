@@ -1,0 +1,133 @@
+import { Backoff } from '../../../platform/backoff.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { ResettableTimer } from '../../../platform/resettable-timer.ts';
+import { unawaited } from '../../../platform/unawaited.ts';
+import { LazySignal } from '../lazy-signal.ts';
+import type { SaveQueue } from './save-queue.ts';
+
+/** The pause between two calls for one value, ms. A failed call keeps its turn in the queue for the first of them. */
+const RETRY = { firstMs: 100, maxMs: 1_000 };
+/** After a call has succeeded, earlier calls that still run get this long to return. They could overwrite a later change, ms. */
+const STRAGGLERS_MS = 2_000;
+
+interface UnloadingOptions {
+  readonly clock: Clock;
+  readonly queue: SaveQueue;
+  /** How long one call may take, ms. */
+  readonly limitMs: number;
+  /** Returns `false` while the value is in use. The unloading then rests until the next `enqueue`. */
+  readonly mayCall: () => boolean;
+  readonly call: (aborted: LazySignal) => Promise<unknown>;
+  readonly onSaved: () => void;
+  /** @param forMs - since the first call began */
+  readonly onFailed: (cause: unknown, forMs: number) => void;
+}
+
+/** Calls `unload` for one value, again and again, until a call succeeds or the unloading is cancelled. */
+export class Unloading {
+  readonly #options: UnloadingOptions;
+  readonly #backoff = new Backoff(RETRY);
+  /** The time limit of the phase. */
+  readonly #timer: ResettableTimer;
+  /** The calls that have not returned, including those that have passed their time limit. */
+  readonly #calls = new Set<LazySignal>();
+  #phase: 'resting' | 'queued' | 'calling' | 'pausing' | 'saved' | 'over' = 'resting';
+  #firstCallAtMs: number | null = null;
+  #failures = 0;
+
+  constructor(options: UnloadingOptions) {
+    this.#options = options;
+    this.#timer = new ResettableTimer(options.clock);
+  }
+
+  get failures(): number {
+    return this.#failures;
+  }
+
+  /** Whether a change of the value might miss the save, so that the value must not be used. */
+  get freezesValue(): boolean {
+    return this.#calls.size > 0 || this.#phase === 'saved';
+  }
+
+  /** Asks for a turn in the queue, unless a call is under way or planned. */
+  enqueue(): void {
+    if (this.#phase !== 'resting') return;
+    this.#phase = 'queued';
+    this.#options.queue.enter(this.#call);
+  }
+
+  /** Makes the next call without waiting for a turn or for the end of a pause. */
+  callNow(): void {
+    if (this.#phase !== 'resting' && this.#phase !== 'queued' && this.#phase !== 'pausing') return;
+    this.#options.queue.leave(this.#call);
+    this.#call();
+  }
+
+  cancel(): void {
+    this.#phase = 'over';
+    this.#timer.clear();
+    for (const call of this.#calls) call.abort();
+    this.#options.queue.leave(this.#call);
+  }
+
+  readonly #call = (): void => {
+    const { clock, queue, limitMs, mayCall, call } = this.#options;
+    this.#timer.clear();
+    if (!mayCall()) {
+      this.#phase = 'resting';
+      return queue.leave(this.#call);
+    }
+    const aborted = new LazySignal();
+    this.#phase = 'calling';
+    this.#firstCallAtMs ??= clock.now();
+    this.#calls.add(aborted);
+    this.#timer.set(() => {
+      aborted.abort();
+      this.#failed(`unload has not returned within ${limitMs} ms (handOverMs and saveMs)`);
+    }, limitMs);
+    unawaited(
+      call(aborted).then(
+        () => this.#succeeded(aborted),
+        (cause: unknown) => this.#threw(aborted, cause),
+      ),
+    );
+  };
+
+  /** A call counts even after its time limit, because the value has been frozen since it began. */
+  #succeeded(call: LazySignal): void {
+    const { queue, onSaved } = this.#options;
+    this.#calls.delete(call);
+    call.abort();
+    if (this.#phase === 'over') return;
+    if (this.#phase !== 'saved') {
+      this.#phase = 'saved';
+      queue.noteSuccess();
+      queue.leave(this.#call);
+      for (const other of this.#calls) other.abort();
+      if (this.#calls.size > 0) this.#timer.set(onSaved, STRAGGLERS_MS);
+    }
+    if (this.#calls.size === 0) onSaved();
+  }
+
+  #threw(call: LazySignal, cause: unknown): void {
+    this.#calls.delete(call);
+    if (!call.isAborted) this.#failed(cause);
+    else if (this.#phase === 'saved' && this.#calls.size === 0) this.#options.onSaved();
+  }
+
+  #failed(cause: unknown): void {
+    const { clock, queue, onFailed } = this.#options;
+    const restMs = this.#backoff.next() - RETRY.firstMs;
+    this.#phase = 'pausing';
+    this.#failures++;
+    // A store that refuses at once would otherwise get every waiting save within a moment.
+    this.#timer.set(() => {
+      queue.leave(this.#call);
+      this.#timer.set(() => {
+        this.#phase = 'resting';
+        this.enqueue();
+      }, restMs);
+    }, RETRY.firstMs);
+    onFailed(cause, clock.now() - (this.#firstCallAtMs ?? 0));
+  }
+}

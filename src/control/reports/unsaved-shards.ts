@@ -1,0 +1,61 @@
+import { isServing, type Observations, type Reports } from '../../../placement/model/index.ts';
+import type { HeartbeatParams } from '../../node/index.ts';
+import type { UnsavedMessage } from '../../protocol/index.ts';
+import { assignmentWithId, type StateView } from '../../state/index.ts';
+
+/** The shards whose workers have said in their last heartbeat that keys are still to be saved. */
+export class UnsavedShards {
+  readonly #state: StateView;
+  readonly #onChange: () => void;
+  /** By worker. */
+  readonly #reports = new Map<string, UnsavedMessage & { readonly incarnation: number }>();
+
+  /** @param onChange - a hand-over may have to be called off, or may begin */
+  constructor(state: StateView, onChange: () => void) {
+    this.#state = state;
+    this.#onChange = onChange;
+  }
+
+  note({ broker, incarnation, unsaved }: HeartbeatParams): void {
+    const before = this.#reports.get(broker);
+    if (unsaved === undefined) this.forget(broker);
+    else this.#reports.set(broker, { ...unsaved, incarnation });
+    if ((before?.stuck.join() ?? '') !== (unsaved?.stuck.join() ?? '')) this.#onChange();
+  }
+
+  forget(broker: string): void {
+    this.#reports.delete(broker);
+  }
+
+  forPlanner(): Pick<Reports, 'saving' | 'stuckSaves'> {
+    const reports = this.#current();
+    if (reports.length === 0) return {};
+    return {
+      saving: new Set(reports.flatMap(({ saving }) => saving)),
+      stuckSaves: new Map(
+        reports.flatMap(({ stuck, error }) => stuck.map((shard) => [shard, error] as const)),
+      ),
+    };
+  }
+
+  listStuck(): NonNullable<Observations['stuckSaves']> {
+    return this.#current().flatMap(({ broker, stuck, keys, error }) =>
+      stuck[0] === undefined ? [] : { broker, shards: stuck.length, shard: stuck[0], keys, error },
+    );
+  }
+
+  /** Returns the reports of the workers that run, with the keys of the shards that each still leads. */
+  #current(): { broker: string; saving: string[]; stuck: string[]; keys: number; error: string }[] {
+    const state = this.#state;
+    return [...this.#reports].flatMap(([broker, { incarnation, saving, stuck, stuckKeys: keys, error }]) => {
+      const worker = state.brokers.get(broker);
+      if (worker?.incarnation !== incarnation || !isServing(worker)) return [];
+      const led = (ids: readonly string[]): string[] =>
+        ids.flatMap((id) => {
+          const row = assignmentWithId(state, id);
+          return row?.leader === broker ? row.shard : [];
+        });
+      return { broker, saving: led(saving), stuck: led(stuck), keys, error: error ?? 'no save has returned' };
+    });
+  }
+}

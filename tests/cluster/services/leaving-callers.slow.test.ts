@@ -1,0 +1,89 @@
+import { once } from 'node:events';
+import { createServer, request as httpRequest, type IncomingMessage, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import Koa from 'koa';
+import { expect, it, onTestFinished } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
+import { stateByKey } from '../../../src/client/index.ts';
+import { startTestCluster } from '../../../src/testing/index.ts';
+import { until } from '../../support/processes/cluster.ts';
+
+/** One worker that serves the path of a request as its key. */
+async function start(server: Server, { ordered = false, handOverMs = 100 } = {}) {
+  const cluster = await startTestCluster({ leaseMs: 4_000, timeoutMs: 100_000 });
+  onTestFinished(() => cluster.close());
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const worker = await cluster.join({
+    ...{ id: 'w1', address, handOverMs, resources: { one: { shards: 1 } } },
+    ...stateByKey({ load: () => ({}) }),
+  });
+  worker.serve(server, { resource: 'one', key: ({ url }) => url, ordered });
+  await cluster.settled();
+  /** Resolves with the failed requests once the cluster has counted this many. */
+  const failedOf = async (count: number) => {
+    const counted = async () => (await cluster.admin.call('broker.show', { id: 'w1' })).broker.requests;
+    await until('the count', async () => (await counted())?.count === count);
+    return (await counted())?.failed;
+  };
+  const send = (path = '/') =>
+    httpRequest(address + path, { method: 'POST', agent: false })
+      .on('error', () => {})
+      .end();
+  return { worker, address, failedOf, send };
+}
+
+it('under Koa 2, a caller who leaves keeps the turn of its key until its route has returned', async () => {
+  const ends: (() => void)[] = [];
+  const app = new Koa().use(async (context: { body: string }) => {
+    await new Promise<void>((resolve) => ends.push(resolve));
+    context.body = 'done';
+  });
+  const { send } = await start(createServer(app.callback()), { ordered: true });
+  const first = send();
+  await until('the first route', async () => ends.length === 1);
+  const second = send();
+  first.destroy();
+  await sleep(2_000);
+  expect(ends).toHaveLength(1);
+  ends[0]!();
+  // The request would get 503 after 18 s, long before the minute of an abandoned turn is over.
+  const answered = once(second, 'response') as Promise<[IncomingMessage]>;
+  await Promise.race([
+    answered,
+    until('the second route', async () => ends.length === 2).then(() => ends[1]!()),
+  ]);
+  expect((await answered)[0].statusCode).toBe(200);
+});
+
+it('a request counts as failed if its caller has waited in vain, and not if the route answers late', async () => {
+  const arrived: string[] = [];
+  const server = createServer(({ url }, response) => {
+    arrived.push(url!);
+    if (url === '/late') response.on('close', () => response.end());
+  });
+  const { send, failedOf } = await start(server);
+  const requests = ['/never', '/late'].map((path) => send(path));
+  await until('the routes', async () => arrived.length === 2);
+  await sleep(1_100);
+  for (const request of requests) request.destroy();
+  expect(await failedOf(2)).toBe(1);
+});
+
+it('a socket counts as failed if the service closes it on an error, or refuses it with one', async () => {
+  const server = createServer();
+  const sockets = new WebSocketServer({ noServer: true });
+  server.on('upgrade', (request, socket, head) => {
+    const code = Number(request.url?.slice(1));
+    if (code < 1_000) socket.end(`HTTP/1.1 ${code} No\r\ncontent-length: 0\r\n\r\n`).resume();
+    else sockets.handleUpgrade(request, socket, head, (client) => client.close(code, 'a reason'));
+  });
+  const { address, failedOf } = await start(server);
+  for (const code of [1000, 1008, 4001, 401, 1011, 503])
+    await new Promise((resolve) =>
+      new WebSocket(`${address}/${code}`).on('error', () => {}).on('close', resolve),
+    );
+  expect(await failedOf(6)).toBe(2);
+});

@@ -1,0 +1,123 @@
+import { describe, expect, it } from 'vitest';
+import { KeyedService } from '../../../support/worlds/keyed-service.ts';
+
+const epochsOf = ({ workers }: KeyedService) => workers.map((w) => w.shards().map(({ epoch }) => epoch));
+
+describe.each(['refuses', 'hangs'] as const)('if the store %s', (effect) => {
+  const error = effect === 'refuses' ? 'no database' : 'has not returned';
+
+  it.each([
+    ['load keys too', 1_000],
+    ['have all their keys', 600_000],
+  ])('a new worker loses its shards while the others %s', async (_, idleMs) => {
+    const service = await KeyedService.start({ keys: 100, workers: 2, shards: 12, more: { idleMs } });
+    service.trouble = (worker) => (worker === 'w3' ? effect : null);
+    service.callEvery(20);
+    await service.join('w3');
+    await service.untilShares([4, 4, 4]);
+    await service.world.advance(8_000);
+    expect(service.shares).toEqual([6, 6, 0]);
+    expect(await service.check('workers')).toMatchObject({
+      ok: false,
+      detail: expect.stringContaining(error),
+    });
+    expect((await service.check('requests'))?.detail).toMatch(/^w3 cannot load keys of stream:jobs/);
+    service.trouble = () => null;
+    await service.untilShares([4, 4, 4]);
+    await service.world.advance(5_000);
+    expect([await service.check('workers'), (await service.check('requests'))?.ok ?? true]).toEqual([
+      undefined,
+      true,
+    ]);
+  });
+
+  it('a worker that loses it keeps only the shards whose keys it cannot save', async () => {
+    const service = await KeyedService.start({ keys: 1, workers: 2, shards: 12, more: { idleMs: 600_000 } });
+    const sick = service.workers.find((worker) => worker.owns('jobs', 'k0'))!;
+    service.trouble = (worker) => (worker === sick.id ? effect : null);
+    let next = 0;
+    service.callEvery(50, () => `new-${next++}`);
+    await service.world.advance(25_000);
+    expect([sick.shards().length, sick.owns('jobs', 'k0') !== null]).toEqual([1, true]);
+  });
+
+  it('for all, nothing moves, and health says so', async () => {
+    const service = await KeyedService.start({
+      keys: 100,
+      workers: 2,
+      more: { idleMs: 500, unload: undefined },
+    });
+    const before = epochsOf(service);
+    service.callEvery(50);
+    await service.world.advance(5_000);
+    service.trouble = () => effect;
+    await service.world.advance(30_000);
+    const { ok, detail } = (await service.check('requests'))!;
+    expect([ok, detail.startsWith('no worker can load'), detail.includes(error)]).toEqual([
+      false,
+      true,
+      true,
+    ]);
+    service.trouble = () => null;
+    await service.world.advance(30_000);
+    expect(epochsOf(service)).toEqual(before);
+  });
+
+  it('for one key, nothing moves, and health names its shard', async () => {
+    const service = await KeyedService.start({ keys: 100, workers: 2 });
+    const before = epochsOf(service);
+    service.trouble = (_, key) => (key === 'bad' ? effect : null);
+    service.callEvery(50);
+    service.callEvery(500, () => 'bad');
+    await service.world.advance(30_000);
+    expect(await service.check('requests')).toMatchObject({
+      ok: true,
+      detail: expect.stringContaining(error),
+    });
+    expect(epochsOf(service)).toEqual(before);
+  });
+
+  it('a release that has passed its trial without a request halts at its first keys, also through an election', async () => {
+    const service = await KeyedService.start({ keys: 100, workers: 2, shards: 12 });
+    const { world } = service;
+    await world.advance(15_000);
+    service.trouble = (worker) => (worker.startsWith('new') ? effect : null);
+    const fresh = [await service.join('new1', 'v2')];
+    await world.until('the trial', () => fresh[0]!.ready);
+    await world.outcome(service.workers[0]!.close());
+    fresh.push(await service.join('new2', 'v2'));
+    service.callEvery(20);
+    await world.advance(10_000);
+    expect([service.shares, fresh.map(({ ready }) => ready)]).toEqual([
+      [0, 12, 0, 0],
+      [false, false],
+    ]);
+    expect((await service.check('requests'))?.detail).toContain('"v2" of stream:jobs is halted');
+    const { leaderId } = await world.call('cluster.status', {});
+    world.nodes.find(({ process }) => process.host === leaderId)!.process.kill();
+    for (let seconds = 0; seconds < 90; seconds++) {
+      await world.advance(1_000);
+      expect(fresh.some(({ ready }) => ready)).toBe(false);
+    }
+    service.trouble = () => null;
+    for (let tens = 0; tens < 20 && !fresh.every(({ ready }) => ready); tens++) await world.advance(10_000);
+    expect(fresh.every(({ ready }) => ready)).toBe(true);
+  });
+});
+
+it('loads that are slow for all move nothing when a worker joins', async () => {
+  const service = await KeyedService.start({
+    keys: 100,
+    workers: 2,
+    shards: 12,
+    more: { idleMs: 500, unload: undefined },
+  });
+  service.queryMs = 6_000;
+  service.callEvery(50);
+  await service.world.advance(20_000);
+  await service.join('w3');
+  await service.untilShares([4, 4, 4]);
+  const before = epochsOf(service);
+  await service.world.advance(30_000);
+  expect(epochsOf(service)).toEqual(before);
+});

@@ -1,0 +1,132 @@
+import { describe, expect, it } from 'vitest';
+import { sleep } from '../../../../src/platform/waits.ts';
+import { KeyedService } from '../../../support/worlds/keyed-service.ts';
+
+describe('a join', () => {
+  it('loses no count while the store refuses for a second', async () => {
+    const service = await KeyedService.start({ keys: 100 });
+    service.trouble = () => 'refuses';
+    const joined = service.join('w2');
+    await service.world.until('a failed save', () => service.failures > 0).then(() => joined);
+    await service.world.advance(1_000);
+    service.trouble = () => null;
+    await service.untilShares([4, 4]);
+    expect([await service.countLost(), service.errors]).toEqual([0, []]);
+  });
+
+  it('is not cut short while its saves make progress, and runs a bounded number of them', async () => {
+    const service = await KeyedService.start({ keys: 2_000, pool: 2 });
+    service.queryMs = 60;
+    await service.join('w2');
+    await service.untilShares([4, 4]);
+    const { items } = await service.world.call('history.list', { limit: 1_000 });
+    expect(JSON.stringify(items)).not.toContain('abandon');
+    expect(service.mostSavesAtOnce).toBeLessThanOrEqual(64);
+    expect([await service.countLost(), service.errors]).toEqual([0, []]);
+  });
+
+  it('saves more keys at once if the store is slow and has no pool', async () => {
+    const service = await KeyedService.start({ keys: 4_000 });
+    service.queryMs = 500;
+    await service.join('w2');
+    const beganAtMs = service.clock.now();
+    await service.untilShares([4, 4]);
+    // With the first limit of 32, the 2,000 saves would take 31 s.
+    expect(service.clock.now() - beganAtMs).toBeLessThan(8_000);
+  });
+
+  it.each(['refuses', 'hangs'] as const)(
+    'waits and says why while the store %s, and ends afterwards',
+    async (effect) => {
+      const service = await KeyedService.start({ keys: 100, more: { idleMs: 600_000 } });
+      const { world } = service;
+      service.trouble = () => effect;
+      await service.join('w2');
+      await world.advance(120_000);
+      const error = effect === 'refuses' ? 'no database' : 'has not returned';
+      expect(service.shares).toEqual([8, 0]);
+      expect(await service.check('workers')).toMatchObject({
+        ok: false,
+        detail: expect.stringContaining(error),
+      });
+      expect(JSON.stringify(await world.call('placement.plan', {}))).toContain('"unsaved"');
+      expect(service.errors).toEqual([expect.stringContaining('so the worker keeps them')]);
+      // A value is served between the tries, but not while a call of `unload` may still write it.
+      const counts = await world.outcome(Promise.allSettled(service.keys.map((key) => service.add(key))));
+      expect(counts.every(({ status }) => status === 'fulfilled')).toBe(effect === 'refuses');
+      service.trouble = () => null;
+      await service.untilShares([4, 4]);
+      expect([await service.check('workers'), await service.countLost()]).toEqual([undefined, 0]);
+    },
+  );
+
+  it('moves the other shards if one key cannot be saved, and serves that key', async () => {
+    const service = await KeyedService.start({ keys: 100 });
+    service.trouble = (_, key, call) => (key === 'k0' && call === 'unload' ? 'refuses' : null);
+    const w1 = service.workers[0]!;
+    await service.join('w2');
+    await service.world.call('broker.drain', { id: 'w1' });
+    await service.untilShares([1, 7]);
+    await service.world.advance(60_000);
+    expect([w1.owns('jobs', 'k0') !== null, await service.world.outcome(service.add('k0'))]).toEqual([
+      true,
+      2,
+    ]);
+    service.trouble = () => null;
+    await service.untilShares([0, 8]);
+    expect(await service.countLost()).toBe(0);
+  });
+
+  it('ends although a socket keeps a key in use that could not be saved at first', async () => {
+    const service = await KeyedService.start({ keys: 1, shards: 1 });
+    const [{ world }, w1] = [service, service.workers[0]!];
+    service.trouble = () => 'refuses';
+    await service.join('w2');
+    await world.call('broker.drain', { id: 'w1' });
+    await world.advance(15_000);
+    void w1.run('jobs', 'k0', ({ state, leaving }) => {
+      void state.use('k0', () => new Promise((resolve) => leaving.addEventListener('abort', resolve)));
+    });
+    await world.advance(1_000);
+    service.trouble = () => null;
+    await service.untilShares([0, 1]);
+    expect(await service.countLost()).toBe(0);
+  });
+});
+
+describe('a worker that closes', () => {
+  it.each([1, 2])('saves for longer than saveMs, as one of %i', async (workers) => {
+    const service = await KeyedService.start({ keys: 800 * workers, pool: 2, workers });
+    service.queryMs = 60;
+    await service.world.outcome(service.workers[0]!.close());
+    expect([await service.workers[0]!.stopped, await service.countLost()]).toEqual([null, 0]);
+  });
+
+  it('tries for all of its time, and then names the shards of the keys that it has not saved', async () => {
+    const service = await KeyedService.start({ keys: 10, shards: 1 });
+    const [{ world, clock }, w1] = [service, service.workers[0]!];
+    service.trouble = (_, key) => (key < 'k3' ? 'refuses' : null);
+    const beganAtMs = clock.now();
+    await world.outcome(w1.close());
+    expect(clock.now() - beganAtMs).toBeGreaterThanOrEqual(30_000);
+    expect(await w1.stopped).toMatchObject({
+      message: expect.stringMatching(/3 keys, so state may be lost: 3 of jobs\/0.*no database/),
+      data: { reason: 'not_saved', unsaved: [{ resource: 'jobs', shard: 0, keys: 3 }] },
+    });
+  });
+});
+
+it('a worker whose lease is ending saves all keys at once', async () => {
+  const service = await KeyedService.start({ keys: 500 });
+  service.queryMs = 200;
+  for (const { process } of service.world.nodes) process.stall();
+  await service.world.advance(10_000);
+  expect(service.stored.size).toBe(500);
+});
+
+it('a key whose unload hangs does not keep another from making room', async () => {
+  const service = await KeyedService.start({ keys: 2, more: { maxKeys: 2 } });
+  service.trouble = (_, key) => (key === 'k0' ? 'hangs' : null);
+  const added = Promise.race([service.add('other'), sleep(service.clock, 2_000)]);
+  expect(await service.world.outcome(added)).toBe(1);
+});
