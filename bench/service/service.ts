@@ -2,7 +2,7 @@
  * What the callers of a sharded service see when workers or nodes start, stop and fail, beside Effect cluster.
  *   npm run bench -- service [--effect DIR] [--jobs 1] [--away-s 60] [--limit-s 45]
  *     [--systems evenkeel,non-exclusive,effect,effect-tuned,brokers]
- *     [--scenes start,join,sigterm,crash,restart,kill,sigstop,deploy,away,database,throws,hangs,poison,node,forward]
+ *     [--scenes start,join,sigterm,crash,restart,kill,sigstop,deploy,away,database,throws,hangs,poison,node,pauses,loads-hang,forward]
  *     [--workers 4] [--shards 24] [--crowd 200]
  * `--effect` names the folder in which Effect is installed, and `--jobs` says how many systems run side by side.
  * docs/reference/benchmarks.md explains the scenes and the columns.
@@ -54,6 +54,8 @@ const SCENES: Readonly<Record<string, string>> = {
   hangs: 'a release that hangs',
   poison: 'a shard crashes its workers',
   node: `kill -9 of a node, ${values.crowd} workers`,
+  pauses: 'deploy with 5,000 loaded keys, while Postgres pauses for 3 s',
+  'loads-hang': 'a release whose loads hang',
 };
 
 function refuse(problem: string): never {
@@ -158,6 +160,7 @@ function printTable(): void {
 Settings that are not the default:
 
 - evenkeel: \`send\` has \`idempotent: true\` and \`timeoutMs: ${REQUEST_MS}\`. Workers have \`timeoutMs: ${JOIN_MS}\` and a \`release\`, and those of the deploy have \`onPrepare\`.
+- evenkeel on Postgres: \`send\` is not idempotent, and \`stateByKey\` has \`idleMs: 600000\`.
 - Effect cluster: \`shardsPerGroup: ${options.shards}\`.
 - Effect cluster, tuned: also ${tuned.join(', ')}.`);
 }

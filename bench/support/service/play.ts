@@ -3,8 +3,10 @@ import { playBrokers } from './brokers.ts';
 import { startEffect, TUNED } from './effect.ts';
 import { startEvenkeel } from './evenkeel.ts';
 import { FAULT_SCENES } from './faults.ts';
+import { postgresPrograms } from './postgres.ts';
 import { nodeScene, SCENES } from './scenes.ts';
 import { Service } from './service.ts';
+import { STORE_SCENES } from './stores.ts';
 import type { Options, Report, System } from './system.ts';
 
 const { system, ...options } = JSON.parse(process.argv[2] ?? '') as Options & { system: string };
@@ -27,8 +29,17 @@ async function playEvenkeel(settings: { exclusive?: false }): Promise<void> {
   await play({ node: nodeScene }, () => startEvenkeel({ shards: options.crowd, ...settings }));
 }
 
+async function playStores(): Promise<void> {
+  for (const [name, scene] of Object.entries(STORE_SCENES)) {
+    if (!options.scenes.includes(name)) continue;
+    if (postgresPrograms() === undefined)
+      console.error(`${name} is not measured: install Debian's postgresql`);
+    else report(name, await scene(options));
+  }
+}
+
 const PLAYS: Readonly<Record<string, () => Promise<void>>> = {
-  evenkeel: () => playEvenkeel({}),
+  evenkeel: () => playEvenkeel({}).then(playStores),
   'non-exclusive': () => playEvenkeel({ exclusive: false }),
   effect: () => play(SCENES, () => startEffect(options)),
   'effect-tuned': () => play(SCENES, () => startEffect(options, TUNED)),

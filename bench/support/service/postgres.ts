@@ -1,8 +1,9 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts, until } from '../../../tests/support/processes/cluster.ts';
 
 const DEBIAN = '/usr/lib/postgresql';
@@ -58,6 +59,17 @@ export class Postgres {
   /** SIGQUIT ends all processes of the server at once, without a checkpoint. */
   async crash(): Promise<void> {
     if (this.#server?.kill('SIGQUIT') === true) await once(this.#server, 'exit');
+  }
+
+  /** Stops all processes of the server for a while, as a stalled disk or a failover does. Its connections stay open. */
+  async pause(ms: number): Promise<void> {
+    const pid = this.#server?.pid;
+    if (pid === undefined) return;
+    process.kill(pid, 'SIGSTOP');
+    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number);
+    for (const child of children) process.kill(child, 'SIGSTOP');
+    await sleep(ms);
+    for (const each of [...children, pid]) process.kill(each, 'SIGCONT');
   }
 
   async remove(): Promise<void> {

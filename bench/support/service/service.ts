@@ -100,6 +100,13 @@ export class Service {
     this.#beganAtMs = performance.now();
   }
 
+  /** Ends the traffic, and lets all members save their state and exit. */
+  async stopInOrder(): Promise<void> {
+    this.#traffic.stop();
+    await sleep(LONG_WAIT_MS);
+    await Promise.all(this.members.splice(0).map(({ process }) => process.kill('SIGTERM')));
+  }
+
   async stop(): Promise<void> {
     this.#traffic.stop();
     await Promise.all(this.#spawned.map((process) => process.kill()));
