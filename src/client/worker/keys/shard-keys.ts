@@ -87,7 +87,10 @@ export class ShardKeys<Value> {
     value.load({
       limitMs: loadMs,
       call: () => load(key, this.#keyShard(value, value.done)),
-      onLoaded: () => record?.succeeded(),
+      onLoaded: () => {
+        record?.succeeded();
+        if (value.isStale) this.#unload(value, true);
+      },
       onFailed: (cause, isOwnFault) => {
         if (isOwnFault) record?.failed(cause);
         this.#forget(value);
@@ -112,6 +115,9 @@ export class ShardKeys<Value> {
   /** Unloads the value of a key once its work has returned, so that the next use loads it again. */
   reload(key: string): void {
     const { scope } = this.#holder;
+    const own = this.#values.get(key);
+    // A load under way may have read the store before the change that the caller knows of.
+    if (own?.isLoaded === false) own.isStale = true;
     for (const value of this.#loaded) {
       if (value.isStale || (value.key !== key && !value.isShared)) continue;
       value.isStale = true;

@@ -30,6 +30,15 @@ describe('reload()', () => {
     expect(service.loads).toEqual(['k0', 'k1', 'k0']);
   });
 
+  it('does not keep what a load under way has read before', async () => {
+    const service = await KeyedService.start({ keys: 0, shards: 1 });
+    const [{ world, clock }, w1] = [service, service.workers[0]!];
+    service.queryMs = 100;
+    const added = service.add('a');
+    await world.outcome(w1.run('jobs', 'a', ({ reload }) => sleep(clock, 50).then(reload)));
+    expect([await world.outcome(added), service.loads]).toEqual([1, ['a', 'a']]);
+  });
+
   it('also loads the other keys again that requests have used', async () => {
     const service = await KeyedService.start({ keys: 3, shards: 1 });
     const [{ world }, w1] = [service, service.workers[0]!];
