@@ -253,8 +253,9 @@ export class Ownership<Name extends string, State> implements RequestScope {
     return this.shard as ActiveShard<Name, State>;
   }
 
+  /** An `onActivate` that uses a key takes the unsaved values of the earlier ownership over, even if it then fails. */
   get #needsSave(): boolean {
-    return this.#isActivated && this.#host.handlers.onDeactivate !== undefined;
+    return this.#isActivated ? this.#host.handlers.onDeactivate !== undefined : this.pendingSaves !== null;
   }
 
   #forRequest(key: string): ServedShard<Name, State> {
@@ -292,7 +293,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
       this.#isActivated = true;
       for (const values of this.#keyScope?.values ?? []) values.activated();
       // The shard has left without it, but the state must still be freed.
-      if (this.#phase === 'ended') await this.#deactivate();
+      if (this.#phase === 'ended' || this.isSaving) await this.#deactivate();
       else if (this.isOwned && confirmRight()) {
         this.#limit.clear();
         this.#enter('active');
@@ -354,11 +355,12 @@ export class Ownership<Name extends string, State> implements RequestScope {
 
   async #deactivate(): Promise<void> {
     const { handlers, monitor } = this.#host;
+    const { signal } = this.#saving;
     this.checkLease();
     try {
-      await handlers.onDeactivate?.(
-        withSure({ ...this.#active, signal: this.#saving.signal }, this.#host.isSure),
-      );
+      if (this.#isActivated)
+        await handlers.onDeactivate?.(withSure({ ...this.#active, signal }, this.#host.isSure));
+      else await Promise.all(this.keyScope.values.map((values) => values.close(signal)));
     } catch (cause) {
       if (!isAbort(cause) || !this.#saving.isAborted) monitor.saveFailed(this.shard, cause);
     }

@@ -1,4 +1,5 @@
 import { isServing, type Observations, type Reports } from '../../../placement/model/index.ts';
+import { resourcesOf } from '../../../placement/service/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import type { UnsavedMessage } from '../../protocol/index.ts';
 import { assignmentWithId, type StateView } from '../../state/index.ts';
@@ -33,7 +34,11 @@ export class UnsavedShards {
     return {
       saving: new Set(reports.flatMap(({ saving }) => saving)),
       stuckSaves: new Map(
-        reports.flatMap(({ stuck, error }) => stuck.map((shard) => [shard, error] as const)),
+        reports.flatMap(({ broker, stuck, error }) => {
+          // The error may be that of another resource, and limited credentials can read a shard's history.
+          const isShared = resourcesOf(this.#state.brokers.get(broker)).length > 1;
+          return stuck.map((shard) => [shard, isShared ? 'its log has the error' : error] as const);
+        }),
       ),
     };
   }

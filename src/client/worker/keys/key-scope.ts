@@ -18,6 +18,8 @@ export interface ShardValues {
   readonly pendingSaves: PendingSaves | null;
   /** `onActivate` has returned, so `onDeactivate` will be called. */
   activated(): void;
+  /** Saves all values, as `onDeactivate` does. */
+  close(signal: AbortSignal): Promise<void>;
   /** Ends the loads under way with an error. */
   failLoads(): void;
   /** The lease is ending, so no save may wait for its turn. */

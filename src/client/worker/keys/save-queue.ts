@@ -6,6 +6,8 @@ const CONCURRENCY = { first: 32, most: 1_024 };
 const ENOUGH_PER_SECOND = 1_000;
 /** A higher limit has paid off if it has raised the rate by this factor. */
 const GAIN = 1.25;
+/** The limit is not raised once a round takes this long. Behind a pool, twice as many saves would come near their time limit, ms. */
+const SLOW_ROUND_MS = 4_000;
 
 /**
  * Lets a limited number of a worker's saves run at once, in the order of their arrival.
@@ -54,8 +56,9 @@ export class SaveQueue {
   noteSuccess(): void {
     const nowMs = (this.#lastSavedAtMs = this.#clock.now());
     if (++this.#round.saved < this.#limit) return;
-    const perSecond = (1_000 * this.#round.saved) / (nowMs - this.#round.beganAtMs);
-    if (perSecond < ENOUGH_PER_SECOND && perSecond > GAIN * this.#bestPerSecond)
+    const roundMs = nowMs - this.#round.beganAtMs;
+    const perSecond = (1_000 * this.#round.saved) / roundMs;
+    if (roundMs < SLOW_ROUND_MS && perSecond < ENOUGH_PER_SECOND && perSecond > GAIN * this.#bestPerSecond)
       this.#limit = Math.min(2 * this.#limit, CONCURRENCY.most);
     this.#bestPerSecond = Math.max(this.#bestPerSecond, perSecond);
     this.#round = { beganAtMs: nowMs, saved: 0 };

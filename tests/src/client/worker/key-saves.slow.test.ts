@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { stateByKey, type KeyedState } from '../../../../src/client/index.ts';
 import { sleep } from '../../../../src/platform/waits.ts';
 import { KeyedService } from '../../../support/worlds/keyed-service.ts';
+import { ServiceWorld } from '../../../support/worlds/service-world.ts';
 
 describe('a join', () => {
   it('loses no count while the store refuses for a second', async () => {
@@ -23,6 +25,14 @@ describe('a join', () => {
     expect(JSON.stringify(items)).not.toContain('abandon');
     expect(service.mostSavesAtOnce).toBeLessThanOrEqual(64);
     expect([await service.countLost(), service.errors]).toEqual([0, []]);
+  });
+
+  it('does not run so many saves that they time out in the queue of a pool', async () => {
+    const service = await KeyedService.start({ keys: 600, pool: 1, more: { idleMs: 600_000 } });
+    service.queryMs = 200;
+    await service.join('w2');
+    await service.untilShares([4, 4]);
+    expect([service.mostSavesAtOnce, service.errors]).toEqual([32, []]);
   });
 
   it('saves more keys at once if the store is slow and has no pool', async () => {
@@ -91,6 +101,56 @@ describe('a join', () => {
     service.trouble = () => null;
     await service.untilShares([0, 1]);
     expect(await service.countLost()).toBe(0);
+  });
+});
+
+describe('a move that is called off', () => {
+  it('keeps the unsaved keys if onActivate uses a key and then fails', async () => {
+    const world = await ServiceWorld.start();
+    const saved: string[] = [];
+    let isDown = false;
+    const query = (): void => {
+      if (isDown) throw new Error('no database');
+    };
+    const { clock } = world.process('store');
+    const keyed = stateByKey({ clock, load: query, unload: (key) => (query(), saved.push(key)) });
+    const resources = { jobs: { shards: 1 } };
+    const [w1] = await world.workers<['w1'], KeyedState<void>>(['w1'], {
+      ...{ resources, ...keyed },
+      async onActivate(shard) {
+        const state = keyed.onActivate(shard);
+        await state.use(`warm-${shard.epoch}`, () => {});
+        return state;
+      },
+    });
+    await world.outcome(w1.run('jobs', 'a', ({ state }) => state.use('a', () => {})));
+    await world.worker('w2', { resources });
+    isDown = true;
+    await world.call('broker.drain', { id: 'w1' });
+    await world.advance(40_000);
+    isDown = false;
+    await world.advance(40_000);
+    expect([saved.includes('a'), world.joined.get('w2')!.shards().length]).toEqual([true, 1]);
+  });
+
+  it('does not put the error of one resource into the history of another', async () => {
+    const world = await ServiceWorld.start();
+    const keyed = stateByKey({
+      clock: world.process('store').clock,
+      load: () => 0,
+      unload: (_key, _value, { resource }) => Promise.reject(new Error(`the store of ${resource}`)),
+    });
+    const resources = { a: { shards: 1 }, b: { shards: 1 } };
+    const [w1] = await world.workers(['w1'], { resources, ...keyed });
+    for (const name of ['a', 'b'])
+      await world.outcome(w1.run(name, 'k', ({ state }) => state.use('k', () => {})));
+    await world.worker('w2', { resources });
+    await world.call('broker.drain', { id: 'w1' });
+    await world.advance(30_000);
+    const { items } = await world.call('history.list', { limit: 1_000 });
+    const history = JSON.stringify(items.filter(({ resource }) => resource === 'stream:b'));
+    expect(history).toContain('cannot save its keys');
+    expect(history).not.toContain('the store of a');
   });
 });
 
