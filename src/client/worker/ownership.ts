@@ -38,8 +38,8 @@ interface OwnershipEvents {
   readonly onFailed: (cause: unknown, ranMs: number) => void;
   /** `onActivate` has not returned in time. The ownership is now ending. */
   readonly onStuck: () => void;
-  /** The saves of `stateByKey` make no progress. The ownership goes on trying. */
-  readonly onSavesStuck: () => void;
+  /** The saves of `stateByKey` are stuck, or have outlasted `onDeactivate`. The ownership goes on with them. */
+  readonly onSavesLinger: () => void;
   /** The phase is `ended`. */
   readonly onEnded: () => void;
 }
@@ -71,7 +71,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
   readonly #saving = new LazySignal();
   /** The time limit of the phase. */
   readonly #limit: ResettableTimer;
-  /** An earlier limit for the requests, while the lease is ending. */
+  /** An earlier limit: for the requests while the lease is ending, or for `onDeactivate` while the next ownership waits. */
   readonly #hurry: ResettableTimer;
   /** Requests that wait for the end of `activating`. */
   readonly #waiting: (() => void)[] = [];
@@ -84,6 +84,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
   #requests = 0;
   #awaitsRequests = true;
   #isActivated = false;
+  #hasOnlySaves = false;
   #drainingAtMs = 0;
 
   constructor(
@@ -111,6 +112,11 @@ export class Ownership<Name extends string, State> implements RequestScope {
 
   get isSaving(): boolean {
     return this.#phase === 'saving';
+  }
+
+  /** Whether nothing of the ownership is left but the saves of `stateByKey`. */
+  get hasOnlySaves(): boolean {
+    return this.#hasOnlySaves;
   }
 
   /** The saves of `stateByKey` that a move of the shard must wait for. */
@@ -207,6 +213,13 @@ export class Ownership<Name extends string, State> implements RequestScope {
     const release = this.hold();
     this.#abort(this.#owning);
     release();
+  }
+
+  /** Lets `onDeactivate` return before the keys are saved. A program that has wrapped that handler gets `saveMs` for the rest. */
+  stopWaitingForSaves(): void {
+    if (this.#hasOnlySaves || this.#hurry.isSet) return;
+    this.#hurry.set(() => this.#leaveOnlySaves(), this.#host.saveMs);
+    for (const values of this.#keyScope?.values ?? []) values.stopWaiting();
   }
 
   /** If the shard is leaving, it no longer waits for the loads of its keys. */
@@ -350,7 +363,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
     this.#limit.set(() => this.#watchSaves(wasStuck || saves.isStuck), SAVES_POLL_MS);
     if (!saves.isStuck || wasStuck) return;
     monitor.savesStuck(this.shard, saves);
-    this.#events.onSavesStuck();
+    this.#events.onSavesLinger();
   }
 
   async #deactivate(): Promise<void> {
@@ -364,14 +377,25 @@ export class Ownership<Name extends string, State> implements RequestScope {
     } catch (cause) {
       if (!isAbort(cause) || !this.#saving.isAborted) monitor.saveFailed(this.shard, cause);
     }
+    if (this.pendingSaves !== null) {
+      this.#leaveOnlySaves();
+      await Promise.all(this.keyScope.values.map(({ saved }) => saved));
+    }
     this.checkLease();
     this.#finish();
+  }
+
+  #leaveOnlySaves(): void {
+    this.#hurry.clear();
+    this.#hasOnlySaves = true;
+    this.#events.onSavesLinger();
   }
 
   #finish(): void {
     if (this.#phase === 'ended') return;
     this.#enter('ended');
     this.#limit.clear();
+    this.#hurry.clear();
     this.#saving.abort();
     this.#host.monitor.released(this.shard, this.#host.clock.now() - this.#drainingAtMs);
     this.#events.onEnded();

@@ -164,7 +164,8 @@ export class ShardRunner<Name extends string, State> {
   }
 
   get #isDue(): boolean {
-    return this.#epoch !== null && (this.#ownership === null || this.#mayOvertake) && !this.#retry.isSet;
+    const isFree = this.#ownership === null || (this.#ownership.hasOnlySaves && this.#mayOvertake);
+    return this.#epoch !== null && isFree && !this.#retry.isSet;
   }
 
   /** Whether the shard is to be served again before its keys are saved: its move was called off, or the saves are stuck. */
@@ -175,6 +176,7 @@ export class ShardRunner<Name extends string, State> {
   }
 
   #queueIfDue(): void {
+    if (this.#epoch !== null && this.#mayOvertake && !this.#isDue) this.#ownership?.stopWaitingForSaves();
     if (!this.#isDue || this.#isQueued) return;
     this.#isQueued = true;
     this.#host.inOwnTurn(() => this.#start());
@@ -190,7 +192,7 @@ export class ShardRunner<Name extends string, State> {
     const ownership: Ownership<Name, State> = new Ownership(shard, this.#host, {
       onFailed: (cause, ranMs) => this.#failed(cause, ranMs),
       onStuck: () => this.#stuck(),
-      onSavesStuck: () => this.#queueIfDue(),
+      onSavesLinger: () => this.#queueIfDue(),
       onEnded: () => {
         if (this.#saver === ownership) this.#saver = null;
         else this.#ownership = null;

@@ -160,6 +160,7 @@ export class WorkerShards<Name extends string, State> {
   /** The cluster has found that the worker cannot load keys. Loads that hang would only delay the move to a worker that can. */
   giveUpLoads(): void {
     for (const runner of this.#runners.values()) runner.giveUpLoads();
+    for (const { keyLoads } of this.#tables.values()) keyLoads.noteBlame();
   }
 
   get #own(): WatchedBroker | undefined {

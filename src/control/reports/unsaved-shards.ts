@@ -1,4 +1,4 @@
-import { isServing, type Observations, type Reports } from '../../../placement/model/index.ts';
+import { isServing, splitShard, type Observations, type Reports } from '../../../placement/model/index.ts';
 import { resourcesOf } from '../../../placement/service/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import type { UnsavedMessage } from '../../protocol/index.ts';
@@ -43,9 +43,13 @@ export class UnsavedShards {
     };
   }
 
+  /** Returns an entry for each worker and resource. Its `keys` and `error` are those of the whole worker. */
   listStuck(): NonNullable<Observations['stuckSaves']> {
     return this.#current().flatMap(({ broker, stuck, keys, error }) =>
-      stuck[0] === undefined ? [] : { broker, shards: stuck.length, shard: stuck[0], keys, error },
+      [...new Set(stuck.map((shard) => splitShard(shard).resource))].map((resource) => {
+        const own = stuck.filter((shard) => splitShard(shard).resource === resource);
+        return { broker, shards: own.length, shard: own[0]!, keys, error };
+      }),
     );
   }
 

@@ -28,6 +28,7 @@ export class KeyedService {
   readonly errors: string[] = [];
   trouble = (_worker: string, _key: string, _call: Call): 'refuses' | 'hangs' | null => null;
   queryMs = 1;
+  extraMs = (_worker: string, _call: Call) => 0;
   failures = 0;
   abortedCalls = 0;
   mostSavesAtOnce = 0;
@@ -70,7 +71,7 @@ export class KeyedService {
       let take = () => {};
       await new Promise<void>((resolve) => connections.enter((take = resolve)));
       const effect = this.trouble(id, key, call);
-      await sleep(this.clock, this.queryMs);
+      await sleep(this.clock, this.queryMs + this.extraMs(id, call));
       connections.leave(take);
       if (effect !== null) this.failures++;
       if (effect === 'refuses') throw new Error('no database');

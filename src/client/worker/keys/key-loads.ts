@@ -28,6 +28,7 @@ export class KeyLoads {
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
   #firstLoadAtMs: number | null = null;
+  #latePart = LATE_PART;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -56,6 +57,11 @@ export class KeyLoads {
     this.#firstLoadAtMs ??= load.beganAtMs;
     this.#pending.add(load);
     return { succeeded: () => this.#succeeded(load), failed: (cause) => this.#failed(load, cause) };
+  }
+
+  /** The cluster has blamed the worker. If its loads are only slow, the next try must show that, so they get their whole time. */
+  noteBlame(): void {
+    if (this.hasTried) this.#latePart = 1;
   }
 
   /** The shard has left this worker, or begins again. */
@@ -107,7 +113,7 @@ export class KeyLoads {
 
   #noteLateLoads(): void {
     for (const load of this.#pending) {
-      const lateMs = Math.round(LATE_PART * load.limitMs);
+      const lateMs = Math.round(this.#latePart * load.limitMs);
       if (this.#clock.now() - load.beganAtMs < lateMs) break;
       this.#failed(load, `load has not returned within ${lateMs} ms`);
     }

@@ -20,6 +20,10 @@ export interface ShardValues {
   activated(): void;
   /** Saves all values, as `onDeactivate` does. */
   close(signal: AbortSignal): Promise<void>;
+  /** Lets `close` return, although the saves go on. */
+  stopWaiting(): void;
+  /** Resolves once the saves of `close` have ended, or the next ownership has taken their values. */
+  readonly saved: Promise<void>;
   /** Ends the loads under way with an error. */
   failLoads(): void;
   /** The lease is ending, so no save may wait for its turn. */
@@ -72,7 +76,8 @@ export class KeyScope {
     else this.#requests.set(key, count);
   }
 
-  hasRequest(key: string): boolean {
-    return this.#requests.has(key);
+  /** Whether requests are under way, and none of them is for this key. */
+  isUsedForOtherKey(key: string): boolean {
+    return this.#requests.size > 0 && !this.#requests.has(key);
   }
 }

@@ -35,6 +35,8 @@ export class KeyValue<Value> {
   isShared = false;
   /** After `reload()`, no further work begins on the value. */
   isStale = false;
+  /** `reload()` has named this very key, so its value is given up if it cannot be unloaded. */
+  isDistrusted = false;
   /** Set while the value is to be unloaded. */
   unloading: Unloading | null = null;
   readonly #clock: Clock;

@@ -18,6 +18,8 @@ export class KeyedShard<Value> implements ShardValues {
   readonly #holder: Holder;
   #opened: ShardKeys<Value> | null = null;
   #isClosed = false;
+  saved = Promise.resolve();
+  stopWaiting = (): void => {};
 
   constructor(host: KeyedHost<Value>, shard: OwnedShard, scope: KeyScope | undefined) {
     this.#host = host;
@@ -56,7 +58,7 @@ export class KeyedShard<Value> implements ShardValues {
     return value !== undefined && (value.users > 0 || !value.isLoaded);
   }
 
-  /** Saves all values. Resolves once they are saved, the next ownership has them, or `signal` has aborted. */
+  /** Saves all values. Resolves once they are saved, `signal` has aborted, or `stopWaiting` is called. */
   async close(signal: AbortSignal): Promise<void> {
     if (signal.aborted) return this.#drop();
     signal.addEventListener('abort', () => this.#drop());
@@ -64,7 +66,8 @@ export class KeyedShard<Value> implements ShardValues {
     const [keys, place, { closing }] = [this.#held, this.#scope?.host.place, this.#host];
     if (keys === null) return;
     if (place !== undefined) closing.set(place, keys);
-    await keys.close();
+    this.saved = keys.close();
+    await Promise.race([this.saved, new Promise<void>((resolve) => (this.stopWaiting = resolve))]);
   }
 
   /** The values, unless a later ownership has taken them. */
@@ -92,7 +95,7 @@ export class KeyedShard<Value> implements ShardValues {
     checkWork('use', work);
     this.#checkOpen();
     const keys = this.#open();
-    const isShared = this.#scope?.hasRequest(key) === false;
+    const isShared = this.#scope?.isUsedForOtherKey(key) === true;
     const value = await this.#acquire(keys, key);
     value.isShared ||= isShared;
     try {

@@ -116,6 +116,7 @@ export class ShardKeys<Value> {
   reload(key: string): void {
     const { scope } = this.#holder;
     const own = this.#values.get(key);
+    if (own !== undefined) own.isDistrusted = true;
     // A load under way may have read the store before the change that the caller knows of.
     if (own?.isLoaded === false) own.isStale = true;
     for (const value of this.#loaded) {
@@ -213,11 +214,14 @@ export class ShardKeys<Value> {
 
   /** @param forMs - since the first call of `unload` for the value */
   #unloadFailed(value: KeyValue<Value>, cause: unknown, forMs: number): void {
+    const isOverdue = this.#isOpen && forMs >= this.#unloadMs;
+    // A value that `reload()` may not have meant is served again, rather than lost.
+    if (isOverdue && !value.isDistrusted) value.isStale = false;
     if (!this.#isOpen && this.#holder.scope === undefined) {
       // No worker would ever end the tries.
       this.#closing?.reject(cause);
       this.#forget(value);
-    } else if (value.isStale && this.#isOpen && forMs >= this.#unloadMs) {
+    } else if (isOverdue && value.isDistrusted) {
       this.#report('which is loaded again all the same, so state may be lost', cause);
       this.#forget(value);
     } else if (this.#owed.has(value)) this.#owed.failed(value, describeThrown(cause), forMs);

@@ -1,5 +1,6 @@
 // Health for credentials that are limited to some resources.
 import { namedResources, workerLabel } from '../../../../placement/model/broker/workers.ts';
+import { splitShard } from '../../../../placement/model/index.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import type { BrokerRow } from '../../../state/index.ts';
@@ -77,7 +78,9 @@ function narrowed({ state, observed }: Conditions, scope: Scope): Observed {
         observed.keyLoads?.filter(
           ({ broker, resource }) => brokers.has(broker) && scope.hasResource(resource),
         ) ?? [],
-      stuckSaves: observed.stuckSaves?.filter(({ broker }) => unshared.has(broker)) ?? [],
+      stuckSaves: (observed.stuckSaves ?? [])
+        .filter(({ shard }) => scope.hasResource(splitShard(shard).resource))
+        .map((each) => (unshared.has(each.broker) ? each : { ...each, error: 'its log has the error' })),
     },
   };
 }

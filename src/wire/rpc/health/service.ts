@@ -44,7 +44,11 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Rows) => str
   owner_lacks_records: () => 'start a broker with a copy in sync',
   owner_cut_off: ({ broker }) => `start ${broker}, or check its way to the nodes`,
   not_confirmed: readTheLog,
-  not_drained: readTheLog,
+  not_drained: (count, { brokers }) =>
+    readTheLog(count) +
+    (hasWorkerLabel(brokers.get(count.broker ?? '')?.labels)
+      ? '; it may still be saving keys to a slow store'
+      : ''),
   slow_activation: readTheLog,
   unreported: readTheLog,
   parked: ({ shard }) => `mend the cause, then run evenkeel shard resume ${shard}`,

@@ -121,3 +121,14 @@ it('loads that are slow for all move nothing when a worker joins', async () => {
   await service.world.advance(30_000);
   expect(epochsOf(service)).toEqual(before);
 });
+
+it('a worker whose loads are slow, but end in time, keeps its shards at the second try', async () => {
+  const service = await KeyedService.start({ keys: 100, workers: 2, shards: 12, more: { idleMs: 1_000 } });
+  service.extraMs = (worker, call) => (worker === 'w3' && call === 'load' ? 6_000 : 0);
+  service.callEvery(50);
+  await service.join('w3');
+  await service.world.advance(60_000);
+  const before = epochsOf(service);
+  await service.world.advance(60_000);
+  expect([service.shares, epochsOf(service)]).toEqual([[4, 4, 4], before]);
+});

@@ -58,6 +58,15 @@ describe('reload()', () => {
     expect([await world.outcome(service.add('k0')), service.loads]).toEqual([2, ['k0', 'k0']]);
   });
 
+  it('gives up no other key that cannot be unloaded', async () => {
+    const service = await KeyedService.start({ keys: 2, shards: 1 });
+    const [{ world }, w1] = [service, service.workers[0]!];
+    service.trouble = (_, _key, call) => (call === 'unload' ? 'refuses' : null);
+    await world.outcome(w1.run('jobs', 'k0', ({ state, reload }) => state.use('k1', reload)));
+    await world.advance(12_000);
+    expect(await world.outcome(service.add('k1'))).toBe(2);
+  });
+
   it('gives a value up that cannot be unloaded, and says so', async () => {
     const service = await KeyedService.start({ keys: 1 });
     service.trouble = (_, _key, call) => (call === 'unload' ? 'refuses' : null);

@@ -190,3 +190,24 @@ it('a key whose unload hangs does not keep another from making room', async () =
   const added = Promise.race([service.add('other'), sleep(service.clock, 2_000)]);
   expect(await service.world.outcome(added)).toBe(1);
 });
+
+it('a handler that wraps onDeactivate ends before the shard is activated again', async () => {
+  const world = await ServiceWorld.start();
+  const { clock } = world.process('store');
+  const [steps, resources] = [[] as string[], { jobs: { shards: 1 } }];
+  const keyed = stateByKey({ clock, load: () => 0, unload: () => Promise.reject(new Error('no database')) });
+  const [w1] = await world.workers(['w1'], {
+    resources,
+    onActivate: (shard) => (steps.push('activates'), keyed.onActivate(shard)),
+    async onDeactivate(shard) {
+      await keyed.onDeactivate!(shard);
+      await sleep(clock, 500);
+      steps.push('saves its own state');
+    },
+  });
+  await world.outcome(w1.run('jobs', 'a', ({ state }) => state.use('a', () => {})));
+  await world.worker('w2', { resources });
+  await world.call('broker.drain', { id: 'w1' });
+  await world.advance(30_000);
+  expect([steps, w1.shards().length]).toEqual([['activates', 'saves its own state', 'activates'], 1]);
+});
