@@ -22,10 +22,11 @@ export function hasJustFailed(loads: WorkerLoads): loads is Failing {
   return loads.failed !== undefined && loads.failed.atMs >= (loads.loadedAtMs.at(-1) ?? -Infinity);
 }
 
-/** Whether several keys in a row have failed lately. */
+/** Whether several keys in a row have failed lately. On a worker that has loaded others, a few may just be bad keys. */
 export function keepsFailing(loads: WorkerLoads, nowMs: number): boolean {
   if (!hasJustFailed(loads)) return false;
-  return loads.failed.keys >= FAILED_KEYS.few && nowMs - loads.failed.atMs < TIMES.requestsCountMs;
+  const least = hasLoaded(loads) ? FAILED_KEYS.many : FAILED_KEYS.few;
+  return loads.failed.keys >= least && nowMs - loads.failed.atMs < TIMES.requestsCountMs;
 }
 
 /** Whether the worker has never loaded a key, and has had to back off. That lasts after its shards have left. */
@@ -66,7 +67,7 @@ function isAtFault(
   if (isRelapse) return true;
   // A peer's success after the last failure may mean that the store is back for all.
   const isLatest = peers.every(({ loadedAtMs }) => loadedAtMs.every((ms) => ms < atMs));
-  return isLatest && failsForMs >= TIMES.verdictMs && (!hasLoaded(own) || keys >= FAILED_KEYS.many);
+  return isLatest && failsForMs >= TIMES.verdictMs;
 }
 
 /**

@@ -85,6 +85,7 @@ export class WorkerSession<Name extends string, State> {
   #trouble: EvenkeelError | null = null;
   #isCreating = false;
   #hadLease = false;
+  #cannotLoad = false;
   readonly #readiness = new Readiness();
 
   constructor(options: WorkerOptions<Name, State>) {
@@ -119,7 +120,7 @@ export class WorkerSession<Name extends string, State> {
         onView: (update) => this.#update(update.kind === 'all' ? 'all' : update.shards),
         onHeartbeat: ({ leaseMs, loadReportMs, halted = false, cannotLoad = false }) => {
           this.#readiness.noteVerdict({ halted, cannotLoad });
-          if (cannotLoad) this.#shards.giveUpLoads();
+          this.#noteLoadVerdict(cannotLoad);
           this.#renewed(leaseMs);
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);
         },
@@ -331,6 +332,16 @@ export class WorkerSession<Name extends string, State> {
     if (permission === 'serving') this.#readiness.advance(this.#shards);
     this.monitor.stateIs(this.state);
     this.#shards.update(permission, shards);
+  }
+
+  #noteLoadVerdict(cannotLoad: boolean): void {
+    const isNews = cannotLoad && !this.#cannotLoad;
+    this.#cannotLoad = cannotLoad;
+    if (cannotLoad) this.#shards.giveUpLoads();
+    if (!isNews) return;
+    const why = this.#shards.loadError ?? 'the logs of the other workers have the error';
+    const message = `the cluster has found that this worker or its release cannot load keys, and keeps shards from it: ${why}`;
+    this.monitor.report(new EvenkeelError('unavailable', message, { reason: 'cannot_load' }));
   }
 
   #renewed(leaseMs: number): void {

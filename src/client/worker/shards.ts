@@ -157,6 +157,11 @@ export class WorkerShards<Name extends string, State> {
     return tried.length > 0 && tried.every(({ keyLoads }) => keyLoads.hasLoaded);
   }
 
+  /** Why the last load of a key has failed; `undefined` if none has. */
+  get loadError(): string | undefined {
+    return [...this.#tables.values()].flatMap(({ keyLoads }) => keyLoads.lastError ?? [])[0];
+  }
+
   /** The cluster has found that the worker cannot load keys. Loads that hang would only delay the move to a worker that can. */
   giveUpLoads(): void {
     for (const runner of this.#runners.values()) runner.giveUpLoads();

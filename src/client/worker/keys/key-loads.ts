@@ -34,6 +34,10 @@ export class KeyLoads {
     this.#clock = clock;
   }
 
+  get lastError(): string | null {
+    return this.#lastFailure?.error ?? null;
+  }
+
   get hasTried(): boolean {
     return this.#lastSuccess !== null || this.#lastFailure !== null;
   }

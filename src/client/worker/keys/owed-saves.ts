@@ -59,8 +59,13 @@ export class OwedSaves<Value extends Used> {
     for (const value of values) this.#triedAtMs.set(value, this.#progressAtMs);
   }
 
-  /** @param forMs - since the first try to save the value */
+  /**
+   * A save has failed. The value is owed from now on, if it was not yet.
+   *
+   * @param forMs - since the first try to save the value
+   */
   failed(value: Value, error: string, forMs: number): void {
+    if (this.isEmpty) this.#progressAtMs = this.#clock.now() - forMs;
     this.#triedAtMs.set(value, this.#clock.now());
     this.#error = error;
     this.#hasKeptFailing ||= forMs >= this.#patienceMs;

@@ -109,7 +109,7 @@ export class ShardKeys<Value> {
   giveBack(value: KeyValue<Value>): void {
     if (--value.users > 0 || value.done.isAborted) return;
     if (value.isStale || this.#owed.has(value)) this.#unload(value, value.isStale);
-    else this.#markIdle(value);
+    else this.#host.room.markIdle(value, (isUrgent) => this.#unload(value, isUrgent));
   }
 
   /** Unloads the value of a key once its work has returned, so that the next use loads it again. */
@@ -186,10 +186,6 @@ export class ShardKeys<Value> {
     this.#holder.scope?.loads.forgetShard(this.#holder.shard.shard);
   }
 
-  #markIdle(value: KeyValue<Value>): void {
-    this.#host.room.markIdle(value, (isUrgent) => this.#unload(value, isUrgent));
-  }
-
   /** @param isUrgent - somebody waits for the unload, so it does not wait for its turn */
   #unload(value: KeyValue<Value>, isUrgent: boolean): void {
     const { clock, queue, unload } = this.#host;
@@ -224,14 +220,10 @@ export class ShardKeys<Value> {
     } else if (isOverdue && value.isDistrusted) {
       this.#report('which is loaded again all the same, so state may be lost', cause);
       this.#forget(value);
-    } else if (this.#owed.has(value)) this.#owed.failed(value, describeThrown(cause), forMs);
-    else if (!value.isStale) {
-      if (value.unloading?.failures === 1) this.#report('which stays loaded', cause);
-      // A call that has not returned may still write, so only a successful one frees the value.
-      if (value.isUsable) {
-        value.stopUnloading();
-        this.#markIdle(value);
-      }
+    } else if (this.#owed.has(value) || !value.isStale) {
+      // An idle value that cannot be saved would stop a move too, so the cluster hears of it now.
+      if (!this.#owed.has(value)) this.#report('which stays loaded', cause);
+      this.#owed.failed(value, describeThrown(cause), forMs);
     }
     value.wakeWaiters();
   }

@@ -33,15 +33,10 @@ export class Unloading {
   readonly #calls = new Set<LazySignal>();
   #phase: 'resting' | 'queued' | 'calling' | 'pausing' | 'saved' | 'over' = 'resting';
   #firstCallAtMs: number | null = null;
-  #failures = 0;
 
   constructor(options: UnloadingOptions) {
     this.#options = options;
     this.#timer = new ResettableTimer(options.clock);
-  }
-
-  get failures(): number {
-    return this.#failures;
   }
 
   /** Whether a change of the value might miss the save, so that the value must not be used. */
@@ -119,7 +114,6 @@ export class Unloading {
     const { clock, queue, onFailed } = this.#options;
     const restMs = this.#backoff.next() - RETRY.firstMs;
     this.#phase = 'pausing';
-    this.#failures++;
     // A store that refuses at once would otherwise get every waiting save within a moment.
     this.#timer.set(() => {
       queue.leave(this.#call);

@@ -140,7 +140,7 @@ function workersCheck({ state, observed }: Observed, counts: readonly CauseCount
   if (sick.length > 0) {
     const error = example ? ` (on ${example.broker}: ${example.error})` : '';
     problems.push(
-      `handlers have failed on ${firstOf(sick.map(({ broker }) => broker))}${error}: read the log of each, and restart it once it is mended`,
+      `handlers have failed on ${firstOf(sick.map(({ broker }) => broker))}${error}: read the log of each${stuck.length > 0 ? '' : ', and restart it once it is mended'}`,
     );
   }
   const notes = unused.map(({ resource }) => `${resource} has no workers, and none has crashed`);

@@ -21,6 +21,7 @@ describe.each(['refuses', 'hangs'] as const)('if the store %s', (effect) => {
       ok: false,
       detail: expect.stringContaining(error),
     });
+    expect(service.errors).toEqual([expect.stringMatching(new RegExp(`cannot load keys.*${error}`))]);
     expect((await service.check('requests'))?.detail).toMatch(/^w3 cannot load keys of stream:jobs/);
     service.trouble = () => null;
     await service.untilShares([4, 4, 4]);
@@ -131,4 +132,16 @@ it('a worker whose loads are slow, but end in time, keeps its shards at the seco
   const before = epochsOf(service);
   await service.world.advance(60_000);
   expect([service.shares, epochsOf(service)]).toEqual([[4, 4, 4], before]);
+});
+
+it('a few bad keys of one worker move nothing', async () => {
+  const service = await KeyedService.start({ keys: 20, workers: 2, more: { idleMs: 600_000 } });
+  const before = epochsOf(service);
+  const fresh = Array.from({ length: 2_000 }, (_, n) => `new-${n}`);
+  const [bad, good] = service.workers.map((worker) => fresh.filter((key) => worker.owns('jobs', key)));
+  service.trouble = (_, key) => (bad!.includes(key) ? 'refuses' : null);
+  for (const key of bad!.slice(0, 5)) service.callEvery(200, () => key);
+  service.callEvery(100, () => good!.pop()!);
+  await service.world.advance(30_000);
+  expect(epochsOf(service)).toEqual(before);
 });

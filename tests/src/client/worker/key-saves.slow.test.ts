@@ -27,7 +27,7 @@ describe('a join', () => {
     expect([await service.countLost(), service.errors]).toEqual([0, []]);
   });
 
-  it('does not run so many saves that they time out in the queue of a pool', async () => {
+  it('runs few enough saves that none times out in the queue of a pool', async () => {
     const service = await KeyedService.start({ keys: 600, pool: 1, more: { idleMs: 600_000 } });
     service.queryMs = 200;
     await service.join('w2');
@@ -210,4 +210,14 @@ it('a handler that wraps onDeactivate ends before the shard is activated again',
   await world.call('broker.drain', { id: 'w1' });
   await world.advance(30_000);
   expect([steps, w1.shards().length]).toEqual([['activates', 'saves its own state', 'activates'], 1]);
+});
+
+it('health names a worker that cannot save its idle keys, before any move', async () => {
+  const service = await KeyedService.start({ keys: 20, more: { idleMs: 2_000 } });
+  service.trouble = (_, _key, call) => (call === 'unload' ? 'refuses' : null);
+  await service.world.advance(20_000);
+  expect((await service.check('workers'))?.detail).toContain('w1 cannot save 20 keys (no database)');
+  service.trouble = () => null;
+  await service.world.advance(3_000);
+  expect([await service.check('workers'), service.stored.size]).toEqual([undefined, 20]);
 });
