@@ -2,6 +2,7 @@ import { levelsOf, reasons } from './layout/index.ts';
 import {
   compareShards,
   stopText,
+  zoneRisksOf,
   WAITS,
   wholeReports,
   wholeSnapshot,
@@ -65,8 +66,10 @@ export function planOf(cluster: Cluster, snapshot: PlacementSnapshot, reports: R
     ...pass.waiting.values(),
     ...findings.waiting.filter(({ shard }) => !pass.waiting.has(shard)),
   ];
+  const zoneRisks = zoneRisksOf(snapshot, snapshot, moves);
   let levels: Levels | undefined;
   return {
+    ...(zoneRisks.length > 0 && { zoneRisks }),
     layout: (preview?.decided ?? decided)?.header ?? snapshot.layout,
     pending,
     moves,

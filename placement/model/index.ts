@@ -23,6 +23,7 @@ export * from './layout/price.ts';
 export * from './layout/slots.ts';
 export * from './layout/stop.ts';
 export * from './layout/zone-losses.ts';
+export * from './layout/zone-risks.ts';
 export * from './policy.ts';
 export * from './resource/constraints.ts';
 export * from './resource/arrivals.ts';

@@ -14,8 +14,11 @@ import {
   policyFields,
   resourceFields,
   type FieldTable,
+  raisedLosses,
   wholePolicy,
+  type ZoneRisk,
 } from '../model/index.ts';
+import { levelsOf } from '../layout/index.ts';
 import { plan, planOf } from '../plan.ts';
 import { Planner } from '../planner.ts';
 import type { Cluster } from '../walk/index.ts';
@@ -75,6 +78,8 @@ export interface Phase extends Findings {
   /** The proven minimum of the phase's leadership moves; `null` if it cannot be proven. */
   readonly minimumLeaderMoves: number | null;
   readonly levels: Levels;
+  /** The zones whose loss would stop the appends of more shards than before the phase. Absent if there is none. */
+  readonly zoneRisks?: readonly ZoneRisk[];
   readonly cluster: ClusterFile;
 }
 
@@ -114,6 +119,7 @@ export function simulate(
   const phases: Phase[] = [];
   const events = [null, ...given];
   for (const [i, event] of events.entries()) {
+    const lossesBefore = phases.at(-1)?.levels.zoneLosses ?? levelsOf(cluster.snapshot()).zoneLosses;
     const byHand = event === null ? [] : happen(cluster, event, i);
     log.update();
     const untilMs = cluster.nowMs + (events[i + 1]?.afterMs ?? Infinity);
@@ -126,7 +132,16 @@ export function simulate(
       passes,
       virtualMs: cluster.virtualMs,
     };
-    const result = { waiting, unplaceable, unspread, conflicts, levels, cluster: cluster.file() };
+    const zoneRisks = lossesBefore === undefined ? [] : raisedLosses(lossesBefore, levels.zoneLosses ?? []);
+    const result = {
+      waiting,
+      unplaceable,
+      unspread,
+      conflicts,
+      levels,
+      ...(zoneRisks.length > 0 && { zoneRisks }),
+      cluster: cluster.file(),
+    };
     phases.push({ ...head, steps: [...byHand, ...steps], ...run, ...result });
     if (end === 'exhausted') break;
     if (untilMs < Infinity) cluster.nowMs = untilMs;

@@ -1,6 +1,7 @@
 import { EvenkeelError } from '../errors.ts';
 import { counted } from '../platform/text/counted.ts';
 import { brokersToPlanOn, type BrokerOptions, type Brokers } from './brokers.ts';
+import { checkRacksAreNotLost, inputNotes } from './input-check.ts';
 import { levelsOf, type Levels } from './levels.ts';
 import {
   groupBy,
@@ -10,6 +11,7 @@ import {
   type Partition,
   type RackPolicy,
   type Replicas,
+  type Sizes,
   type Topic,
 } from './model.ts';
 import { fixedRows } from './plan/arrange.ts';
@@ -32,6 +34,8 @@ export interface AssignOptions extends BrokerOptions, RackOptions {
   readonly replicationFactor?: number | undefined;
   /** Default: `zone`. */
   readonly zonePolicy?: RackPolicy | undefined;
+  /** They decide nothing. A note names the partitions that they lack. */
+  readonly sizes?: Sizes | undefined;
 }
 
 /** What a broker has afterwards. */
@@ -83,6 +87,10 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
   }));
   const placed = place([...fresh, ...fixedRows(existing, brokers, new Set([topic]))], brokers, zonePolicy);
   const lists = placed.replicas.slice(0, fresh.length).map((list) => [...list]);
+  checkRacksAreNotLost(
+    lists.map((to) => ({ from: [], to })),
+    brokers,
+  );
   orderFollowers(
     lists,
     existing.map((partition) => partition.replicas),
@@ -105,9 +113,10 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
       brokers,
       minInsyncReplicas,
     }),
-    ...rackTradeOf(all, levels, brokers, zonePolicy),
+    ...rackTradeOf(all, levels, { listing, brokers, minInsyncReplicas }, zonePolicy),
     notes: [
-      ...brokers.notes,
+      ...listing.notes.filter(({ code }) => code === 'in_flight'),
+      ...inputNotes(existing, brokers, options.sizes),
       ...belowMinimumNotes(factor, found?.minInSync ?? minInsyncReplicas),
       ...(existing.length === 0 ? [] : unevenNotes(levels, topic, brokers, zonePolicy)),
       ...(found === undefined ? [] : [keysMove(found, partitions)]),
@@ -123,6 +132,11 @@ function factorToGrow(
   if (INTERNAL_TOPICS.includes(name))
     throw invalid(`${name} must not grow: Kafka would no longer find the state that it has stored there`);
   if (leftAlone !== null) throw invalid(`${name} ${leftAlone}, so let Kafka place its partitions`);
+  const moving = old.filter(({ adding }) => adding !== undefined);
+  if (moving.length > 0)
+    throw invalid(
+      `${name} cannot grow while ${counted(moving.length, 'partition')} of it ${moving.length === 1 ? 'is' : 'are'} being reassigned. Wait until kafka-reassign-partitions --list shows none of them`,
+    );
   if (partitions <= old.length)
     throw invalid(
       `${name} exists, and has ${counted(old.length, 'partition')}. To grow it, give --partitions a larger total`,

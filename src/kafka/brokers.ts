@@ -19,6 +19,8 @@ export interface Brokers {
   /** Those that run, or will before the plan does. */
   readonly live: ReadonlySet<number>;
   readonly removed: ReadonlySet<number>;
+  /** The brokers that have replicas, are not live, and that the operator has not given up, ascending. */
+  readonly down: readonly number[];
   /** They keep their replicas, and are to lead nothing. */
   readonly demoted: ReadonlySet<number>;
   /** The live brokers that are neither removed nor demoted, ascending. They share the leaders and the copies. */
@@ -96,6 +98,7 @@ export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
   return {
     live,
     removed: new Set(remove),
+    down: ascending(withReplicas).filter((id) => !live.has(id) && !remove.includes(id)),
     demoted: new Set(demote),
     targets,
     broken,

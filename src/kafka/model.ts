@@ -43,6 +43,7 @@ export interface Note {
     | 'broker_down'
     | 'not_emptied'
     | 'fewer_racks'
+    | 'rack_loss'
     | 'uneven'
     | 'sizes_missing'
     | 'loads_missing'
@@ -79,6 +80,8 @@ export interface Listing {
   readonly liveBrokers: readonly number[] | null;
   /** The brokers that have an offline replica, if the format shows that. */
   readonly withOfflineReplicas?: readonly number[];
+  /** By `nameOf` an offline partition: its `Elr`, or else its `LastKnownElr`. Kafka 4 may leave the `Isr` of such a partition empty. */
+  readonly eligibleLeaders?: ReadonlyMap<string, Replicas>;
   /** Whether the tool was asked about all topics, if the text shows that. */
   readonly isWhole?: boolean;
   readonly notes: readonly Note[];

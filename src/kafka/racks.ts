@@ -1,8 +1,16 @@
 import { zoneTradeOf } from '../../placement/layout/index.ts';
-import { DEFAULT_POLICY, ZoneLosses, type ZoneLoss, type ZoneTrade } from '../../placement/model/index.ts';
+import {
+  DEFAULT_POLICY,
+  raisedLosses,
+  riskSentences,
+  worstLoss,
+  ZoneLosses,
+  type ZoneLoss,
+  type ZoneTrade,
+} from '../../placement/model/index.ts';
 import type { Brokers } from './brokers.ts';
 import type { Levels } from './levels.ts';
-import { add, type Listing, type Partition, type RackPolicy } from './model.ts';
+import { groupBy, type Listing, type Note, type Partition, type RackPolicy } from './model.ts';
 import { brokerOf, resourceOf, zonePolicyOf } from './plan/planner.ts';
 
 export interface RackOptions {
@@ -18,21 +26,29 @@ export interface RackFigures {
   readonly rackTrade?: ZoneTrade;
 }
 
+interface RackedCluster extends RackOptions {
+  readonly listing: Listing;
+  readonly brokers: Brokers;
+}
+
+/** Returns a function that gives the `min.insync.replicas` of a topic. */
+function minimumsIn({ listing, minInsyncReplicas = 1 }: RackedCluster): (topic: string) => number {
+  const minimums = new Map(listing.topics.map(({ name, minInSync }) => [name, minInSync]));
+  return (topic) => minimums.get(topic) ?? minInsyncReplicas;
+}
+
 /** Counts the replicas in sync, or all replicas of a partition without a state. */
 export function rackLossesOf(
   partitions: readonly Partition[],
-  {
-    listing,
-    brokers: { racks },
-    minInsyncReplicas,
-  }: RackOptions & { readonly listing: Listing; readonly brokers: Brokers },
+  cluster: RackedCluster,
 ): Pick<RackFigures, 'rackLosses'> {
+  const { racks } = cluster.brokers;
   if (racks.size === 0) return {};
-  const minimums = new Map(listing.topics.map(({ name, minInSync }) => [name, minInSync]));
+  const minimumOf = minimumsIn(cluster);
   const losses = new ZoneLosses();
   const rackOf = (id: number): string | null => racks.get(id) ?? null;
   for (const { topic, replicas, state } of partitions)
-    losses.add((state?.isr ?? replicas).map(rackOf), minimums.get(topic) ?? minInsyncReplicas);
+    losses.add((state?.isr ?? replicas).map(rackOf), minimumOf(topic));
   return { rackLosses: losses.list() };
 }
 
@@ -40,19 +56,40 @@ export function rackLossesOf(
 export function rackTradeOf(
   partitions: readonly Partition[],
   levels: Levels,
-  brokers: Brokers,
+  cluster: RackedCluster,
   policy: RackPolicy,
 ): Pick<RackFigures, 'rackTrade'> {
-  const byFactor = new Map<number, number>();
-  for (const { replicas } of partitions) add(byFactor, replicas.length);
+  const { brokers } = cluster;
+  const minimumOf = minimumsIn(cluster);
+  const kinds = groupBy(partitions, ({ topic, replicas }) => `${replicas.length} ${minimumOf(topic)}`);
+  const resources = [...kinds].map(([name, own]) => ({
+    ...resourceOf(name, own.length, own[0]!.replicas.length),
+    minInSync: minimumOf(own[0]!.topic),
+  }));
   const copies = new Map(levels.brokers.map((row) => [String(row.id), row.copies]));
   const trade = zoneTradeOf(
     {
       brokers: brokers.targets.map((id) => brokerOf(id, brokers.racks.get(id) ?? null, false)),
-      resources: [...byFactor].map(([factor, count]) => resourceOf(String(factor), count, factor)),
+      resources,
       policy: { ...DEFAULT_POLICY, zonePolicy: zonePolicyOf(policy, brokers) },
     },
-    { copiesOn: (id) => copies.get(id) ?? 0, onFewerZones: levels.rackViolations?.length ?? 0 },
+    {
+      copiesOn: (id) => copies.get(id) ?? 0,
+      onFewerZones: levels.rackViolations?.length ?? 0,
+      withoutAppends: worstLoss(rackLossesOf(partitions, cluster).rackLosses ?? []),
+    },
+    true,
   );
   return trade === null ? {} : { rackTrade: { ...trade, zonePolicy: policy } };
+}
+
+/** Returns a note if the loss of some rack would stop the writes of more partitions after a plan. */
+export function rackLossNotes(before: readonly ZoneLoss[] = [], after: readonly ZoneLoss[] = []): Note[] {
+  const risks = raisedLosses(before, after);
+  const names = risks.map(({ zone }) => zone);
+  return riskSentences(risks, { zone: 'rack', shard: 'partition', appends: 'writes' }).map((detail) => ({
+    code: 'rack_loss',
+    detail,
+    names,
+  }));
 }

@@ -1,5 +1,6 @@
 import { SharedShards, type WorstPair } from '../../placement/model/index.ts';
 import { brokersOf, type BrokerOptions } from './brokers.ts';
+import { brokersToStart, inputNotes } from './input-check.ts';
 import { levelsOf, spreadOf, type BrokerLevels, type Levels, type TopicLevels } from './levels.ts';
 import { add, nameOf, type Listing, type Loads, type Note, type Partition } from './model.ts';
 import { checkLoads, loadOf, type Measured } from './plan/load.ts';
@@ -63,13 +64,18 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
     ...(worstPair && { worstPair }),
     ...rackLossesOf(partitions, { ...options, listing, brokers }),
     // Kafka stores no policy, but even copies show that racks were given up for them.
-    ...rackTradeOf(partitions, levels, brokers, levels.copySpread <= 1 ? 'broker' : 'zone'),
+    ...rackTradeOf(
+      partitions,
+      levels,
+      { ...options, listing, brokers },
+      levels.copySpread <= 1 ? 'broker' : 'zone',
+    ),
     ...(load && { loadRatio: load.ratio }),
     notes: [
       ...listing.notes,
       ...noteOn('maybe_partial', 'the listing is not of all topics, only of', partialTopics(listing)),
-      ...brokers.notes,
-      ...stateNotes(partitions),
+      ...inputNotes(partitions, brokers, sizes),
+      ...stateNotes(partitions, listing),
       ...(load?.notes.filter(({ code }) => code !== 'load_uneven') ?? []),
     ],
     whyNotLive: brokers.whyNotLive,
@@ -99,21 +105,25 @@ function sumByLeader(partitions: readonly Partition[], loads?: Loads): Map<numbe
   return sums;
 }
 
-function stateNotes(partitions: readonly Partition[]): Note[] {
-  const offline: string[] = [];
+function stateNotes(partitions: readonly Partition[], listing: Listing): Note[] {
+  const offline: Partition[] = [];
   const lagging: string[] = [];
   const unelected: string[] = [];
   for (const partition of partitions) {
     const { replicas, state } = partition;
     if (state === null) continue;
-    if (state.leader === null) offline.push(nameOf(partition));
+    if (state.leader === null) offline.push(partition);
     else if (state.isr.length < replicas.length) lagging.push(nameOf(partition));
     if (state.leader !== null && state.leader !== replicas[0] && partition.adding === undefined)
       unelected.push(nameOf(partition));
   }
-  const of = (names: readonly string[]): string => `${names.length} of ${partitions.length} partitions`;
+  const of = (some: readonly unknown[]): string => `${some.length} of ${partitions.length} partitions`;
   return [
-    ...noteOn('offline', `${of(offline)} are offline, and nobody can read or write them`, offline),
+    ...noteOn(
+      'offline',
+      `${of(offline)} are offline, and nobody can read or write them. Start ${brokersToStart(offline, listing)}`,
+      offline.map(nameOf),
+    ),
     ...noteOn('out_of_sync', `${of(lagging)} have a replica that is out of sync`, lagging),
     ...noteOn(
       'not_elected',

@@ -117,7 +117,7 @@ export interface Intent {
 }
 
 /** The layout that would follow a change, and what it could not do. */
-export interface Preview extends Pick<Plan, 'layout' | 'conflicts'> {
+export interface Preview extends Pick<Plan, 'layout' | 'conflicts' | 'zoneRisks'> {
   readonly unplaceable: readonly (Plan['unplaceable'][number] & { readonly count: number })[];
 }
 

@@ -23,12 +23,18 @@ export const CLUSTER_WORDS: ZoneWords = {
 };
 
 /** Says what the zone policy costs, and what the other would. */
-export function tradeSentences(trade: ZoneTrade, { zone, shard, setting } = CLUSTER_WORDS): string[] {
+export function tradeSentences(
+  trade: ZoneTrade,
+  { zone, shard, appends, setting } = CLUSTER_WORDS,
+): string[] {
   const { zonePolicy, aboveShare, onFewerZones, other } = trade;
   const narrow = (count: number): string => `${counted(count, shard)} on fewer ${zone}s than possible`;
+  const crowding = (count: number): string =>
+    `about ${counted(count, shard)} with more copies in one ${zone} than an even spread needs`;
   const costs = [
     ...(aboveShare.length === 0 ? [] : [aboveText(aboveShare)]),
     ...(onFewerZones === 0 || other === null || other.zonePolicy === 'broker' ? [] : [narrow(onFewerZones)]),
+    ...(trade.crowded === undefined ? [] : [crowding(trade.crowded)]),
   ];
   const cause =
     other !== null && other.zonePolicy === undefined ? 'balanceTotals=false' : `the policy ${zonePolicy}`;
@@ -39,13 +45,21 @@ export function tradeSentences(trade: ZoneTrade, { zone, shard, setting } = CLUS
       `no policy puts all copies of a ${shard} in one ${zone}, so only more brokers in the small ${zone}s would help`,
     ];
   const own = other.alter ? `, also for the ${counted(other.alter.resources, 'resource')} with another,` : '';
-  const spread =
-    other.onFewerZones === 0
-      ? `every ${shard} on as many ${zone}s as possible`
-      : `about ${narrow(other.onFewerZones)}`;
+  const spreads = [
+    ...(other.onFewerZones === 0 ? [] : [`about ${narrow(other.onFewerZones)}`]),
+    ...(other.crowded === undefined ? [] : [crowding(other.crowded)]),
+  ];
+  const spread = spreads.join(', and ') || `every ${shard} on as many ${zone}s as possible`;
+  const stopped =
+    other.withoutAppends === 0 ? `no ${shard}` : `about ${counted(other.withoutAppends ?? 0, shard)}`;
   return [
     cost,
     `${setting(other)}${own} would leave about ${other.mostCopies} copies on the fullest broker, and ${spread}`,
+    ...(other.withoutAppends === undefined
+      ? []
+      : [
+          `the loss of a ${zone} would then stop the ${appends} of ${stopped}, instead of ${trade.withoutAppends}`,
+        ]),
   ];
 }
 

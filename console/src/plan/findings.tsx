@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
-import type { Findings } from '../../../placement/model/index.ts';
+import type { Findings, Plan } from '../../../placement/model/index.ts';
+import { riskSentences } from '../../../placement/model/layout/zone-risks.ts';
 import { Badge, Card, Sentence, ShardLink } from '../ui/parts.tsx';
 import { Table } from '../ui/table.tsx';
 import { numberText, shortName, words, type Tone } from '../ui/text.ts';
@@ -18,8 +19,12 @@ const SHARD_FINDINGS = [
 ] as const;
 
 /** What a layout cannot have and what that costs, then the shards that wait: one line for each cause. */
-export function FindingsCard({ findings }: { readonly findings: Findings }): JSX.Element | null {
-  const lines = [...conflictLines(findings), ...shardLines(findings)];
+export function FindingsCard({
+  findings,
+}: {
+  readonly findings: Findings & Pick<Plan, 'zoneRisks'>;
+}): JSX.Element | null {
+  const lines = [...riskLines(findings), ...conflictLines(findings), ...shardLines(findings)];
   if (lines.length === 0) return null;
   return (
     <Card title="Conflicts and waits">
@@ -35,6 +40,11 @@ export function FindingsCard({ findings }: { readonly findings: Findings }): JSX
       />
     </Card>
   );
+}
+
+function riskLines({ zoneRisks = [] }: Pick<Plan, 'zoneRisks'>): Line[] {
+  const subject = `zone ${zoneRisks[0]?.zone}`;
+  return riskSentences(zoneRisks).map((detail) => ({ kind: 'less safe', tone: 'warn', subject, detail }));
 }
 
 function conflictLines({ conflicts }: Findings): Line[] {

@@ -14,7 +14,7 @@ import { isGone } from '../brokers/state.ts';
 import { loadMeasure, sizeMeasure } from '../plan/measures.ts';
 import type { Side, Sides } from '../plan/comparison.tsx';
 import type { Move } from '../plan/moves.tsx';
-import { warningsOf } from './warnings.ts';
+import { warningsOf, zoneWarnings } from './warnings.ts';
 
 export interface Question {
   readonly cluster: ClusterFile;
@@ -72,7 +72,7 @@ export function preview({ cluster, events, streams }: Question): Preview {
       streams,
     ),
     outages: outages.map((outage) => ({ ...outage, text: outageText(outage, durationText) })),
-    warnings: warningsOf(cluster, last.cluster, waiting),
+    warnings: [...warningsOf(cluster, last.cluster, waiting), ...zoneWarnings(phases)],
     findings: { waiting, unplaceable, unspread, conflicts },
     moves,
     leaderMoves,

@@ -1,4 +1,6 @@
-import type { ClusterFile, WaitingRow } from '../../../placement/model/index.ts';
+import type { ClusterFile, Levels, WaitingRow } from '../../../placement/model/index.ts';
+import { raisedLosses } from '../../../placement/model/layout/zone-losses.ts';
+import { riskSentences } from '../../../placement/model/layout/zone-risks.ts';
 import { isGone, isWorker } from '../brokers/state.ts';
 import { isService } from '../resources/state.ts';
 import { counted } from '../ui/text.ts';
@@ -40,4 +42,12 @@ export function warningsOf(
       ? ['New brokers get nothing here, because only workers can run a service. Choose “Add workers”.']
       : []),
   ];
+}
+
+/** Says where the loss of a zone would stop more shards at the end of a simulation than at its start. */
+export function zoneWarnings(phases: readonly { readonly levels: Pick<Levels, 'zoneLosses'> }[]): string[] {
+  const [before = [], after = []] = [phases[0], phases.at(-1)].map((phase) => phase?.levels.zoneLosses);
+  return riskSentences(raisedLosses(before, after)).map(
+    (text) => `${text[0]!.toUpperCase()}${text.slice(1)}.`,
+  );
 }

@@ -39,6 +39,8 @@ export interface LayoutLocks {
   readonly keepsLeaders?: boolean;
   /** By shard key. Only plans for other systems have pins. */
   readonly pins?: ReadonlyMap<string, Pin>;
+  /** Whether the policy `zone` allows no more copies in a zone than an even spread needs. Only plans for Kafka ask for that. */
+  readonly evenZones?: boolean;
   /** Whether to leave out the searches that only a small cluster has time for. So brute force can check what large clusters run. */
   readonly asLarge?: boolean;
 }
@@ -85,6 +87,7 @@ export class LayoutInput {
   readonly fullAtShare: ReadonlySet<number> = new Set();
   /** Whether a leadership may only stay, or go where its aim says. */
   readonly keepsLeaders: boolean;
+  readonly evenZones: boolean;
   readonly asLarge: boolean;
   /** By shard. Empty if no shard has a pin. */
   readonly pins: readonly (Pin | undefined)[];
@@ -98,10 +101,11 @@ export class LayoutInput {
   constructor(
     snapshot: PlacementSnapshot,
     { unheard, unconfirmed, late }: LateReports = { unheard: new Set(), unconfirmed: new Map() },
-    { keepsLeaders = false, pins, asLarge = false }: LayoutLocks = {},
+    { keepsLeaders = false, pins, asLarge = false, evenZones = false }: LayoutLocks = {},
   ) {
     this.snapshot = snapshot;
     this.keepsLeaders = keepsLeaders;
+    this.evenZones = evenZones;
     this.asLarge = asLarge;
     const brokers = (this.brokers = new BrokerTable(snapshot.brokers, null, { late, nowMs: snapshot.nowMs }));
     const shards = (this.shards = new Shards(snapshot));

@@ -1,6 +1,7 @@
 import {
   resourceKey,
   SharedShards,
+  worstLoss,
   ZoneLosses,
   type Assignment,
   type Broker,
@@ -177,6 +178,7 @@ export class ShareTable {
     const zoneTrade = zoneTradeOf(this.rows, {
       copiesOn: (id) => copies[this.#brokers.indexOf(id)]!,
       onFewerZones: this.#onFewerZones,
+      withoutAppends: worstLoss(zoneLosses),
       isMoving: this.#isMoving,
     });
     return { ...(zoneLosses.length > 0 && { zoneLosses }), ...(zoneTrade && { zoneTrade }) };

@@ -25,6 +25,8 @@ type Rows = Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy' | 'cluste
 interface Today {
   readonly copiesOn: (broker: string) => number;
   readonly onFewerZones: number;
+  /** The shards whose appends the loss of the worst zone would stop. */
+  readonly withoutAppends: number;
   /** Whether a layout is still to change that. */
   readonly isMoving?: boolean;
 }
@@ -34,6 +36,8 @@ interface Kind {
   readonly pool: BrokerTable;
   readonly rule: ZoneRule;
   shards: number;
+  /** By `minInSync`: the shards of the durable resources. */
+  readonly durable: Map<number, number>;
 }
 
 /** What some zone rules lead to, in exact shares. */
@@ -41,16 +45,22 @@ interface Outcome {
   /** By broker. */
   readonly copies: Float64Array;
   readonly onFewerZones: number;
+  readonly crowded: number;
+  readonly withoutAppends: number;
 }
 
-/** `null` if the zones cost nothing, or if a broker that takes no copies may be the cause. */
-export function zoneTradeOf(rows: Rows, today: Today): ZoneTrade | null {
+/**
+ * `null` if the zones cost nothing, or if a broker that takes no copies may be the cause.
+ *
+ * @param evenZones - as for `zoneRule`
+ */
+export function zoneTradeOf(rows: Rows, today: Today, evenZones = false): ZoneTrade | null {
   const brokers = new BrokerTable(rows.brokers);
   if (brokers.zones.length < 2 || brokers.zones.every((zone) => zone.length === 1)) return null;
   if (brokers.open.length < brokers.liveList.length) return null;
-  const kinds = kindsOf(brokers, rows);
+  const kinds = kindsOf(brokers, rows, evenZones);
   const all = (policy: ZonePolicy): Outcome =>
-    outcomeOf(brokers, kinds, ({ pool, rule }) => zoneRule(pool, policy, rule.factor));
+    outcomeOf(brokers, kinds, ({ pool, rule }) => zoneRule(pool, policy, rule.factor, evenZones));
   const [own, balanced, spread] = [outcomeOf(brokers, kinds), all('broker'), all('zone')];
   const even = outcomeOf(brokers, kinds, ({ rule }) => ({ ...rule, policy: 'broker', most: rule.factor }));
   const has = (b: number): number => today.copiesOn(brokers.id(b));
@@ -63,12 +73,21 @@ export function zoneTradeOf(rows: Rows, today: Today): ZoneTrade | null {
     .filter((b) => Math.min(has(b), ceiling((ignoresTotals ? spread : own).copies[b]!)) > shareOf(b))
     .sort((a, b) => has(b) - shareOf(b) - (has(a) - shareOf(a)));
   const { onFewerZones } = today;
+  const crowded = ceiling(own.crowded);
   const trade = (zonePolicy: ZonePolicy, other: ZoneAlternative | null): ZoneTrade => ({
     zonePolicy,
     aboveShare: above.map((b) => ({ broker: brokers.id(b), copies: has(b), share: shareOf(b) })),
     onFewerZones,
+    ...(crowded > 0 && { crowded }),
+    ...(other?.withoutAppends !== undefined && { withoutAppends: today.withoutAppends }),
     other,
   });
+  const figuresOf = (outcome: Outcome): Figures => figuresBeside(today, outcome);
+  const crowding = kinds.find((kind) => outcomeOf(brokers, [kind]).crowded > SLACK)?.rule.policy;
+  if (crowding !== undefined) {
+    const safest = evenZones ? 'zone' : 'majority';
+    return trade(crowding, { ...changeTo(safest, rows), ...figuresOf(all(safest)) });
+  }
   const wouldGain =
     onFewerZones > ceiling(own.onFewerZones) || above.some((b) => has(b) > ceiling(own.copies[b]!));
   if (ignoresTotals && wouldGain) return trade('broker', { ...totals, ...figuresOf(own) });
@@ -92,11 +111,12 @@ function changeTo(
 }
 
 /** The largest first. */
-function kindsOf(brokers: BrokerTable, { resources, policy }: Rows): Kind[] {
+function kindsOf(brokers: BrokerTable, { resources, policy }: Rows, evenZones: boolean): Kind[] {
   const kindOf = memoized((pool: BrokerTable, zonePolicy: ZonePolicy, factor: number): Kind => ({
     pool,
-    rule: zoneRule(pool, zonePolicy, Math.min(factor, pool.liveList.length)),
+    rule: zoneRule(pool, zonePolicy, Math.min(factor, pool.liveList.length), evenZones),
     shards: 0,
+    durable: new Map(),
   }));
   const kinds = new Set<Kind>();
   for (const row of resources) {
@@ -106,6 +126,8 @@ function kindsOf(brokers: BrokerTable, { resources, policy }: Rows): Kind[] {
       row.replicationFactor,
     );
     kind.shards += row.shards;
+    const { minInSync = 1 } = row;
+    if (row.durable) kind.durable.set(minInSync, (kind.durable.get(minInSync) ?? 0) + row.shards);
     kinds.add(kind);
   }
   return [...kinds].sort((a, b) => b.shards - a.shards || compareStrings(a.rule.policy, b.rule.policy));
@@ -117,7 +139,9 @@ function outcomeOf(
   ruleOf = ({ rule }: Kind): ZoneRule => rule,
 ): Outcome {
   const copies = new Float64Array(brokers.nowhere);
-  let onFewerZones = 0;
+  /** By zone: the shards whose appends its loss would stop. */
+  const stopped = new Map<number, number>();
+  let [onFewerZones, crowded] = [0, 0];
   for (const kind of kinds) {
     const { pool, rule, shards } = kind;
     const parts = copyParts(pool, ruleOf(kind));
@@ -125,10 +149,36 @@ function outcomeOf(
     const inZones = pool.zones.map((zone) => zone.reduce((sum, b) => sum + parts[b]!, 0));
     const span = inZones.reduce((sum, part) => sum + Math.min(1, part), 0);
     onFewerZones += shards * Math.min(1, Math.min(rule.factor, pool.zones.length) - span);
+    const evenMost = zoneRule(pool, 'zone', rule.factor, true).most;
+    const beyondEven = inZones.reduce((sum, part) => sum + partWithMore(part, evenMost), 0);
+    if (rule.factor > pool.zones.length) crowded += shards * Math.min(1, beyondEven);
+    for (const [minInSync, count] of kind.durable) {
+      const spare = Math.max(0, rule.factor - minInSync);
+      pool.zones.forEach(([b], at) => {
+        const zone = brokers.zone[b!]!;
+        stopped.set(zone, (stopped.get(zone) ?? 0) + count * partWithMore(inZones[at]!, spare));
+      });
+    }
   }
-  return { copies, onFewerZones };
+  return { copies, onFewerZones, crowded, withoutAppends: Math.max(0, ...stopped.values()) };
 }
 
-function figuresOf({ copies, onFewerZones }: Outcome): Pick<ZoneAlternative, 'mostCopies' | 'onFewerZones'> {
-  return { mostCopies: ceiling(Math.max(...copies)), onFewerZones: ceiling(onFewerZones) };
+/**
+ * Returns the part of the shards that have more than `count` copies in a zone. A layout gives each shard the zone's mean, rounded
+ * up or down. So with a mean of 2.25 copies, a quarter of the shards have more than two.
+ */
+function partWithMore(mean: number, count: number): number {
+  return Math.min(1, Math.max(0, mean - count));
+}
+
+type Figures = Pick<ZoneAlternative, 'mostCopies' | 'onFewerZones' | 'crowded' | 'withoutAppends'>;
+
+function figuresBeside(today: Today, outcome: Outcome): Figures {
+  const [crowded, withoutAppends] = [ceiling(outcome.crowded), ceiling(outcome.withoutAppends)];
+  return {
+    mostCopies: ceiling(Math.max(...outcome.copies)),
+    onFewerZones: ceiling(outcome.onFewerZones),
+    ...(crowded > 0 && { crowded }),
+    ...(withoutAppends !== today.withoutAppends && { withoutAppends }),
+  };
 }

@@ -18,7 +18,7 @@ import {
   scoreCost,
   type Minor,
 } from './costs.ts';
-import { Spread, type ZoneLimits } from './zones.ts';
+import { crowdingStep, Spread, type ZoneLimits } from './zones.ts';
 import { zonePrices } from './zone-prices.ts';
 
 /** The terms of a choice of copies. */
@@ -144,7 +144,7 @@ function cellStep(shares: Shares, b: number, count: number): number {
 }
 
 /** Between sets that need equally many copies made, in units of `Minor.preference`. */
-const PREFER = { inSync: 4, neverFailed: 4, arriving: 8, leader: 8, ownZone: 1 };
+const PREFER = { inSync: 4, neverFailed: 4, arriving: 8, leader: 8, ownZone: 1, uncrowdedZone: 2 };
 /** How many more copies may be made so that a leader keeps its own, under `CopyTerms.insists`. */
 const INSISTED_COPIES = 8;
 
@@ -268,9 +268,10 @@ class CopyCosts implements ShardCosts {
     const isTraded =
       this.#rule.tradesZones &&
       this.#spread.doubled + Math.min(0, change) >= this.#targets.mayDouble[this.#s]!;
-    return (
-      change * (isTraded ? tradedZone : PREFER.ownZone * preference) + this.#prices[from]! - this.#prices[to]!
-    );
+    const doubling = change * (isTraded ? tradedZone : PREFER.ownZone * preference);
+    // Crowding costs less than a copy, so it decides only where the copies go that are made anyway.
+    const crowding = this.#crowding(from, to) * PREFER.uncrowdedZone * preference;
+    return doubling + crowding + this.#prices[from]! - this.#prices[to]!;
   }
 
   /** Whether the preferred leader has a position, or could get one only by one more copy. */
@@ -291,6 +292,14 @@ class CopyCosts implements ShardCosts {
   #doubling(from: number, to: number): number {
     const { inGroup } = this.#spread;
     return (to > VACANT && inGroup[to]! > 0 ? 1 : 0) - (from > VACANT && inGroup[from]! > 1 ? 1 : 0);
+  }
+
+  /** How a move between two groups changes `Spread.crowding`. */
+  #crowding(from: number, to: number): number {
+    const { inGroup } = this.#spread;
+    return (
+      (to > VACANT ? crowdingStep(inGroup[to]!) : 0) - (from > VACANT ? crowdingStep(inGroup[from]! - 1) : 0)
+    );
   }
 
   /** The cost of one more doubled copy, which is one zone fewer. */

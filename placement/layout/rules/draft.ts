@@ -77,6 +77,7 @@ export class Draft implements Places {
     copiesPerResource: 0,
     zonesLost: 0,
     untradedZonesLost: 0,
+    crowding: 0,
     copyTotals: 0,
     handOvers: 0,
     copies: 0,
@@ -152,6 +153,7 @@ export class Draft implements Places {
     const rule = this.targets.zones[this.cluster.shards.resourceOf[s]!]!;
     const spread = this.#spread.read(this.copies, s);
     this.change.zoneViolations += sign * spread.violations(rule);
+    this.change.crowding += sign * spread.crowding;
     const lost = sign * spread.zonesLost(rule, this.targets.mayDouble[s]!);
     this.change.zonesLost += lost;
     if (!rule.tradesZones) this.change.untradedZonesLost += lost;

@@ -65,8 +65,11 @@ export class Exchanges extends Draft {
 
   /** Whether copies are as level, and zones as wide, as at the start. */
   keepsCopyParts(): boolean {
-    const { zoneViolations, copiesPerResource, zonesLost, untradedZonesLost, copyTotals } = this.change;
-    return Math.max(zoneViolations, copiesPerResource, zonesLost, untradedZonesLost, copyTotals) <= 0;
+    const { zoneViolations, copiesPerResource, zonesLost, untradedZonesLost, crowding, copyTotals } =
+      this.change;
+    return (
+      Math.max(zoneViolations, copiesPerResource, zonesLost, untradedZonesLost, crowding, copyTotals) <= 0
+    );
   }
 
   /** Whether the broker is within its cap, at the end and on the way. */

@@ -39,6 +39,7 @@ export function spreadNewShards(cluster: LayoutInput, targets: Targets, places: 
   const zoneCost = (s: number): number =>
     spread.read(copies, s).doubled +
     copies.size(s) * spread.violations(targets.zones[shards.resourceOf[s]!]!);
+  const crowding = (s: number): number => spread.read(copies, s).crowding;
   const put = (s: number, position: number, b: number): number => {
     const change = pairs.move(s, position, b);
     copies.broker[position] = b;
@@ -54,7 +55,9 @@ export function spreadNewShards(cluster: LayoutInput, targets: Targets, places: 
     const b = copies.broker[y]!;
     if (copies.has(s, b) || copies.has(t, a)) continue;
     const zones = zoneCost(s) + zoneCost(t);
-    if (put(s, x, b) + put(t, y, a) <= 0 && zoneCost(s) + zoneCost(t) === zones) continue;
+    const crowded = crowding(s) + crowding(t);
+    const isSpread = put(s, x, b) + put(t, y, a) <= 0;
+    if (isSpread && zoneCost(s) + zoneCost(t) === zones && crowding(s) + crowding(t) <= crowded) continue;
     put(s, x, a);
     put(t, y, b);
   }

@@ -53,6 +53,7 @@ export interface Counted {
 /** What shares depend on, besides the counts of each resource. */
 interface Sharing extends Pick<LayoutInput, 'brokers' | 'pools' | 'pins' | 'factor'> {
   readonly shards: { readonly resources: readonly Resource[] };
+  readonly evenZones?: boolean;
   readonly snapshot: Pick<PlacementSnapshot, 'policy' | 'clusterVersion'>;
 }
 
@@ -101,7 +102,7 @@ export function sharesFor(
 ): Pick<Targets, 'leaders' | 'copies' | 'zones'> {
   const { brokers, shards, snapshot, pools } = cluster;
   const kindOf = memoized((pool: BrokerTable, policy: ZoneRule['policy'], factor: number): Kind => {
-    const rule = zoneRule(pool, policy, factor);
+    const rule = zoneRule(pool, policy, factor, cluster.evenZones);
     return { pool, rule, shards: 0, parts: copyParts(pool, rule) };
   });
   const kinds = shards.resources.map((row, r) =>

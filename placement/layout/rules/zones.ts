@@ -19,12 +19,22 @@ export interface ZoneRule {
   readonly span: number;
 }
 
-/** The rule of a policy, with its limit raised if the zones have too few brokers. Ignores caps. */
-export function zoneRule({ zones }: BrokerTable, policy: ZonePolicy, factor: number): ZoneRule {
+/**
+ * The rule of a policy, with its limit raised if the zones have too few brokers. Ignores caps.
+ *
+ * @param evenZones - `zone` allows no more copies in a zone than an even spread needs. Without it, `zone` asks only that a shard
+ *   spans all zones, so five copies in three zones may lie 3, 1 and 1.
+ */
+export function zoneRule(
+  { zones }: BrokerTable,
+  policy: ZonePolicy,
+  factor: number,
+  evenZones = false,
+): ZoneRule {
   const limits = {
     broker: factor - 1,
     majority: Math.floor((factor - 1) / 2),
-    zone: factor - zones.length + 1,
+    zone: evenZones ? Math.ceil(factor / zones.length) : factor - zones.length + 1,
   };
   const wanted = Math.max(1, zones.length < 2 ? factor : limits[policy]);
   const sizes = zones.map((zone) => zone.length);
@@ -89,6 +99,11 @@ export function zoneLimits(
   return { ...rule, limit, part, tradesZones: balancesTotals && rule.policy === 'broker' && hasChoice };
 }
 
+/** What one more copy adds to `Spread.crowding`, in a zone that has this many. */
+export function crowdingStep(count: number): number {
+  return Math.max(0, count - 1);
+}
+
 /** How the copies of one shard on live brokers lie in zones. One object serves shard after shard. */
 export class Spread {
   /** By group. It stays 0 for SOLO, whose brokers share no zone. */
@@ -113,6 +128,14 @@ export class Spread {
       if (group !== SOLO && this.inGroup[group]!++ > 0 && group !== VACANT) this.doubled++;
     }
     return this;
+  }
+
+  /** Counts a zone's third copy once, its fourth twice, and so on. The loss of such a zone takes most of a shard's copies. */
+  get crowding(): number {
+    let sum = 0;
+    for (let group = VACANT + 1; this.doubled > 1 && group < this.inGroup.length; group++)
+      for (let count = 2; count < this.inGroup[group]!; count++) sum += crowdingStep(count);
+    return sum;
   }
 
   /** `zoneViolations` of the objective: copies over their zone's limit, and zones missing. */

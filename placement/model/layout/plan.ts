@@ -3,7 +3,7 @@ import type { DecidedLayout, LayoutHeader } from './layout.ts';
 import type { Step } from '../shard/step.ts';
 import type { WorstPair } from './pairs.ts';
 import type { StoppedMoves } from './stop.ts';
-import type { ZoneLoss, ZoneTrade } from './zone-losses.ts';
+import type { ZoneLoss, ZoneRisk, ZoneTrade } from './zone-losses.ts';
 
 /** What a move of the layout may wait for. The codes are stable. */
 export const WAITS = {
@@ -169,5 +169,7 @@ export interface Plan
   readonly layout: LayoutHeader | null;
   /** The moves in flight, then all those to come, in the order of the walk. */
   readonly moves: readonly PlannedMove[];
+  /** The zones whose loss would stop the appends of more shards after those moves. Absent if there is none. */
+  readonly zoneRisks?: readonly ZoneRisk[];
   readonly levels: Levels;
 }

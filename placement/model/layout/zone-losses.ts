@@ -42,6 +42,10 @@ export interface ZoneAlternative {
   readonly mostCopies: number;
   /** The shards on fewer zones than they could be on. */
   readonly onFewerZones: number;
+  /** The shards with more copies in one zone than an even spread needs, among those with more copies than zones. Absent if 0. */
+  readonly crowded?: number;
+  /** The shards whose appends the loss of the worst zone would stop. Present if that differs from today. */
+  readonly withoutAppends?: number;
 }
 
 /** What a zone policy costs where balanced brokers and separate zones exclude each other. */
@@ -52,8 +56,40 @@ export interface ZoneTrade {
   readonly aboveShare: readonly AboveShare[];
   /** The shards on fewer zones than they could be on. */
   readonly onFewerZones: number;
+  /** An estimate of `ZoneAlternative.crowded` under this policy. Absent if 0. */
+  readonly crowded?: number;
+  /** The shards whose appends the loss of the worst zone would stop today. Present if `other` has this figure too. */
+  readonly withoutAppends?: number;
   /** `null` if every policy has the same cost. */
   readonly other: ZoneAlternative | null;
+}
+
+/** A zone whose loss would stop the appends of more shards after a change. */
+export interface ZoneRisk {
+  /** Its name. */
+  readonly zone: string;
+  /** The shards that its loss would stop before the change. */
+  readonly before: number;
+  /** The same after the change. */
+  readonly after: number;
+}
+
+/** Returns the zones whose loss would stop more shards afterwards, the worst first. */
+export function raisedLosses(before: readonly ZoneLoss[], after: readonly ZoneLoss[]): ZoneRisk[] {
+  const stoppedBefore = new Map(before.map(({ zone, withoutAppends }) => [zone, withoutAppends]));
+  return after
+    .map(({ zone, withoutAppends }) => ({
+      zone,
+      before: stoppedBefore.get(zone) ?? 0,
+      after: withoutAppends,
+    }))
+    .filter((risk) => risk.after > risk.before)
+    .sort((a, b) => b.after - a.after || compareStrings(a.zone, b.zone));
+}
+
+/** Returns the most shards whose appends the loss of one zone would stop. */
+export function worstLoss(losses: readonly ZoneLoss[]): number {
+  return losses.reduce((most, { withoutAppends }) => Math.max(most, withoutAppends), 0);
 }
 
 /** Adds up, shard by shard, what the loss of each zone would cost. */

@@ -12,6 +12,7 @@ import {
   resourceKey,
   splitShard,
   withAim,
+  zoneRisksOf,
   type Reports,
   type PlacementSnapshot,
   type Scope,
@@ -98,5 +99,11 @@ export function previewOf(snapshot: PlacementSnapshot, reports: Reports, intent:
     const first = unplaceable.get(key) ?? { ...row, count: 0 };
     unplaceable.set(key, { ...first, count: first.count + 1 });
   }
-  return { layout: made.layout, unplaceable: [...unplaceable.values()], conflicts: made.conflicts };
+  const zoneRisks = zoneRisksOf(snapshot, rows, made.moves);
+  return {
+    layout: made.layout,
+    unplaceable: [...unplaceable.values()],
+    conflicts: made.conflicts,
+    ...(zoneRisks.length > 0 && { zoneRisks }),
+  };
 }

@@ -18,6 +18,8 @@ const LEFT_ALONE: readonly (readonly [RegExp, string])[] = [
   [/confluent\.placement\.constraints=\{/, 'has placement constraints'],
 ];
 const OFFLINE = new RegExp(String.raw`\bOffline:[ \t]*(${ID_LIST})`);
+const ELR = new RegExp(String.raw`\bElr:[ \t]*(${ID_LIST})`);
+const LAST_KNOWN_ELR = new RegExp(String.raw`\bLastKnownElr:[ \t]*(${ID_LIST})`);
 const THROTTLED = /\b((?:leader|follower)\.replication\.throttled\.replicas)=(\*|\d+:\d+(?: *, *\d+:\d+)*|)/g;
 /** The command line, which a paste may include. */
 const ASKS_FOR_SOME = /\bkafka-topics\b.*\s--(?:topic|topic-id|exclude-internal|topics-with-overrides)\b/;
@@ -29,7 +31,7 @@ export function isDescribe({ text }: Paste): boolean {
 /** Reads `kafka-topics --describe` of Kafka 0.10 to 4.x and of Confluent. */
 export function readDescribe(paste: Paste, mayBeMoving = false): Listing {
   const flights = new Map<string, string>();
-  const { builder, offline } = readLines(paste, (partition, place, rest) => {
+  const { builder, offline, eligibleLeaders } = readLines(paste, (partition, place, rest) => {
     if (mayBeMoving)
       return void flights.set(nameOf(partition), `${flights.get(nameOf(partition)) ?? ''} ${rest}`);
     throw invalid(
@@ -49,6 +51,7 @@ export function readDescribe(paste: Paste, mayBeMoving = false): Listing {
     topics,
     liveBrokers: null,
     withOfflineReplicas: [...offline],
+    ...(eligibleLeaders.size > 0 && { eligibleLeaders }),
     ...(ASKS_FOR_SOME.test(paste.text) && { isWhole: false }),
     notes: [
       ...noteOn('maybe_cut', text, uncounted),
@@ -87,9 +90,10 @@ export function readLiveDescribe(text: string, source: string): Topic[] {
 function readLines(
   paste: Paste,
   onInFlight: (partition: Partition, place: string, rest: string) => void,
-): { builder: TopicBuilder; offline: Set<number> } {
+): { builder: TopicBuilder; offline: Set<number>; eligibleLeaders: Map<string, number[]> } {
   const builder = new TopicBuilder(paste.source);
   const offline = new Set<number>();
+  const eligibleLeaders = new Map<string, number[]>();
   let topic: string | undefined;
   let last: Partition | undefined;
   for (const { line, place } of paste.lines()) {
@@ -111,6 +115,10 @@ function readLines(
     if (topic === undefined || (rest === '' && header === null)) continue;
     if (last !== undefined && IN_FLIGHT.test(rest)) onInFlight(last, place, rest);
     for (const id of idsOf(OFFLINE.exec(rest)?.[1])) offline.add(id);
+    if (last?.state?.leader === null && !eligibleLeaders.has(nameOf(last))) {
+      const eligible = idsOf((ELR.exec(rest) ?? LAST_KNOWN_ELR.exec(rest))?.[1]);
+      if (eligible.length > 0) eligibleLeaders.set(nameOf(last), eligible);
+    }
     const draft = builder.topic(topic, place);
     draft.leftAlone ??= LEFT_ALONE.find(([sign]) => sign.test(rest))?.[1] ?? null;
     if (header === null) continue;
@@ -120,7 +128,7 @@ function readLines(
     for (const [, key = '', list = ''] of rest.matchAll(THROTTLED))
       draft.throttled.set(key, list.replaceAll(' ', ''));
   }
-  return { builder, offline };
+  return { builder, offline, eligibleLeaders };
 }
 
 function partitionOf(topic: string, [, , partition, leader, listed, inSync]: RegExpExecArray): Partition {

@@ -25,6 +25,7 @@ export function clusterFileOf(plan: Plan): object {
   const resources: Resource[] = [];
   const assignments: Partial<Assignment>[] = [];
   const ids = new Set(brokers.live);
+  const zoneCount = new Set(brokers.targets.map((id) => brokers.racks.get(id))).size;
   for (const topic of scope.topics) {
     const byFactor = groupBy(topic.partitions, (each) => scope.movable.get(each) ?? each.replicas.length);
     for (const [factor, partitions] of byFactor) {
@@ -34,7 +35,14 @@ export function clusterFileOf(plan: Plan): object {
         partitions.length,
         Math.min(factor, resourceSettings.replicationFactor.max),
       );
-      resources.push({ ...resource, labels: { 'kafka.topic': topic.name } });
+      // With this many copies, the `zone` of a cluster would allow more in one zone than Kafka's even spread does.
+      const isCrowdable =
+        policy === 'zone' && zoneCount > 2 && factor - zoneCount + 1 > Math.ceil(factor / zoneCount);
+      resources.push({
+        ...resource,
+        ...(isCrowdable && { zonePolicy: 'majority' }),
+        labels: { 'kafka.topic': topic.name },
+      });
       partitions.forEach((partition, number) => {
         const { replicas, state } = partition;
         const names = replicas.map(String);

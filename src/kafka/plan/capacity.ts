@@ -1,7 +1,16 @@
 import { EvenkeelError } from '../../errors.ts';
 import { bytesText } from '../../platform/text/byte-sizes.ts';
 import type { Brokers } from '../brokers.ts';
-import { add, ascending, nameOf, without, type Note, type Partition, type Sizes } from '../model.ts';
+import {
+  add,
+  ascending,
+  nameOf,
+  without,
+  type Listing,
+  type Note,
+  type Partition,
+  type Sizes,
+} from '../model.ts';
 import { brokersText, invalid, listed } from '../words.ts';
 import type { Batch } from './batches.ts';
 import { lacksSize } from './change.ts';
@@ -49,13 +58,14 @@ export function checkCapacityOptions({ capacity, sizes }: CapacityOptions, { liv
  * @throws EvenkeelError `refused`, with the figures, if a copy would go beyond a capacity
  */
 export function checkedDiskUse(
-  all: readonly Partition[],
+  listing: Listing,
   batches: readonly Batch[],
   options: CapacityOptions,
 ): DiskUse[] {
   const { sizes, capacity } = options;
   if (sizes === undefined) return [];
   const capacityOf = (id: number): number | null => capacity?.get(id) ?? capacity?.get(null) ?? null;
+  const all = listing.topics.flatMap(({ partitions }) => partitions);
   const now = bytesNow(all, sizes, options.onDisk);
   const bytes = new Map(now);
   const peaks = new Map<number, Pick<DiskUse, 'peak' | 'batch'>>();
@@ -84,10 +94,37 @@ export function checkedDiskUse(
     end: bytes.get(id)!,
     capacity: capacityOf(id),
   }));
+  checkSizesAreKnown(
+    listing,
+    sizes,
+    uses.filter((use) => use.capacity !== null),
+  );
   // A broker that is too full already may get copies while it shrinks.
   const over = uses.filter((use) => use.peak > Math.max(use.capacity ?? Infinity, use.now));
   if (over.length > 0) throw new EvenkeelError('refused', refusalText(over));
   return uses;
+}
+
+/** A capacity can be checked only for a broker whose replicas all have a size. */
+function checkSizesAreKnown({ topics, isWhole }: Listing, sizes: Sizes, limited: readonly DiskUse[]): void {
+  const ids = limited.map(({ id }) => id);
+  if (ids.length === 0) return;
+  const all = topics.flatMap(({ partitions }) => partitions);
+  const unsized = all.filter(
+    (each) => !sizes.has(nameOf(each)) && each.replicas.some((id) => ids.includes(id)),
+  );
+  const advice = 'Run kafka-log-dirs without --topic-list and --broker-list';
+  if (unsized.length > 0) {
+    const holders = ids.filter((id) => unsized.some(({ replicas }) => replicas.includes(id)));
+    throw invalid(
+      `--capacity cannot be checked for ${brokersText(holders)}, since --log-dirs lacks partitions that are there: ${listed(unsized.map(nameOf))}. ${advice}`,
+    );
+  }
+  const names = new Set(all.map(nameOf));
+  if (isWhole === false && [...sizes.keys()].every((name) => names.has(name)))
+    throw invalid(
+      `--capacity cannot be checked, since both --topics and --log-dirs have only some topics. ${advice}`,
+    );
 }
 
 /** Names the brokers that grow much, if nothing says that they have the space. */

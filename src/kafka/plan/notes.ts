@@ -1,8 +1,9 @@
 import { counted } from '../../platform/text/counted.ts';
+import { inputNotes } from '../input-check.ts';
 import { rackCount, type Levels } from '../levels.ts';
 import { ascending, groupBy, nameOf, type Note, type Partition } from '../model.ts';
 import { brokersText, listed, noteOn } from '../words.ts';
-import { lacksSize, type Change } from './change.ts';
+import type { Change } from './change.ts';
 import type { Plan } from './plan.ts';
 
 /** Nearly every cluster has this topic, so a listing without it is probably not of all topics. */
@@ -13,7 +14,7 @@ export function notesOf(plan: Plan, all: readonly Partition[], after: Levels): N
   const { listing, brokers, scope } = plan;
   return [
     ...listing.notes,
-    ...brokers.notes,
+    ...inputNotes(all, brokers, plan.sizes),
     ...scope.notes,
     ...partialNotes(plan),
     ...unlistedNotes(all, plan),
@@ -87,11 +88,7 @@ function unlistedNotes(all: readonly Partition[], { sizes }: Plan): Note[] {
   );
 }
 
-function outcomeNotes(
-  { brokers, changes, sizes }: Plan,
-  after: Levels,
-  planned: ReadonlySet<string>,
-): Note[] {
+function outcomeNotes({ brokers, changes }: Plan, after: Levels, planned: ReadonlySet<string>): Note[] {
   const kept = after.brokers.filter(({ id, copies }) => brokers.removed.has(id) && copies > 0);
   const down = new Set<number>();
   for (const { partition } of changes)
@@ -100,7 +97,6 @@ function outcomeNotes(
     const racks = rackCount(to, brokers);
     return brokers.racks.size > 0 && racks < to.length && racks < rackCount(replicas, brokers);
   });
-  const unsized = changes.filter((each) => lacksSize(each, sizes));
   const uneven = after.topics.filter(({ topic, leaderSpread }) => planned.has(topic) && leaderSpread > 1);
   const names = (list: readonly Change[]): string[] => list.map(({ partition }) => nameOf(partition));
   return [
@@ -119,11 +115,6 @@ function outcomeNotes(
       'uneven',
       'the leaders of these topics stay uneven, because of the partitions or copies that this plan may not change',
       uneven.map(({ topic }) => topic),
-    ),
-    ...noteOn(
-      'sizes_missing',
-      'the bytes leave out partitions that --log-dirs does not list',
-      names(unsized),
     ),
   ];
 }

@@ -1,4 +1,5 @@
 import { brokersToPlanOn, type BrokerOptions, type Brokers } from '../brokers.ts';
+import { checkRacksAreNotLost } from '../input-check.ts';
 import {
   ascending,
   groupBy,
@@ -58,7 +59,7 @@ export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions
 export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   const { zonePolicy: policy = 'zone', only } = options;
   const brokers = brokersToPlanOn(listing, options);
-  const scope = scopeOf(listing.topics, brokers, options);
+  const scope = scopeOf(listing, brokers, options);
   const all = listing.topics.flatMap(({ partitions }) => partitions);
   const { sizes, loads, loadTolerance } = options;
   checkOptions(options);
@@ -67,6 +68,10 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   const spending = policyOf(options);
   const arrangement = arrange(all, scope, { brokers, policy, spending, only, sizes, loads, loadTolerance });
   const changes = withOrderedFollowers(all, arrangement, brokers, options.reorderFollowers === true);
+  checkRacksAreNotLost(
+    changes.map(({ partition, to }) => ({ from: partition.replicas, to })),
+    brokers,
+  );
   const changed = new Set(changes.map(({ partition }) => partition));
   const batches = batchesOf(changes, brokers, options);
   const other = policy === 'zone' ? 'broker' : 'zone';
@@ -84,7 +89,7 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
     loadTolerance,
     changes,
     batches,
-    disks: checkedDiskUse(all, batches, options),
+    disks: checkedDiskUse(listing, batches, options),
     minInsyncReplicas: options.minInsyncReplicas,
     elections: [...scope.movable.keys()].filter((each) => needsElection(each) && !changed.has(each)),
     hasTrade,

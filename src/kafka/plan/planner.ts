@@ -57,6 +57,7 @@ export function place(
   const { snapshot, pins, indexOf } = inputOf(rows, brokers, policy);
   const made = layout({ ...snapshot, policy: { ...snapshot.policy, ...policyOf(spending) } }, undefined, {
     pins,
+    evenZones: true,
   });
   const replicas = rows.map((row) => row.replicas);
   for (const aim of made.aims) replicas[indexOf(aim.shard)] = aim.replicas.map(Number);
@@ -156,7 +157,7 @@ function inputOf(
   return { snapshot, pins, indexOf };
 }
 
-/** On two racks of unlike size `zone` would let four replicas lie three and one. `majority` keeps two and two, as Kafka does. */
+/** On two racks, `majority` is the even spread. A cluster file can say that, which it cannot of `evenZones`. */
 export function zonePolicyOf(policy: RackPolicy, { targets, racks }: Brokers): ZonePolicy {
   return policy === 'zone' && new Set(targets.map((id) => racks.get(id))).size === 2 ? 'majority' : policy;
 }

@@ -1,6 +1,16 @@
 import { counted } from '../../platform/text/counted.ts';
 import type { Brokers } from '../brokers.ts';
-import { ascending, groupBy, nameOf, without, type Note, type Partition, type Topic } from '../model.ts';
+import { brokersToStart } from '../input-check.ts';
+import {
+  ascending,
+  groupBy,
+  nameOf,
+  without,
+  type Listing,
+  type Note,
+  type Partition,
+  type Topic,
+} from '../model.ts';
 import { brokersText, invalid, noteOn } from '../words.ts';
 
 /** `leaders`: no copy at all. `remove`: only the copies that the removed brokers have. */
@@ -28,7 +38,8 @@ export interface Scope {
  * Decides which partitions may change. The others stay as they are, and count as load on their brokers.
  * @throws EvenkeelError `invalid_argument` if Kafka could not run the plan, or it would stop producers
  */
-export function scopeOf(all: readonly Topic[], brokers: Brokers, options: ScopeOptions): Scope {
+export function scopeOf(listing: Listing, brokers: Brokers, options: ScopeOptions): Scope {
+  const all = listing.topics;
   checkOptions(options, brokers);
   const chosen = chosenTopics(all, options);
   const topics = chosen.filter(({ leftAlone }) => leftAlone === null);
@@ -70,7 +81,7 @@ export function scopeOf(all: readonly Topic[], brokers: Brokers, options: ScopeO
     ...leftAloneNotes(chosen),
     ...noteOn(
       'offline',
-      'offline partitions stay as they are, since no replica can be copied. Start a broker of their Isr, and plan again',
+      `offline partitions stay as they are, since no replica can be copied. Start ${brokersToStart(offline, listing)}, and plan again`,
       offline.map(nameOf),
     ),
     ...noteOn(

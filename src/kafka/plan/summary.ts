@@ -1,3 +1,4 @@
+import { worstLoss } from '../../../placement/model/index.ts';
 import type { CopyCause } from '../../../placement/model/index.ts';
 import { levelsOf, type BrokerLevels, type Levels } from '../levels.ts';
 import type { Note, Partition, RackPolicy } from '../model.ts';
@@ -9,7 +10,7 @@ import { loadOf, type KafkaLoad } from './load.ts';
 import { notesOf } from './notes.ts';
 import type { Plan } from './plan.ts';
 import { growthNotes } from './capacity.ts';
-import { rackLossesOf, rackTradeOf, type RackFigures } from '../racks.ts';
+import { rackLossesOf, rackLossNotes, rackTradeOf, type RackFigures } from '../racks.ts';
 
 /** How level a cluster is. The spreads of topics are those of the worst one among the planned. */
 export interface Figures extends Pick<Levels, 'leaderSpread' | 'copySpread' | 'leaderSpreadAfterFailure'> {
@@ -40,6 +41,8 @@ export interface Price extends Cost, Pick<Figures, 'rackViolations'> {
   /** On one broker. */
   readonly fewestCopies: number;
   readonly mostCopies: number;
+  /** The partitions whose writes the loss of the worst rack would stop. */
+  readonly withoutWrites: number;
 }
 
 /** The figures of racks are those after the plan. */
@@ -74,10 +77,10 @@ export function summaryOf(plan: Plan): Summary {
   const planned = new Set(scope.topics.map(({ name }) => name));
   const among = [...brokers.targets, ...brokers.removed, ...brokers.demoted];
   const before = levelsOf(all, brokers, { sizes, among });
-  const levelsAfter = (made: readonly Change[]): Levels => levelsOf(changed(all, made), brokers, { sizes });
   const atEnd = changed(all, changes);
   const after = levelsOf(atEnd, brokers, { sizes });
-  const priceOf = (policy: RackPolicy, cost: Cost, levels: Levels): Price => {
+  const priceOf = (policy: RackPolicy, cost: Cost, end: readonly Partition[]): Price => {
+    const levels = end === atEnd ? after : levelsOf(end, brokers, { sizes });
     const copies = levels.brokers.filter(({ id }) => brokers.targets.includes(id)).map((row) => row.copies);
     return {
       policy,
@@ -85,6 +88,7 @@ export function summaryOf(plan: Plan): Summary {
       fewestCopies: Math.min(...copies),
       mostCopies: Math.max(...copies),
       rackViolations: levels.rackViolations?.length ?? null,
+      withoutWrites: worstLoss(rackLossesOf(end, plan).rackLosses ?? []),
     };
   };
   const cost = costOf(changes, sizes);
@@ -93,6 +97,7 @@ export function summaryOf(plan: Plan): Summary {
   const carried = (load: KafkaLoad | null, id: number): Pick<Load, 'load'> =>
     load === null ? {} : { load: load.byBroker.get(id) ?? 0 };
   const { rackLosses: rackLossesBefore } = rackLossesOf(all, plan);
+  const { rackLosses } = rackLossesOf(atEnd, plan);
   const figuresBefore = figuresOf(before, planned, loadBefore);
   return {
     topics: listing.topics.length,
@@ -130,23 +135,24 @@ export function summaryOf(plan: Plan): Summary {
     zonePolicy: plan.policy,
     prices: plan.hasTrade
       ? [
-          priceOf(plan.policy, cost, after),
+          priceOf(plan.policy, cost, atEnd),
           ...(otherPolicy
             ? [
                 priceOf(
                   otherPolicy.policy,
                   costOf(otherPolicy.changes, sizes),
-                  levelsAfter(otherPolicy.changes),
+                  changed(all, otherPolicy.changes),
                 ),
               ]
             : []),
         ]
       : [],
     ...(rackLossesBefore && { rackLossesBefore }),
-    ...rackLossesOf(atEnd, plan),
-    ...rackTradeOf(atEnd, after, brokers, plan.policy),
+    ...(rackLosses && { rackLosses }),
+    ...rackTradeOf(atEnd, after, plan, plan.policy),
     notes: [
       ...notesOf(plan, all, after),
+      ...rackLossNotes(rackLossesBefore, rackLosses),
       ...growthNotes(plan.disks, figuresBefore.fullestBytes ?? 0),
       ...(loadAfter?.notes ?? []),
     ],

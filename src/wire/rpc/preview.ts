@@ -4,6 +4,7 @@ import type { Intent, Preview } from '../../node/index.ts';
 import type { RpcContext } from './method.ts';
 import { conflictRowSchema, waitingRowSchema } from './schemas/plan.ts';
 import { counterSchema, layoutSchema } from './schemas/common.ts';
+import { zoneRisksSchema } from './schemas/zones.ts';
 
 /** The parameters of a write that can be tried first. */
 export const dryRunParams = {
@@ -22,6 +23,7 @@ export const previewSchema = z
       .readonly()
       .describe('shards that no broker could serve: the first for each resource and reason'),
     conflicts: z.array(conflictRowSchema).readonly().describe('all conflicts that the cluster would have'),
+    zoneRisks: zoneRisksSchema,
   })
   .meta({ id: 'Price' })
   .optional()

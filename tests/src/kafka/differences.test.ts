@@ -179,8 +179,6 @@ describe('where Kafka differs from a cluster file', () => {
     );
     const { end, summary } = planOf(partitions, { ...on('--'), remove: [3] });
     expect(end[0]).toEqual([3, 1]);
-    expect(summary.notes[0]!.detail).toMatch(
-      /^offline partitions .* Start a broker of their Isr, and plan again: t-0$/,
-    );
+    expect(summary.notes[0]!.detail).toMatch(/^offline partitions .* Start broker 3, and plan again: t-0$/);
   });
 });

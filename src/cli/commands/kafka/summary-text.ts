@@ -99,10 +99,16 @@ export function summaryText(
 }
 
 /** If the other policy was planned too, its figures replace the estimate. */
-function withPlannedAlternative({ rackTrade, prices: [, planned] }: Summary): RackFigures {
-  if (!rackTrade?.other || planned === undefined) return rackTrade ? { rackTrade } : {};
-  const figures = { mostCopies: planned.mostCopies, onFewerZones: planned.rackViolations ?? 0 };
-  return { rackTrade: { ...rackTrade, other: { ...rackTrade.other, ...figures } } };
+function withPlannedAlternative({ rackTrade, prices: [own, planned] }: Summary): RackFigures {
+  if (!rackTrade?.other || own === undefined || planned === undefined) return rackTrade ? { rackTrade } : {};
+  const { withoutAppends: _estimate, ...estimated } = rackTrade.other;
+  const other = {
+    ...estimated,
+    mostCopies: planned.mostCopies,
+    onFewerZones: planned.rackViolations ?? 0,
+    ...(planned.withoutWrites !== own.withoutWrites && { withoutAppends: planned.withoutWrites }),
+  };
+  return { rackTrade: { ...rackTrade, withoutAppends: own.withoutWrites, other } };
 }
 
 /** A table without the columns that no row has a value for. */

@@ -7,6 +7,7 @@ import type {
   Step,
 } from '../../../../placement/model/index.ts';
 import { WAITS } from '../../../../placement/model/layout/plan.ts';
+import { riskSentences } from '../../../../placement/model/layout/zone-risks.ts';
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { causesText } from '../../../views/causes.ts';
 import { durationText } from '../../../views/duration.ts';
@@ -69,8 +70,8 @@ function loadText({ load }: LayoutHeader): string {
   return `; highest load ${[...ratios].join(' -> ')} times the bound`;
 }
 
-/** Returns a line for each shard that waits or breaks a rule, and for each zone in conflict. */
-export function findingsLines(findings: Findings): string[] {
+/** Returns a line for each shard that waits or breaks a rule, for each zone in conflict, and if the loss of a zone would stop more shards. */
+export function findingsLines(findings: Findings & Pick<Plan, 'zoneRisks'>): string[] {
   const shards = (['waiting', 'unplaceable', 'unspread'] as const).flatMap((name) =>
     grouped(findings[name].filter(({ reason }) => reason !== 'awaits_approval')).map(
       (line) => `${name}: ${line}`,
@@ -86,6 +87,7 @@ export function findingsLines(findings: Findings): string[] {
       (row) =>
         `conflict: ${'zone' in row ? `zone ${row.zone}` : (row.shard ?? row.resource ?? row.broker)}: ${row.detail}`,
     ),
+    ...riskSentences(findings.zoneRisks).map((text) => `warning: ${text}`),
   ];
 }
 

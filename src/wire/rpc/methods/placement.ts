@@ -45,7 +45,7 @@ import { mapInSlices, inSlices } from '../../../platform/slices.ts';
 import { LAYOUT_METHODS } from './layout.ts';
 import { SHARE_METHODS } from './shares.ts';
 import { STOP_METHODS } from './stop.ts';
-import { zoneFields } from '../schemas/zones.ts';
+import { zoneFields, zoneRisksSchema } from '../schemas/zones.ts';
 
 const COUNTS_PER_SLICE = 20_000;
 
@@ -240,6 +240,7 @@ const plan = defineRead({
     waiting: z.array(waitingRowSchema).describe('shards whose next step has to wait'),
     unplaceable: z.array(waitingRowSchema).describe('shards that no broker can serve now'),
     unspread: z.array(unspreadRowSchema).describe('shards in fewer zones than wanted'),
+    zoneRisks: zoneRisksSchema,
     conflicts: z
       .array(conflictRowSchema)
       .describe('what uneven zones, constraints, leader zones, caps and resting brokers cost'),

@@ -18,6 +18,15 @@ const aboveShare = z.object({
   share: counterSchema.describe('what it would have without zones'),
 });
 
+const crowded = counterSchema
+  .exactOptional()
+  .describe('about how many shards have more copies in one zone than an even spread needs; absent if none');
+const withoutAppends = counterSchema
+  .exactOptional()
+  .describe(
+    'the shards whose appends the loss of the worst zone would stop; absent if the other setting changes nothing',
+  );
+
 const alternative = z.object({
   zonePolicy: z.enum(ZONE_POLICIES).exactOptional().describe('present if the zone policy must change'),
   alter: z
@@ -27,6 +36,8 @@ const alternative = z.object({
   balanceTotals: z.literal(true).exactOptional().describe('present if this key must be turned on'),
   mostCopies: counterSchema.describe('the copies on the fullest broker'),
   onFewerZones,
+  crowded,
+  withoutAppends,
 });
 
 /** What zones cost, as fields of an answer. */
@@ -41,6 +52,8 @@ export const zoneFields = {
       zonePolicy: z.enum(ZONE_POLICIES).describe('the policy that has this cost'),
       aboveShare: z.array(aboveShare).readonly().describe('the brokers that it keeps above their share'),
       onFewerZones,
+      crowded,
+      withoutAppends,
       other: alternative
         .nullable()
         .describe('another setting, with an estimate that ignores caps; `null` if none differs'),
@@ -48,3 +61,20 @@ export const zoneFields = {
     .exactOptional()
     .describe('what the zone policy costs; absent unless uneven zones cost balance or zones'),
 };
+
+/** The field `zoneRisks` of a plan or a price. */
+export const zoneRisksSchema = z
+  .array(
+    z
+      .object({
+        zone: z.string().describe('its name'),
+        before: counterSchema.describe('the shards whose appends its loss would stop today'),
+        after: counterSchema.describe('the same after the moves'),
+      })
+      .meta({ id: 'ZoneRisk' }),
+  )
+  .readonly()
+  .exactOptional()
+  .describe(
+    'the zones whose loss would stop more shards afterwards, the worst first; absent if there is none',
+  );

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { PlacementSnapshot, Policy } from '../../../../placement/index.ts';
+import { plan, type PlacementSnapshot, type Policy } from '../../../../placement/index.ts';
 import { levelsOf } from '../../../../placement/layout/index.ts';
+import { riskSentences } from '../../../../placement/model/index.ts';
+import { previewOf } from '../../../../src/control/planner/questions.ts';
 import { dryRunCommand, tradeSentences } from '../../../../src/views/zone-text.ts';
 import { zoneChecks } from '../../../../src/wire/rpc/health/rules.ts';
 import { SEED_RACKS } from '../../support/uneven-zones.ts';
@@ -23,6 +25,7 @@ function placed(letters: string, keys: Partial<Policy>): PlacementSnapshot {
 describe.each(SEED_RACKS)('the price of the racks $letters', ({ letters, each, narrow }) => {
   const [spread, balanced] = [placed(letters, { zonePolicy: 'zone' }), placed(letters, {})];
   const most = Math.max(...Object.values(copiesById(spread)));
+  const stopped = Math.max(...levelsOf(balanced).zoneLosses!.map(({ withoutAppends }) => withoutAppends));
 
   it.each(['zone', 'majority'] as const)('under %s is a broker above its share', (zonePolicy) => {
     const { zoneTrade, zoneLosses } = levelsOf(under(spread, { zonePolicy }));
@@ -40,7 +43,8 @@ describe.each(SEED_RACKS)('the price of the racks $letters', ({ letters, each, n
       zonePolicy: 'broker',
       aboveShare: [],
       onFewerZones: narrow,
-      other: { zonePolicy: 'zone', mostCopies: most, onFewerZones: 0 },
+      withoutAppends: stopped,
+      other: { zonePolicy: 'zone', mostCopies: most, onFewerZones: 0, withoutAppends: 0 },
     });
     expect(levels.zoneLosses!.reduce((sum, row) => sum + row.withoutAppends, 0)).toBe(narrow);
     expect(zoneChecks(null, levels)).toMatchObject([
@@ -50,7 +54,12 @@ describe.each(SEED_RACKS)('the price of the racks $letters', ({ letters, each, n
 
   it('after an upgrade includes what balanceTotals would gain and cost', () => {
     const { zoneTrade } = levelsOf(under(spread, { zonePolicy: 'broker', balanceTotals: false }));
-    expect(zoneTrade!.other).toEqual({ balanceTotals: true, mostCopies: each, onFewerZones: narrow });
+    expect(zoneTrade!.other).toEqual({
+      balanceTotals: true,
+      mostCopies: each,
+      onFewerZones: narrow,
+      withoutAppends: stopped,
+    });
     expect(tradeSentences(zoneTrade!)[1]).toMatch(
       new RegExp(`^balanceTotals=true .* ${each} copies .* ${narrow} shards`),
     );
@@ -101,4 +110,75 @@ it('names the resources whose own policy has the price', () => {
   expect(dryRunCommand(zoneTrade!.other!)).toBe(
     'evenkeel resource alter stream:s0 --zone-policy broker --dry-run',
   );
+});
+
+describe('five copies in zones of 4, 2 and 2 brokers', () => {
+  const REPORTS = {
+    shards: new Map(),
+    leasedUntilMs: new Map(),
+    unheard: new Set<string>(),
+    unconfirmed: new Map(),
+  };
+  function fivefold(zonePolicy: Policy['zonePolicy'], letters = 'AAAABBCC'): PlacementSnapshot {
+    const empty = cluster(racks(letters), [{ name: 'ledger', shards: 48, factor: 5 }]);
+    const resources = empty.resources.map((row) => ({ ...row, minInSync: 3 }));
+    return place(under({ ...empty, resources }, { zonePolicy })).end;
+  }
+
+  it('under majority, the note that offers broker says what the loss of a zone would then stop', () => {
+    expect(tradeSentences(levelsOf(fivefold('majority')).zoneTrade!).at(-1)).toBe(
+      'the loss of a zone would then stop the appends of about 24 shards, instead of 0',
+    );
+  });
+
+  it.each(['zone', 'broker'] as const)('under %s, a note offers majority', (zonePolicy) => {
+    expect(levelsOf(fivefold(zonePolicy)).zoneTrade).toMatchObject({
+      ...{ zonePolicy, crowded: 24, withoutAppends: 24 },
+      other: { zonePolicy: 'majority', withoutAppends: 0 },
+    });
+  });
+
+  it('a plan and a dry run that expose shards say so, with both numbers', () => {
+    const safe = fivefold('majority');
+    const changed = { ...under(safe, { zonePolicy: 'broker' }), layout: null };
+    const risks = [
+      plan(changed, REPORTS),
+      previewOf(safe, REPORTS, { policy: changed.policy }),
+      plan(safe, REPORTS),
+    ];
+    const sentence = 'afterwards the loss of zone A would stop the appends of 24 shards, instead of 0';
+    expect(risks.map(({ zoneRisks }) => riskSentences(zoneRisks))).toEqual([[sentence], [sentence], []]);
+  });
+
+  it('a third copy in a zone is avoided where copies are made, and no copy moves for that alone', () => {
+    const start = fivefold('broker', 'AAAABBCD');
+    expect(levelsOf(start).zoneLosses![0]).toMatchObject({ zone: 'A', withoutAppends: 24 });
+    // Pairs of shards with two copies in A each exchange a follower, so that one has three, and the other one.
+    const rows = start.assignments.map((row) => ({ ...row, replicas: [...row.replicas] }));
+    const zoneOf = new Map(start.brokers.map(({ id, zone }) => [id, zone]));
+    const inZone = (ids: readonly string[], zone: string) => ids.filter((id) => zoneOf.get(id) === zone);
+    const gives = rows.find(
+      (row) => inZone(row.replicas, 'A').length === 2 && inZone(row.replicas, 'B').length === 1,
+    )!;
+    const exchanges = rows.flatMap((takes) =>
+      inZone(takes.replicas, 'A').length !== 2 || inZone(takes.replicas, 'B').length !== 2
+        ? []
+        : inZone(gives.replicas, 'A').flatMap((a) =>
+            inZone(takes.replicas, 'B').map((b) => ({ takes, a, b })),
+          ),
+    );
+    const { takes, a, b } = exchanges.find(
+      (each) =>
+        ![gives.leader, ...each.takes.replicas].includes(each.a) &&
+        ![each.takes.leader, ...gives.replicas].includes(each.b),
+    )!;
+    gives.replicas[gives.replicas.indexOf(a)] = b;
+    takes.replicas[takes.replicas.indexOf(b)] = a;
+    const worse = {
+      ...start,
+      layout: null,
+      assignments: rows.map((row) => ({ ...row, inSync: row.replicas })),
+    };
+    expect([levelsOf(worse).zoneLosses![0]!.withoutAppends, plan(worse, REPORTS).moves]).toEqual([25, []]);
+  });
 });

@@ -1,0 +1,100 @@
+// What `plan`, `assign` and `levels` all say about an input that is incomplete. A broker that is down, or a size that is
+// missing, is unknown and not zero.
+import type { Brokers } from './brokers.ts';
+import {
+  add,
+  ascending,
+  nameOf,
+  type Listing,
+  type Note,
+  type Partition,
+  type Replicas,
+  type Sizes,
+} from './model.ts';
+import { brokersText, invalid, noteOn } from './words.ts';
+
+/** Returns the notes on the brokers, and on the partitions without a size. */
+export function inputNotes(
+  partitions: readonly Partition[],
+  brokers: Brokers,
+  sizes: Sizes | undefined,
+): Note[] {
+  const { down, whyNotLive } = brokers;
+  const isOne = down.length === 1;
+  const detail = `${brokersText(down)} ${isOne ? 'has replicas, but is' : 'have replicas, but are'} down (${whyNotLive}), and ${isOne ? 'gets' : 'get'} no new ones`;
+  return [
+    ...brokers.notes,
+    ...(down.length === 0 ? [] : [{ code: 'broker_down', detail, names: down.map(String) } as const]),
+    ...noteOn(
+      'sizes_missing',
+      'the bytes leave out partitions that --log-dirs does not list',
+      sizes === undefined ? [] : partitions.map(nameOf).filter((name) => !sizes.has(name)),
+    ),
+  ];
+}
+
+/** Returns the brokers that can bring offline partitions back, such as `brokers 3, 4`. */
+export function brokersToStart(offline: readonly Partition[], { eligibleLeaders }: Listing): string {
+  const ids = offline.flatMap((partition) => {
+    const isr = partition.state?.isr ?? [];
+    return isr.length > 0 ? isr : (eligibleLeaders?.get(nameOf(partition)) ?? partition.replicas);
+  });
+  return brokersText(ascending(new Set(ids)));
+}
+
+/** The replicas of a partition that is new or changes. */
+export interface Placement {
+  /** Empty for a new partition. */
+  readonly from: Replicas;
+  readonly to: Replicas;
+}
+
+/**
+ * Refuses to crowd replicas into a rack only because a broker is down or broken at this moment. They would stay there for good.
+ *
+ * @throws EvenkeelError `invalid_argument`
+ */
+export function checkRacksAreNotLost(placements: readonly Placement[], brokers: Brokers): void {
+  const { down, broken, targets, racks, whyNotLive } = brokers;
+  const absent = [...down, ...broken.keys()];
+  if (absent.length === 0 || racks.size === 0) return;
+  const sound = targets.filter((id) => !broken.has(id));
+  const helps = (id: number, factor: number): boolean =>
+    leastCrowding([...sound, id], factor, racks) < leastCrowding(sound, factor, racks);
+  const narrow = placements.filter(({ from, to }) => crowdingOf(to, racks) > crowdingOf(from, racks));
+  const factors = [...new Set(narrow.map(({ to }) => to.length))];
+  const missed = absent.filter((id) => factors.some((factor) => helps(id, factor)));
+  const [first] = missed;
+  if (first === undefined) return;
+  const why = broken.has(first) ? `looks broken (${broken.get(first)})` : `is down (${whyNotLive})`;
+  const [may, ask] = racks.has(first)
+    ? ['would', '']
+    : ['may', `, say with --racks ${first}=RACK that its rack has other brokers`];
+  throw invalid(
+    `broker ${first} ${why}, so new replicas ${may} share a rack that they need not share, and stay there. ` +
+      `Start ${brokersText(missed)} and list the cluster again${ask}, or give up on ${missed.length === 1 ? 'it' : 'them'} with --remove ${missed.join()}`,
+  );
+}
+
+/** By rack: how many of the brokers are on it. A broker whose rack is unknown may be alone on it. */
+function countByRack(ids: readonly number[], racks: Brokers['racks']): number[] {
+  const counts = new Map<string | number, number>();
+  for (const id of ids) add(counts, racks.get(id) ?? id);
+  return [...counts.values()];
+}
+
+/** Returns how many pairs of the replicas share a rack. */
+function crowdingOf(replicas: Replicas, racks: Brokers['racks']): number {
+  return countByRack(replicas, racks).reduce((pairs, count) => pairs + (count * (count - 1)) / 2, 0);
+}
+
+/** Returns `crowdingOf` for the most even spread that these brokers allow, which deals the replicas out rack by rack. */
+function leastCrowding(ids: readonly number[], factor: number, racks: Brokers['racks']): number {
+  const sharers = countByRack(ids, racks).flatMap((size) =>
+    Array.from({ length: size }, (_, before) => before),
+  );
+  return sharers
+    .sort((a, b) => a - b)
+    .slice(0, factor)
+    .reduce((pairs, count) => pairs + count, 0);
+}
