@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { newerFormat } from '../../errors.ts';
 import { Paste } from '../input/paste.ts';
 import type { Cluster } from './cluster.ts';
-import { entriesOf, idOf, isList, valueOf, type Claim, type Setting } from './settings.ts';
+import { entriesOf, idOf, isList, RATES, valueOf, type Claim, type Setting } from './settings.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Format 2 has `before`. A release that knows only 1 would delete such a rate, so it must refuse the file. */
@@ -61,7 +61,22 @@ export class Claims {
 
   /** The rate that a broker has apart from this plan: `undefined` if none, and `null` if Kafka hides it. */
   foreignRate(rate: Setting, cluster: Cluster): string | null | undefined {
-    return this.isInForce(rate, cluster) ? this.#claims.get(idOf(rate))?.before : valueOf(rate, cluster);
+    const value = valueOf(rate, cluster);
+    if (!this.isInForce(rate, cluster)) return value;
+    const { before } = this.#claims.get(idOf(rate))!;
+    // A run only lowers the rates of others. So a rate of ours above `before` is an earlier one that has been put back.
+    return value !== null && Number(value) > Number(before) ? undefined : before;
+  }
+
+  /**
+   * Whether the run of another plan may have lowered a rate of ours, and so may put it back. Such a run leaves neither
+   * rate of the broker above its own.
+   */
+  mayReturn(rate: Claim, cluster: Cluster): boolean {
+    if (isList(rate) || this.isInForce(rate, cluster)) return false;
+    const bytesOf = (key: string): number => Number(valueOf({ ...rate, key }, cluster) ?? NaN);
+    const bytes = bytesOf(rate.key);
+    return rate.values.some((own) => Number(own) > bytes) && RATES.every((key) => bytesOf(key) <= bytes);
   }
 
   /** Call it before the settings are made. */
@@ -80,7 +95,10 @@ export class Claims {
     for (const claim of claims) {
       const { type, name, key, before } = claim;
       const values = this.#claims.get(idOf(claim))?.values ?? new Set();
-      for (const value of claim.values) if (value !== before) values.add(value);
+      const added = claim.values.filter((value) => value !== before);
+      // Keeping to a rate of others does not change what our own rate has replaced.
+      if (added.length === 0 && values.size > 0) continue;
+      for (const value of added) values.add(value);
       this.#claims.set(idOf(claim), { type, name, key, values, before });
     }
   }

@@ -5,6 +5,7 @@ import type { Elections } from './elections.ts';
 import type { Observer } from './observer.ts';
 import type { Pace } from './pace.ts';
 import type { ByteMeter, Progress } from './progress.ts';
+import type { RunRate } from './run-rate.ts';
 import type { Throttles } from './throttles.ts';
 import type { Traffic } from './traffic.ts';
 
@@ -12,7 +13,7 @@ import type { Traffic } from './traffic.ts';
 export interface RunOptions {
   /** The name of the only step to run. */
   readonly step?: string | undefined;
-  /** Default: that of the plan. */
+  /** Default: that of the run which this one resumes, or else that of the plan. */
   readonly throttleBytes?: number | undefined;
   /** Whether it also limits the copies of partitions that lack a replica. */
   readonly throttleRepairs?: boolean | undefined;
@@ -57,6 +58,7 @@ export interface Context {
   readonly admin: Admin;
   readonly observer: Observer;
   readonly throttles: Throttles;
+  readonly rate: RunRate;
   readonly elections: Elections;
   readonly pace: Pace;
   readonly meter: ByteMeter;

@@ -7,6 +7,8 @@ import { ToolFailure } from './failures.ts';
 
 /** What the looks read in turn. Every other one can see the end of the batch. */
 const TURNS = ['moving', 'brokers', 'moving', 'topics', 'moving', 'sizes'] as const;
+/** The readings of the sizes that show what producers write. */
+const READINGS_FOR_SPEED = 2;
 
 /** A step that has nothing to do but wait, and the cluster as it should be meanwhile. */
 export interface Waiting {
@@ -21,13 +23,15 @@ export type Finding =
   | { readonly isNews: true; readonly moving?: Cluster['moving'] }
   | { readonly isNews: false; readonly inFlight?: readonly Move[]; readonly logDirs?: LogDirs | null };
 
-/** Looks that start one tool each, and find out whether a step that waits has to act. */
+/** Looks that find out whether a step that waits has to act. Each starts one tool, or two just after a partition has arrived. */
 export class Probes {
   readonly #context: Context;
   readonly #turns: readonly (typeof TURNS)[number][];
   #count = 0;
   /** The moves that the last list of reassignments lacked. */
   #arrived: readonly Move[] = [];
+  /** How many of the next looks read the sizes, whatever their turn. */
+  #readingsDue = 0;
 
   constructor(context: Context) {
     const { admin } = context;
@@ -41,8 +45,20 @@ export class Probes {
     this.#turns = TURNS.filter((turn) => !lacks[turn]);
   }
 
-  next(waiting: Waiting): Promise<Finding> {
-    const turn = this.#turns[this.#count++ % this.#turns.length];
+  async next(waiting: Waiting): Promise<Finding> {
+    const turn = this.#turns[this.#count++ % this.#turns.length]!;
+    const finding = await this.#take(turn, waiting);
+    if (finding.isNews) this.#readingsDue = 0;
+    if (finding.isNews || this.#readingsDue === 0) return finding;
+    this.#readingsDue--;
+    const sizes = turn === 'sizes' ? finding : await this.#sizes(waiting);
+    // Partitions that have arrived and cannot be measured may be busy, so they come off the lists.
+    if (!sizes.isNews && sizes.logDirs !== null) return finding;
+    this.#readingsDue = 0;
+    return { isNews: true };
+  }
+
+  #take(turn: (typeof TURNS)[number], waiting: Waiting): Promise<Finding> {
     if (turn === 'brokers') return this.#brokers(waiting);
     if (turn === 'topics') return this.#topics(waiting);
     return turn === 'sizes' && waiting.moving.length > 0 ? this.#sizes(waiting) : this.#moving(waiting);
@@ -55,7 +71,9 @@ export class Probes {
     const others = (all: Cluster['moving']): string =>
       JSON.stringify([...all].filter(([name, { target }]) => !isSameOrder(target, targets.get(name) ?? [])));
     const inFlight = own.filter((move) => moving.has(nameOf(move)));
+    const known = new Set(this.#arrived);
     this.#arrived = own.filter((move) => !moving.has(nameOf(move)));
+    if (this.#arrived.some((move) => !known.has(move))) this.#readingsDue = READINGS_FOR_SPEED;
     const hasEnded = own.length > 0 && inFlight.length === 0;
     return hasEnded || others(moving) !== others(cluster.moving)
       ? { isNews: true, moving }

@@ -17,6 +17,8 @@ export function foreignRateNotes(limits: readonly Rate[]): string[] {
       const { source, bytes, before } = rates[0]!;
       const found = `somebody else has set a replication throttle on ${brokersText(brokersOf(rates))}`;
       if (source === 'hidden') return hiddenRateText(rates);
+      if (source === 'shared')
+        return `another reassignment copies under the throttle of ${rateText(bytes)} on ${brokersText(brokersOf(rates))}, so the run raises it only once that has ended`;
       if (source === 'default')
         return `the cluster has a default replication throttle of ${rateText(bytes)}. It is lower than --throttle, so it applies`;
       if (source === 'broker')

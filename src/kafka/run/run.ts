@@ -1,6 +1,6 @@
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { ascending, nameOf, type Note } from '../model.ts';
+import { ascending, groupBy, nameOf, type Note } from '../model.ts';
 import { topicsOf, type Move, type Step, type Steps } from '../steps.ts';
 import { brokersText, listed, noteOn } from '../words.ts';
 import { Admin } from './admin.ts';
@@ -14,6 +14,9 @@ import { ToolFailure, unlessToolFailure } from './failures.ts';
 import { Observer } from './observer.ts';
 import { Pace } from './pace.ts';
 import { ByteMeter } from './progress.ts';
+import { RunRate } from './run-rate.ts';
+import { isList, type Claim } from './settings.ts';
+import { brokersInUse, partitionOf } from './sharing.ts';
 import { flightOf, hasTopic, standingOf, type PartitionStanding } from './standing.ts';
 import { StepRun } from './step.ts';
 import { Throttles } from './throttles.ts';
@@ -32,6 +35,10 @@ const THROTTLE_LEFT =
   'the run could not remove all of its throttle. Once nothing is in flight, run it again with --cancel to remove it from';
 const RATE_LEFT =
   "a broker that is down keeps the run's rate. That matters only if it comes back, and --cancel then undoes the rate on";
+const STILL_NEEDED =
+  'another reassignment needs the throttle of this plan, so it stays. Once that has ended, run this plan with --cancel to remove it from';
+const RATE_LOWERED =
+  "somebody has lowered the run's rate. The run of another plan would put it back at its end or its --cancel, so run this plan with --cancel after that, to remove it from";
 const STILL_IN_FLIGHT =
   'Kafka goes on with the batch in flight, and keeps its throttle. Run the same command again to rejoin it, or add --cancel to stop it';
 
@@ -67,9 +74,10 @@ export class Run {
     };
     this.#environment = environment;
     this.#claims = new Claims(workspace);
+    const rate = new RunRate(workspace, this.#claims, options.throttleBytes, plan.throttleBytes);
     this.#terms = {
       claims: this.#claims,
-      bytes: options.throttleBytes ?? plan.throttleBytes,
+      bytes: rate.bytes,
       throttlesRepairs: options.throttleRepairs === true,
     };
     if (!tools.has('kafka-configs')) checkWithoutConfigs(this.#terms);
@@ -80,6 +88,7 @@ export class Run {
       admin,
       observer: new Observer(admin, plan, note),
       throttles: new Throttles(admin, this.#terms),
+      rate,
       elections: new Elections(admin, plan, note),
       pace: new Pace({ clock, signal, pollMs: options.pollMs, noteOnce }),
       meter: new ByteMeter(),
@@ -98,7 +107,7 @@ export class Run {
   finish(): Promise<RunResult> {
     return this.#tidily(async () => {
       const context = this.#context;
-      const { plan, options, outcomes, observer, pace } = context;
+      const { plan, options, outcomes, observer, pace, rate, noteOnce } = context;
       const steps = this.#chosenSteps();
       const first = await this.#firstLook();
       await this.#survey(steps, first);
@@ -106,6 +115,7 @@ export class Run {
       const done = new Set(steps.filter(({ moves }) => moves.every((move) => this.#isFinished(move, first))));
       for (const { moves } of done) for (const move of moves) outcomes.set(move, 'found');
       const due = [...new Set([...rejoined, ...steps])].filter((step) => !done.has(step));
+      if (due.length > 0 && rate.note !== null) noteOnce(rate.note);
       let seen: Cluster | null = first;
       for (const [at, step] of due.entries()) seen = await this.#runStep(step, seen, due[at + 1]);
       const arrived = [...outcomes].flatMap(([move, outcome]) =>
@@ -114,6 +124,7 @@ export class Run {
       const last = await tidy(context, seen ?? (await pace.retried(() => observer.look())), arrived);
       const goal = options.step === undefined ? plan : { removed: [], demoted: [] };
       const result = verdictOn(context, last, await evidenceFor(goal, last, context));
+      await rate.forget();
       return { ...result, notes: [...result.notes, ...this.#throttleLeft(last)] };
     });
   }
@@ -122,6 +133,7 @@ export class Run {
   cancel(): Promise<CancelResult> {
     return this.#tidily(async () => {
       const { cancelled, notes } = await cancelPlan(this.#context, await this.#firstLook());
+      await this.#context.rate.forget();
       return { cancelled, notes: [...notes, ...this.#throttleLeft(this.#context.observer.last)] };
     });
   }
@@ -213,19 +225,22 @@ export class Run {
   }
 
   #throttleLeft(cluster: Cluster | null): Note[] {
-    const entities = (areDown: boolean): string[] => {
-      const claims = this.#claims.all.filter(
-        ({ type, name }) =>
-          areDown === (type === 'brokers' && cluster !== null && isDown(cluster, Number(name))),
-      );
-      return [
-        ...new Set(claims.map(({ type, name }) => `${type === 'brokers' ? 'broker' : 'topic'} ${name}`)),
-      ];
+    const inUse = cluster === null ? new Set() : brokersInUse(cluster);
+    const why = (claim: Claim): string => {
+      if (cluster === null) return THROTTLE_LEFT;
+      if (isList(claim)) {
+        const isNeeded = claim.values.some((entry) => cluster.moving.has(partitionOf(claim.name, entry)));
+        return isNeeded ? STILL_NEEDED : THROTTLE_LEFT;
+      }
+      if (isDown(cluster, Number(claim.name))) return RATE_LEFT;
+      if (this.#claims.mayReturn(claim, cluster)) return RATE_LOWERED;
+      return inUse.has(claim.name) ? STILL_NEEDED : THROTTLE_LEFT;
     };
-    return [
-      ...noteOn('throttle_left', THROTTLE_LEFT, entities(false)),
-      ...noteOn('throttle_left', RATE_LEFT, entities(true)),
-    ];
+    const byCause = groupBy(this.#claims.all, why);
+    return [THROTTLE_LEFT, STILL_NEEDED, RATE_LOWERED, RATE_LEFT].flatMap((text) => {
+      const names = (byCause.get(text) ?? []).map(({ type, name }) => `${type.slice(0, -1)} ${name}`);
+      return noteOn('throttle_left', text, [...new Set(names)]);
+    });
   }
 
   /** Does the work. If that fails, it removes a throttle that nothing needs, and tells what stays behind. */

@@ -71,7 +71,10 @@ export class StepRun {
       return this.#context.observer.look(topics, finding?.isNews ? finding.moving : undefined);
     const { inFlight, logDirs } = finding;
     this.#submitter.sawInFlight(inFlight ?? []);
-    this.#waiting = { ...waiting, ...(inFlight && { open: inFlight.length + waiting.blocked.length }) };
+    this.#waiting = {
+      ...waiting,
+      ...(inFlight && { inFlight, open: inFlight.length + waiting.blocked.length }),
+    };
     this.#watch.look({ ...this.#waiting, logDirs });
     return null;
   }

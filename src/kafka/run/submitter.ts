@@ -53,8 +53,9 @@ export class Submitter {
    * @returns `false` if it has only changed settings. No copy starts before a look has shown them
    */
   async start(pending: readonly Move[], moving: readonly Move[], cluster: Cluster): Promise<boolean> {
-    const { admin, observer, throttles } = this.#context;
+    const { admin, observer, throttles, rate } = this.#context;
     const moves = [...moving, ...pending];
+    if (moves.length > 0) await rate.save();
     if (!this.#isAnnounced) await throttles.adopt(moving, cluster);
     const throttling = throttles.compare(moves, cluster);
     if (moves.length > 0) this.#announce(pending, moving, throttling);

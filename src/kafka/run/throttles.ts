@@ -16,6 +16,7 @@ import {
   type Claim,
   type Entity,
 } from './settings.ts';
+import { brokersInUse, partitionOf } from './sharing.ts';
 import { throttlingFor, type Change, type Terms, type Throttling } from './throttling.ts';
 
 /**
@@ -30,6 +31,8 @@ export class Throttles {
   readonly #claims: Claims;
   readonly #terms: Terms;
   readonly #set = new Map<string, string>();
+  /** By `idOf`: the values that the rates had which `release` has last set out to undo. */
+  #undone = new Map<string, string | null | undefined>();
 
   constructor(admin: Admin, terms: Omit<Terms, 'set'>) {
     this.#admin = admin;
@@ -103,8 +106,8 @@ export class Throttles {
   }
 
   /**
-   * Forgets our settings that are gone, and undoes the others, except those of brokers that are down and of topics that it cannot see.
-   * None of our moves may be in flight.
+   * Forgets our settings that are gone, and undoes the others, except those of brokers that are down and of topics that it cannot see,
+   * and those that another reassignment needs. None of our moves may be in flight.
    *
    * @param cluster a look at all topics
    * @param mayVerify whether to try `--verify`, which takes one call for all settings
@@ -123,13 +126,38 @@ export class Throttles {
       if (left.size === 0 && cluster.moving.size === 0) await claims.remove(due);
       return false;
     }
-    await claims.remove(due.filter((each) => !left.has(each)));
-    if (left.size === 0) return false;
-    if (mayVerify && (await this.clearAtOnce(cluster))) return true;
-    const rest = (claim: Claim): string | null =>
-      (isList(claim) ? claims.foreignEntries(claim, cluster).join() : claim.before) || null;
-    await this.alter([...left].map((claim) => ({ ...claim, values: [], value: rest(claim) })));
+    if (await this.#mendUndone(due, cluster)) return true;
+    await claims.remove(due.filter((each) => !left.has(each) && !claims.mayReturn(each, cluster)));
+    const inUse = brokersInUse(cluster);
+    const changes = [...left]
+      .filter((claim) => isList(claim) || !inUse.has(claim.name))
+      .map((claim) => ({ ...claim, values: [], value: this.#restOf(claim, cluster) }))
+      .filter((change) => change.value === null || change.value !== valueOf(change, cluster));
+    this.#undone = new Map(changes.map((change) => [idOf(change), valueOf(change, cluster)]));
+    if (changes.length === 0) return false;
+    if (!(mayVerify && (await this.clearAtOnce(cluster)))) await this.alter(changes);
     return true;
+  }
+
+  /** Returns the value of a setting without our part. The entries of partitions in flight stay. */
+  #restOf(claim: Claim, cluster: Cluster): string | null {
+    if (!isList(claim)) return this.#claims.foreignRate(claim, cluster) ?? null;
+    const foreign = new Set(this.#claims.foreignEntries(claim, cluster));
+    const stays = (entry: string): boolean =>
+      foreign.has(entry) || cluster.moving.has(partitionOf(claim.name, entry));
+    return entriesOf(claim, cluster).filter(stays).join() || null;
+  }
+
+  /** Sets the rates again that were deleted just as another reassignment began. Returns whether there were any. */
+  async #mendUndone(claims: readonly Claim[], cluster: Cluster): Promise<boolean> {
+    const inUse = brokersInUse(cluster);
+    const changes = claims.flatMap((claim) => {
+      const value = this.#undone.get(idOf(claim));
+      const isMissed = !isList(claim) && inUse.has(claim.name) && valueOf(claim, cluster) === undefined;
+      return isMissed && value ? [{ ...claim, values: [], value }] : [];
+    });
+    await this.alter(changes);
+    return changes.length > 0;
   }
 
   /** Runs `--verify` if it would delete nothing but our settings. Returns whether it has run. */

@@ -19,6 +19,7 @@ import {
   type Claim,
   type Setting,
 } from './settings.ts';
+import { brokersInUse, partitionOf } from './sharing.ts';
 import { isRepair } from './standing.ts';
 
 /** What the operator has asked for, and what the run has done about it. */
@@ -40,8 +41,11 @@ export interface Rate extends Claim {
   readonly bytes: number;
   /** What others allow, by a rate of the broker or a default; `Infinity` if nothing is known. */
   readonly theirs: number;
-  /** `hidden`: somebody else's, of which Kafka does not show the value. It cannot be put back, so it stays. */
-  readonly source: 'run' | 'broker' | 'default' | 'hidden';
+  /**
+   * - `hidden`: somebody else's, of which Kafka does not show the value. It cannot be put back, so it stays.
+   * - `shared`: a lower one of an earlier run of this plan. It stays while another reassignment copies under it.
+   */
+  readonly source: 'run' | 'broker' | 'default' | 'hidden' | 'shared';
 }
 
 export interface Throttling {
@@ -66,9 +70,11 @@ export function throttlingFor(moves: readonly Move[], cluster: Cluster, terms: T
   const throttled = others.some((move) => receiversOf(move, cluster).length > 0) ? others : [];
   const lists = listsFor(throttled, cluster);
   const involved = ratesFor(throttled, cluster);
+  const inUse = brokersInUse(cluster, moves);
   const rates = involved
     .filter(({ name }) => !isDown(cluster, Number(name)))
-    .map((rate) => rateOf(rate, cluster, terms));
+    .map((rate) => rateOf(rate, cluster, terms))
+    .map((rate) => (inUse.has(rate.name) ? unraised(rate, cluster) : rate));
   const names = new Set(throttled.map(nameOf));
   // Kafka's tool throttles every reassignment in flight with one rate, and times out on a broker that is down.
   const fitsExecute =
@@ -116,6 +122,11 @@ function rateOf(rate: Setting, cluster: Cluster, terms: Terms): Rate {
   return { ...rate, bytes, theirs, source, values: [String(bytes)], before: foreign ?? undefined };
 }
 
+function unraised(rate: Rate, cluster: Cluster): Rate {
+  const bytes = Number(valueOf(rate, cluster) ?? Infinity);
+  return bytes < rate.bytes ? { ...rate, bytes, values: [String(bytes)], source: 'shared' } : rate;
+}
+
 function lacks(rate: Rate, cluster: Cluster, { set }: Terms): boolean {
   const value = cluster.brokers === null ? null : valueOf(rate, cluster);
   return rate.source !== 'hidden' && Number(value === null ? set.get(idOf(rate)) : value) !== rate.bytes;
@@ -144,7 +155,7 @@ function listChanges(
       const before = entriesOf(list, cluster);
       const foreign = new Set(claims.foreignEntries(list, cluster));
       const kept = new Set(
-        before.filter((entry) => foreign.has(entry) || wanted.staying.has(`${name}-${entry.split(':')[0]}`)),
+        before.filter((entry) => foreign.has(entry) || wanted.staying.has(partitionOf(name, entry))),
       );
       const values = kept.has('*') ? [] : (needed.get(idOf(list)) ?? []).filter((entry) => !kept.has(entry));
       const isSame = values.length === 0 && before.every((entry) => kept.has(entry));

@@ -90,19 +90,28 @@ export class Traffic {
     );
   }
 
-  /** Whether the producers of these moves take enough of some rate to be worth the calls that end their throttle. */
+  /**
+   * Whether the producers of these moves take enough of some rate to be worth the calls that end their throttle. The
+   * latest measurement is enough for that, since a burst costs only those calls.
+   */
   isNotable(moves: readonly Move[], limits: readonly Rate[], cluster: Cluster): boolean {
-    const loads = this.#loadsOf(usesOfMoves(moves, cluster), cluster);
+    const loads = this.#loadsOf(usesOfMoves(moves, cluster), cluster, (partition) =>
+      Math.max(this.#speedOf(partition), this.#logs.get(partition)?.speeds.at(-1) ?? 0),
+    );
     return limits.some((rate) => (loads.get(idOf(rate)) ?? 0) >= NOTABLE * rate.bytes);
   }
 
   /** By `idOf` a rate. */
-  #loadsOf(uses: readonly Use[], cluster: Cluster): Map<string, number> {
+  #loadsOf(
+    uses: readonly Use[],
+    cluster: Cluster,
+    speedOf = (partition: string): number => this.#speedOf(partition),
+  ): Map<string, number> {
     const loads = new Map<string, number>();
     for (const { partition, follower, rate } of new Map(
       uses.map((use) => [JSON.stringify(use), use]),
     ).values())
-      if (!isDown(cluster, follower)) add(loads, rate, this.#speedOf(partition));
+      if (!isDown(cluster, follower)) add(loads, rate, speedOf(partition));
     return loads;
   }
 

@@ -20,6 +20,8 @@ export interface Sight {
   readonly cluster: Cluster;
   /** The moves that were in flight at the last full look, or were started after it. */
   readonly moving: readonly Move[];
+  /** Those of them that a probe has last seen in flight; default: all. */
+  readonly inFlight?: readonly Move[];
   /** How many of the step's partitions have not arrived. */
   readonly open: number;
   /** What holds moves up. */
@@ -48,7 +50,7 @@ export class StepWatch {
   }
 
   /** @throws EvenkeelError `deadline_exceeded` */
-  look({ cluster, moving, open, faults: known, logDirs }: Sight): void {
+  look({ cluster, moving, inFlight = moving, open, faults: known, logDirs }: Sight): void {
     const { clock, options, tell } = this.#context;
     const nowMs = clock.now();
     if (logDirs !== undefined) this.#logDirs = logDirs;
@@ -58,7 +60,7 @@ export class StepWatch {
       this.#situation = { text: situation, sinceMs: nowMs };
       this.#samples = [];
     }
-    if (logDirs) this.#measure(moving, logDirs, nowMs);
+    if (logDirs) this.#measure(moving, inFlight, logDirs, nowMs);
     if (logDirs) this.#checkTraffic(moving, cluster);
     if (moving.length > 0) this.#showProgress(this.#step.moves.length - open);
 
@@ -81,9 +83,12 @@ export class StepWatch {
     );
   }
 
-  #measure(moving: readonly Move[], logDirs: LogDirs, nowMs: number): void {
+  /** The new records of a partition that has arrived are no part of its copy. */
+  #measure(moving: readonly Move[], inFlight: readonly Move[], logDirs: LogDirs, nowMs: number): void {
     const { meter, options } = this.#context;
-    this.#lags = meter.measure(moving, logDirs);
+    const open = new Set(inFlight);
+    for (const move of moving) if (!open.has(move)) meter.arrived(move);
+    this.#lags = meter.measure(inFlight, logDirs);
     meter.sample(nowMs);
     this.#samples.push({ atMs: nowMs, left: this.#lags.reduce((total, lag) => total + lag.bytes, 0) });
     while (

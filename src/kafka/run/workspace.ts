@@ -9,6 +9,7 @@ import { invalid } from '../words.ts';
 const LOCK = 'run.lock';
 const REQUEST = 'request.json';
 const CLAIMS = 'throttles.json';
+const RATE = 'rate.json';
 /** The last word of a lock whose holder keeps its time current. Another machine cannot ask whether that process runs. */
 const RENEWED = 'renewed';
 const RENEW_EVERY_MS = 10_000;
@@ -23,6 +24,10 @@ export interface Workspace {
   readClaims(): { readonly text: string; readonly source: string } | null;
   /** Resolves once the record is on disk. */
   writeClaims(text: string | null): Promise<void>;
+  /** The record of the rate of a run that has not ended; `null` if there is none. */
+  readRate(): { readonly text: string; readonly source: string } | null;
+  /** Resolves once the record is on disk. */
+  writeRate(text: string | null): Promise<void>;
 }
 
 /**
@@ -36,6 +41,7 @@ export function openWorkspace(
   const lock = join(directory, LOCK);
   const request = resolve(directory, REQUEST);
   const claims = join(directory, CLAIMS);
+  const rate = join(directory, RATE);
   if (existsSync(lock)) removeAbandoned(lock, note);
   const own = `${process.pid} ${hostname()} ${RENEWED}\n`;
   write(lock, own, 'wx');
@@ -54,14 +60,24 @@ export function openWorkspace(
       write(request, json, 'w');
       return request;
     },
-    readClaims: () => (existsSync(claims) ? { text: readFileSync(claims, 'utf8'), source: claims } : null),
-    writeClaims: async (text) =>
-      text === null ? rmSync(claims, { force: true }) : writeWholeFile(claims, [text]),
+    readClaims: () => readRecord(claims),
+    writeClaims: (text) => writeRecord(claims, text),
+    readRate: () => readRecord(rate),
+    writeRate: (text) => writeRecord(rate, text),
     close() {
       clearInterval(renewal);
       if (isOwn()) for (const path of [request, lock]) rmSync(path, { force: true });
     },
   };
+}
+
+function readRecord(path: string): { text: string; source: string } | null {
+  return existsSync(path) ? { text: readFileSync(path, 'utf8'), source: path } : null;
+}
+
+async function writeRecord(path: string, text: string | null): Promise<void> {
+  if (text === null) rmSync(path, { force: true });
+  else await writeWholeFile(path, [text]);
 }
 
 function removeAbandoned(lock: string, note: (text: string) => void): void {

@@ -75,6 +75,7 @@ describe.each([
 
     const operator = new Operator(kafka, readPlanJson(files['plan.json']!, 'plan.json'));
     operator.claims = files['throttles.json']!;
+    operator.rate = files['rate.json'] ?? null;
     await operator.finish();
     for (const { topic, partition, to } of operator.moves)
       expect(kafka.partition(`${topic}-${partition}`)).toMatchObject({ replicas: to, leader: to[0] });

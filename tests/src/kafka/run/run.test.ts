@@ -219,7 +219,7 @@ describe('a run that is interrupted', () => {
   it('takes over a batch that was started by hand, with its throttle', async () => {
     const { kafka, operator } = drain();
     await interruptInFlight(operator, 20_000);
-    operator.claims = null;
+    Object.assign(operator, { claims: null, rate: null });
     await operator.finish();
     expect([operator.callsOf('--execute').at(-1)!.value('--throttle'), kafka.settings]).toEqual([
       '50000000',

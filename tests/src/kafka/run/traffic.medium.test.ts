@@ -124,6 +124,35 @@ describe('a run under traffic', () => {
     expect(operator.nowMs).toBeLessThan(900_000);
   });
 
+  /** One large partition, and eleven that arrive at once and take `written` from producers. */
+  function uneven(written: number) {
+    const scene = drain({ inBatch: 12, inTopic: 12 });
+    for (const each of scene.kafka.partitions)
+      Object.assign(each, each.name === 't0-0' ? { bytes: 30e6 } : { bytes: 1, written });
+    return scene;
+  }
+
+  it.each([[[]], [['kafka-log-dirs']]])(
+    'takes busy partitions off the lists within three polls of their arrival, without %j',
+    async (missing) => {
+      const { kafka, operator } = uneven(4_000);
+      for (const tool of missing) operator.missing.add(tool);
+      const small = kafka.partition('t0-1');
+      let polls = 0;
+      operator.onPause = () =>
+        void (polls += Number(!isMoving(small) && kafka.isListed(LEADER_LIST, small, 1)));
+      await operator.finish({ throttleBytes });
+      expect(polls).toBeLessThanOrEqual(3);
+    },
+  );
+
+  it('does not count the new records of partitions that have arrived as progress', async () => {
+    const { operator } = uneven(100);
+    await operator.finish({ throttleBytes });
+    const totals = operator.events.flatMap((event) => (event.type === 'progress' ? event.bytes!.total : []));
+    expect(new Set(totals).size).toBe(1);
+  });
+
   it('sees producers beside a large stray directory, and names a rate of others that must rise too', async () => {
     const { kafka, operator } = drain({ written: 40_000 });
     const strays = new Map(kafka.partitions.map(({ name }) => [name, 1e12]));

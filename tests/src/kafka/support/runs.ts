@@ -36,7 +36,10 @@ export class Operator {
   readonly pauses: number[] = [];
   /** Called at each pause, before the replicas fetch. */
   onPause = (): void => {};
+  /** Ends a pause. A test replaces it, to let another run act meanwhile. */
+  wake = (resume: () => void): void => queueMicrotask(resume);
   claims: string | null = null;
+  rate: string | null = null;
   #request = '';
   nowMs = 0;
   /** Whether copies follow the clock, the rates and the producers. Otherwise they gain `bytesPerTick` at each pause. */
@@ -117,6 +120,8 @@ export class Operator {
       request: (json) => ((this.#request = json), 'request.json'),
       readClaims: () => (this.claims === null ? null : { text: this.claims, source: 'throttles.json' }),
       writeClaims: async (text) => void (this.claims = text),
+      readRate: () => (this.rate === null ? null : { text: this.rate, source: 'rate.json' }),
+      writeRate: async (text) => void (this.rate = text),
     };
     const clock = {
       now: () => this.nowMs,
@@ -126,7 +131,7 @@ export class Operator {
         this.pauses.push(this.calls.length);
         this.onPause();
         if (!this.hasTraffic) this.kafka.tick();
-        queueMicrotask(callback);
+        this.wake(callback);
         return {};
       },
     } as unknown as Clock;

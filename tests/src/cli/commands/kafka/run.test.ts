@@ -81,7 +81,9 @@ describe('kafka run', () => {
       'kafka-leader-election|--bootstrap-server|k:1|--election-type|preferred|--path-to-json-file|/plan/request.json|--admin.config|my *.conf',
     ]);
     expect(
-      ['run.lock', 'request.json', 'throttles.json'].filter((name) => existsSync(at('plan', name))),
+      ['run.lock', 'request.json', 'throttles.json', 'rate.json'].filter((name) =>
+        existsSync(at('plan', name)),
+      ),
     ).toEqual([]);
   });
 
