@@ -84,10 +84,10 @@ export function zoneTradeOf(rows: Rows, today: Today, evenZones = false): ZoneTr
   });
   const figuresOf = (outcome: Outcome): Figures => figuresBeside(today, outcome);
   const crowding = kinds.find((kind) => outcomeOf(brokers, [kind]).crowded > SLACK)?.rule.policy;
-  if (crowding !== undefined) {
-    const safest = evenZones ? 'zone' : 'majority';
+  const safest = evenZones ? 'zone' : 'majority';
+  // `majority` too may allow more than an even spread, such as three of seven copies in one of four zones.
+  if (crowding !== undefined && all(safest).crowded < own.crowded - SLACK)
     return trade(crowding, { ...changeTo(safest, rows), ...figuresOf(all(safest)) });
-  }
   const wouldGain =
     onFewerZones > ceiling(own.onFewerZones) || above.some((b) => has(b) > ceiling(own.copies[b]!));
   if (ignoresTotals && wouldGain) return trade('broker', { ...totals, ...figuresOf(own) });

@@ -182,3 +182,10 @@ describe('five copies in zones of 4, 2 and 2 brokers', () => {
     expect([levelsOf(worse).zoneLosses![0]!.withoutAppends, plan(worse, REPORTS).moves]).toEqual([25, []]);
   });
 });
+
+it('no note offers majority where that policy is in force', () => {
+  const rows = cluster(racks('AABBBCCDD'), [{ name: 's', shards: 48, factor: 7 }], {
+    zonePolicy: 'majority',
+  });
+  expect(levelsOf(place(rows).end).zoneTrade?.other?.zonePolicy).not.toBe('majority');
+});
