@@ -71,3 +71,15 @@ it('a preview and a plan of load show the same load afterwards', () => {
   expect(loadsAfter(now, moves, HOT.assignments)?.map(({ load }) => load)).toEqual([100, 100]);
   expect(loadsAfter(now, moves, [])).toBeUndefined();
 });
+
+it('a preview warns of the zone losses that the moves which are due already would raise', () => {
+  const cluster = fileOf({
+    brokers: ['a', 'b', 'c', 'a', 'b'].map((zone, n) => ({ id: `b${n + 1}`, zone })),
+    resources: [{ name: 's', shards: 10, replicationFactor: 3, minInSync: 2 }],
+    assignments: Array.from({ length: 10 }, (_, n) => {
+      const replicas = n % 2 === 0 ? ['b1', 'b2', 'b3'] : ['b4', 'b5', 'b3'];
+      return { shard: `stream:s/${n}`, leader: replicas[0], replicas };
+    }),
+  });
+  expect(tried(cluster).warnings).toEqual([expect.stringContaining('appends of 2 shards, instead of 0')]);
+});

@@ -72,7 +72,7 @@ export function preview({ cluster, events, streams }: Question): Preview {
       streams,
     ),
     outages: outages.map((outage) => ({ ...outage, text: outageText(outage, durationText) })),
-    warnings: [...warningsOf(cluster, last.cluster, waiting), ...zoneWarnings(phases)],
+    warnings: [...warningsOf(cluster, last.cluster, waiting), ...zoneWarnings(cluster, last.levels)],
     findings: { waiting, unplaceable, unspread, conflicts },
     moves,
     leaderMoves,

@@ -1,3 +1,4 @@
+import { ShareTable } from '../../../placement/layout/index.ts';
 import type { ClusterFile, Levels, WaitingRow } from '../../../placement/model/index.ts';
 import { raisedLosses } from '../../../placement/model/layout/zone-losses.ts';
 import { riskSentences } from '../../../placement/model/layout/zone-risks.ts';
@@ -44,9 +45,16 @@ export function warningsOf(
   ];
 }
 
-/** Says where the loss of a zone would stop more shards at the end of a simulation than at its start. */
-export function zoneWarnings(phases: readonly { readonly levels: Pick<Levels, 'zoneLosses'> }[]): string[] {
-  const [before = [], after = []] = [phases[0], phases.at(-1)].map((phase) => phase?.levels.zoneLosses);
+/** Says where the loss of a zone would stop more shards at the end of a simulation than in the cluster that it starts from. */
+export function zoneWarnings(
+  start: ClusterFile,
+  { zoneLosses: after }: Pick<Levels, 'zoneLosses'>,
+): string[] {
+  if (after === undefined) return [];
+  const table = new ShareTable(start);
+  for (const row of start.assignments) table.add(row);
+  const before = table.zoneFigures.zoneLosses;
+  if (before === undefined) return [];
   return riskSentences(raisedLosses(before, after)).map(
     (text) => `${text[0]!.toUpperCase()}${text.slice(1)}.`,
   );
