@@ -19,7 +19,7 @@ export interface Brokers {
   /** Those that run, or will before the plan does. */
   readonly live: ReadonlySet<number>;
   readonly removed: ReadonlySet<number>;
-  /** The brokers that have replicas, are not live, and that the operator has not given up, ascending. */
+  /** The brokers that have replicas or are listed as fenced, are not live, and that the operator has not given up, ascending. */
   readonly down: readonly number[];
   /** They keep their replicas, and are to lead nothing. */
   readonly demoted: ReadonlySet<number>;
@@ -98,7 +98,9 @@ export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
   return {
     live,
     removed: new Set(remove),
-    down: ascending(withReplicas).filter((id) => !live.has(id) && !remove.includes(id)),
+    down: ascending(new Set([...withReplicas, ...(list?.racks.keys() ?? [])])).filter(
+      (id) => !live.has(id) && !remove.includes(id),
+    ),
     demoted: new Set(demote),
     targets,
     broken,

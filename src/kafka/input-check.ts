@@ -21,7 +21,7 @@ export function inputNotes(
 ): Note[] {
   const { down, whyNotLive } = brokers;
   const isOne = down.length === 1;
-  const detail = `${brokersText(down)} ${isOne ? 'has replicas, but is' : 'have replicas, but are'} down (${whyNotLive}), and ${isOne ? 'gets' : 'get'} no new ones`;
+  const detail = `${brokersText(down)} ${isOne ? 'is' : 'are'} down (${whyNotLive}), and ${isOne ? 'gets' : 'get'} no new replicas`;
   return [
     ...brokers.notes,
     ...(down.length === 0 ? [] : [{ code: 'broker_down', detail, names: down.map(String) } as const]),

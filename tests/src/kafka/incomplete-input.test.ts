@@ -53,6 +53,13 @@ describe('while the lone broker of a rack is down', () => {
   });
 });
 
+it('assign refuses if the lone broker of a rack is fenced before it has any replica', () => {
+  const list = { source: 'brokers.txt', live: [1, 2, 4, 5], racks: onRacks('abcab') };
+  const empty = { topics: [], liveBrokers: null, notes: [] };
+  expect(() => assignTopic(empty, { ...NEW, list })).toThrow('broker 3 is down');
+  expect(assignTopic(empty, { ...NEW, list, remove: [3] }).replicas).toHaveLength(6);
+});
+
 it('assign goes on if the broker that is down shares its rack', () => {
   const options = { ...NEW, ...without(4, 'abaab'), racks: new Map([[4, 'a']]) };
   expect(assignTopic(listingWithout(4, '1,2,4'), options).replicas.flat()).not.toContain(4);
