@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
+import { summaryText } from '../../../src/cli/commands/kafka/summary-text.ts';
 import { EvenkeelError } from '../../../src/errors.ts';
 import { assignTopic, readBrokers } from '../../../src/kafka/index.ts';
-import { brokersText, describeText, onRacks } from './support/clusters.ts';
+import { brokersText, describeText, onRacks, topic } from './support/clusters.ts';
 import { Dice } from './support/dice.ts';
-import { on, planOf } from './support/plans.ts';
+import { on, planOf, times } from './support/plans.ts';
 
 type List = readonly number[];
 const range = (count: number) => Array.from({ length: count }, (_, n) => n);
@@ -108,7 +109,7 @@ it("under broker, no balanced layout of a small topic loses fewer zones or lets 
           rackNames.reduce((n, rack) => n + list.filter((id) => letters[id - 1] === rack).length ** 2, 0),
         0,
       ),
-      // A rack's mean decides how many partitions it must stop at least, if the limit is no lower than that mean.
+      // A rack's mean decides how many partitions it must stop at least, if the limit is at least that mean.
       stopped: rackNames.map((rack) => stopped(lists, rack)),
     });
     const [own, counts] = [figures(replicas), copiesIn(replicas)];
@@ -130,4 +131,16 @@ it("under broker, no balanced layout of a small topic loses fewer zones or lets 
     search([], 0);
     compared++;
   }
+});
+
+it('the table of policies never offers one that exposes more partitions without both numbers', () => {
+  const listing = describeText(topic('t', times(6, '1,3,5')), 'min.insync.replicas=2');
+  const { summary } = planOf(listing, on('aabbcccc'));
+  const [own, other] = summary.prices.map(({ withoutWrites }) => withoutWrites);
+  expect([summary.rackTrade, own]).toEqual([undefined, 0]);
+  expect(summaryText(summary, undefined)).toMatch(
+    new RegExp(
+      `--zone-policy broker, the loss of a rack would stop the writes of ${other} partitions?, instead of 0`,
+    ),
+  );
 });

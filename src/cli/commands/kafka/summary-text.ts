@@ -124,7 +124,7 @@ function changeText(before: string | number | null, after: string | number | nul
   return before === after ? String(before) : `${before} -> ${after}`;
 }
 
-function pricesText({ prices, zonePolicy }: Summary): string {
+function pricesText({ prices, zonePolicy, rackTrade }: Summary): string {
   if (prices.length === 0) return '';
   const policy: Column<Price> = {
     name: '--zone-policy',
@@ -135,7 +135,15 @@ function pricesText({ prices, zonePolicy }: Summary): string {
     prices.length === 1
       ? ['For a cluster this large, plan again with the other policy to see its price.']
       : [];
-  return [heading, filledTable([policy, ...PRICE_COLUMNS], prices), ...hint].join('\n');
+  const [own, other] = prices;
+  // A note that offers the other policy has these figures already.
+  const risk =
+    own && other && other.withoutWrites > own.withoutWrites && !rackTrade?.other
+      ? [
+          `With --zone-policy ${other.policy}, the loss of a rack would stop the writes of ${counted(other.withoutWrites, 'partition')}, instead of ${own.withoutWrites}.`,
+        ]
+      : [];
+  return [heading, filledTable([policy, ...PRICE_COLUMNS], prices), ...risk, ...hint].join('\n');
 }
 
 function costLines(summary: Summary): string[] {
