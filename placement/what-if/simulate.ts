@@ -119,7 +119,7 @@ export function simulate(
   const phases: Phase[] = [];
   const events = [null, ...given];
   for (const [i, event] of events.entries()) {
-    const lossesBefore = phases.at(-1)?.levels.zoneLosses ?? levelsOf(cluster.snapshot()).zoneLosses;
+    const lossesBefore = (phases.at(-1)?.levels ?? levelsOf(cluster.snapshot())).zoneLosses;
     const byHand = event === null ? [] : happen(cluster, event, i);
     log.update();
     const untilMs = cluster.nowMs + (events[i + 1]?.afterMs ?? Infinity);

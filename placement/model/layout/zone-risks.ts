@@ -28,10 +28,17 @@ export function zoneRisksOf(today: Rows, planned: Rows, moves: readonly Move[]):
     const arriving = own.flatMap(({ to }) => to ?? []);
     return [...new Set([...inSync, ...arriving])].filter((id) => own.every(({ drops }) => drops !== id));
   };
-  return raisedLosses(
-    lossesOf(today, ({ inSync }) => inSync),
-    lossesOf(planned, afterMoves),
-  );
+  const compare = (before: Rows, after: Rows): ZoneRisk[] =>
+    raisedLosses(
+      lossesOf(before, ({ inSync }) => inSync),
+      lossesOf(after, afterMoves),
+    );
+  if (today === planned) {
+    // The shards that stay add the same to both sides, so they need counting only if the others raise a figure.
+    const moved = { ...today, assignments: today.assignments.filter(({ shard }) => movesOf.has(shard)) };
+    if (compare(moved, moved).length === 0) return [];
+  }
+  return compare(today, planned);
 }
 
 function lossesOf(
