@@ -49,7 +49,7 @@ export function defineRun(command: CliCommand, environment: CliEnvironment): voi
   addToolOptions(command)
     .option(
       '--throttle <size>',
-      'what a broker may spend on copies in a second (THROTTLE, or that of the plan)',
+      'what a broker may spend on copies in a second (THROTTLE, or that of the resumed run or the plan)',
       parseSize,
     )
     .option('--throttle-repairs', 'also throttle the copies that replace replicas on a broker that is down')
