@@ -17,7 +17,7 @@ import {
 import { fixedRows } from './plan/arrange.ts';
 import { orderFollowers } from './plan/followers.ts';
 import { place } from './plan/planner.ts';
-import { rackLossesOf, rackTradeOf, type RackFigures, type RackOptions } from './racks.ts';
+import { rackLossesOf, rackLossNotes, rackTradeOf, type RackFigures, type RackOptions } from './racks.ts';
 import { brokersText, invalid } from './words.ts';
 
 /** Stands for a topic without a name. No topic has this one. */
@@ -103,21 +103,22 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
   }));
   const [own, all] = [old.concat(added), existing.concat(added)];
   const levels = levelsOf(all, brokers);
+  const cluster = { listing, brokers, minInsyncReplicas };
+  const { rackLosses } = rackLossesOf(own, cluster);
+  const minimum = found?.minInSync ?? minInsyncReplicas ?? 1;
   return {
     replicaAssignment: own.map(({ replicas }) => replicas.join(':')).join(','),
     replicas: own.map(({ replicas }) => replicas),
     existing: old.length,
     brokers: brokersAfter(levels, topic),
-    ...rackLossesOf(own, {
-      listing,
-      brokers,
-      minInsyncReplicas,
-    }),
-    ...rackTradeOf(all, levels, { listing, brokers, minInsyncReplicas }, zonePolicy),
+    ...(rackLosses && { rackLosses }),
+    ...rackTradeOf(all, levels, cluster, zonePolicy),
     notes: [
       ...listing.notes.filter(({ code }) => code === 'in_flight'),
-      ...inputNotes(existing, brokers, options.sizes),
-      ...belowMinimumNotes(factor, found?.minInSync ?? minInsyncReplicas),
+      ...inputNotes({ ...cluster, sizes: options.sizes }),
+      // A topic without a spare replica stops with any broker, wherever its replicas are.
+      ...(factor > minimum ? rackLossNotes(rackLossesOf(old, cluster).rackLosses, rackLosses) : []),
+      ...belowMinimumNotes(factor, minimum),
       ...(existing.length === 0 ? [] : unevenNotes(levels, topic, brokers, zonePolicy)),
       ...(found === undefined ? [] : [keysMove(found, partitions)]),
     ],
@@ -153,11 +154,13 @@ function factorToGrow(
   return factor;
 }
 
-function checkFactor(factor: number, { targets, broken }: Brokers): void {
+function checkFactor(factor: number, { targets, broken, down }: Brokers): void {
   const sound = targets.length - broken.size;
   if (factor <= sound) return;
   const but = broken.size === 0 ? '' : `, not counting the broken ${brokersText([...broken.keys()])}`;
-  throw invalid(`${factor} replicas do not fit on ${counted(sound, 'live broker')}${but}`);
+  throw invalid(
+    `${factor} replicas do not fit on ${counted(sound, 'live broker')}${but}${down.length === 0 ? '' : `: start ${brokersText(down)}`}`,
+  );
 }
 
 /** A `min.insync.replicas` of the brokers shows in every topic, so the most frequent one is likely theirs. */

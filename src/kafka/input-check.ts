@@ -13,18 +13,28 @@ import {
 } from './model.ts';
 import { brokersText, invalid, noteOn } from './words.ts';
 
-/** Returns the notes on the brokers, and on the partitions without a size. */
-export function inputNotes(
-  partitions: readonly Partition[],
-  brokers: Brokers,
-  sizes: Sizes | undefined,
-): Note[] {
+interface Input {
+  readonly listing: Listing;
+  readonly brokers: Brokers;
+  readonly sizes?: Sizes | undefined;
+  readonly minInsyncReplicas?: number | undefined;
+}
+
+/** Returns the notes on the brokers, on the partitions without a size, and on a `min.insync.replicas` that is not known. */
+export function inputNotes({ listing, brokers, sizes, minInsyncReplicas }: Input): Note[] {
+  const partitions = listing.topics.flatMap((topic) => topic.partitions);
+  // Only the output of kcat lists brokers, and only reassignment JSON has no state. Neither shows settings.
+  const lacksSettings = listing.liveBrokers !== null || partitions[0]?.state === null;
+  const isAssumed = lacksSettings && minInsyncReplicas === undefined && brokers.racks.size > 0;
+  const assumed =
+    "this listing cannot show min.insync.replicas, so the cost of a rack's loss assumes 1. Give yours with --min-insync-replicas";
   const { down, whyNotLive } = brokers;
   const isOne = down.length === 1;
   const detail = `${brokersText(down)} ${isOne ? 'is' : 'are'} down (${whyNotLive}), and ${isOne ? 'gets' : 'get'} no new replicas`;
   return [
     ...brokers.notes,
     ...(down.length === 0 ? [] : [{ code: 'broker_down', detail, names: down.map(String) } as const]),
+    ...(isAssumed ? [{ code: 'min_isr_unknown', detail: assumed, names: [] } as const] : []),
     ...noteOn(
       'sizes_missing',
       'the bytes leave out partitions that --log-dirs does not list',
@@ -34,12 +44,17 @@ export function inputNotes(
 }
 
 /** Returns the brokers that can bring offline partitions back, such as `brokers 3, 4`. */
-export function brokersToStart(offline: readonly Partition[], { eligibleLeaders }: Listing): string {
+export function brokersToStart(
+  offline: readonly Partition[],
+  { eligibleLeaders }: Listing,
+  { live }: Brokers,
+): string {
   const ids = offline.flatMap((partition) => {
     const isr = partition.state?.isr ?? [];
     return isr.length > 0 ? isr : (eligibleLeaders?.get(nameOf(partition)) ?? partition.replicas);
   });
-  return brokersText(ascending(new Set(ids)));
+  const stopped = ids.filter((id) => !live.has(id));
+  return brokersText(ascending(new Set(stopped.length > 0 ? stopped : ids)));
 }
 
 /** The replicas of a partition that is new or changes. */

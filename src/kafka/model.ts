@@ -44,6 +44,7 @@ export interface Note {
     | 'not_emptied'
     | 'fewer_racks'
     | 'rack_loss'
+    | 'min_isr_unknown'
     | 'uneven'
     | 'sizes_missing'
     | 'loads_missing'

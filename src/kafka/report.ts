@@ -1,5 +1,5 @@
 import { SharedShards, type WorstPair } from '../../placement/model/index.ts';
-import { brokersOf, type BrokerOptions } from './brokers.ts';
+import { brokersOf, type BrokerOptions, type Brokers } from './brokers.ts';
 import { brokersToStart, inputNotes } from './input-check.ts';
 import { levelsOf, spreadOf, type BrokerLevels, type Levels, type TopicLevels } from './levels.ts';
 import { add, nameOf, type Listing, type Loads, type Note, type Partition } from './model.ts';
@@ -74,8 +74,8 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
     notes: [
       ...listing.notes,
       ...noteOn('maybe_partial', 'the listing is not of all topics, only of', partialTopics(listing)),
-      ...inputNotes(partitions, brokers, sizes),
-      ...stateNotes(partitions, listing),
+      ...inputNotes({ ...options, listing, brokers }),
+      ...stateNotes(partitions, listing, brokers),
       ...(load?.notes.filter(({ code }) => code !== 'load_uneven') ?? []),
     ],
     whyNotLive: brokers.whyNotLive,
@@ -105,7 +105,7 @@ function sumByLeader(partitions: readonly Partition[], loads?: Loads): Map<numbe
   return sums;
 }
 
-function stateNotes(partitions: readonly Partition[], listing: Listing): Note[] {
+function stateNotes(partitions: readonly Partition[], listing: Listing, brokers: Brokers): Note[] {
   const offline: Partition[] = [];
   const lagging: string[] = [];
   const unelected: string[] = [];
@@ -121,7 +121,7 @@ function stateNotes(partitions: readonly Partition[], listing: Listing): Note[] 
   return [
     ...noteOn(
       'offline',
-      `${of(offline)} are offline, and nobody can read or write them. Start ${brokersToStart(offline, listing)}`,
+      `${of(offline)} are offline, and nobody can read or write them. Start ${brokersToStart(offline, listing, brokers)}`,
       offline.map(nameOf),
     ),
     ...noteOn('out_of_sync', `${of(lagging)} have a replica that is out of sync`, lagging),

@@ -38,8 +38,10 @@ export function clusterFileOf(plan: Plan): object {
       // With this many copies, the `zone` of a cluster would allow more in one zone than Kafka's even spread does.
       const isCrowdable =
         policy === 'zone' && zoneCount > 2 && factor - zoneCount + 1 > Math.ceil(factor / zoneCount);
+      const minInSync = Math.min(topic.minInSync ?? plan.minInsyncReplicas ?? 1, resource.replicationFactor);
       resources.push({
         ...resource,
+        ...(minInSync > 1 && { minInSync }),
         ...(isCrowdable && { zonePolicy: 'majority' }),
         labels: { 'kafka.topic': topic.name },
       });

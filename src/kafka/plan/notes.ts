@@ -1,7 +1,7 @@
 import { counted } from '../../platform/text/counted.ts';
 import { inputNotes } from '../input-check.ts';
 import { rackCount, type Levels } from '../levels.ts';
-import { ascending, groupBy, nameOf, type Note, type Partition } from '../model.ts';
+import { ascending, groupBy, nameOf, type Note, type Partition, type Topic } from '../model.ts';
 import { brokersText, listed, noteOn } from '../words.ts';
 import type { Change } from './change.ts';
 import type { Plan } from './plan.ts';
@@ -11,12 +11,13 @@ const OFFSETS_TOPIC = '__consumer_offsets';
 
 /** Returns what the operator should know about a plan and its input. */
 export function notesOf(plan: Plan, all: readonly Partition[], after: Levels): Note[] {
-  const { listing, brokers, scope } = plan;
+  const { listing, scope } = plan;
   return [
     ...listing.notes,
-    ...inputNotes(all, brokers, plan.sizes),
+    ...inputNotes(plan),
     ...scope.notes,
     ...partialNotes(plan),
+    ...partialCapacityNotes(all, plan),
     ...unlistedNotes(all, plan),
     ...fewerReplicasNotes(plan),
     ...belowMinimumNotes(plan),
@@ -32,14 +33,25 @@ export function notesOf(plan: Plan, all: readonly Partition[], after: Levels): N
 
 function partialNotes({ listing: { topics, isWhole }, brokers: { removed, demoted } }: Plan): Note[] {
   const ids = ascending([...removed, ...demoted]);
-  const looksWhole = topics.length > 1 && topics.some(({ name }) => name === OFFSETS_TOPIC);
-  if (ids.length === 0 || (isWhole ?? looksWhole)) return [];
+  if (ids.length === 0 || (isWhole ?? looksWhole(topics))) return [];
   const sign =
     isWhole === false
       ? 'is not of all topics'
       : `${topics.length === 1 ? 'has only one topic' : `lacks ${OFFSETS_TOPIC}`}, and may not be of all topics`;
   const detail = `the listing ${sign}, so ${brokersText(ids)} may have replicas that this plan does not know. The run checks all topics at its end`;
   return [{ code: 'maybe_partial', detail, names: ids.map(String) }];
+}
+
+function looksWhole(topics: readonly Topic[]): boolean {
+  return topics.length > 1 && topics.some(({ name }) => name === OFFSETS_TOPIC);
+}
+
+/** If the sizes have topics that the listing lacks, they are probably of all topics, and the check has counted them. */
+function partialCapacityNotes(all: readonly Partition[], { listing, disks, sizes }: Plan): Note[] {
+  const checked = disks.filter(({ capacity }) => capacity !== null).map(({ id }) => id);
+  if ((listing.isWhole ?? looksWhole(listing.topics)) || (sizes?.size ?? 0) > all.length) return [];
+  const text = `the input lacks ${OFFSETS_TOPIC}, and may not be of all topics, so --capacity may miss data on these brokers`;
+  return noteOn('maybe_partial', text, checked);
 }
 
 /** Every topic is named, however many there are: a replica that is dropped by mistake must be copied again. */

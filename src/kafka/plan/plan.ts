@@ -4,16 +4,17 @@ import {
   ascending,
   groupBy,
   isSameOrder,
+  nameOf,
   without,
   type Listing,
   type Partition,
   type RackPolicy,
   type Replicas,
 } from '../model.ts';
-import { invalid } from '../words.ts';
+import { invalid, listed } from '../words.ts';
 import { arrange, type Arrangement } from './arrange.ts';
 import { batchesOf, type Batch, type BatchLimits } from './batches.ts';
-import type { Change } from './change.ts';
+import { lacksSize, type Change } from './change.ts';
 import { orderFollowers } from './followers.ts';
 import { checkLoads, type Measured } from './load.ts';
 import { policyOf, type Spending } from './planner.ts';
@@ -72,6 +73,7 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
     changes.map(({ partition, to }) => ({ from: partition.replicas, to })),
     brokers,
   );
+  checkBudgetIsKnown(changes, options);
   const changed = new Set(changes.map(({ partition }) => partition));
   const batches = batchesOf(changes, brokers, options);
   const other = policy === 'zone' ? 'broker' : 'zone';
@@ -119,6 +121,15 @@ function checkOptions(options: PlanOptions): void {
     const flag = only === undefined ? '--demote' : `--only ${only}`;
     throw invalid(`${flag} makes no optional copy, so it takes neither a budget nor --size-tolerance`);
   }
+}
+
+function checkBudgetIsKnown(changes: readonly Change[], { sizes, copyBudgetBytes }: PlanOptions): void {
+  const unsized = copyBudgetBytes === undefined ? [] : changes.filter((change) => lacksSize(change, sizes));
+  if (unsized.length === 0) return;
+  const names = listed(unsized.map(({ partition }) => nameOf(partition)));
+  throw invalid(
+    `--copy-budget-bytes cannot be kept, since --log-dirs lacks partitions that the plan copies: ${names}`,
+  );
 }
 
 /** Followers that stay keep their order, and new ones come last. */

@@ -81,7 +81,7 @@ export function scopeOf(listing: Listing, brokers: Brokers, options: ScopeOption
     ...leftAloneNotes(chosen),
     ...noteOn(
       'offline',
-      `offline partitions stay as they are, since no replica can be copied. Start ${brokersToStart(offline, listing)}, and plan again`,
+      `offline partitions stay as they are, since no replica can be copied. Start ${brokersToStart(offline, listing, brokers)}, and plan again`,
       offline.map(nameOf),
     ),
     ...noteOn(

@@ -42,6 +42,16 @@ describe('while the lone broker of a rack is down', () => {
     expect(namesOf(reportOn(listing, without(3, 'abcab')).notes, 'broker_down')).toEqual(['3']);
   });
 
+  it('assign says what the loss of a rack would stop once the broker is given up', () => {
+    const { notes } = assignTopic(listing, {
+      ...NEW,
+      ...without(3, 'abcab'),
+      remove: [3],
+      minInsyncReplicas: 2,
+    });
+    expect(notes.find(({ code }) => code === 'rack_loss')?.detail).toContain('of 3 partitions, instead of 0');
+  });
+
   it('a plan does not give another topic a third replica on two racks', () => {
     const text = describeText([...topic('t', '1,2,3'), ...topic('u', '1,2 4,5')]).replace(
       'Isr: 1,2,3',
@@ -100,6 +110,16 @@ describe('with the sizes of one topic of two', () => {
     expect(() => planOf(text, { ...options, capacity })).toThrow('have only some topics');
   });
 
+  it('a note says so if the listing may have only that topic', () => {
+    const { notes } = planOf(partitions.slice(0, 4), { ...options, capacity }).summary;
+    expect(notes.map(({ detail }) => detail)).toContainEqual(expect.stringContaining('--capacity may miss'));
+  });
+
+  it('a plan cannot keep to a budget of bytes', () => {
+    const grows = { ...on('abbaa'), sizes: new Map(), copyBudgetBytes: 1 };
+    expect(() => planOf(partitions, grows)).toThrow('--copy-budget-bytes cannot be kept');
+  });
+
   it('plan, assign and levels name what is missing', () => {
     const listing = readTopics(describeText(partitions), 'topics.txt');
     const all = [
@@ -127,4 +147,15 @@ it.each([
     expect(notes.find(({ code }) => code === 'offline')?.detail).toMatch(
       new RegExp(`Start ${brokers}\\b.*: u-0$`),
     );
+});
+
+it('a listing that cannot show min.insync.replicas says what is assumed, unless the option gives it', () => {
+  const json = JSON.stringify({ version: 1, partitions: [{ topic: 't', partition: 0, replicas: [1, 2] }] });
+  expect(planOf(json, on('ab')).notes).toHaveProperty('min_isr_unknown');
+  expect(planOf(json, { ...on('ab'), minInsyncReplicas: 2 }).notes).not.toHaveProperty('min_isr_unknown');
+});
+
+it("a plan's cluster file has the min.insync.replicas of each topic", () => {
+  const { files } = planOf(describeText(topic('t', '1,2,3'), 'min.insync.replicas=2'), on('abc'));
+  expect(JSON.parse(new Map(files).get('cluster.json')!).resources[0].minInSync).toBe(2);
 });
