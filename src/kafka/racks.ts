@@ -3,7 +3,6 @@ import {
   DEFAULT_POLICY,
   raisedLosses,
   riskSentences,
-  worstLoss,
   ZoneLosses,
   type ZoneLoss,
   type ZoneTrade,
@@ -76,7 +75,7 @@ export function rackTradeOf(
     {
       copiesOn: (id) => copies.get(id) ?? 0,
       onFewerZones: levels.rackViolations?.length ?? 0,
-      withoutAppends: worstLoss(rackLossesOf(partitions, cluster).rackLosses ?? []),
+      losses: rackLossesOf(partitions, cluster).rackLosses ?? [],
     },
     true,
   );

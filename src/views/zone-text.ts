@@ -58,7 +58,7 @@ export function tradeSentences(
     ...(other.withoutAppends === undefined
       ? []
       : [
-          `the loss of a ${zone} would then stop the ${appends} of ${stopped}, instead of ${trade.withoutAppends}`,
+          `the loss of ${other.zone === undefined ? `a ${zone}` : `${zone} ${other.zone}`} would then stop the ${appends} of ${stopped}, instead of ${trade.withoutAppends}`,
         ]),
   ];
 }

@@ -1,7 +1,6 @@
 import {
   resourceKey,
   SharedShards,
-  worstLoss,
   ZoneLosses,
   type Assignment,
   type Broker,
@@ -178,7 +177,7 @@ export class ShareTable {
     const zoneTrade = zoneTradeOf(this.rows, {
       copiesOn: (id) => copies[this.#brokers.indexOf(id)]!,
       onFewerZones: this.#onFewerZones,
-      withoutAppends: worstLoss(zoneLosses),
+      losses: zoneLosses,
       isMoving: this.#isMoving,
     });
     return { ...(zoneLosses.length > 0 && { zoneLosses }), ...(zoneTrade && { zoneTrade }) };

@@ -4,9 +4,12 @@
 import {
   balancesTotals,
   compareStrings,
+  raisedLosses,
   resourceKey,
+  worstLoss,
   type PlacementSnapshot,
   type ZoneAlternative,
+  type ZoneLoss,
   type ZonePolicy,
   type ZoneTrade,
 } from '../../model/index.ts';
@@ -21,12 +24,13 @@ const ceiling = (exact: number): number => Math.max(0, Math.ceil(exact - SLACK))
 
 type Rows = Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy' | 'clusterVersion'>;
 
+type Stopped = Pick<ZoneLoss, 'zone' | 'withoutAppends'>;
+
 /** How the copies lie. */
 interface Today {
   readonly copiesOn: (broker: string) => number;
   readonly onFewerZones: number;
-  /** The shards whose appends the loss of the worst zone would stop. */
-  readonly withoutAppends: number;
+  readonly losses: readonly Stopped[];
   /** Whether a layout is still to change that. */
   readonly isMoving?: boolean;
 }
@@ -46,7 +50,7 @@ interface Outcome {
   readonly copies: Float64Array;
   readonly onFewerZones: number;
   readonly crowded: number;
-  readonly withoutAppends: number;
+  readonly losses: readonly Stopped[];
 }
 
 /**
@@ -79,7 +83,7 @@ export function zoneTradeOf(rows: Rows, today: Today, evenZones = false): ZoneTr
     aboveShare: above.map((b) => ({ broker: brokers.id(b), copies: has(b), share: shareOf(b) })),
     onFewerZones,
     ...(crowded > 0 && { crowded }),
-    ...(other?.withoutAppends !== undefined && { withoutAppends: today.withoutAppends }),
+    ...(other?.withoutAppends !== undefined && { withoutAppends: stoppedBy(today.losses, other.zone) }),
     other,
   });
   const figuresOf = (outcome: Outcome): Figures => figuresBeside(today, outcome);
@@ -140,7 +144,7 @@ function outcomeOf(
 ): Outcome {
   const copies = new Float64Array(brokers.nowhere);
   /** By zone: the shards whose appends its loss would stop. */
-  const stopped = new Map<number, number>();
+  const stopped = new Map<string, number>();
   let [onFewerZones, crowded] = [0, 0];
   for (const kind of kinds) {
     const { pool, rule, shards } = kind;
@@ -155,12 +159,14 @@ function outcomeOf(
     for (const [minInSync, count] of kind.durable) {
       const spare = Math.max(0, rule.factor - minInSync);
       pool.zones.forEach(([b], at) => {
-        const zone = brokers.zone[b!]!;
+        const { zone } = brokers.rows[b!]!;
+        if (zone === null) return;
         stopped.set(zone, (stopped.get(zone) ?? 0) + count * partWithMore(inZones[at]!, spare));
       });
     }
   }
-  return { copies, onFewerZones, crowded, withoutAppends: Math.max(0, ...stopped.values()) };
+  const losses = Array.from(stopped, ([zone, exact]) => ({ zone, withoutAppends: ceiling(exact) }));
+  return { copies, onFewerZones, crowded, losses };
 }
 
 /**
@@ -171,14 +177,24 @@ function partWithMore(mean: number, count: number): number {
   return Math.min(1, Math.max(0, mean - count));
 }
 
-type Figures = Pick<ZoneAlternative, 'mostCopies' | 'onFewerZones' | 'crowded' | 'withoutAppends'>;
+type Figures = Pick<ZoneAlternative, 'mostCopies' | 'onFewerZones' | 'crowded' | 'zone' | 'withoutAppends'>;
 
 function figuresBeside(today: Today, outcome: Outcome): Figures {
-  const [crowded, withoutAppends] = [ceiling(outcome.crowded), ceiling(outcome.withoutAppends)];
+  const crowded = ceiling(outcome.crowded);
+  // The figure of the worst zone would hide that the loss of another zone stops more shards.
+  const [risk] =
+    worstLoss(outcome.losses) > worstLoss(today.losses) ? [] : raisedLosses(today.losses, outcome.losses);
+  const withoutAppends = stoppedBy(outcome.losses, risk?.zone);
   return {
     mostCopies: ceiling(Math.max(...outcome.copies)),
     onFewerZones: ceiling(outcome.onFewerZones),
     ...(crowded > 0 && { crowded }),
-    ...(withoutAppends !== today.withoutAppends && { withoutAppends }),
+    ...(risk && { zone: risk.zone }),
+    ...(withoutAppends !== stoppedBy(today.losses, risk?.zone) && { withoutAppends }),
   };
+}
+
+/** Returns the shards that the loss of this zone would stop, or without one, that of the worst zone. */
+function stoppedBy(losses: readonly Stopped[], zone: string | undefined): number {
+  return worstLoss(losses.filter((loss) => zone === undefined || loss.zone === zone));
 }

@@ -44,6 +44,8 @@ export interface ZoneAlternative {
   readonly onFewerZones: number;
   /** The shards with more copies in one zone than an even spread needs, among those with more copies than zones. Absent if 0. */
   readonly crowded?: number;
+  /** Present if the loss of this zone would stop more shards, although that of the worst would not. Both `withoutAppends` are then about it. */
+  readonly zone?: string;
   /** The shards whose appends the loss of the worst zone would stop. Present if that differs from today. */
   readonly withoutAppends?: number;
 }
@@ -74,8 +76,10 @@ export interface ZoneRisk {
   readonly after: number;
 }
 
+type Stopped = Pick<ZoneLoss, 'zone' | 'withoutAppends'>;
+
 /** Returns the zones whose loss would stop more shards afterwards, the worst first. */
-export function raisedLosses(before: readonly ZoneLoss[], after: readonly ZoneLoss[]): ZoneRisk[] {
+export function raisedLosses(before: readonly Stopped[], after: readonly Stopped[]): ZoneRisk[] {
   const stoppedBefore = new Map(before.map(({ zone, withoutAppends }) => [zone, withoutAppends]));
   return after
     .map(({ zone, withoutAppends }) => ({
@@ -88,7 +92,7 @@ export function raisedLosses(before: readonly ZoneLoss[], after: readonly ZoneLo
 }
 
 /** Returns the most shards whose appends the loss of one zone would stop. */
-export function worstLoss(losses: readonly ZoneLoss[]): number {
+export function worstLoss(losses: readonly Stopped[]): number {
   return losses.reduce((most, { withoutAppends }) => Math.max(most, withoutAppends), 0);
 }
 

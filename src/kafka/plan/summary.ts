@@ -1,4 +1,4 @@
-import { worstLoss } from '../../../placement/model/index.ts';
+import { raisedLosses, worstLoss, type ZoneRisk } from '../../../placement/model/index.ts';
 import type { CopyCause } from '../../../placement/model/index.ts';
 import { levelsOf, type BrokerLevels, type Levels } from '../levels.ts';
 import type { Note, Partition, RackPolicy } from '../model.ts';
@@ -43,6 +43,8 @@ export interface Price extends Cost, Pick<Figures, 'rackViolations'> {
   readonly mostCopies: number;
   /** The partitions whose writes the loss of the worst rack would stop. */
   readonly withoutWrites: number;
+  /** Of the other policy: the worst of the racks whose loss would stop more partitions than under the chosen one. */
+  readonly rackRisk?: ZoneRisk;
 }
 
 /** The figures of racks are those after the plan. */
@@ -79,7 +81,10 @@ export function summaryOf(plan: Plan): Summary {
   const before = levelsOf(all, brokers, { sizes, among });
   const atEnd = changed(all, changes);
   const after = levelsOf(atEnd, brokers, { sizes });
+  const { rackLosses } = rackLossesOf(atEnd, plan);
   const priceOf = (policy: RackPolicy, cost: Cost, end: readonly Partition[]): Price => {
+    const losses = rackLossesOf(end, plan).rackLosses ?? [];
+    const [rackRisk] = raisedLosses(rackLosses ?? [], losses);
     const levels = end === atEnd ? after : levelsOf(end, brokers, { sizes });
     const copies = levels.brokers.filter(({ id }) => brokers.targets.includes(id)).map((row) => row.copies);
     return {
@@ -88,7 +93,8 @@ export function summaryOf(plan: Plan): Summary {
       fewestCopies: Math.min(...copies),
       mostCopies: Math.max(...copies),
       rackViolations: levels.rackViolations?.length ?? null,
-      withoutWrites: worstLoss(rackLossesOf(end, plan).rackLosses ?? []),
+      withoutWrites: worstLoss(losses),
+      ...(rackRisk && { rackRisk }),
     };
   };
   const cost = costOf(changes, sizes);
@@ -97,7 +103,6 @@ export function summaryOf(plan: Plan): Summary {
   const carried = (load: KafkaLoad | null, id: number): Pick<Load, 'load'> =>
     load === null ? {} : { load: load.byBroker.get(id) ?? 0 };
   const { rackLosses: rackLossesBefore } = rackLossesOf(all, plan);
-  const { rackLosses } = rackLossesOf(atEnd, plan);
   const figuresBefore = figuresOf(before, planned, loadBefore);
   return {
     topics: listing.topics.length,

@@ -140,7 +140,7 @@ it('the table of policies never offers one that exposes more partitions without 
   expect([summary.rackTrade, own]).toEqual([undefined, 0]);
   expect(summaryText(summary, undefined)).toMatch(
     new RegExp(
-      `--zone-policy broker, the loss of a rack would stop the writes of ${other} partitions?, instead of 0`,
+      `--zone-policy broker, the loss of rack c would stop the writes of ${other} partitions?, instead of 0`,
     ),
   );
 });

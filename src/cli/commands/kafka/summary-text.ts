@@ -101,14 +101,17 @@ export function summaryText(
 /** If the other policy was planned too, its figures replace the estimate. */
 function withPlannedAlternative({ rackTrade, prices: [own, planned] }: Summary): RackFigures {
   if (!rackTrade?.other || own === undefined || planned === undefined) return rackTrade ? { rackTrade } : {};
-  const { withoutAppends: _estimate, ...estimated } = rackTrade.other;
+  const { withoutAppends: _estimate, zone: _zone, ...estimated } = rackTrade.other;
+  const risk = planned.withoutWrites > own.withoutWrites ? undefined : planned.rackRisk;
+  const { before = own.withoutWrites, after = planned.withoutWrites } = risk ?? {};
   const other = {
     ...estimated,
     mostCopies: planned.mostCopies,
     onFewerZones: planned.rackViolations ?? 0,
-    ...(planned.withoutWrites !== own.withoutWrites && { withoutAppends: planned.withoutWrites }),
+    ...(risk && { zone: risk.zone }),
+    ...(after !== before && { withoutAppends: after }),
   };
-  return { rackTrade: { ...rackTrade, withoutAppends: own.withoutWrites, other } };
+  return { rackTrade: { ...rackTrade, withoutAppends: before, other } };
 }
 
 /** A table without the columns that no row has a value for. */
@@ -135,12 +138,12 @@ function pricesText({ prices, zonePolicy, rackTrade }: Summary): string {
     prices.length === 1
       ? ['For a cluster this large, plan again with the other policy to see its price.']
       : [];
-  const [own, other] = prices;
+  const [, other] = prices;
   // A note that offers the other policy has these figures already.
   const risk =
-    own && other && other.withoutWrites > own.withoutWrites && !rackTrade?.other
+    other?.rackRisk && !rackTrade?.other
       ? [
-          `With --zone-policy ${other.policy}, the loss of a rack would stop the writes of ${counted(other.withoutWrites, 'partition')}, instead of ${own.withoutWrites}.`,
+          `With --zone-policy ${other.policy}, the loss of rack ${other.rackRisk.zone} would stop the writes of ${counted(other.rackRisk.after, 'partition')}, instead of ${other.rackRisk.before}.`,
         ]
       : [];
   return [heading, filledTable([policy, ...PRICE_COLUMNS], prices), ...risk, ...hint].join('\n');

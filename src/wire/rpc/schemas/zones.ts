@@ -37,6 +37,10 @@ const alternative = z.object({
   mostCopies: counterSchema.describe('the copies on the fullest broker'),
   onFewerZones,
   crowded,
+  zone: z
+    .string()
+    .exactOptional()
+    .describe('present if both `withoutAppends` are about this zone, and not about the worst'),
   withoutAppends,
 });
 

@@ -189,3 +189,10 @@ it('no note offers majority where that policy is in force', () => {
   });
   expect(levelsOf(place(rows).end).zoneTrade?.other?.zonePolicy).not.toBe('majority');
 });
+
+it('a note names a zone whose loss would stop more shards, although the worst zone stays the same', () => {
+  const empty = cluster(racks('ABBCCCC'), [{ name: 's', shards: 48, factor: 4 }]);
+  const resources = empty.resources.map((row) => ({ ...row, minInSync: 3 }));
+  const { zoneTrade } = levelsOf(place(under({ ...empty, resources }, { zonePolicy: 'zone' })).end);
+  expect(tradeSentences(zoneTrade!).at(-1)).toMatch(/^the loss of zone B .* about \d+ shards, instead of 0$/);
+});
