@@ -124,7 +124,8 @@ export class Run {
       const last = await tidy(context, seen ?? (await pace.retried(() => observer.look())), arrived);
       const goal = options.step === undefined ? plan : { removed: [], demoted: [] };
       const result = verdictOn(context, last, await evidenceFor(goal, last, context));
-      await rate.forget();
+      // After one step, the run of the next step still needs the rate.
+      if (options.step === undefined) await rate.forget();
       return { ...result, notes: [...result.notes, ...this.#throttleLeft(last)] };
     });
   }

@@ -139,6 +139,15 @@ describe('a resumed run', () => {
     ]);
   });
 
+  it('keeps the rate of a run of one step', async () => {
+    const kafka = cluster();
+    kafka.bytesPerTick = PARTITION_BYTES;
+    const operator = planFor(kafka, ['a-0', 'b-0']);
+    await operator.finish({ step: '1', throttleBytes: 1_024 });
+    await operator.finish();
+    expect(operator.callsOf('--execute').map((call) => call.value('--throttle'))).toEqual(['1024', '1024']);
+  });
+
   it('says that --throttle changes its rate, and keeps the latest', async () => {
     const operator = planFor(cluster(), ['a-0']);
     for (const bytes of [2_048, 1_024, 2_048]) await leaveInFlight(operator, bytes);
