@@ -13,6 +13,13 @@ export interface Difference {
 
 export const DIFFERENCES: readonly Difference[] = [
   {
+    releases: ['0.4.0', '0.5.0'],
+    test: 'tests/cluster/disk.test.ts > a full disk > hazard 31: a node whose disk is full stops with exit code 70, loses nothing, and returns once it has room',
+    failure: /to match \/No space left on device; free some sp/,
+    reason:
+      'The message said to restart the node, also on a broker. Release 0.6.0 says to start the process again, with the same code and exit status.',
+  },
+  {
     releases: ['0.4.0'],
     test: 'tests/src/upgrade/migration.test.ts > data of a newer release are refused as newer > a cluster file',
     failure: /expected error to match asymmetric matcher/,
