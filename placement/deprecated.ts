@@ -272,12 +272,14 @@ export function shares(
   brokers: { readonly live: Uint8Array; readonly weight: Int32Array; readonly cap: Int32Array },
 ): Shares {
   const { live, weight, cap } = brokers;
-  const found = layout.shares(total, brokers);
+  const { floor, ceiling, exact } = layout.shares(total, brokers);
   const weights = weight.reduce((sum, each, b) => sum + each * live[b]!, 0);
   return {
-    ...found,
-    whole: found.floor.reduce((sum, each) => sum + each, 0),
-    open: found.ceiling.filter((each, b) => each > found.floor[b]!).length,
+    floor,
+    ceiling,
+    exact,
+    whole: floor.reduce((sum, each) => sum + each, 0),
+    open: ceiling.filter((each, b) => each > floor[b]!).length,
     capped: cap.some((each, b) => live[b] === 1 && each * weights < total * weight[b]!),
   };
 }

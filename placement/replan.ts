@@ -209,8 +209,9 @@ function aimedRows({ cluster, written }: Pass, made: ComputedLayout): Assignment
     const row = written.get(moving.shard) ?? moving;
     if (row.move === null) continue;
     const { reason } = row.move;
+    const { leader, replicas } = afterMove(row);
     // With an aim, a move that fails is tried again. An operator's move is not.
-    rows.set(row.shard, withAim(row, reason === 'operator' ? undefined : { ...afterMove(row), reason }));
+    rows.set(row.shard, withAim(row, reason === 'operator' ? undefined : { leader, replicas, reason }));
   }
   for (const { shard, leader, replicas, reason, forTotals } of made.aims) {
     const row = written.get(shard) ?? cluster.assignments.get(shard);

@@ -218,7 +218,7 @@ export class Cluster {
   snapshotAt(nowMs: number): PlacementSnapshot {
     const brokers = [...this.#brokers.values()];
     const resources = [...this.#resources.values()];
-    return { ...this.facts, nowMs, brokers, resources, assignments: [...this.#assignments.values()] };
+    return { nowMs, brokers, resources, assignments: [...this.#assignments.values()], ...this.facts };
   }
 
   #countLeadership(row: Assignment | undefined, by: 1 | -1): void {

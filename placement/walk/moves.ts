@@ -110,7 +110,7 @@ function cutOver(pass: Pass, row: Assignment, move: Move): void {
   pass.write(
     row,
     { ...move, drops: dropAtCutOver(pass, row, move) },
-    { ...finished(pass, row, move), leader: move.to, state: 'assigning' },
+    { leader: move.to, state: 'assigning', ...finished(pass, row, move) },
     { step: 'cutOver', opensEpoch: true, requires: [pass.needs(move.to)], why },
   );
 }

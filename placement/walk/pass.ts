@@ -162,10 +162,11 @@ export class Pass {
     change: Partial<DecidedAssignment>,
     { step: name, copies = false, opensEpoch = false, requires = [], why }: StepFacts,
   ): Step {
-    const { shard, generation: expect, leader, state, failedMoves, move, ...sets } = { ...row, ...change };
+    const { shard, generation: expect } = row;
+    const { leader = row.leader, state = row.state, failedMoves = row.failedMoves, move = row.move } = change;
     if (this.written.has(shard)) throw new Error(`internal error: two steps for ${shard} in one pass`);
-    const replicas = sets.replicas.filter((id) => id !== drops);
-    const inSync = sets.inSync.filter((id) => replicas.includes(id));
+    const replicas = (change.replicas ?? row.replicas).filter((id) => id !== drops);
+    const inSync = (change.inSync ?? row.inSync).filter((id) => replicas.includes(id));
     const failures = change.failures ?? this.failures(row);
     const next = {
       leader,

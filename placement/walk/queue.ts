@@ -133,7 +133,7 @@ export class MoveQueue {
         return entryOf(leg, isDurable && (leg.adds || resumes), index);
       },
     );
-    if (row.move !== null) entries.push(entryOf({ ...row.move, adds: false }, row.move.copied, -1));
+    if (row.move !== null) entries.push(entryOf({ adds: false, ...row.move }, row.move.copied, -1));
     for (const entry of entries) this.#count(entry, 1);
     if (entries.length > 0) this.#entries.set(row.shard, entries);
     return entries;

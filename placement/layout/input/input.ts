@@ -110,7 +110,7 @@ export class LayoutInput {
     const brokers = (this.brokers = new BrokerTable(snapshot.brokers, null, { late, nowMs: snapshot.nowMs }));
     const shards = (this.shards = new Shards(snapshot));
     this.pins = pins?.size ? shards.rows.map((row) => row && pins.get(row.shard)) : [];
-    this.pools = shards.resources.map((resource) => brokers.poolOf(resource, snapshot.policy));
+    this.pools = Array.from(shards.resources, (resource) => brokers.poolOf(resource, snapshot.policy));
     this.copies = spaceFor(shards);
     this.marked = new Uint8Array(shards.count);
     this.behind = new Uint8Array(this.copies.broker.length);
@@ -121,11 +121,7 @@ export class LayoutInput {
     this.catchingUp = new Uint8Array(this.heard.length);
     this.free = brokers.cap.slice();
     this.failures = new Failures(brokers, snapshot.nowMs);
-    for (let s = 0; s < shards.count; s++) {
-      const row = shards.rows[s];
-      if (row !== undefined)
-        this.#read(s, row, unconfirmed.size > 0 ? unconfirmed.get(row.shard) : undefined);
-    }
+    this.#readRows(unconfirmed);
     this.free = this.free.map((free) => Math.max(0, free));
     this.#expireAt(this.failures.untilMs);
     for (const { deploy } of this.pools) this.#expireAt(deploy?.endsAtMs ?? Infinity);
@@ -216,6 +212,15 @@ export class LayoutInput {
 
   #expireAt(ms: number): void {
     this.expiresAtMs = Math.min(this.expiresAtMs, ms);
+  }
+
+  #readRows(unconfirmed: LateReports['unconfirmed']): void {
+    const { rows } = this.shards;
+    for (let s = 0; s < rows.length; s++) {
+      const row = rows[s];
+      if (row !== undefined)
+        this.#read(s, row, unconfirmed.size > 0 ? unconfirmed.get(row.shard) : undefined);
+    }
   }
 
   #read(s: number, row: Assignment, served: string | undefined): void {

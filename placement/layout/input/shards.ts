@@ -32,26 +32,28 @@ export class Shards {
   constructor({ resources, assignments }: PlacementSnapshot) {
     const keyed = resources.map((resource) => ({ key: resourceKey(resource), resource }));
     keyed.sort((a, b) => compareStrings(a.key, b.key));
-    this.resources = keyed.map(({ resource }) => resource);
-    this.resourceKeys = keyed.map(({ key }) => key);
+    this.resources = Array.from(keyed, ({ resource }) => resource);
+    this.resourceKeys = Array.from(keyed, ({ key }) => key);
     this.#index = new Map(this.resourceKeys.map((key, r) => [key, r]));
     this.first = new Int32Array(keyed.length + 1);
     this.resources.forEach(({ shards }, r) => (this.first[r + 1] = this.first[r]! + shards));
     this.count = this.first[keyed.length]!;
     this.resourceOf = new Int32Array(this.count);
     keyed.forEach((_, r) => this.resourceOf.fill(r, this.first[r], this.first[r + 1]));
+    this.rows = this.#byShard(assignments);
+    this.hasSizes = assignments.some(({ sizeBytes = 0 }) => sizeBytes > 0);
+  }
+
+  #byShard(assignments: readonly Assignment[]): (Assignment | undefined)[] {
     const rows = new Array<Assignment | undefined>(this.count).fill(undefined);
-    let hasSizes = false;
     for (let i = 0; i < assignments.length; i++) {
       const row = assignments[i]!;
       const s = this.indexOf(row.shard);
       if (s === NONE) throw new Error(`${row.shard} belongs to no resource of the snapshot`);
       if (rows[s] !== undefined) throw new Error(`${row.shard} is assigned twice`);
       rows[s] = row;
-      hasSizes ||= (row.sizeBytes ?? 0) > 0;
     }
-    this.hasSizes = hasSizes;
-    this.rows = rows;
+    return rows;
   }
 
   /** NONE if the cluster has no such shard. */

@@ -10,7 +10,7 @@ export interface Shares {
   /** The share before rounding. */
   readonly exact: Float64Array;
   /** Only for leaders of several ranks, or beside pins: what each leadership above the ceiling costs, on top of the squared distance. */
-  readonly rankPenalty?: Int32Array;
+  readonly rankPenalty?: Int32Array | undefined;
 }
 
 /** One broker in `waterFill`. */
@@ -53,7 +53,7 @@ export function rounded(parts: Float64Array, tolerance = 0): Shares {
     floor[b] = Math.min(Math.floor(part), Math.ceil(part - slack));
     ceiling[b] = Math.max(Math.ceil(part), Math.floor(part + slack));
   });
-  return { floor, ceiling, exact };
+  return { floor, ceiling, exact, rankPenalty: undefined };
 }
 
 /**
@@ -67,7 +67,7 @@ export function shares(
   brokers: { readonly live: Uint8Array; readonly weight: Int32Array; readonly cap: Int32Array },
 ): Shares {
   const { live, weight, cap } = brokers;
-  const vessels = [...live].map((may, b) => ({ weight: weight[b] || 1, least: 0, most: may * cap[b]! }));
+  const vessels = Array.from(live, (may, b) => ({ weight: weight[b] || 1, least: 0, most: may * cap[b]! }));
   return rounded(waterFill(total, vessels));
 }
 
@@ -88,7 +88,12 @@ export function beside(closed: readonly number[], usual: Shares, rest: Shares): 
     floor[b] = 0;
     ceiling[b] = NO_CAP;
   }
-  return { floor, ceiling, exact: rest.exact };
+  return { floor, ceiling, exact: rest.exact, rankPenalty: undefined };
+}
+
+/** Returns the same shares with a `rankPenalty`. */
+export function withRankPenalty({ floor, ceiling, exact }: Shares, rankPenalty: Int32Array): Shares {
+  return { floor, ceiling, exact, rankPenalty };
 }
 
 /** How far a broker's count is outside floor and ceiling. */

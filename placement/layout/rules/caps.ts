@@ -7,7 +7,7 @@ import { chooseLeaders, type Penalty, type Planned } from './leaders.ts';
 import { onlyWaits } from './whole-sets.ts';
 import { NONE, type Places, type Sets } from '../input/sets.ts';
 import { NO_CAP } from '../input/shares.ts';
-import type { Targets } from './targets.ts';
+import { changeTargets, type Targets } from './targets.ts';
 import { isSmall } from './costs.ts';
 
 /** Chooses leaders, then copies, until no broker ends above its cap or nothing more can be done. */
@@ -30,7 +30,7 @@ export function chooseWithinCaps(
   for (;;) {
     const leader = chooseLeaders(
       cluster,
-      { ...targets, cap },
+      changeTargets(targets, { cap }),
       rations.size === 0 ? penalty : rationed,
       planned,
     );
@@ -61,8 +61,7 @@ export function capsAlone(targets: Targets): Targets {
     floor: totals.floor.map(() => 0),
     ceiling: totals.ceiling.map(() => NO_CAP),
   };
-  return {
-    ...targets,
+  return changeTargets(targets, {
     copies: { shares: shares.map(() => unbounded), totals: unbounded },
     zones: targets.zones.map((rule) => ({
       ...rule,
@@ -73,7 +72,7 @@ export function capsAlone(targets: Targets): Targets {
     tradesZones: false,
     regainsZones: false,
     mayDouble: targets.mayDouble.slice().fill(0xff),
-  };
+  });
 }
 
 /** By broker: the placed shards of which it gets a copy. */
@@ -117,9 +116,14 @@ export function placeToday(cluster: LayoutInput, targets: Targets, wanted: Place
   const hardCap = others.map((count, b) => Math.min(NO_CAP, count + cluster.free[b]!));
   // A new copy in a place that another is on its way to could close a ring of full brokers.
   const cap = hardCap.map((most, b) => Math.min(most, targets.cap[b]!));
-  const today = { ...targets, cap, hardCap, capYieldsToZones: true } as const;
+  const today = changeTargets(targets, { cap, hardCap, capYieldsToZones: true });
   const preferred = leader.map((b, s) => (isLoose(s) ? b : NONE));
-  balanceCopies(cluster, today, { leader, preferred, positions, pinned, classOf: leader.map(() => NONE) });
+  balanceCopies(
+    cluster,
+    today,
+    { leader },
+    { positions, pinned, preferred, classOf: leader.map(() => NONE) },
+  );
   const placed = cluster.draft();
   for (const s of [...leader.keys()].filter(isLoose)) {
     const set = positions.of(s);

@@ -30,59 +30,91 @@ interface Family {
   readonly digits: Int32Array;
   readonly base: number;
   /** By the number that the position of a shard's leader and the digits of its brokers make. */
-  readonly classes: Map<
-    number,
-    { readonly id: number; readonly mayDouble: number; readonly zonesLost: number }
-  >;
+  readonly classes: Map<number, ShardClass>;
+}
+
+/** What the shards of one class have in common. */
+interface ShardClass {
+  readonly id: number;
+  readonly mayDouble: number;
+  readonly zonesLost: number;
 }
 
 /** @param zones By resource. Resources with the same pool and rule share one object. */
 export function classesOf(cluster: LayoutInput, zones: readonly ZoneLimits[], regainsZones = false): Classes {
-  const { brokers, shards, copies, pools, marked, state, leader } = cluster;
-  const { first, end, broker } = copies;
-  const classOf = new Int32Array(shards.count).fill(NONE);
-  const mayDouble = new Uint8Array(shards.count);
-  const classless: number[] = [];
-  const families = [new Map<ZoneLimits, Family>(), new Map<ZoneLimits, Family>()];
-  const spread = new Spread(cluster);
-  let count = 0;
-  let zonesLostInClasses = 0;
-  const doublingOf = (s: number, r: number): number => {
-    const { factor, tradesZones } = zones[r]!;
-    const span = tradesZones && (regainsZones || cluster.isNew(s)) ? factor : spanOf(brokers, copies, s);
-    return Math.max(0, factor - Math.min(span, pools[r]!.zones.length));
-  };
-  for (let r = 0; r < zones.length; r++) {
+  const classifier = new Classifier(cluster, regainsZones);
+  zones.forEach((rule, r) => classifier.addResource(r, rule));
+  const { classOf, classless, mayDouble, zonesLostInClasses } = classifier;
+  return { classOf, classless, mayDouble, zonesLostInClasses };
+}
+
+/** Assigns the classes, one resource after the other. */
+class Classifier implements Classes {
+  readonly classOf: Int32Array;
+  readonly classless: number[] = [];
+  readonly mayDouble: Uint8Array;
+  zonesLostInClasses = 0;
+  readonly #cluster: LayoutInput;
+  readonly #regainsZones: boolean;
+  readonly #spread: Spread;
+  readonly #families = { durable: new Map<ZoneLimits, Family>(), ephemeral: new Map<ZoneLimits, Family>() };
+  #nextId = 0;
+
+  constructor(cluster: LayoutInput, regainsZones: boolean) {
+    this.#cluster = cluster;
+    this.#regainsZones = regainsZones;
+    this.#spread = new Spread(cluster);
+    this.classOf = new Int32Array(cluster.shards.count).fill(NONE);
+    this.mayDouble = new Uint8Array(cluster.shards.count);
+  }
+
+  addResource(r: number, rule: ZoneLimits): void {
+    const { shards, pools } = this.#cluster;
     const { durable, replicationFactor } = shards.resources[r]!;
-    const known = families[Number(durable)]!;
-    if (!known.has(zones[r]!)) known.set(zones[r]!, familyOf(pools[r]!));
-    const { digits, base, classes } = known.get(zones[r]!)!;
-    const most = Math.floor(MOST_KEY / base);
+    const families = durable ? this.#families.durable : this.#families.ephemeral;
+    if (!families.has(rule)) families.set(rule, familyOf(pools[r]!));
+    const family = families.get(rule)!;
+    const hasEnoughBrokers = replicationFactor === rule.factor;
     for (let s = shards.first[r]!, last = shards.first[r + 1]!; s < last; s++) {
-      const isWhole =
-        state[s] === LED &&
-        marked[s] === 0 &&
-        replicationFactor === end[s]! - first[s]! &&
-        replicationFactor === zones[r]!.factor;
-      let key = isWhole ? copies.positionOf(s, leader[s]!) - first[s]! + 1 : 0;
-      for (let position = first[s]!; key > 0 && position < end[s]!; position++) {
-        const digit = digits[broker[position]!]!;
-        key = digit > 0 && key < most ? key * base + digit : 0;
-      }
-      let own = key > 0 ? classes.get(key) : null;
-      if (own === undefined) {
-        const id = spread.read(copies, s).violations(zones[r]!) === 0 ? count++ : NONE;
-        const doubling = doublingOf(s, r);
-        const zonesLost = id === NONE ? 0 : spread.zonesLost(zones[r]!, doubling);
-        classes.set(key, (own = { id, mayDouble: doubling, zonesLost }));
-      }
-      mayDouble[s] = own === null ? doublingOf(s, r) : own.mayDouble;
-      if (own !== null) zonesLostInClasses += own.zonesLost;
-      if (own === null || own.id === NONE) classless.push(s);
-      else classOf[s] = own.id;
+      const key = hasEnoughBrokers ? this.#keyOf(s, rule.factor, family) : 0;
+      const found = key === 0 ? null : (family.classes.get(key) ?? this.#addClass(s, rule, family, key));
+      this.mayDouble[s] = found === null ? this.#allowedDoubles(s, rule) : found.mayDouble;
+      if (found !== null) this.zonesLostInClasses += found.zonesLost;
+      if (found === null || found.id === NONE) this.classless.push(s);
+      else this.classOf[s] = found.id;
     }
   }
-  return { classOf, classless, mayDouble, zonesLostInClasses };
+
+  /** Returns the key of the shard's class in `Family.classes`, or 0 if the shard must be read by itself. */
+  #keyOf(s: number, factor: number, { digits, base }: Family): number {
+    const { copies, state, marked, leader } = this.#cluster;
+    const { first, end, broker } = copies;
+    if (state[s] !== LED || marked[s] === 1 || end[s]! - first[s]! !== factor) return 0;
+    let key = copies.positionOf(s, leader[s]!) - first[s]! + 1;
+    for (let position = first[s]!; key > 0 && position < end[s]!; position++) {
+      const digit = digits[broker[position]!]!;
+      key = digit > 0 && (key + 1) * base <= MOST_KEY ? key * base + digit : 0;
+    }
+    return key;
+  }
+
+  /** Adds the class whose first shard is `s`. If that shard breaks a zone rule, the class has the id NONE. */
+  #addClass(s: number, rule: ZoneLimits, family: Family, key: number): ShardClass {
+    const spread = this.#spread.read(this.#cluster.copies, s);
+    const id = spread.violations(rule) === 0 ? this.#nextId++ : NONE;
+    const mayDouble = this.#allowedDoubles(s, rule);
+    const added = { id, mayDouble, zonesLost: id === NONE ? 0 : spread.zonesLost(rule, mayDouble) };
+    family.classes.set(key, added);
+    return added;
+  }
+
+  /** Computes the shard's entry of `mayDouble`. */
+  #allowedDoubles(s: number, { factor, tradesZones }: ZoneLimits): number {
+    const cluster = this.#cluster;
+    const wantsAllZones = tradesZones && (this.#regainsZones || cluster.isNew(s));
+    const span = wantsAllZones ? factor : spanOf(cluster.brokers, cluster.copies, s);
+    return Math.max(0, factor - Math.min(span, cluster.pool(s).zones.length));
+  }
 }
 
 function familyOf({ takes, groupOf, rank }: BrokerTable): Family {

@@ -37,50 +37,77 @@ export interface CopyTerms {
   readonly keepsPositions?: boolean;
 }
 
+/** Where the flow of copies starts. */
+interface FlowStart extends Pick<FlowProblem, 'positions' | 'pinned' | 'classOf'> {
+  /** By shard: its leader if that is loose, else NONE. */
+  readonly preferred: Int32Array;
+}
+
 /** Returns by shard its copies on live brokers. A copy that no broker can take is on `brokers.nowhere`. */
 export function chooseCopies(cluster: LayoutInput, targets: Targets, terms: CopyTerms): Sets {
-  const { shards, copies, moves, leader: today } = cluster;
-  const positions = copies.clone();
-  const pinned = new Uint8Array(positions.broker.length);
-  const preferred = terms.leader.slice();
-  const classOf = classesFor(targets, minorOf(cluster, targets, terms));
-  for (let s = 0; s < shards.count; s++) {
-    const leader = terms.leader[s]!;
-    const isLoose = terms.isLoose?.(s) === true;
-    if (!isLoose) preferred[s] = NONE;
-    if (classOf[s] !== NONE && leader === today[s]) {
-      classOf[s] = 2 * classOf[s]! + Number(isLoose);
-      if (!isLoose) pinned[positions.positionOf(s, leader)] = 1;
-      continue;
+  const start: FlowStart = {
+    positions: cluster.copies.clone(),
+    pinned: new Uint8Array(cluster.copies.broker.length),
+    preferred: terms.leader.slice(),
+    classOf: classesFor(targets, minorOf(cluster, targets, terms)),
+  };
+  prepareShards(cluster, start, terms.leader, terms.isLoose);
+  if (terms.keepsPositions !== true) balanceCopies(cluster, targets, terms, start);
+  return start.positions;
+}
+
+/** Adapts the start of the flow to the given leaders. A shard that keeps its leader also keeps its copies and its class. */
+function prepareShards(
+  cluster: LayoutInput,
+  start: FlowStart,
+  leaders: Int32Array,
+  isLoose: CopyTerms['isLoose'],
+): void {
+  const { positions, pinned, preferred, classOf } = start;
+  for (let s = 0; s < leaders.length; s++) {
+    const leader = leaders[s]!;
+    const needsCopy = isLoose?.(s) !== true;
+    if (needsCopy) preferred[s] = NONE;
+    if (classOf[s] !== NONE && leader === cluster.leader[s]) {
+      classOf[s] = 2 * classOf[s]! + Number(!needsCopy);
+      if (needsCopy) pinned[positions.positionOf(s, leader)] = 1;
+    } else {
+      classOf[s] = NONE;
+      positions.set(s, []);
+      if (cluster.state[s] !== IDLE) listPositions(cluster, start, s, leader);
     }
-    classOf[s] = NONE;
-    positions.set(s, []);
-    if (cluster.state[s] === IDLE) continue;
-    const brokers = cluster.pool(s);
-    const staying = cluster.closedCopies(s);
-    // A leader that cannot leave its draining broker keeps one of the shard's copies there.
-    const size = Math.min(
-      shards.resource(s).replicationFactor - 1 + brokers.live[leader]!,
-      brokers.open.length + staying.length,
-    );
-    const keep = (b: number, pin: boolean): void => {
-      if (brokers.live[b] === 1 && positions.size(s) < size && !positions.has(s, b))
-        pinned[positions.add(s, b)] = Number(pin);
-    };
-    if (!isLoose) keep(leader, true);
-    const move = moves.size > 0 ? moves.get(s) : undefined;
-    if (move?.reason === 'operator') keep(brokers.indexOf(move.to), true);
-    for (const b of staying) keep(b, true);
-    const isPinned = cluster.pins[s]?.copies === true;
-    for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
-      if (cluster.behind[position] === 0 || !cluster.stale.has(position))
-        keep(copies.broker[position]!, isPinned);
-    }
-    while (positions.size(s) < size) positions.add(s, brokers.nowhere);
   }
-  if (terms.keepsPositions !== true)
-    balanceCopies(cluster, targets, { ...terms, positions, pinned, preferred, classOf });
-  return positions;
+}
+
+/** Fills a shard's empty list: first the copies that must stay, then those that may stay, and then vacant positions. */
+function listPositions(
+  cluster: LayoutInput,
+  { positions, pinned, preferred }: FlowStart,
+  s: number,
+  leader: number,
+): void {
+  const { shards, copies, moves } = cluster;
+  const brokers = cluster.pool(s);
+  const staying = cluster.closedCopies(s);
+  // A leader that cannot leave its draining broker keeps one of the shard's copies there.
+  const size = Math.min(
+    shards.resource(s).replicationFactor - 1 + brokers.live[leader]!,
+    brokers.open.length + staying.length,
+  );
+  const keep = (b: number, pin: boolean): void => {
+    if (brokers.live[b] === 1 && positions.size(s) < size && !positions.has(s, b))
+      pinned[positions.add(s, b)] = Number(pin);
+  };
+  if (preferred[s] === NONE) keep(leader, true);
+  const move = moves.size > 0 ? moves.get(s) : undefined;
+  if (move?.reason === 'operator') keep(brokers.indexOf(move.to), true);
+  for (const b of staying) keep(b, true);
+  const isPinned = cluster.pins[s]?.copies === true;
+  for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
+    if (cluster.behind[position] === 0 || !cluster.stale.has(position))
+      keep(copies.broker[position]!, isPinned);
+  }
+  while (positions.size(s) < size) positions.add(s, brokers.nowhere);
 }
 
 /** `chooseCopies` for one cluster. */
@@ -105,16 +132,24 @@ export function rememberedCopies(cluster: LayoutInput): ChooseCopies {
 export function balanceCopies(
   cluster: LayoutInput,
   targets: Targets,
-  terms: Omit<CostTerms, 'minor' | 'prices'> & Pick<FlowProblem, 'pinned'>,
+  terms: CopyTerms,
+  { positions, pinned, preferred, classOf }: FlowStart,
 ): void {
-  const { positions, pinned, preferred, classOf } = terms;
+  const { insists = false, fewest = false, closed } = terms;
   const minor = minorOf(cluster, targets, terms);
   const prices = zonePrices(cluster, targets, minor);
-  const costs = new CopyCosts(cluster, targets, { ...terms, minor, prices });
+  const costs = new CopyCosts(cluster, targets, {
+    positions,
+    preferred,
+    minor,
+    prices,
+    insists,
+    fewest,
+    closed,
+  });
   if (targets.regainsZones) dissolveClasses(classOf, costs);
-  const common = commonProblem(cluster, { ...targets, ...targets.copies }, minor);
-  const knowsMore =
-    terms.fewest === true && !leadersHaveCopies(cluster, { leader: preferred, copies: cluster.copies });
+  const common = commonProblem(cluster, targets, targets.copies, minor);
+  const knowsMore = fewest && !leadersHaveCopies(cluster, { leader: preferred, copies: cluster.copies });
   const known = knowsMore ? cluster.copies.union(Sets.ofOne(preferred)) : cluster.copies;
   const totalStep = (b: number, count: number): number =>
     common.totalStep(b, count) + prices[common.groupOf[b]!]!;
@@ -148,12 +183,13 @@ const PREFER = { inSync: 4, neverFailed: 4, arriving: 8, leader: 8, ownZone: 1, 
 /** How many more copies may be made so that a leader keeps its own, under `CopyTerms.insists`. */
 const INSISTED_COPIES = 8;
 
-interface CostTerms extends CopyTerms, Pick<FlowProblem, 'positions' | 'classOf'> {
+interface CostTerms extends Pick<FlowStart, 'positions' | 'preferred'> {
   readonly minor: Minor;
   /** By group. See `zonePrices`. */
   readonly prices: readonly number[];
-  /** By shard: its leader if that is loose, else NONE. */
-  readonly preferred: Int32Array;
+  readonly insists: boolean;
+  readonly fewest: boolean;
+  readonly closed: CopyTerms['closed'] | undefined;
 }
 
 /** Says which brokers may have a copy of a shard, and at what cost. */
@@ -184,8 +220,9 @@ class CopyCosts implements ShardCosts {
     this.#positions = terms.positions;
     this.#minor = terms.minor;
     this.#prices = terms.prices;
-    this.#bonus =
-      terms.insists === true ? (INSISTED_COPIES * terms.minor.copy) / terms.minor.preference : PREFER.leader;
+    this.#bonus = terms.insists
+      ? (INSISTED_COPIES * terms.minor.copy) / terms.minor.preference
+      : PREFER.leader;
     this.#spread = new Spread(cluster);
     this.#mostVacant = new Uint8Array(cluster.shards.count);
     for (const s of targets.classless)
@@ -209,7 +246,7 @@ class CopyCosts implements ShardCosts {
     const { doubled, inGroup } = this.#spread;
     if (doubled > 0 || inGroup[VACANT]! > 0) return false;
     if (this.#targets.regainsZones && this.prefersOtherZones()) return false;
-    if (this.#preferred !== NONE && !(this.#terms.fewest === true && this.#hasCheapestLeader())) return false;
+    if (this.#preferred !== NONE && !(this.#terms.fewest && this.#hasCheapestLeader())) return false;
     return (
       this.#isNew ||
       (this.#mostVacant[this.#s] === 0 && this.#cluster.copies.beyond(this.#s, this.#positions) === 0)
@@ -249,7 +286,7 @@ class CopyCosts implements ShardCosts {
 
   nonReplica(group: number): number {
     if (group === VACANT) return 0;
-    const isKnown = this.#preferred === NONE || this.#terms.fewest === true;
+    const isKnown = this.#preferred === NONE || this.#terms.fewest;
     return this.#copy - (isKnown ? 0 : this.#bonus * this.#minor.preference);
   }
 
@@ -264,7 +301,7 @@ class CopyCosts implements ShardCosts {
   shiftMinor(from: number, to: number): number {
     if (from === to) return 0;
     const change = this.#doubling(from, to);
-    const { tradedZone = 0, preference } = this.#minor;
+    const { tradedZone, preference } = this.#minor;
     const isTraded =
       this.#rule.tradesZones &&
       this.#spread.doubled + Math.min(0, change) >= this.#targets.mayDouble[this.#s]!;

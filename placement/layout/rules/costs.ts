@@ -26,7 +26,7 @@ export const MAJOR = {
 export interface Minor {
   readonly totalShare: number;
   /** For a lost zone of a resource that trades zones. Only their flows of copies have this level. */
-  readonly tradedZone?: number;
+  readonly tradedZone: number;
   readonly leaderMove: number;
   readonly copy: number;
   /** For a shard that is not durable, in place of `copy`. */
@@ -41,45 +41,48 @@ export interface Minor {
 /** What a flow saves first. */
 export type Order = 'movesFirst' | 'copiesFirst';
 
-/** As powers of two. */
-const LEVELS = {
+/** The minor costs as powers of two, by order and by the size of the flow. */
+const POWERS = {
   movesFirst: {
-    small: minor(
-      { totalShare: 40, leaderMove: 33, redirect: 30, copy: 26, emptyCopy: 26, preference: 19 },
-      16,
-    ),
-    large: minor({ totalShare: 30, leaderMove: 20, redirect: 14, copy: 10, emptyCopy: 10, preference: 0 }, 0),
+    small: { totalShare: 40, leaderMove: 33, redirect: 30, copy: 26, emptyCopy: 26, preference: 19 },
+    large: { totalShare: 30, leaderMove: 20, redirect: 14, copy: 10, emptyCopy: 10, preference: 0 },
   },
   copiesFirst: {
-    small: minor(
-      { totalShare: 40, copy: 33, emptyCopy: 26, leaderMove: 23, redirect: 20, preference: 15 },
-      10,
-    ),
-    large: minor({ totalShare: 30, copy: 23, emptyCopy: 16, leaderMove: 9, redirect: 5, preference: 0 }, 0),
+    small: { totalShare: 40, copy: 33, emptyCopy: 26, leaderMove: 23, redirect: 20, preference: 15 },
+    large: { totalShare: 30, copy: 23, emptyCopy: 16, leaderMove: 9, redirect: 5, preference: 0 },
   },
+};
+const LEVELS = {
+  movesFirst: { small: minor(POWERS.movesFirst.small, 16), large: minor(POWERS.movesFirst.large, 0) },
+  copiesFirst: { small: minor(POWERS.copiesFirst.small, 10), large: minor(POWERS.copiesFirst.large, 0) },
 };
 /** The same with a level for traded zones. A flow of copies moves no leader, which leaves bits for it. */
 const TRADING_LEVELS: typeof LEVELS = {
   movesFirst: {
-    small: { ...LEVELS.movesFirst.small, tradedZone: 2 ** 34 },
-    large: { ...LEVELS.movesFirst.large, tradedZone: 2 ** 22 },
+    small: minor({ ...POWERS.movesFirst.small, tradedZone: 34 }, 16),
+    large: minor({ ...POWERS.movesFirst.large, tradedZone: 22 }, 0),
   },
   copiesFirst: {
-    small: {
-      ...LEVELS.copiesFirst.small,
-      tradedZone: 2 ** 34,
-      copy: 2 ** 28,
-      emptyCopy: 2 ** 22,
-      preference: 2 ** 13,
-    },
-    large: { ...LEVELS.copiesFirst.large, tradedZone: 2 ** 23, copy: 2 ** 16, emptyCopy: 2 ** 9 },
+    small: minor(
+      { ...POWERS.copiesFirst.small, tradedZone: 34, copy: 28, emptyCopy: 22, preference: 13 },
+      10,
+    ),
+    large: minor({ ...POWERS.copiesFirst.large, tradedZone: 23, copy: 16, emptyCopy: 9 }, 0),
   },
 };
 const MOST_SCORED = { positions: 1_024, arcs: 32_768 };
 
-function minor(powers: Omit<Minor, 'scoreBits'>, scoreBits: number): Minor {
-  const levels = Object.entries(powers).map(([name, power]) => [name, 2 ** power]);
-  return { ...(Object.fromEntries(levels) as typeof powers), scoreBits };
+function minor(powers: Omit<Minor, 'scoreBits' | 'tradedZone'> & Partial<Minor>, scoreBits: number): Minor {
+  return {
+    totalShare: 2 ** powers.totalShare,
+    tradedZone: powers.tradedZone === undefined ? 0 : 2 ** powers.tradedZone,
+    leaderMove: 2 ** powers.leaderMove,
+    copy: 2 ** powers.copy,
+    emptyCopy: 2 ** powers.emptyCopy,
+    redirect: 2 ** powers.redirect,
+    preference: 2 ** powers.preference,
+    scoreBits,
+  };
 }
 
 /** Scores make the optimum unique, but then every moved position needs a search of its own. Large flows do without. */
@@ -114,7 +117,8 @@ export function scoreCost(cluster: LayoutInput, s: number, b: number, { scoreBit
 /** The part of a problem that leaders and copies have in common. */
 export function commonProblem(
   cluster: LayoutInput,
-  { shares, totals, cap, hardCap, capYieldsToZones }: RoleShares & Targets,
+  { cap, hardCap, capYieldsToZones }: Targets,
+  { shares, totals }: RoleShares,
   { totalShare }: Minor,
 ): Omit<FlowProblem, 'positions' | 'pinned' | 'classOf' | 'costs' | 'cellStep'> {
   const overCap = capYieldsToZones ? MAJOR.zoneLostStrictly : MAJOR.overCap;
@@ -123,7 +127,7 @@ export function commonProblem(
     resourceOf: cluster.shards.resourceOf,
     known: cluster.copies,
     groups: cluster.brokers.openGroups,
-    groupsOf: cluster.pools.map((pool) => pool.openGroups),
+    groupsOf: Array.from(cluster.pools, (pool) => pool.openGroups),
     groupOf: cluster.brokers.groupOf,
     shares,
     totals,

@@ -58,10 +58,7 @@ export function chooseLeaders(
       : touchedShards(cluster, targets, { leader: cluster.leader, copies: planned.copies });
   if (given !== NO_PENALTY || cluster.keepsLeaders) classOf.fill(NONE);
   else for (const s of touched) classOf[s] = NONE;
-  // Promotions and placements start vacant, so that the solver deals them out.
-  const start = cluster.leader.slice();
-  for (let s = 0; s < start.length; s++)
-    if (classOf[s] === NONE && start[s] !== NONE && penalty(s, start[s]!) === Infinity) start[s] = NONE;
+  const start = allowedLeaders(cluster.leader, classOf, penalty);
   const problem = leaderProblem(
     cluster,
     targets,
@@ -80,6 +77,14 @@ export function chooseLeaders(
     leader[s] = cluster.leader[s]!;
   levelPromotions(cluster, leader, lastChoices(cluster, leader, penalty));
   return leader;
+}
+
+/** Returns the current leaders, with NONE in place of each that the penalty forbids. */
+function allowedLeaders(current: Int32Array, classOf: Int32Array, penalty: Penalty): Int32Array {
+  const leaders = current.slice();
+  for (let s = 0; s < leaders.length; s++)
+    if (classOf[s] === NONE && leaders[s] !== NONE && penalty(s, leaders[s]!) === Infinity) leaders[s] = NONE;
+  return leaders;
 }
 
 function arcsTo(
@@ -149,14 +154,8 @@ function leaderProblem(
   costsOf: (positions: Sets) => ShardCosts,
 ): FlowProblem {
   const { shards, brokers } = cluster;
-  const leaders = start.slice();
-  for (let s = 0; s < leaders.length; s++) {
-    if (classOf[s] !== NONE) continue;
-    if (cluster.state[s] === IDLE) leaders[s] = NONE;
-    else if (start[s] === NONE || cluster.pool(s).live[start[s]!] === 0) leaders[s] = brokers.nowhere;
-  }
-  const positions = Sets.ofOne(leaders);
-  const common = commonProblem(cluster, { ...targets, ...targets.leaders }, minor);
+  const positions = startingPositions(cluster, start, classOf);
+  const common = commonProblem(cluster, targets, targets.leaders, minor);
   // The leader of a new shard needs a copy too. Among equals, one that is short of copies saves the flow of copies a search.
   const lacksCopies = targets.copies.totals.ceiling.map((most, b) =>
     Number(brokers.cap[b]! - cluster.free[b]! < most),
@@ -170,6 +169,17 @@ function leaderProblem(
     costs: costsOf(positions),
     cellStep,
   };
+}
+
+/** Returns where each leadership starts in the flow. Promotions and placements start vacant, so that the solver deals them out. */
+function startingPositions(cluster: LayoutInput, start: Int32Array, classOf: Int32Array): Sets {
+  const leaders = start.slice();
+  for (let s = 0; s < leaders.length; s++) {
+    if (classOf[s] !== NONE) continue;
+    if (cluster.state[s] === IDLE) leaders[s] = NONE;
+    else if (start[s] === NONE || cluster.pool(s).live[start[s]!] === 0) leaders[s] = cluster.brokers.nowhere;
+  }
+  return Sets.ofOne(leaders);
 }
 
 function cellStep(shares: Shares, b: number, count: number): number {

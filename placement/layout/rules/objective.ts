@@ -14,18 +14,30 @@ export interface Measured extends Objective {
 }
 
 export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Places): Measured {
-  const { brokers, shards, state } = cluster;
   const { leader, copies } = places;
-  const spread = new Spread(cluster);
-  const sum = {
-    unmet: 0,
-    leadersPerResource: 0,
-    zoneViolations: 0,
-    copiesPerResource: 0,
-    zonesLost: targets.zonesLostInClasses,
+  const ofShards = measureShards(cluster, targets, leader, copies);
+  const ofBrokers = measureBrokers(cluster, targets, leader, copies);
+  const { untradedZonesLost } = ofShards;
+  return {
+    unmet: ofShards.unmet + ofBrokers.aboveCaps,
+    leadersPerResource: ofBrokers.leadersPerResource,
+    zoneViolations: ofShards.zoneViolations,
+    copiesPerResource: ofBrokers.copiesPerResource,
+    zonesLost: ofShards.zonesLost,
+    leaderTotals: ofBrokers.leaderTotals,
+    copyTotals: ofBrokers.copyTotals,
+    ...(untradedZonesLost > 0 && { untradedZonesLost }),
   };
-  let untradedZonesLost = 0;
-  for (const s of touchedShards(cluster, targets, places)) {
+}
+
+type ShardParts = Record<'unmet' | 'zoneViolations' | 'zonesLost' | 'untradedZonesLost', number>;
+
+/** Measures what each shard lacks by itself: a live leader, the right number of copies, and zones. */
+function measureShards(cluster: LayoutInput, targets: Targets, leader: Int32Array, copies: Sets): ShardParts {
+  const { shards, state } = cluster;
+  const spread = new Spread(cluster);
+  const sum = { unmet: 0, zoneViolations: 0, zonesLost: targets.zonesLostInClasses, untradedZonesLost: 0 };
+  for (const s of touchedShards(cluster, targets, { leader, copies })) {
     const b = leader[s]!;
     const rule = targets.zones[shards.resourceOf[s]!]!;
     spread.read(copies, s);
@@ -37,43 +49,60 @@ export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Plac
     sum.zoneViolations += spread.violations(rule);
     const lost = spread.zonesLost(rule, targets.mayDouble[s]!);
     sum.zonesLost += lost;
-    if (targets.tradesZones && !rule.tradesZones) untradedZonesLost += lost;
+    if (targets.tradesZones && !rule.tradesZones) sum.untradedZonesLost += lost;
     if (targets.zonesLostInClasses > 0 && targets.classOf[s] !== NONE)
       sum.zonesLost -= spread.read(cluster.copies, s).zonesLost(rule, targets.mayDouble[s]!);
   }
-  const [led, copied, allLed, allCopied, misplaced] = [
-    brokers.counts(),
-    brokers.counts(),
-    brokers.counts(),
-    brokers.counts(),
-    brokers.counts(),
-  ];
-  for (let r = 0; r < targets.zones.length; r++) {
-    countResource(cluster, places, r, led.fill(0), copied.fill(0));
-    for (const b of cluster.pools[r]!.excluded) {
+  return sum;
+}
+
+type BrokerParts = Record<
+  'leadersPerResource' | 'copiesPerResource' | 'leaderTotals' | 'copyTotals' | 'aboveCaps',
+  number
+>;
+
+/** Measures how far the brokers are from their shares, for each resource and in total, and above their caps. */
+function measureBrokers(
+  cluster: LayoutInput,
+  targets: Targets,
+  leader: Int32Array,
+  copies: Sets,
+): BrokerParts {
+  const { brokers, pools } = cluster;
+  const { liveList } = brokers;
+  const [led, copied] = [brokers.counts(), brokers.counts()];
+  const [allLed, allCopied, misplaced] = [brokers.counts(), brokers.counts(), brokers.counts()];
+  let leadersPerResource = 0;
+  let copiesPerResource = 0;
+  pools.forEach(({ excluded }, r) => {
+    countResource(cluster, r, leader, copies, led.fill(0), copied.fill(0));
+    for (const b of excluded) {
       misplaced[b]! += copied[b]!;
       led[b] = copied[b] = 0;
     }
-    sum.leadersPerResource += distance(targets.leaders.shares[r]!, led, brokers.liveList, false, allLed);
-    sum.copiesPerResource += distance(targets.copies.shares[r]!, copied, brokers.liveList, true, allCopied);
-  }
-  for (const b of brokers.liveList) sum.unmet += Math.max(0, allCopied[b]! + misplaced[b]! - targets.cap[b]!);
+    leadersPerResource += distance(targets.leaders.shares[r]!, led, liveList, false, allLed);
+    copiesPerResource += distance(targets.copies.shares[r]!, copied, liveList, true, allCopied);
+  });
   return {
-    ...sum,
-    ...(untradedZonesLost > 0 && { untradedZonesLost }),
-    leaderTotals: distance(targets.leaders.totals, allLed, brokers.liveList, true, led),
-    copyTotals: distance(targets.copies.totals, allCopied, brokers.liveList, true, copied),
+    leadersPerResource,
+    copiesPerResource,
+    leaderTotals: distance(targets.leaders.totals, allLed, liveList, true, led),
+    copyTotals: distance(targets.copies.totals, allCopied, liveList, true, copied),
+    aboveCaps: liveList.reduce(
+      (sum, b) => sum + Math.max(0, allCopied[b]! + misplaced[b]! - targets.cap[b]!),
+      0,
+    ),
   };
 }
 
 function countResource(
   { shards, state }: LayoutInput,
-  { leader, copies }: Places,
   r: number,
+  leader: Int32Array,
+  { first, end, broker }: Sets,
   led: Int32Array,
   copied: Int32Array,
 ): void {
-  const { first, end, broker } = copies;
   for (let s = shards.first[r]!, last = shards.first[r + 1]!; s < last; s++) {
     if (state[s] === IDLE) continue;
     if (leader[s] !== NONE) led[leader[s]!]!++;

@@ -98,5 +98,5 @@ function sharesWithinRanks(pool: BrokerTable, candidates: readonly number[], lea
   const { floor, ceiling, exact } = rounded(parts);
   const bounds = pool.counts().fill(NO_CAP);
   for (const b of candidates) bounds[b] = ceiling[b]!;
-  return { floor, ceiling: bounds, exact };
+  return { floor, ceiling: bounds, exact, rankPenalty: undefined };
 }

@@ -10,7 +10,7 @@ import { beginWithCopies, replaceCopiesByHandOvers } from './copies-first.ts';
 import { isSmall } from './costs.ts';
 import { compareObjectives, copiesMade, copyParts, objectiveOf } from './objective.ts';
 import { balanceCopies, completeSets, saveCopies } from './steering.ts';
-import type { Targets } from './targets.ts';
+import { changeTargets, type Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';
 import { wastesZones } from './regain.ts';
 
@@ -27,7 +27,10 @@ interface Found extends Staged {
  */
 export function search(input: LayoutInput, targets: Targets, taken = input.brokers.counts()): Found {
   const less = (most: Int32Array): Int32Array => most.map((count, b) => Math.max(0, count - taken[b]!));
-  const found = searchOnce(input, { ...targets, cap: less(targets.cap), hardCap: less(targets.hardCap) });
+  const found = searchOnce(
+    input,
+    changeTargets(targets, { cap: less(targets.cap), hardCap: less(targets.hardCap) }),
+  );
   const { cluster, places } = found;
   if (cluster.pools.every(({ excluded }) => excluded.length === 0)) return found;
   const stuck = misplacedAboveCaps(cluster, wholeSets(cluster, targets, places));

@@ -3,7 +3,15 @@
 import { balancesTotals, type PlacementSnapshot, type Resource } from '../../model/index.ts';
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
-import { beside, EPSILON, NO_CAP, rounded, waterFill, type Shares } from '../input/shares.ts';
+import {
+  beside,
+  EPSILON,
+  NO_CAP,
+  rounded,
+  waterFill,
+  withRankPenalty,
+  type Shares,
+} from '../input/shares.ts';
 import { classesOf, type Classes } from './classes.ts';
 import { copyParts, zoneLimits, zoneRule, type ZoneLimits, type ZoneRule } from './zones.ts';
 import { wastesZones } from './regain.ts';
@@ -32,7 +40,7 @@ export interface Targets extends Classes {
   /** By broker: `cap`, or its present copies if they are more. No layout passes it. */
   readonly hardCap: Int32Array;
   /** Whether passing `cap` costs less than breaking a zone rule. */
-  readonly capYieldsToZones?: true;
+  readonly capYieldsToZones: boolean;
 }
 
 /** Resources with the same pool, zone policy and number of copies. */
@@ -78,7 +86,7 @@ export function targetsOf(cluster: LayoutInput): Targets {
   const cap = brokers.cap.map((most, b) => Math.max(0, most - idle[b]!));
   const shares = sharesFor(cluster, counted, cap);
   const regainsZones = wastesZones(cluster, shares.zones, copies) && !cluster.awaited.includes(1);
-  return {
+  return inOneShape({
     ...shares,
     regainsZones,
     keepsZones: shares.zones.every(({ policy }) => policy !== 'broker'),
@@ -86,12 +94,33 @@ export function targetsOf(cluster: LayoutInput): Targets {
     ...classesOf(cluster, shares.zones, regainsZones),
     cap,
     hardCap: cap.map((most, b) => Math.max(most, all[b]! - idle[b]!)),
+    capYieldsToZones: false,
+  });
+}
+
+/** Returns targets that differ in the given fields, and share the others. */
+export function changeTargets(targets: Targets, changes: Partial<Targets>): Targets {
+  return inOneShape({ ...targets, ...changes });
+}
+
+/**
+ * Copies the fields into a literal, so that all targets have the same hidden class in V8. A spread makes a new
+ * class, and every loop that reads the targets would be compiled again for it (docs/internals/solver.md).
+ */
+function inOneShape(given: Targets): Targets {
+  const { leaders, copies, zones, keepsZones, tradesZones, regainsZones, cap, hardCap, capYieldsToZones } =
+    given;
+  const { classOf, classless, mayDouble, zonesLostInClasses } = given;
+  // prettier-ignore
+  return {
+    leaders, copies, zones, keepsZones, tradesZones, regainsZones, cap, hardCap, capYieldsToZones,
+    classOf, classless, mayDouble, zonesLostInClasses,
   };
 }
 
 /** The same targets, for a layout that wins back every zone that balance does not need. */
 export function regaining(cluster: LayoutInput, targets: Targets): Targets {
-  return { ...targets, regainsZones: true, ...classesOf(cluster, targets.zones, true) };
+  return changeTargets(targets, { regainsZones: true, ...classesOf(cluster, targets.zones, true) });
 }
 
 /** Computes the part of the targets that follows from counts alone. `cap` is by broker. */
@@ -118,7 +147,7 @@ export function sharesFor(
   const limitsOf = memoized(({ pool, rule, parts }: Kind) =>
     zoneLimits(pool, rule, parts, balancesTotals(snapshot)),
   );
-  return { leaders, copies: copied, zones: kinds.map((kind) => limitsOf(kind)) };
+  return { leaders, copies: copied, zones: Array.from(kinds, (kind) => limitsOf(kind)) };
 }
 
 /** The shares of a resource's `count` leaderships, of which cordoned brokers have `held`. */
@@ -128,7 +157,10 @@ export function leaderShares(pool: BrokerTable, count: number, held: number): Sh
   if (leading.length === liveList.length) return shares;
   // No step of a squared distance is as large as the penalty of one rank.
   const lowest = rank[leading[0] ?? pool.nowhere]!;
-  return { ...shares, rankPenalty: rank.map((own) => 2 * count * Math.max(0, own - lowest)) };
+  return withRankPenalty(
+    shares,
+    rank.map((own) => 2 * count * Math.max(0, own - lowest)),
+  );
 }
 
 function cordoned({ closed, rank }: BrokerTable): number[] {
@@ -142,12 +174,11 @@ function usualLeaders(pool: BrokerTable, count: number): Shares {
 }
 
 function leaderTarget({ brokers, pools, pins }: Sharing, counted: readonly Counted[]): RoleShares {
-  // Pins may put floors and ceilings out of reach. Squared distances then still tell the most level leaders.
-  const squared = pins.length > 0 ? { rankPenalty: brokers.counts() } : {};
-  const sharesOf = memoized((pool: BrokerTable, count: number, held: number): Shares => ({
-    ...squared,
-    ...leaderShares(pool, count, held),
-  }));
+  const sharesOf = memoized((pool: BrokerTable, count: number, held: number): Shares => {
+    const shares = leaderShares(pool, count, held);
+    // Pins may put floors and ceilings out of reach. Squared distances then still tell the most level leaders.
+    return pins.length > 0 ? withRankPenalty(shares, shares.rankPenalty ?? brokers.counts()) : shares;
+  });
   const byPool = new Map<BrokerTable, [all: number, open: number]>();
   counted.forEach(({ shards, leaders }, r) => {
     const [all, open] = byPool.get(pools[r]!) ?? [0, 0];
@@ -156,7 +187,7 @@ function leaderTarget({ brokers, pools, pins }: Sharing, counted: readonly Count
   const usual = [...byPool].map(([pool, [all]]) => usualLeaders(pool, all));
   const rest = [...byPool].map(([pool, [, open]]) => pool.sharesAmong(pool.leading, open));
   return {
-    shares: counted.map(({ shards, leaders }, r) => sharesOf(pools[r]!, shards, leaders)),
+    shares: Array.from(counted, ({ shards, leaders }, r) => sharesOf(pools[r]!, shards, leaders)),
     totals: beside(cordoned(brokers), rounded(sumOf(brokers, usual)), rounded(sumOf(brokers, rest))),
   };
 }
@@ -179,7 +210,7 @@ function copyTarget(
     const left = usual.exact.reduce((sum, n) => sum + n, -held);
     return beside(pool.closed, usual, tolerant(waterFill(left, vessels)));
   });
-  const shares = counted.map(({ shards, copies }, r) => sharesOf(kinds[r]!, shards, copies));
+  const shares = Array.from(counted, ({ shards, copies }, r) => sharesOf(kinds[r]!, shards, copies));
   const { closed } = brokers;
   const usual = tolerant(totals);
   return {

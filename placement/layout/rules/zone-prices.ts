@@ -13,7 +13,7 @@ import type { Targets } from './targets.ts';
 export function zonePrices(
   { brokers, shards }: LayoutInput,
   { zones, regainsZones }: Targets,
-  { tradedZone = 0 }: Minor,
+  { tradedZone }: Minor,
 ): number[] {
   const surplusOf = (group: number): number =>
     zones.reduce(

@@ -56,7 +56,7 @@ function raised(limit: number, factor: number, spaces: readonly number[]): numbe
  */
 export function copyParts(brokers: BrokerTable, rule: ZoneRule, capacity?: Float64Array): Float64Array {
   const { zones, live, weight } = brokers;
-  const vessels = [...live].map((may, b) => ({
+  const vessels = Array.from(live, (may, b) => ({
     weight: weight[b]!,
     least: 0,
     most: may * (capacity?.[b] ?? 1),
@@ -95,8 +95,10 @@ export function zoneLimits(
   const part = brokers.groups.map((group) => group.reduce((sum, b) => sum + parts[b]!, 0));
   const limit = part.map((sum) => Math.max(1, Math.min(rule.most, Math.ceil(sum - EPSILON))));
   const hasChoice =
-    brokers.zones.length > rule.span && limit.some((most, group) => group > VACANT && most > 1);
-  return { ...rule, limit, part, tradesZones: balancesTotals && rule.policy === 'broker' && hasChoice };
+    brokers.zones.length > rule.span && limit.some((copies, group) => group > VACANT && copies > 1);
+  const { policy, factor, most, wanted, span } = rule;
+  const tradesZones = balancesTotals && policy === 'broker' && hasChoice;
+  return { policy, factor, most, wanted, span, limit, part, tradesZones };
 }
 
 /** What one more copy adds to `Spread.crowding`, in a zone that has this many. */
