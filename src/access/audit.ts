@@ -33,9 +33,13 @@ interface AuditEvent extends AuditedRequest {
   readonly failures?: number;
 }
 
-interface KeptLine {
+/** An event that has been recorded. It becomes a line only when somebody reads it, or when a sink takes it. */
+interface AuditRecord extends Omit<AuditEvent, 'method' | 'params' | 'failures'> {
+  readonly timeMs: number;
   readonly sequence: number;
-  readonly line: string;
+  /** The request as `auditedRequest` returns it. The original may be large, and may contain secrets. */
+  readonly request: string;
+  readonly failures: number | undefined;
 }
 
 interface AuditOptions {
@@ -50,9 +54,9 @@ export class AuditLog {
   /** Lines that the sink did not take. */
   lost = 0;
   readonly #options: AuditOptions;
-  readonly #recent: KeptLine[] = [];
+  readonly #recent: AuditRecord[] = [];
   /** Apart, so that they push out no line of a principal. */
-  readonly #ofStrangers: KeptLine[] = [];
+  readonly #ofStrangers: AuditRecord[] = [];
   #unwritten: string[] = [];
   #sequence = 0;
   #isFailing = false;
@@ -62,18 +66,15 @@ export class AuditLog {
   }
 
   record({ principal, address, method, params, result, revision, tokenId, failures }: AuditEvent): void {
-    const nowMs = Math.floor(this.#options.clock.wallNow());
-    // It follows the clock, so that it also grows across a restart.
-    const sequence = (this.#sequence = Math.max(this.#sequence + 1, nowMs * 1_000));
-    const node = this.#options.nodeId;
-    const head = JSON.stringify({ time: new Date(nowMs).toISOString(), node, sequence, principal, address });
-    const outcome = JSON.stringify({ result, revision, tokenId, failures });
-    const line = `${head.slice(0, -1)},${auditedRequest(method, params)},${outcome.slice(1)}`;
+    const timeMs = Math.floor(this.#options.clock.wallNow());
+    // The sequence number follows the clock, so that it also grows across a restart.
+    const sequence = (this.#sequence = Math.max(this.#sequence + 1, timeMs * 1_000));
+    const request = auditedRequest(method, params);
+    const record = { timeMs, sequence, principal, address, request, result, revision, tokenId, failures };
     const recent = principal === null ? this.#ofStrangers : this.#recent;
-    if (recent.push({ sequence, line }) > (principal === null ? STRANGER_TAIL_LINES : AUDIT_TAIL_LINES))
-      recent.shift();
+    if (recent.push(record) > (principal === null ? STRANGER_TAIL_LINES : AUDIT_TAIL_LINES)) recent.shift();
     if (this.#options.sink === null) return;
-    const waiting = this.#unwritten.push(line);
+    const waiting = this.#unwritten.push(this.#format(record));
     // Calls that were applied together end together, and share a write. It runs before the first of them is answered.
     if (result !== 'ok' || waiting >= MAX_LINES_PER_WRITE) this.#write();
     else if (waiting === 1) queueMicrotask(() => this.#write());
@@ -85,7 +86,15 @@ export class AuditLog {
     return newer
       .sort((a, b) => a.sequence - b.sequence)
       .slice(-limit)
-      .map(({ line }) => line);
+      .map((record) => this.#format(record));
+  }
+
+  #format(record: AuditRecord): string {
+    const { timeMs, sequence, principal, address, request, result, revision, tokenId, failures } = record;
+    const node = this.#options.nodeId;
+    const head = JSON.stringify({ time: new Date(timeMs).toISOString(), node, sequence, principal, address });
+    const outcome = JSON.stringify({ result, revision, tokenId, failures });
+    return `${head.slice(0, -1)},${request},${outcome.slice(1)}`;
   }
 
   /** A full disk under the audit log must not stop failovers, so the node continues. */
