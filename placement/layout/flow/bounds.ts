@@ -55,16 +55,16 @@ export class PotentialTable extends CostTable {
  */
 export class Bounds {
   readonly #problem: FlowProblem;
-  #rows = new CostTable(ENTRIES * (SAMPLES + 1));
+  #rows: CostTable;
   /** By shard: where its row begins; NONE until it is needed. */
   readonly #rowOf: Int32Array;
   readonly #rowOfClass: (number | undefined)[] = [];
   readonly #vacant: number;
-  #nextRow = ENTRIES;
+  #nextRow: number;
 
   constructor(problem: FlowProblem) {
     const shards = problem.positions.end.length;
-    const rows = this.#rows;
+    const rows = (this.#rows = new CostTable(ENTRIES * (SAMPLES + 1)));
     this.#problem = problem;
     this.#rowOf = new Int32Array(shards).fill(NONE);
     this.#vacant = problem.groupOf.at(-1)!;
@@ -74,6 +74,8 @@ export class Bounds {
       const median = sample.sort((a, b) => this.#compare(a, b, entry))[sample.length >> 1] ?? TYPICAL;
       rows.set(TYPICAL + entry, rows.major[median + entry]!, rows.minor[median + entry]!);
     }
+    // The rows of the samples are free again, so only the typical row is in use.
+    this.#nextRow = ENTRIES;
   }
 
   /** Call this when a position of the shard has moved. */

@@ -24,7 +24,7 @@ export class Ranking extends CostTable {
   }
 
   fill(brokers: number[]): void {
-    this.queue = brokers.sort(this.#order);
+    this.queue = brokers.sort((a, b) => this.#order(a, b));
   }
 
   /** Call this when a broker's cost has risen. */
@@ -42,8 +42,11 @@ export class Ranking extends CostTable {
     queue[low] = b;
   }
 
-  readonly #order = (a: number, b: number): number =>
-    this.compare(a, this.major[b]!, this.minor[b]!) ||
-    this.#sign * (this.#total[a]! - this.#share[a]! - (this.#total[b]! - this.#share[b]!)) ||
-    a - b;
+  #order(a: number, b: number): number {
+    return (
+      this.compare(a, this.major[b]!, this.minor[b]!) ||
+      this.#sign * (this.#total[a]! - this.#share[a]! - (this.#total[b]! - this.#share[b]!)) ||
+      a - b
+    );
+  }
 }

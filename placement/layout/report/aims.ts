@@ -63,7 +63,7 @@ export function aimsOf(
   const { copies, firstLeader } = outcome;
   const named = (leader: number, set: number[]): string[] => {
     if (set[0] !== leader) set.unshift(...set.splice(set.indexOf(leader), 1));
-    return set.map((b) => brokers.id(b));
+    return Array.from(set, (b) => brokers.id(b));
   };
   const aims: ShardAim[] = [];
   const forTotals = movedForTotals(cluster, targets, outcome);

@@ -49,12 +49,12 @@ function restOf(row: Assignment): Partial<Assignment> | null {
 export function unpackAssignments(text: string, share: (id: string) => string): Assignment[] {
   return (JSON.parse(text) as PackedAssignment[]).map((packed) => {
     const [shard, leader, copies, inSync, generation, epoch, state, failedMoves, rest] = packed;
-    const replicas = copies.map(share);
+    const replicas = Array.from(copies, share);
     const row = {
       shard,
       leader: share(leader),
       replicas,
-      inSync: inSync?.map(share) ?? replicas,
+      inSync: inSync === null ? replicas : Array.from(inSync, share),
       generation,
       epoch,
       state,

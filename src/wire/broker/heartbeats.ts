@@ -46,7 +46,7 @@ export class HeartbeatGatherer {
   send(heartbeat: PlainHeartbeat): Promise<HeartbeatAnswer> {
     if (!hasFeature(this.#node.state, 'gatheredHeartbeats')) return this.#sendAlone(heartbeat);
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ ...heartbeat, resolve, reject });
+      this.#waiting.push({ resolve, reject, ...heartbeat });
       const waitMs = this.#calledAtMs + heartbeat.heartbeatMs / CALLS_PER_HEARTBEAT - this.#clock.now();
       if (waitMs <= 0 || this.#waiting.length >= MAX_GATHERED) this.flush();
       else if (!this.#timer.isSet) this.#timer.set(() => this.flush(), waitMs);

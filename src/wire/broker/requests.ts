@@ -454,8 +454,10 @@ function readShardReport(f: Fields): ShardReportParams {
   const followers = map(f, 'followers');
   for (const id of Object.keys(followers)) integer(followers, id);
   const failing = optional(f, 'failing', boolean);
+  const { shard, generation } = readShard(f);
   return {
-    ...readShard(f),
+    shard,
+    generation,
     inSync: inSync ?? null,
     leaderOffset: integer(f, 'leaderOffset'),
     followers: followers as Readonly<Record<string, number>>,
