@@ -256,13 +256,13 @@ export function moveRow({
 
 /** @deprecated */
 export interface Shares extends layout.Shares {
-  /** The sum of the floors. */
+  /** The sum of all brokers' floors. */
   readonly whole: number;
   /** The number of brokers whose ceiling is above their floor. */
   readonly open: number;
-  /** Whether a cap holds some broker below the share of its weight. */
+  /** Whether a cap keeps some broker below the share that its weight would give it. */
   readonly capped: boolean;
-  /** `shares` never sets it. */
+  /** The function `shares` never sets this field. */
   readonly toll?: Int32Array;
 }
 
@@ -333,7 +333,7 @@ function stepOf(answer: walk.OperatorAnswer): StepOrRefusal {
 
 /** @deprecated A `Planner` follows a `Cluster` row by row. */
 export interface QuietCluster {
-  /** Takes a row that has changed. */
+  /** Tells the cluster about a row that has changed. */
   write(row: Assignment): void;
   /** Whether a new plan would still be empty. */
   wantsNothing(): boolean;
@@ -356,14 +356,14 @@ export class PhaseMark {
     this.add(policy);
   }
 
-  /** Mixes a row into the mark. */
+  /** Mixes a row into the fingerprint. */
   add(row: Broker | Resource | OlderPolicy): void {
     const text = JSON.stringify(row);
     this.#high = hashText(`${this.#high}${text}`);
     this.#low = hashText(`${text}${this.#low}`);
   }
 
-  /** 16 hexadecimal digits. */
+  /** The fingerprint, as 16 hexadecimal digits. */
   get text(): string {
     return [this.#high, this.#low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
   }

@@ -25,7 +25,7 @@ export interface Explanation {
   readonly moves: readonly PlannedMove[];
   /** The steps that the next pass would write for this shard. */
   readonly next: readonly Step[];
-  /** What the shard waits for: its rows among the plan's `waiting`, `unplaceable` and `unspread`. */
+  /** What the shard waits for: its entries in the plan's `waiting`, `unplaceable` and `unspread`. */
   readonly waiting: readonly WaitingRow[];
 }
 

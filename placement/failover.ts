@@ -13,8 +13,8 @@ import { advanceMove, byRule, Cluster, mayLead, Pass, promote, vacancies } from 
 const WHY = byRule(WITHOUT_LAYOUT, 'it had no leader, and no layout came in time; the next one balances');
 
 /**
- * Returns the steps that let shards serve again without a layout: promotions of existing copies, and the ends of
- * fences. They are as safe as those of a pass, but only roughly balanced.
+ * Returns the steps that let shards serve again without a layout: promotions of existing copies, and the ends
+ * of fences. These steps are as safe as the steps of a full pass, but only roughly balanced.
  *
  * @param snapshot All brokers, but only the shards in question and their resources.
  */

@@ -11,7 +11,7 @@ export { Planner } from './planner.ts';
 export { Cluster } from './walk/index.ts';
 export { failover } from './failover.ts';
 
-// What goes in, and what comes out.
+// The inputs and the results of these functions.
 export { DEFAULT_POLICY } from './model/index.ts';
 export type { Assignment, Broker, ClusterFile, Policy, Resource } from './model/index.ts';
 export type { PlacementSnapshot, Plan, PlannedMove, Reports, Step } from './model/index.ts';

@@ -19,7 +19,10 @@ import {
 import { Planner } from './planner.ts';
 import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from './walk/index.ts';
 
-/** A plan with more steps gives new shards their rule only. */
+/**
+ * Up to this many steps, a plan explains the placement of each new shard with counts. A larger plan only
+ * names the rule.
+ */
 const MOST_EXPLAINED = 5_000;
 
 /**
@@ -36,7 +39,7 @@ export function plan(rows: PlacementSnapshot | OlderSnapshot, reports: Reports |
   return planOf(new Cluster(snapshot), snapshot, wholeReports(reports));
 }
 
-/** `plan` for a cluster that has indexed the rows of the snapshot already. */
+/** Like `plan`, for a `Cluster` that has already indexed the rows of the snapshot. */
 export function planOf(cluster: Cluster, snapshot: PlacementSnapshot, reports: Reports): Plan {
   const pass = new Pass(cluster, snapshot.nowMs, reports);
   const { result, queue, preview, explainer } = new Planner(pass.cluster).run(pass);
@@ -79,7 +82,8 @@ export function planOf(cluster: Cluster, snapshot: PlacementSnapshot, reports: R
     minimumLeaderMoves:
       preview === null ? result.minimumLeaderMoves : preview.decided.header.minimumLeaderMoves,
     nextDeadlineMs,
-    // A table of resources by brokers: built only if the caller reads it.
+    // The levels are a table of resources by brokers, which can be large. So they are computed only if the
+    // caller reads them.
     get levels() {
       return (levels ??= withBytesAfter(levelsOf(snapshot), entries));
     },
@@ -99,7 +103,7 @@ function withBytesAfter(levels: Levels, moves: readonly QueuedMove[]): Levels {
   return { ...levels, bytesAfterMoves: Object.fromEntries(bytes) };
 }
 
-/** Explains each placement with the counts that all of them lead to. */
+/** Adds counts to the explanation of each placement. The counts are those after all placements. */
 function withCounts(snapshot: PlacementSnapshot, steps: readonly Step[]): readonly Step[] {
   const placed = steps.flatMap((step) =>
     step.step === 'place' ? writeStep(undefined, step, { maxGeneration: 0 }) : [],

@@ -33,33 +33,45 @@ import {
 } from './walk/index.ts';
 import { failingMoves, movesOffFailingLoads, reliefMoves, spareMoves, trialMoves } from './service/index.ts';
 
-/** What the planner remembers of the last layout that it computed. Forgetting it costs only time. */
+/**
+ * What the planner remembers of the last layout that it computed. This is a cache: without it the planner is
+ * slower, but decides the same.
+ */
 interface Memo {
   readonly findings: Findings;
-  /** The layout that stood afterwards. */
+  /** The id of the layout that stood after that pass. */
   readonly layoutId: number | undefined;
   /** What the shards without a leader were waiting on; empty if some got one. */
   readonly vacancyKey: readonly unknown[];
   readonly expiresAtMs: number;
-  /** Every shard without a leader waits for a cold start to end. Further brokers can only make that later. */
+  /**
+   * Whether every shard without a leader is waiting for the cold start of its workers to end. A further
+   * broker can only delay that end, so its arrival needs no new layout.
+   */
   readonly awaitsWorkers: boolean;
-  /** The first of the events that were left to settle. */
+  /** The serial of the first event that was left unanswered, to wait for further events. */
   readonly settling: number | undefined;
-  /** The layout for those events, and what it was made from. If that is the same when they are due, so is the layout. */
+  /**
+   * The layout that was computed for the waiting events, and the key of its inputs. If the key is unchanged
+   * when the events are due, the layout is reused.
+   */
   readonly previewed: { readonly made: ComputedLayout; readonly inputKey: string } | null;
 }
 
-/** The states in which a pass computes a layout, and what becomes of it. The first that applies counts. */
+/**
+ * The states in which a pass computes a layout, and what the pass does with that layout in each state. The
+ * first state that applies counts.
+ */
 const STATES = {
   /** No layout stands, it has expired, or the events have waited long enough. */
   due: 'adopt',
-  /** The layout has placed or promoted a shard, so its aims must be written too. */
+  /** The layout has placed or promoted a shard, so the layout's aims must be written too. */
   leaderGiven: 'adopt',
   /** No event waits. Only the findings may have changed. */
   quiet: 'discard',
-  /** The events move nothing, so they need not wait for others. */
+  /** The events cause no move, so they need not wait for further events. */
   nothingMoves: 'adopt',
-  /** The events wait for others that may follow. */
+  /** The events wait for further events that may follow, so the layout is only shown in plans. */
   settling: 'preview',
 } as const;
 
@@ -69,20 +81,26 @@ interface Replanning {
   readonly memo: Memo;
 }
 
-/** Runs passes over a cluster: makes a layout after its events, and walks to the layout that stands. */
+/**
+ * Runs passes over a cluster. A pass computes a new layout if events ask for one, and then takes the next
+ * steps towards the standing layout.
+ */
 export class Planner {
   readonly #cluster: Cluster;
   #memo: Memo | null = null;
   #reasons: Reasons | null = null;
 
-  /** @param cluster Its owner writes the results of each pass to it, and every other change. */
+  /**
+   * @param cluster The rows to plan. The caller must write the results of each pass to it, and every other
+   * change too.
+   */
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
   /**
-   * Decides one pass, and changes nothing. Unless an event asks for a layout, it costs only what is in flight and what
-   * it starts.
+   * Decides one pass, without changing the cluster. Unless an event asks for a layout, the cost of a pass
+   * depends only on the moves that are in flight or that it starts.
    *
    * @param nowMs Cluster time, ms.
    * @param reports What leaders have reported to this Raft leader.
@@ -105,7 +123,8 @@ export class Planner {
     const { cluster } = pass;
     const vacant = vacancies(pass);
     for (const row of cluster.moving) {
-      // A promotion ends or keeps the move in its own write.
+      // Skip a shard that is about to get a new leader, because the promotion ends or keeps the move in its
+      // own write.
       if (!vacant.has(row.shard) || !row.replicas.some((id) => mayLead(pass, row, id)))
         advanceMove(pass, row);
     }
@@ -196,7 +215,10 @@ export class Planner {
     return previewed?.inputKey === inputKey && nowMs < expiresAtMs ? previewed.made : undefined;
   }
 
-  /** Places and promotes as the layout says. Returns how many steps that took. */
+  /**
+   * Gives leaders to new and vacant shards, as the layout says. Returns the number of steps that this has
+   * added to the pass.
+   */
   #fill(pass: Pass, made: ComputedLayout, vacant: ReadonlyMap<string, Assignment>): number {
     const before = pass.steps.length;
     for (const aim of made.aims) {

@@ -26,13 +26,16 @@ import {
 } from './model/index.ts';
 import { MoveQueue, type Pass } from './walk/index.ts';
 
-/** What is written after events, and the moves that are left then. */
+/** The outcome of planning again: the layout to write, and the moves that are left under that layout. */
 export interface Replanned {
   readonly decided: DecidedLayout;
   readonly queue: MoveQueue;
 }
 
-/** The events that the state has noted, and those that the passing of time has brought. */
+/**
+ * Returns the causes of a new layout: the events that the state has noted, and the events that the passing of
+ * time has brought.
+ */
 export function causesOf(pass: Pass): Cause[] {
   const { cluster, nowMs, policy } = pass;
   const { layout: standing, events } = cluster.facts;
@@ -52,7 +55,8 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
   const { cluster, nowMs, policy, reports } = pass;
   const { layout: standing, events } = cluster.facts;
   const answers = events.at(-1)?.serial ?? 0;
-  // No event tells that a broker is heard again, or is no longer late.
+  // No event tells when a broker is heard again, or is no longer late. While there is such a broker, the
+  // layout expires soon, so that it is checked again.
   const isInDoubt = reports.unheard.size + (reports.late?.size ?? 0) > 0;
   const expiresAtMs = isInDoubt
     ? Math.min(made.expiresAtMs ?? Infinity, recheckAtMs(pass))
@@ -106,7 +110,7 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
   return { decided: { header, aims, answers }, queue };
 }
 
-/** What the header says about the copies of a layout. It counts those in flight too. */
+/** Returns the header's fields about the cost of a layout's copies, including the copies in flight. */
 function pricesOf(made: ComputedLayout, queue: MoveQueue): Pick<LayoutHeader, 'price' | 'gain' | 'deferred'> {
   const price = emptyPrice();
   const add = (cause: CopyCause, { copies, bytes }: Cost): void => {
@@ -119,7 +123,10 @@ function pricesOf(made: ComputedLayout, queue: MoveQueue): Pick<LayoutHeader, 'p
   return { ...(queue.left.copies > 0 && { price }), ...(gain && { gain }), ...(deferred && { deferred }) };
 }
 
-/** A shard that breaks a constraint can put a nearly idle broker further above its bound than the log can store. */
+/**
+ * Rounds a ratio of load for the header. The ratio is also clamped, because a shard that breaks a constraint
+ * can put a nearly idle broker further above its bound than the log can store.
+ */
 function rounded(ratio: number): number {
   return Math.min(Math.round(ratio * 1_000) / 1_000, MAX_COUNTER);
 }
@@ -128,7 +135,10 @@ function recheckAtMs({ nowMs, policy }: Pass): number {
   return nowMs + Math.max(policy.settleMs, policy.passIntervalMs);
 }
 
-/** Whether the layout that stands has moves to a broker that has become late since. No event tells that either. */
+/**
+ * Whether the standing layout has moves to a broker that has become late since the layout was made. No event
+ * reports that, so each pass checks.
+ */
 export function overlooksLate(pass: Pass): boolean {
   const { facts, queue } = pass.cluster;
   return movesToLate(pass, queue) > 0 && (facts.layout?.expiresAtMs ?? Infinity) > recheckAtMs(pass);
@@ -139,7 +149,10 @@ function movesToLate(pass: Pass, { lanes }: MoveQueue): number {
   return [...lanes.handOvers, ...lanes.copies].filter(({ to }) => pass.isLate(to)).length;
 }
 
-/** The aims to write. A new shard gets its aim with its row, and a row whose home lapses is aimed at its place. */
+/**
+ * Returns the aims to write with the layout. New shards are left out, because they get their aim with their
+ * first row. A row that only changes its home is aimed at where it is.
+ */
 function aimsOf({ cluster }: Pass, { absent }: ComputedLayout, rows: readonly Assignment[]): AimRow[] {
   return rows.flatMap((row) => {
     const { shard, aim } = row;
@@ -155,15 +168,18 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
 
 function isAsGood({ objective }: ComputedLayout, standing: LayoutHeader): boolean {
   const promised = namedObjective(standing.objective.after);
-  // What is left of a budget may buy other copies than those that are left of the layout.
+  // Under a budget, only `unmet` is compared. What is left of the budget may buy different copies than those
+  // that the standing layout has left, so the other parts would differ.
   if (standing.deferred !== undefined) return objective.after.unmet === promised.unmet;
   return LASTING_PARTS.every((name) => objective.after[name] === promised[name]);
 }
 
 /**
- * Places new resources as if every shard had reached its aim, so that the layout can stay and keep its approval.
+ * Places new resources as if every shard had reached its aim, so that the standing layout can stay and keep
+ * its approval.
  *
- * @returns `null` if more has happened, or if the new shards need other moves or capacity that is not free yet.
+ * @returns `null` if anything else has happened, or if the new shards need other moves, or capacity that is
+ * not free yet.
  */
 export function besideStanding(pass: Pass, snapshot: PlacementSnapshot): ComputedLayout | null {
   const { layout: standing, policy } = snapshot;
@@ -190,7 +206,10 @@ function lags({ replicas, inSync, move }: Assignment, id: string | null): boolea
   return id !== null && id !== move?.to && replicas.includes(id) && !inSync.includes(id);
 }
 
-/** Whether a copy that is out of sync is to lead, or is to stay in place of a surplus one that is in sync. */
+/**
+ * Whether the queue relies on a copy that is out of sync: either to lead, or to stay in place of a surplus
+ * copy that is in sync.
+ */
 function countsOnLaggard({ lanes }: MoveQueue): boolean {
   return (
     lanes.handOvers.some(({ row, to }) => lags(row, to)) ||
@@ -198,7 +217,10 @@ function countsOnLaggard({ lanes }: MoveQueue): boolean {
   );
 }
 
-/** The rows that are away from home, or not where the layout wants them, after the steps of this pass, each with its aim. */
+/**
+ * Returns the rows that have a move to make or a home to return to, each with its new aim. The rows include
+ * the steps of this pass.
+ */
 function aimedRows({ cluster, written }: Pass, made: ComputedLayout): Assignment[] {
   const rows = new Map<string, Assignment>();
   for (const shard of made.awayFromHome) {
@@ -210,12 +232,13 @@ function aimedRows({ cluster, written }: Pass, made: ComputedLayout): Assignment
     if (row.move === null) continue;
     const { reason } = row.move;
     const { leader, replicas } = afterMove(row);
-    // With an aim, a move that fails is tried again. An operator's move is not.
+    // A move in flight gets an aim, so that it is tried again if it fails. An operator's move gets none, and
+    // is not repeated.
     rows.set(row.shard, withAim(row, reason === 'operator' ? undefined : { leader, replicas, reason }));
   }
   for (const { shard, leader, replicas, reason, forTotals } of made.aims) {
     const row = written.get(shard) ?? cluster.assignments.get(shard);
-    // A shard that waits for a lease gets its aim with its promotion.
+    // A shard that still waits for its old leader's lease is skipped. It gets its aim when it is promoted.
     if (row !== undefined && cluster.leaderServes(row))
       rows.set(shard, withAim(row, { leader, replicas, reason, ...(forTotals && { forTotals }) }));
   }

@@ -1,3 +1,23 @@
+/**
+ * Computes a layout: the leader and the copies that every shard should have.
+ *
+ * Balancing only the totals is not enough, because brokers with equal totals can still lead 1, 1 and 10
+ * shards of one stream. Greedy swaps are not enough either: they get stuck, and they move more than they
+ * must. So the layout is an optimisation with a fixed order of goals (`rules/objective.ts`), and is solved as
+ * a minimum-cost flow.
+ *
+ * Example: three brokers lead 1, 1 and 10 shards of a stream.
+ *
+ * 1. `input/` turns the rows into arrays, and `rules/admission.ts` decides which shards take part.
+ * 2. `rules/targets.ts` computes each broker's share. Here all three should lead 4 shards.
+ * 3. `rules/search.ts` solves one flow for the leaders and one for the copies (`flow/`). A leadership above
+ *    or below a share costs far more than a move, and a move to a broker that has a copy costs less than a
+ *    new copy. So the cheapest flow hands 3 leaderships of the third broker to each of the others, and ends
+ *    at 4, 4 and 4.
+ * 4. The `STAGES` refine the result without making the counts worse.
+ * 5. `report/aims.ts` gives each of the six shards an *aim*. The walk (`../walk/`) then moves the shards
+ *    there.
+ */
 import type { Cost, Findings, LayoutHeader, Objective, PlacementSnapshot } from '../model/index.ts';
 import { levelDisks, sizeConflicts } from './disks/stage.ts';
 import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
@@ -23,22 +43,28 @@ import { memoized, regaining, targetsOf } from './rules/targets.ts';
 import { wholeSets } from './rules/whole-sets.ts';
 import type { Stage, Staged } from './stage.ts';
 
-/** What follows the search by count, in order. */
+/** The stages that refine the result of the search by count, in the order in which they run. */
 const STAGES: readonly Stage[] = [evenPairs, levelDisks, keepToBudget, fitLeaders, levelLoad];
 
 /** Where every shard should be. */
 export interface ComputedLayout extends Findings, LayoutFigures, Prices {
-  /** By resource, then by shard number. A shard without an aim stays as it is after its move in flight. */
+  /**
+   * The shards that must change, ordered by resource and then by number. A shard without an aim stays where
+   * its move in flight leaves it.
+   */
   readonly aims: readonly ShardAim[];
-  /** The shards that have a `home`. */
+  /** The keys of the shards that have a `home`, which is a broker that is to get the leadership back. */
   readonly awayFromHome: readonly string[];
-  /** The brokers whose leaderships are away for a while. */
+  /** The ids of the brokers that have given their leaderships away for a while. */
   readonly absent: readonly string[];
   readonly reasons: Reasons;
   readonly objective: { readonly before: Objective; readonly after: Objective };
-  /** Absent unless the policy has a `loadTolerance` and some shard has a load. */
+  /**
+   * How balanced the load is before and after. It is absent unless the policy has a `loadTolerance` and some
+   * shard has a load.
+   */
   readonly load?: LoadRatios;
-  /** What `copyBudget` or `copyBudgetBytes` leaves for later layouts, if anything. */
+  /** The copies and bytes that `copyBudget` or `copyBudgetBytes` leaves for later layouts, if any. */
   readonly deferred?: Cost;
   readonly skipBalancingCopies: LayoutHeader['sparesCopies'];
   /**
@@ -66,14 +92,19 @@ export function layout(
   return layoutOf(admit(input, { reserves: true })) ?? layoutOf(admit(input))!;
 }
 
-/** `null` if the reserved shards do not fit after all. They must not take capacity from shards that exist. */
+/**
+ * Computes the layout for the admitted shards. Returns `null` if the reserved shards do not fit after all,
+ * because they must not take capacity from shards that exist.
+ */
 function layoutOf(
   { admitted, waits }: AdmissionResult,
   targets = targetsOf(admitted),
 ): ComputedLayout | null {
   const before = objectiveOf(admitted, targets, admitted);
   let start = withAbsence(admitted, targets);
-  // An absence must not stall a join, which a second layout detects. Nobody is absent in that one, so it needs no third.
+  // While a broker is absent, copies for balance are skipped, but that must not stall a join. A second layout
+  // without the absence shows whether copies are due anyway. No broker is absent in that layout, so the
+  // recursion ends there.
   const allPresent = snapshotWithoutAbsence(start, before);
   if (allPresent !== null && makesCopies(start, layout(allPresent).aims))
     start = start.with({ skipBalancingCopies: undefined });
@@ -89,7 +120,8 @@ function layoutOf(
   const returns = [...cluster.preferredLeaders].some(
     ([s, b]) => whole.leader[s] === b && cluster.leader[s] !== b,
   );
-  // Nothing else moves for the sake of a tie-break.
+  // The new places are used only if they improve the objective, or bring a leadership home. Nothing moves for
+  // a mere tie-break.
   const isWorthIt = returns || improves(targets, measured(whole), before);
   const counted: Staged = isWorthIt
     ? { places: whole, proofs }

@@ -4,13 +4,16 @@ import type { Places } from './input/sets.ts';
 import type { LoadFindings } from './load/findings.ts';
 import type { Targets } from './rules/targets.ts';
 
-/** What is known about all layouts that are as level as the one in hand. */
+/** What is proven about all layouts that are as balanced as the current layout. */
 export interface Proofs {
-  /** The hand-overs of the leaders that move least; `null` once leaders have been chosen by more than counts. */
+  /**
+   * The fewest hand-overs that such a layout needs. It is `null` once leaders have been chosen by something
+   * other than counts.
+   */
   readonly fewestMoves: number | null;
-  /** The fewest copies for any leaders; 0 if it is not known. */
+  /** The fewest copies that such a layout makes, with any leaders; 0 if that is not known. */
   readonly fewestCopies: number;
-  /** Whether the leaders were chosen for these very copies. */
+  /** Whether the leaders were chosen for exactly these copies, so that no hand-over can be saved. */
   readonly leadersFit: boolean;
 }
 
@@ -18,15 +21,21 @@ export interface Proofs {
 export interface Staged {
   readonly places: Places;
   readonly proofs: Proofs;
-  /** What the budget leaves for later layouts, if anything. */
+  /** The copies and bytes that the budget leaves for later layouts, if any. */
   readonly deferred?: Cost;
   readonly load?: LoadFindings;
 }
 
-/** A stage writes to nothing that it is given. If it changes no place, it returns the very same `places`. */
+/**
+ * One step that refines a layout. A stage does not modify its arguments. If it changes no place, it returns
+ * the same `places` object.
+ */
 export type Stage = (cluster: LayoutInput, targets: Targets, given: Staged) => Staged;
 
-/** The layout with other copies that are as level and as few. Its leaders may no longer be the ones that move least. */
+/**
+ * Returns the layout with other copies, which must be equally balanced and equally few. The leaders then no
+ * longer count as fitted to the copies.
+ */
 export function withOtherCopies(given: Staged, places: Places): Staged {
   return places === given.places
     ? given

@@ -14,21 +14,26 @@ import { stopRow, type Stop } from './layout/stop.ts';
  * A whole cluster as one JSON document, with every field present and in a fixed order (docs/reference/cluster-file.md).
  */
 export interface ClusterFile {
-  /** 2 if the policy has `balanceTotals`. */
+  /** The format of the file: 2 if the policy has `balanceTotals`, and 1 otherwise. */
   readonly version: 1 | 2;
   /** Cluster time of the export, ms. The times in its rows refer to it. Default: 0. */
   readonly timeMs?: number;
   readonly brokers: readonly Broker[];
   readonly resources: readonly Resource[];
   readonly assignments: readonly Assignment[];
-  /** The layout that the aims in the rows belong to. A file without one gets one when it is planned. */
+  /**
+   * The layout that the aims in the rows belong to. Planning a file without a layout computes a new layout.
+   */
   readonly layout?: LayoutHeader;
   /** Pauses of brokers and resources, and cancellations. */
   readonly stops?: readonly Stop[];
   readonly policy: Policy;
 }
 
-/** Builds a cluster file from rows in any order, without their other properties. Without a layout it has no aims. */
+/**
+ * Builds a cluster file from rows in any order, and leaves out their other properties. Without a layout, the
+ * rows lose their aims.
+ */
 export function clusterFile(rows: {
   readonly brokers: Iterable<Broker>;
   readonly resources: Iterable<Resource>;
@@ -61,13 +66,17 @@ export function asFirstVersion(file: ClusterFile): ClusterFile {
   return { ...file, version: 1, policy };
 }
 
-/** The layout for a cluster's file: none if it is finished, or if an event is about to replace it. */
+/**
+ * Returns the layout to write into a cluster file. Returns nothing if the layout is finished, or if an event
+ * is about to replace it.
+ */
 export function layoutToExport(
   { layout, events }: Pick<PlacementSnapshot, 'layout' | 'events'>,
   isUnderWay: boolean,
 ): LayoutHeader | undefined {
   if (layout === null || isOutdated(events)) return undefined;
-  // A new layout might undo what an operator has decided.
+  // A finished layout is still exported if it reflects an operator's decision, because a new layout might
+  // undo that decision.
   const isByHand = layout.discarded || layout.because.some(({ event }) => event === 'move_requested');
   return isUnderWay || isByHand ? layout : undefined;
 }

@@ -1,4 +1,7 @@
-/** The inputs of release 0.0.0, which had no layouts, and the defaults of what they lack. */
+/**
+ * The input types of release 0.0.0, which had no layouts, and the functions that fill in what those inputs
+ * lack.
+ */
 import { DEFAULT_POLICY, type Policy } from './policy.ts';
 import type { PlacementSnapshot, Reports, ShardReport } from './snapshot.ts';
 
@@ -8,7 +11,7 @@ export type OlderPolicy = Omit<Policy, 'approval' | 'copyTolerance' | 'rejoinLos
 /** @deprecated Use `PlacementSnapshot`. */
 export interface OlderSnapshot extends Omit<PlacementSnapshot, 'layout' | 'events' | 'policy'> {
   readonly policy: OlderPolicy;
-  /** Ignored. */
+  /** This field is ignored. */
   readonly phase?: number;
 }
 

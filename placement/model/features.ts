@@ -1,10 +1,13 @@
-// Which cluster version enables what. No other file compares a cluster version with a number, and the manual's tables are
-// made from this one.
+// Which cluster version enables which feature. No other file compares a cluster version with a number, and
+// the tables in the manual are generated from this file.
 
-/** The version of a cluster whose log has never raised it. A member that states no range speaks only this one. */
+/**
+ * The version of a cluster whose log has never raised the version. A member that states no range of versions
+ * supports only this version.
+ */
 export const FIRST_CLUSTER_VERSION = 1;
 
-/** By cluster version: the first release that speaks it. */
+/** The first release that supports each cluster version. */
 export const FIRST_RELEASES = {
   1: '0.1.0',
   2: '0.2.0',
@@ -18,13 +21,16 @@ export const NEWEST_CLUSTER_VERSION = Math.max(...Object.keys(FIRST_RELEASES).ma
 
 interface FeatureRow {
   readonly since: keyof typeof FIRST_RELEASES;
-  /** What an operator gets. */
+  /** What the feature gives an operator. */
   readonly enables: string;
   /** What members of earlier versions could not read, or would decide differently. */
   readonly changes: string;
 }
 
-/** A released row never changes: logs have entries that were applied by it. */
+/**
+ * The features that depend on the cluster version. Never change a row once it is released, because stored log
+ * entries were applied under that row.
+ */
 export const FEATURES = {
   storedVersion: {
     since: 2,
@@ -177,7 +183,10 @@ export const FEATURES = {
 
 export type Feature = keyof typeof FEATURES;
 
-/** A state or a snapshot of it. One without a version, such as a cluster file, has the newest. */
+/**
+ * Anything that states a cluster version, such as the state or a snapshot. An object without a version, such
+ * as a cluster file, counts as having the newest version.
+ */
 export interface Versioned {
   readonly clusterVersion?: number | undefined;
 }
@@ -192,7 +201,10 @@ export function hasFeature(cluster: Versioned, feature: Feature): boolean {
   return hasReached(cluster, versionOf(feature));
 }
 
-/** For a version that comes from data: the one that a command needs, or that a member speaks. */
+/**
+ * Whether the cluster has at least the given version. Use it for a version that comes from data, such as the
+ * version that a command needs. For a known feature, use `hasFeature`.
+ */
 export function hasReached({ clusterVersion = NEWEST_CLUSTER_VERSION }: Versioned, version: number): boolean {
   return clusterVersion >= version;
 }

@@ -1,16 +1,20 @@
-// The one list of what an operator cannot undo. The CLI asks by it, the nodes refuse by it, and the console and the manual show it.
+// The list of the acts that an operator cannot undo. The CLI uses the list to ask for confirmation, the nodes
+// use it to guard protected resources, and the console and the manual show it.
 import { resourceKey } from './fields/names.ts';
 import type { Resource } from './resource/resource.ts';
 
 interface FinalActRow {
-  /** Completes "a protected resource refuses to". */
+  /** The act, in words that complete the sentence "a protected resource refuses to …". */
   readonly act: string;
   readonly commands: string;
-  /** What does not come back. */
+  /** What is lost for good through the act. */
   readonly cost: string;
-  /** Whether a script must give `--yes`. If a release ran the command without it, the script only gets a warning. */
+  /**
+   * Whether a script must pass `--yes`. It is unset for commands that an earlier release ran without `--yes`;
+   * a script then only gets a warning.
+   */
   readonly needsYes?: true;
-  /** Whether a protected resource refuses it. */
+  /** Whether a protected resource refuses the act. */
   readonly isGuarded?: true;
 }
 
@@ -125,7 +129,7 @@ export function guardedActs(): string[] {
   return [...new Set(rows.flatMap(({ act, isGuarded }) => (isGuarded ? act : [])))];
 }
 
-/** Returns the final acts in a change of a resource's settings. */
+/** Returns the acts that cannot be undone in a change of a resource's settings. */
 export function finalActsOf(before: Resource, after: Resource): FinalAct[] {
   const acts: FinalAct[] = [];
   if (before.exclusive !== false && after.exclusive === false) acts.push('endExclusivity');

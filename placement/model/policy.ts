@@ -12,14 +12,16 @@ export const ZONE_POLICIES = ['broker', 'zone', 'majority'] as const;
 /** How the copies of a shard spread over zones. */
 export type ZonePolicy = (typeof ZONE_POLICIES)[number];
 
-/** Who takes back a node that lost its data directory. */
+/**
+ * The choices for who takes back a node that has lost its data directory: an operator, or the Raft leader.
+ */
 const REJOIN_LOST = ['manual', 'auto'] as const;
 
 const slots = { type: 'integer', min: 1, max: 1_000 } as const;
 /** A duration in ms, or a lag in records. */
 const amount = { type: 'integer', min: 0, max: 2_147_483_647 } as const;
 
-/** The defaults of the keys that a policy has only once they are set. */
+/** The defaults of the optional keys, which a stored policy has only after somebody has set them. */
 const UNSET_POLICY = {
   balanceTotals: true,
   dampAfterDowns: 1,
@@ -229,11 +231,13 @@ export function policyInForce(policy: Policy): Policy & typeof UNSET_POLICY {
 }
 
 /**
- * Like `policyInForce`, for applying the log. There an unset `dampAfterDowns` means 0, because stored entries rely on
- * that. So the Raft leader sets the key to its default before a down can count.
+ * Like `policyInForce`, but for applying the log. There an unset `dampAfterDowns` means 0, because stored
+ * entries rely on that value. The Raft leader therefore sets the key to its real default before any down can
+ * count.
  */
 export function policyOfLog(policy: Policy): ReturnType<typeof policyInForce> {
-  // The history lists what differs. A default that follows `settleMs` would show there, but not on earlier releases.
+  // `ephemeralSettleMs` gets a fixed default here. The history lists the keys that change, and a default that
+  // follows `settleMs` would appear there on this release, but not on earlier releases.
   return policyInForce({ dampAfterDowns: 0, ephemeralSettleMs: UNSET_POLICY.ephemeralSettleMs, ...policy });
 }
 
@@ -242,7 +246,10 @@ export function balancesTotals(cluster: Versioned & { readonly policy: Policy })
   return hasFeature(cluster, 'balancedTotals') && cluster.policy.balanceTotals !== false;
 }
 
-/** Like `policyInForce`, for an answer of a node. One that does not state the cluster's version is of an earlier release. */
+/**
+ * Like `policyInForce`, but for a policy in a node's answer. An answer without a cluster version comes from
+ * an earlier release, and counts as version 1.
+ */
 export function shownPolicy({
   policy,
   clusterVersion = 1,

@@ -18,57 +18,96 @@ export interface PlacementSnapshot {
   readonly firstRegisteredAtMs: number | null;
   /** The layout that the aims belong to; `null` if there is none yet. */
   readonly layout: LayoutHeader | null;
-  /** The events since that layout, the oldest first. */
+  /** The events that no layout has answered yet, the oldest first. */
   readonly events: readonly PendingEvent[];
   /** The pauses and cancellations in force. Default: none. */
   readonly stops?: readonly Stop[];
-  /** The planner decides only what every member of this cluster version would. Default: the newest. */
+  /**
+   * The cluster version. The planner decides only what every member of this version would decide. Default:
+   * the newest.
+   */
   readonly clusterVersion?: number;
 }
 
-/** What leaders have reported to this Raft leader. Only its memory has it. */
+/**
+ * What the Raft leader knows beyond the replicated state, mostly from the reports of brokers. Only the Raft
+ * leader's memory has these facts.
+ */
 export interface Reports {
-  /** By shard key: the leader's last report. */
+  /** The last report of each shard's leader, by shard key. */
   readonly shards: ReadonlyMap<string, ShardReport>;
-  /** By broker: the cluster time (ms) until which it may still serve on its lease. Absent: it may not. */
+  /**
+   * For each broker, the cluster time (ms) until which the broker may still serve on its lease. A broker
+   * without an entry has no lease.
+   */
   readonly leasedUntilMs: ReadonlyMap<string, number>;
-  /** By silent worker that is likely to return: until which cluster time its shards wait for it. */
+  /** For each silent worker that is likely to return, the cluster time until which its shards wait for it. */
   readonly awaitedUntilMs?: ReadonlyMap<string, number>;
-  /** By shard whose owners have died one after the other: it gets no new one before this cluster time. */
+  /**
+   * For each shard whose owners have died one after the other, the cluster time before which the shard gets
+   * no new owner.
+   */
   readonly backsOffUntilMs?: ReadonlyMap<string, number>;
   /**
-   * By shard key: the time to use instead for its leader, if the newer processes of that broker never served the shard.
-   * Default: none.
+   * By shard key, an earlier end of the leader's lease for that shard alone. It applies if the newer
+   * processes of that broker never served the shard. Default: none.
    */
   readonly leaderLeasedUntilMs?: ReadonlyMap<string, number>;
-  /** The brokers whose leases the shards of non-exclusive resources do not wait for. Default: none. */
+  /**
+   * The brokers that may be replaced without waiting for their leases, but only in resources that are not
+   * exclusive. Default: none.
+   */
   readonly nonExclusive?: ReadonlySet<string>;
   /**
-   * Brokers that were not heard for the length of a lease, or whose connection has closed, but that are not
-   * declared down or left yet. Each is heard again or declared down within `expiryMs + marginMs`.
+   * The brokers that were not heard for the length of a lease, or whose connection has closed, but that are
+   * not declared down or left yet. Each is heard again or declared down within `expiryMs + marginMs`.
    */
   readonly unheard: ReadonlySet<string>;
   /**
-   * By shard key: leaders that did not confirm within `fenceTimeoutMs`, and which leader may have served the shard.
-   * `never`: none since it was placed. `before`: only earlier ones. `leader`: this very process, at an earlier
-   * epoch; it may not know of the new one.
+   * The shards whose leader did not confirm within `fenceTimeoutMs`, by shard key. The value says who may
+   * have served the shard:
+   *
+   * - `never`: no leader, since the shard was placed
+   * - `before`: only earlier leaders
+   * - `leader`: the current leader's process, at an earlier epoch. That process may not know of the new epoch
    */
   readonly unconfirmed: ReadonlyMap<string, 'never' | 'before' | 'leader'>;
-  /** Brokers that have lately missed a deadline to confirm. They get nothing new that others can take. Default: none. */
+  /**
+   * The brokers that have recently missed a deadline to confirm. They get no new shard that another broker
+   * can take. Default: none.
+   */
   readonly late?: ReadonlySet<string>;
-  /** While the nodes are slow, `fenceTimeoutMs` counts this many times: the delay may be their own. Default: 1. */
+  /**
+   * The factor by which `fenceTimeoutMs` is stretched while the nodes are slow, because a delay may then be
+   * the nodes' own. Default: 1.
+   */
   readonly patience?: number;
-  /** The failing shards that should go to another worker. Default: all that have not failed on three. */
+  /**
+   * The failing shards that should go to another worker. Default: every failing shard that has not failed on
+   * three workers.
+   */
   readonly mayLeave?: ReadonlySet<string>;
-  /** By resource: the workers that cannot load its keys, so that their shards should leave. Default: none. */
+  /**
+   * For each resource, the workers that cannot load its keys, and whose shards should therefore leave.
+   * Default: none.
+   */
   readonly cannotLoad?: ReadonlyMap<string, readonly string[]>;
-  /** The shards whose worker is saving their keys, and makes progress. Their fence has no time limit. Default: none. */
+  /**
+   * The shards whose worker is saving their keys, and is making progress. The fence of such a shard has no
+   * time limit. Default: none.
+   */
   readonly saving?: ReadonlySet<string>;
-  /** By shard key: why its worker cannot save its keys. Such a shard stays where it is. Default: none. */
+  /**
+   * By shard key, the error that keeps the shard's worker from saving its keys. Such a shard stays where it
+   * is. Default: none.
+   */
   readonly stuckSaves?: ReadonlyMap<string, string>;
-  /** By shard key: those that have been in several crashes of workers. Default: none. */
+  /** The shards that have been on several workers when those crashed, by shard key. Default: none. */
   readonly suspects?: ReadonlyMap<string, Suspicion>;
-  /** By broker: the disk space that new copies may take; `null` until its first heartbeat. Default: no limit. */
+  /**
+   * For each broker, the disk space that new copies may take, or `null` until the broker's first heartbeat.
+   * Default: no limit.
+   */
   readonly freeBytes?: ReadonlyMap<string, number | null>;
 }
 
@@ -82,8 +121,8 @@ export interface ShardReport {
   /** Whether the fenced leader has reported that it has drained. */
   readonly drained: boolean;
   /**
-   * Whether the destination has registered again since the move was staged: the fence was for another
-   * process. Default: false.
+   * Whether the destination has registered again since the move was staged, so that the fence was meant for
+   * another process. Default: false.
    */
   readonly destinationRenewed?: boolean;
   /** Whether the destination was in sync during this fence, and no longer is. Default: false. */
@@ -94,6 +133,9 @@ export interface ShardReport {
   readonly progressAtMs: number | null;
   /** Cluster time (ms) at which the destination last gained on the leader. Default: the start of the move. */
   readonly gainedAtMs?: number;
-  /** Whether the destination has received records since then, but no faster than they were appended. Default: false. */
+  /**
+   * Whether the destination has received records since `gainedAtMs`, but no faster than the leader appended
+   * them. Default: false.
+   */
   readonly destinationOutrun?: boolean;
 }

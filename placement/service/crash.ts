@@ -1,25 +1,32 @@
-// What counts as a crash. A worker that is blocked or cut off looks the same.
+// Defines what counts as the crash of a worker. The cluster cannot tell a crash from a worker that is blocked
+// or cut off.
 import { hasDeparted, isServing, type Broker } from '../model/index.ts';
 import { resourcesOf } from './services.ts';
 
 type Row = Broker & { readonly imported?: boolean };
 
-/** This many crashes of one worker and its successors are a loop. */
+/** This many crashes of one worker and its successors count as a crash loop. */
 const LOOP_CRASHES = 3;
 
-/** Whether it is gone, and has not stopped cleanly. */
+/** Whether the worker is gone without having stopped cleanly. */
 export function hasCrashed(worker: Broker): boolean {
   return !isServing(worker) && !hasDeparted(worker);
 }
 
-/** A crash counts against a worker and its shards only if no stop or maintenance was announced. */
+/**
+ * Whether the worker has announced neither a stop nor maintenance. Only then does a crash count against the
+ * worker and its shards.
+ */
 export function isExpectedToRun(worker: Row): boolean {
   return (
     worker.imported !== true && (worker.shutdown ?? worker.maintenance) === undefined && !hasDeparted(worker)
   );
 }
 
-/** Whether a change of a row is a crash that counts. The next process may register before the last is declared down. */
+/**
+ * Whether a change of a worker's row shows a crash that counts. A new incarnation counts too, because the
+ * next process may register before the last is declared down.
+ */
 export function isCrash(before: Row, after: Broker): boolean {
   const wasRunning = resourcesOf(before).length > 0 && isServing(before) && isExpectedToRun(before);
   return wasRunning && (after.incarnation !== before.incarnation || hasCrashed(after));

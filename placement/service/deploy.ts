@@ -6,30 +6,40 @@ import { TIMES } from './times.ts';
 
 /** A worker that left within this many times the policy's `settleMs` is a sign of a deploy. */
 const DEPLOY_SETTLES = 3;
-/** Each such worker makes a join wait this part of the policy's `settleMs` longer, up to all of it. */
+/**
+ * Each worker that has left recently makes a join wait longer by this fraction of the policy's `settleMs`, up
+ * to the whole `settleMs`.
+ */
 const WAIT_PER_DEPARTURE = 0.2;
 
-/** Workers of one release are taking the place of others. Shards go only to these, and moves for balance wait. */
+/**
+ * A deploy, in which workers of `release` replace the other workers. Shards go only to workers of that
+ * release, and moves for balance wait.
+ */
 export interface Deploy {
   readonly release: string;
-  /** When it ends unless that release replaces another worker, cluster time in ms. */
+  /** When the deploy ends unless the release replaces another worker, cluster time in ms. */
   readonly endsAtMs: number;
 }
 
 /** When the workers of one release have come and gone, cluster time in ms; 0 for never. */
 interface Times {
   readonly release: string;
-  /** Among those that can take shards. Damped and untried workers do not count. */
+  /**
+   * The first join among the workers that can take shards. Damped and untried workers do not count, here or
+   * in `lastJoinMs`.
+   */
   firstJoinMs: number;
   lastJoinMs: number;
   lastStopMs: number;
 }
 
 /**
- * Returns the deploy that is under way, or `null`. It goes towards the release that appeared last, unless that one is being
- * stopped, as in a rollback. So an old worker that restarts, or that an autoscaler adds, does not turn it.
+ * Returns the deploy that is under way, or `null`. A deploy goes towards the release that appeared last,
+ * unless that release is being stopped, as in a rollback. So an old worker that restarts, or that an
+ * autoscaler adds, does not reverse the deploy.
  *
- * @param workers the rows of a resource's workers, including those that are gone
+ * @param workers - the rows of a resource's workers, including the workers that are gone
  */
 export function deployAmong(workers: readonly Broker[], nowMs: number): Deploy | null {
   const serving = workers.filter(
@@ -47,9 +57,10 @@ export function deployAmong(workers: readonly Broker[], nowMs: number): Deploy |
         b.firstJoinMs - a.firstJoinMs ||
         compareStrings(a.release, b.release),
     );
-  // The export of a cluster at rest has no time, which reads as 0.
+  // The export of a cluster at rest has no time, which reads as 0. Such a cluster has no deploy.
   if (newest === undefined || nowMs === 0) return null;
-  // A second Deployment that only grows replaces nobody.
+  // Only the replacement of old workers prolongs a deploy. A second Kubernetes Deployment that merely grows
+  // replaces no worker.
   const lastStopMs = Math.max(
     ...times.map((each) => (each === newest ? 0 : each.lastStopMs)),
     ...serving.map(({ redeployed, registeredAtMs }) => (redeployed === true ? registeredAtMs : 0)),
@@ -59,7 +70,10 @@ export function deployAmong(workers: readonly Broker[], nowMs: number): Deploy |
   return nowMs < endsAtMs ? { release: newest.release, endsAtMs } : null;
 }
 
-/** As two Deployments of one service do. Neither replaces the other. */
+/**
+ * Whether the releases have started at about the same time, as two Kubernetes Deployments of one service do.
+ * Neither release then replaces the other.
+ */
 function haveStartedTogether(times: readonly Times[], lastStopMs: number): boolean {
   const lastStartMs = Math.max(...times.map(({ firstJoinMs }) => firstJoinMs));
   return times.every(
@@ -89,16 +103,23 @@ function timesOf(workers: readonly Broker[], nowMs: number): Times[] {
 
 interface Join {
   readonly nowMs: number;
-  /** The settle times of the resource and of the policy. */
+  /**
+   * The shortest wait, which is the resource's settle time. `mostMs` is the longest wait, which is the
+   * policy's settle time.
+   */
   readonly leastMs: number;
   readonly mostMs: number;
-  /** The worker has returned under its id. Such a replacement leaves no trace but its registration. */
+  /**
+   * Whether the worker has returned under its old id. Such a replacement leaves no departed row, so only its
+   * registration shows it.
+   */
   readonly isReturn: boolean;
 }
 
 /**
- * Returns how long balance waits after a worker has joined, ms. Where all state the same release, only recent departures tell of a
- * deploy. The next old worker will then stop soon, and the new one should get its shards.
+ * Returns how long balance waits after a worker has joined, ms. If all workers state the same release, only
+ * recent departures reveal a deploy. In a deploy the next old worker will stop soon, and the new worker
+ * should get that worker's shards.
  */
 export function joinWaitMs(workers: readonly Broker[], { nowMs, leastMs, mostMs, isReturn }: Join): number {
   const sinceMs = nowMs - DEPLOY_SETTLES * mostMs;
@@ -110,7 +131,7 @@ export function joinWaitMs(workers: readonly Broker[], { nowMs, leastMs, mostMs,
   return Math.min(mostMs, leastMs + Math.ceil(replaced.length * WAIT_PER_DEPARTURE * mostMs));
 }
 
-/** Whether a worker that has gone was the last of its release, while another runs. */
+/** Whether the departed worker was the last of its release, while another release is running. */
 export function endsDeploy(gone: Broker, workers: readonly Broker[]): boolean {
   const releases = workers.filter(isServing).map(releaseOf);
   return releases.length > 0 && !releases.includes(releaseOf(gone));

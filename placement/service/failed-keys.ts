@@ -1,2 +1,5 @@
-/** How many keys must fail in a row: a few on a worker that has never loaded one, and many wherever single keys are known to work or fail. */
+/**
+ * How many keys must fail in a row to count against a worker. `few` is enough on a worker that has never
+ * loaded a key. `many` are needed if other keys have loaded there, or if other workers have failures too.
+ */
 export const FAILED_KEYS = { few: 3, many: 10 } as const;

@@ -1,14 +1,18 @@
-// Tells a worker that cannot load keys from a store that is down for all, and from a few bad keys.
+// Distinguishes a worker that cannot load keys from a store that is down for all workers, and from a few bad
+// keys.
 //
-// A worker is at fault if it has failed to load several keys in a row, and another worker has loaded a key between two of
-// those failures. For example, w1 fails at 0 s, 1 s and 2 s, and w2 succeeds at 1 s. Workers whose keys are all loaded give no such
-// proof. Then it counts that they have had no failure either, although keys are spread evenly.
+// A worker is at fault if it has failed to load several keys in a row, and another worker has loaded a key
+// between two of those failures. For example, w1 fails at 0 s, 1 s and 2 s, and w2 succeeds at 1 s. A worker
+// that has already loaded all its keys cannot give such a proof. In that case it is enough that the other
+// workers have had no failure, because keys are spread evenly.
 import { isServing, releaseOf, type Broker, type WorkerLoads } from '../model/index.ts';
 import { FAILED_KEYS } from './failed-keys.ts';
 import type { ServiceRelease } from './failing-requests.ts';
 import { TIMES } from './times.ts';
 
-/** The times of two workers are compared with this margin, for the ways of their heartbeats, ms. */
+/**
+ * The margin for comparing the times of two workers, ms. Their heartbeats may take different times to arrive.
+ */
 const MARGIN_MS = 500;
 
 type Failing = WorkerLoads & Required<Pick<WorkerLoads, 'failed'>>;
@@ -22,14 +26,20 @@ export function hasJustFailed(loads: WorkerLoads): loads is Failing {
   return loads.failed !== undefined && loads.failed.atMs >= (loads.loadedAtMs.at(-1) ?? -Infinity);
 }
 
-/** Whether several keys in a row have failed lately. On a worker that has loaded others, a few may just be bad keys. */
+/**
+ * Whether several keys in a row have recently failed on the worker. A worker that has loaded other keys needs
+ * more failures, because a few may just be bad keys.
+ */
 export function keepsFailing(loads: WorkerLoads, nowMs: number): boolean {
   if (!hasJustFailed(loads)) return false;
   const least = hasLoaded(loads) ? FAILED_KEYS.many : FAILED_KEYS.few;
   return loads.failed.keys >= least && nowMs - loads.failed.atMs < TIMES.requestsCountMs;
 }
 
-/** Whether the worker has never loaded a key, and has had to back off. That lasts after its shards have left. */
+/**
+ * Whether the worker has never loaded a key, and has had to back off. This stays true after the worker's
+ * shards have left.
+ */
 export function hasOnlyFailed(loads: WorkerLoads, worker: Broker | undefined): boolean {
   return hasJustFailed(loads) && !hasLoaded(loads) && worker?.downsAtMs !== undefined;
 }
@@ -42,7 +52,7 @@ export function loadsAtFault(
 ): WorkerLoads[] {
   return all.filter(hasJustFailed).filter((own) => {
     if (!keepsFailing(own, nowMs)) return false;
-    // A worker that has never loaded a key says nothing about the store.
+    // Only a peer that has loaded a key can be a witness. Any other peer says nothing about the store.
     const peers = all.filter((other) => other !== own && other.resource === own.resource && hasLoaded(other));
     return isAtFault(own, peers, { nowMs, isRelapse: hasOnlyFailed(own, brokers.get(own.broker)) });
   });
@@ -58,7 +68,8 @@ function isAtFault(
   const quietFromMs = Math.min(firstAtMs, nowMs - TIMES.recoveringMs);
   const arePeersQuiet = peers.every(({ failed }) => failed === undefined || failed.atMs < quietFromMs);
   if (!arePeersQuiet && keys < FAILED_KEYS.many) return false;
-  // Where loads are slow for all, a load that is overdue may still succeed.
+  // If loads are slow for all workers, an overdue load may still succeed. So the failures must have lasted
+  // twice as long as the witness's last load took.
   const witnesses = peers.filter((peer) => !keepsFailing(peer, nowMs) && failsForMs >= 2 * peer.tookMs);
   const hasLoadedBetween = ({ loadedAtMs, tookMs }: WorkerLoads): boolean =>
     loadedAtMs.some((ms) => ms - tookMs > firstAtMs + MARGIN_MS && ms < atMs - MARGIN_MS);

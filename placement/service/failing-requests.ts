@@ -1,11 +1,13 @@
-// Which releases fail their callers, and whose rollout halts for that.
+// Finds the releases that fail their callers' requests, and decides whose rollout halts for that.
 import { isServing, releaseOf, type Broker, type WorkerTraffic } from '../model/index.ts';
 import { resourcesOf } from './services.ts';
 
-/** Fewer requests say nothing about a release. */
+/** A release is judged only after this many requests. */
 const LEAST_REQUESTS = 10;
 const NEARLY_ALL = 0.9;
-/** Another release that fails this part of its requests shares the cause. */
+/**
+ * If another release also fails more than this fraction of its requests, the two probably share the cause.
+ */
 const SHARED = 0.5;
 
 export interface ServiceRelease {
@@ -15,18 +17,24 @@ export interface ServiceRelease {
 
 /** The running workers of one release of a resource, and their last requests. */
 interface Release extends ServiceRelease {
-  /** When its oldest worker registered, cluster time in ms. */
+  /** When the release's oldest worker registered, cluster time in ms. */
   sinceMs: number;
   requests: number;
   failed: number;
-  /** Its workers that have had requests and are reachable, and those that are unreachable. */
+  /**
+   * The number of the release's workers that have had requests and are reachable. `unreachable` counts the
+   * workers that are not.
+   */
   reachable: number;
   unreachable: number;
 }
 
 export interface FailingRelease extends Readonly<Release> {
   readonly failsRequests: boolean;
-  /** Another release does better, so no further worker of this one becomes ready. */
+  /**
+   * Whether the rollout is halted, so that no further worker of this release becomes ready. That needs
+   * another release that does better.
+   */
   readonly isHalted: boolean;
 }
 
@@ -40,7 +48,8 @@ export function failingReleases(
   return all.flatMap((own) => {
     const failsRequests = failsNearlyAll(own);
     if (!failsRequests && !isUnreachable(own)) return [];
-    // A release without requests counts only if it is the older one, which has given its shards away.
+    // A release without requests counts as better only if it is the older release, which has given its shards
+    // away.
     const doesBetter = (other: Release): boolean =>
       other.resource === own.resource &&
       (other.requests > 0 || other.sinceMs < own.sinceMs) &&
@@ -54,7 +63,7 @@ export function failsNearlyAll({ requests, failed }: Pick<WorkerTraffic, 'reques
   return requests >= LEAST_REQUESTS && failed >= NEARLY_ALL * requests;
 }
 
-/** Returns the releases that run beside an older one. */
+/** Returns the releases that run beside an older release of the same resource. */
 export function newerReleases(brokers: Iterable<Broker>): ServiceRelease[] {
   const all = releasesOf(brokers, []);
   return all.filter((own) =>

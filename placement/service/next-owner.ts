@@ -1,4 +1,4 @@
-// Every choice of a shard's next owner, besides those of a layout.
+// Chooses the next owner of a shard in every case that no layout decides.
 import {
   compareStrings,
   isSuccessor,
@@ -17,23 +17,31 @@ import { resourcesOf } from './services.ts';
 import { isSpare } from './spare.ts';
 import { bestOf, compareRanks, successorRank, type Rank } from './standing.ts';
 
-/** How far one pass has come with the shards of a resource's stopping workers. */
+/**
+ * The progress of one pass in dividing the shards of a resource's stopping workers among the other workers.
+ */
 interface Division {
   readonly service: Service;
-  /** Who is to get the shards of its stopping workers, the next one last; `null` until the first of them asks. */
+  /**
+   * The workers that are to get the shards, with the next worker last. It is `null` until the first shard
+   * needs a successor.
+   */
   portions: Portion[] | null;
-  /** Some portion is left for a later pass, because its worker has too many moves in flight. */
+  /** Whether a portion is left for a later pass, because its worker has too many moves in flight. */
   awaitsSlot: boolean;
-  /** No worker is left that could be a successor. */
+  /** Whether the resource has no worker left that could be a successor. */
   isEmpty: boolean;
 }
 
-/** Chooses who takes over from an owner that stops, fails or must be emptied. That may also be a broker with a copy in sync. */
+/**
+ * Chooses who takes over from an owner that stops, fails or must be emptied. The successor is another worker,
+ * or a broker with a copy in sync.
+ */
 export class Successors {
   readonly #pass: ServicePass;
   /** The owners of failing shards. */
   readonly #failing: ReadonlySet<string>;
-  /** By resource. */
+  /** The division of each resource, by the resource's key. */
   readonly #divisions = new Map<string, Division>();
 
   constructor(pass: ServicePass) {
@@ -46,7 +54,12 @@ export class Successors {
     if (portion !== undefined) portion.left--;
   }
 
-  /** @param hasSlot whether a move to this broker could start now */
+  /**
+   * Returns the broker that should take over the shard, or `undefined` if none can now.
+   *
+   * @param aim - the leader that the layout wants, if any
+   * @param hasSlot - whether a move to this broker could start now
+   */
   choose(row: Assignment, aim: string | undefined, hasSlot = (_id: string) => true): string | undefined {
     const { brokers } = this.#pass.cluster;
     const division = this.#divisionOf(row.shard);
@@ -55,7 +68,7 @@ export class Successors {
       aim !== undefined &&
       isSuccessor(row, aim, brokers) &&
       this.#mayTake(row, aim);
-    // Nothing ranks before such an aim, so the other workers need no look.
+    // No worker can rank before an aimed leader without drawbacks, so the other workers need not be compared.
     if (isAimed && this.#drawbacks(row, aim).every((drawback) => drawback === 0)) return aim;
     if (isAimed || !this.#isLikeAny(row)) return this.#best(row, isAimed ? aim : undefined);
     const portions = (division.portions ??= this.#portions(row, division.service));
@@ -75,7 +88,10 @@ export class Successors {
     return move === null && inSync.includes(leader) && resources.includes(splitShard(shard).resource);
   }
 
-  /** Whether the shard is a stopping worker's, and has the same choice as the others of its resource. */
+  /**
+   * Whether the shard belongs to a stopping worker, and has the same possible successors as every other such
+   * shard of its resource.
+   */
   #isLikeAny(row: Assignment): boolean {
     const isStopping = this.#pass.cluster.brokers.get(row.leader)?.shutdown === 'stopping';
     const hasNoPast = row.failed === undefined && this.#pass.failures(row).length === 0;
@@ -83,8 +99,8 @@ export class Successors {
   }
 
   /**
-   * Divides all shards of a resource's stopping workers. A worker then passes its shards to few others, and each message
-   * of the hand-over carries many of them.
+   * Divides all shards of a resource's stopping workers at once. A worker then passes its shards to few other
+   * workers, so each message of the hand-over carries many shards.
    */
   #portions(row: Assignment, service: Service): Portion[] {
     const pass = this.#pass;
@@ -114,7 +130,10 @@ export class Successors {
       .sort((a, b) => compareRanks(a.rank, b.rank) || compareStrings(a.id, b.id))[0]?.id;
   }
 
-  /** When a whole fleet stops, only the first of its shards looks at each of its workers in vain. */
+  /**
+   * Returns the brokers that can take over the shard. An empty result is remembered for the resource, so that
+   * when a whole fleet stops, only the first shard checks every worker.
+   */
   #candidates(row: Assignment): string[] {
     const { brokers } = this.#pass.cluster;
     const division = this.#divisionOf(row.shard);
@@ -158,12 +177,17 @@ export class Successors {
   }
 }
 
-/** Chooses among the workers that are under their share. */
+/**
+ * Chooses the worker that gets a shard from a worker over its quota. The `takers` are all under their share.
+ */
 export function ownerForSurplus(service: Service, takers: readonly Broker[]): Broker | undefined {
   return bestOf(takers, (to) => [...successorRank(to, service), service.shardsOf(to.id) / to.weight]);
 }
 
-/** Returns the workers of a release on trial that can try a shard. They all have one standing, so the first will do. */
+/**
+ * Returns the workers of a release on trial that can take a shard. They all have the same standing, so the
+ * caller may use the first.
+ */
 export function ownersForTrial(pass: PassView, untried: readonly Broker[]): Broker[] {
   return untried.filter(
     (worker) => pass.isHeard(worker.id) && whyNoNewLeaders(worker) === null && pass.hasCapacity(worker.id),
@@ -174,13 +198,13 @@ export function ownersForTrial(pass: PassView, untried: readonly Broker[]): Brok
 interface Suspect {
   readonly row: Assignment;
   readonly suspicion: Suspicion;
-  /** No other has been in as many. */
+  /** Whether this shard has been in more crashes than any other shard, and so is the last suspect. */
   readonly isLast: boolean;
   /** The suspects that this pass has dealt out: by the number of crashes, and then by worker. */
   readonly dealt: ReadonlyMap<number, ReadonlyMap<string, number>>;
 }
 
-/** Chooses the worker whose crash would tell most, and cost least. */
+/** Chooses the worker for a suspect shard: the worker whose crash would reveal most, and cost least. */
 export function ownerForSuspect(
   service: Service,
   able: readonly Broker[],
@@ -189,9 +213,10 @@ export function ownerForSuspect(
   const { crashes, independent } = suspicion;
   return bestOf(able, (worker) => [
     Number(worker.untried === true),
-    // An empty spare may still be named by the shard that it is to try.
+    // Prefer an empty spare. The spare counts as empty even if the suspect's own row still names it as the
+    // leader.
     Number(!isSpare(worker, 'trying') || service.shardsOf(worker.id) > Number(row.leader === worker.id)),
-    // So far, the crashes may all be those of one machine.
+    // Avoid a damped worker while all crashes so far may have been the fault of one machine.
     Number(worker.damping !== undefined && independent < 2),
     Number(isLast && !isIndependentOf(suspicion, worker)),
     [...dealt].filter(([others, counts]) => others > crashes && counts.has(worker.id)).length,
@@ -200,7 +225,10 @@ export function ownerForSuspect(
   ]);
 }
 
-/** Chooses outside a pass. Among equals it goes round, so a shard that fails on several workers does not swing between two. */
+/**
+ * Chooses the next owner of a shard that its worker has given up. This runs outside a pass. Among equal
+ * workers it takes the next by id, so a shard that fails on several workers does not swing between two.
+ */
 export function ownerForGivenUp(row: Assignment, brokers: ReadonlyMap<string, Broker>): string | undefined {
   return bestOf(successorsOf(row, brokers).sort(), (id) => [
     ...successorRank(brokers.get(id)!, { deploy: null }),

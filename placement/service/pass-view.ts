@@ -9,7 +9,10 @@ import type {
   Resource,
 } from '../model/index.ts';
 
-/** What the rules for services see of a pass. Its counts include the steps that it has taken so far. */
+/**
+ * The part of a pass that the rules for services can see. The counts include the steps that the pass has
+ * decided so far.
+ */
 export interface PassView {
   readonly nowMs: number;
   readonly policy: Policy;
@@ -46,11 +49,14 @@ export interface PassView {
   wakeAt(atMs: number): void;
 }
 
-/** A shard that is to go to another worker. A rule yields these one by one, and the pass writes each before the rule goes on. */
+/**
+ * A hand-over of a shard to another worker. A rule yields these moves one by one, and the pass writes each
+ * move before the rule goes on.
+ */
 export interface ServiceMove {
   readonly row: Assignment;
   readonly to: string;
   readonly rule: 'trial' | 'handler_failed' | 'suspect' | 'bound';
-  /** Why, for people. */
+  /** The reason for the move, for people. */
   readonly detail: string;
 }

@@ -4,11 +4,11 @@ import { compareStrings } from '../model/index.ts';
 export interface Taker {
   readonly id: string;
   readonly weight: number;
-  /** Its shards of this resource. */
+  /** The number of the worker's shards of this resource. */
   readonly has: number;
-  /** Its shards of all resources, which break ties. */
+  /** The number of the worker's shards of all resources. It breaks ties. */
   readonly total: number;
-  /** How many more its cap allows. */
+  /** How many more shards the worker's cap allows. */
   readonly free: number;
 }
 
@@ -18,14 +18,16 @@ export interface Portion {
   left: number;
 }
 
-/** Enough halvings to tell the levels of any two workers apart. */
+/**
+ * The number of steps of the bisection. It is enough to tell the shards per weight of any two workers apart.
+ */
 const HALVINGS = 48;
 
 /**
- * Divides shards among workers as if each in turn went to the one with the fewest for its weight. Knowing the result
- * beforehand, the caller can give a worker all of its portion at once.
+ * Divides shards among workers as if each shard in turn went to the worker with the fewest shards for its
+ * weight. Because the result is known beforehand, the caller can give a worker its whole portion at once.
  *
- * @returns the portions that are not empty, that of the emptiest worker first
+ * @returns the portions that are not empty, starting with that of the emptiest worker
  */
 export function portionsOf(takers: readonly Taker[], shards: number): Portion[] {
   const upTo = (level: number, { weight, has, free }: Taker): number =>
@@ -38,7 +40,7 @@ export function portionsOf(takers: readonly Taker[], shards: number): Portion[] 
     if (sumUpTo(middle) <= shards) low = middle;
     else high = middle;
   }
-  // The workers that are tied between the two levels share what is left.
+  // The workers that would get a shard between `low` and `high` are tied, and share the shards that are left.
   let rest = shards - sumUpTo(low);
   return takers
     .toSorted(emptiestFirst)

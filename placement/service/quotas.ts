@@ -3,9 +3,9 @@ import type { Deploy } from './deploy.ts';
 import type { PassView } from './pass-view.ts';
 import { isSound } from './standing.ts';
 
-/** Whatever the standings, no worker keeps more than this many equal shares. */
+/** No worker keeps more than this many times its equal share, whatever the standings of the workers are. */
 const MOST_SHARES = 2;
-/** The shards of a resource that the workers of a release on trial have in all. */
+/** The number of a resource's shards that all workers of a release on trial may have together. */
 export const TRIAL_QUOTA = 1;
 
 interface Counted {
@@ -26,7 +26,10 @@ export class Quotas {
     this.#service = service;
   }
 
-  /** Whether it should give shards up. A damped worker keeps only its share, and a cordoned one all that it has. */
+  /**
+   * Whether the worker has too many shards, and should give some up. A damped worker keeps only its share,
+   * and a cordoned worker keeps all that it has.
+   */
   isOver(worker: Broker): boolean {
     const share = this.#shareOf(worker);
     const most = worker.damping === undefined ? this.#boundOf(worker) : Math.ceil(share);
@@ -37,7 +40,10 @@ export class Quotas {
     return this.#service.shardsOf(worker.id) < this.#shareOf(worker) && this.#pass.hasCapacity(worker.id);
   }
 
-  /** How many more it should take over. Only a deploy prefers a worker so much that it could pass its bound. */
+  /**
+   * Returns how many more shards the worker may take over. There is a limit only during a deploy, because
+   * only a deploy prefers a worker so strongly that it could exceed its bound.
+   */
   roomOn(id: string): number {
     if (this.#service.deploy === null) return Infinity;
     return Math.max(0, this.#boundOf(this.#pass.cluster.brokers.get(id)!) - this.#service.shardsOf(id));
@@ -50,12 +56,15 @@ export class Quotas {
     return workers.has(worker) ? (shards * worker.weight) / weight : 0;
   }
 
-  /** The most shards that a worker may keep while a sound one has less than its share. */
+  /** The most shards that a worker may keep while a healthy worker has less than its share. */
   #boundOf(worker: Broker): number {
     return Math.max(1, Math.floor(MOST_SHARES * this.#shareOf(worker)));
   }
 
-  /** The sound workers, and the others that have shards. Where zones are preferred, only those of the best zone. */
+  /**
+   * Returns the workers that share the shards: the healthy workers, and any other worker that has shards. If
+   * the resource has leader zones, only the workers of the best zone count.
+   */
   #whoShares(): { workers: Set<Broker>; weight: number } {
     const { cluster } = this.#pass;
     const zones =

@@ -12,11 +12,16 @@ export interface ServicePass extends PassView {
 /** A resource and its workers, as one pass sees them. */
 export class Service {
   readonly resource: string;
-  /** Including those that are gone. Empty for a resource of brokers. */
+  /**
+   * The resource's workers, including the workers that are gone. The list is empty for a resource of brokers.
+   */
   readonly workers: readonly Broker[];
   readonly deploy: Deploy | null;
   readonly quotas: Quotas;
-  /** Until when a stopping worker keeps its shards for a release on trial, so that they move once; cluster time in ms. */
+  /**
+   * Until this cluster time (ms), a stopping worker keeps its shards and waits for the verdict on a release
+   * on trial. The shards then move only once.
+   */
   readonly verdictDueAtMs: number;
   readonly #pass: PassView;
   #arrivals: Arrivals | null = null;
@@ -36,7 +41,10 @@ export class Service {
     return standingOf(worker, this.deploy);
   }
 
-  /** From when a broker gets shards for balance, cluster time in ms. A layout that an operator has asked for does not wait. */
+  /**
+   * Returns the cluster time (ms) from which a broker gets shards for the sake of balance. There is no wait
+   * if an operator has asked for the layout.
+   */
   balancesAtMs(broker: Broker): number {
     const { cluster, nowMs } = this.#pass;
     if (cluster.facts.layout?.because.some(({ event }) => event === 'rebalance') === true) return 0;

@@ -6,7 +6,10 @@ type Labelled = Pick<Broker, 'labels'>;
 const NONE: readonly never[] = [];
 const byLabels = new WeakMap<object, readonly string[]>();
 
-/** Returns the resources of a worker, and none for any other broker. The labels of a registration are read once. */
+/**
+ * Returns the resources that a worker serves, or an empty list for any other broker. The result is cached for
+ * each set of labels.
+ */
 export function resourcesOf({ labels }: Labelled = {}): readonly string[] {
   if (labels === undefined) return NONE;
   if (!byLabels.has(labels))
@@ -17,7 +20,7 @@ export function resourcesOf({ labels }: Labelled = {}): readonly string[] {
   return byLabels.get(labels)!;
 }
 
-/** Returns the workers by resource, in their given order. Those that are gone are among them. */
+/** Groups the workers by resource, and keeps their order. Workers that are gone are included. */
 export function servicesAmong<Row extends Labelled>(brokers: Iterable<Row>): Map<string, Row[]> {
   const services = new Map<string, Row[]>();
   for (const worker of brokers)

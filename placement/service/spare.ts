@@ -1,7 +1,10 @@
-// A spare is a worker that is emptied to try a parked shard, so that a crash costs no other shard.
+// A *spare* is a worker that is emptied to try a parked shard, so that a crash costs no other shard.
 import type { Broker } from '../model/index.ts';
 
-/** A spare is damped with one of these reasons, so a new Raft leader carries on. The texts are stored format. */
+/**
+ * A spare is marked by damping it with one of these reasons. The mark is in the replicated state, so a new
+ * Raft leader carries on. The texts are part of the stored format.
+ */
 export const SPARE_REASONS = {
   emptying: 'it makes room to try a parked shard',
   trying: 'it tries a parked shard',

@@ -1,16 +1,22 @@
-// Which workers get shards, and which are preferred. Layouts, hand-overs and the views all ask here.
+// Decides which workers get shards, and which workers are preferred. Layouts, hand-overs and the views all
+// use these rules.
 import { whyNoNewLeaders, type Broker } from '../model/index.ts';
 import { isReplacedBy, type Deploy } from './deploy.ts';
 import { resourcesOf } from './services.ts';
 
 /**
- * The order of preference. Unless a worker is ready, it gets only the shards that no better one can take. Whether it can take any
- * depends on what it shares with other brokers: it may be cordoned, stopping or gone.
+ * The standings of a worker, the most preferred first. A worker that is not `ready` gets only the shards that
+ * no better worker can take. Whether a worker can take shards at all is decided as for any broker: it may be
+ * cordoned, stopping or gone.
  */
 const STANDINGS = ['ready', 'outgoing', 'damped', 'onTrial'] as const;
 export type Standing = (typeof STANDINGS)[number];
 
-/** @param deploy that of the resource in question */
+/**
+ * Returns the standing of a worker.
+ *
+ * @param deploy - the deploy of the resource in question, if one is under way
+ */
 export function standingOf(worker: Broker, deploy: Deploy | null): Standing {
   if (worker.untried === true) return 'onTrial';
   if (worker.damping !== undefined && resourcesOf(worker).length > 0) return 'damped';
@@ -18,7 +24,10 @@ export function standingOf(worker: Broker, deploy: Deploy | null): Standing {
 }
 
 const DAMPED_PLACE = STANDINGS.indexOf('damped');
-/** The place of a broker that has missed a deadline to confirm. It may be dead, so it comes after every standing. */
+/**
+ * The place of a broker that has missed a deadline to confirm. Such a broker may be dead, so it comes after
+ * every standing.
+ */
 export const LAST_PLACE = STANDINGS.length;
 
 /** Returns a broker's place in the order of preference, from 0 to `LAST_PLACE`. */
@@ -34,7 +43,10 @@ export function isSound(worker: Broker): boolean {
   return worker.untried !== true && whyNoNewLeaders(worker) === null;
 }
 
-/** What speaks against a broker as the next leader of a shard, the weightiest first. Lower ranks are preferred. */
+/**
+ * A list of drawbacks of a broker as the next leader of a shard, the weightiest first. Ranks are compared
+ * element by element, and the lower rank is preferred.
+ */
 export type Rank = readonly number[];
 
 /** What a caller may know about a candidate beyond its row. */
@@ -43,19 +55,21 @@ interface Circumstances {
   readonly hasFailedThere?: boolean;
   readonly failedMoves?: number;
   readonly isLate?: boolean;
-  /** Whether the handlers of some of its shards fail. */
+  /** Whether the handlers of some of the candidate's shards are failing. */
   readonly isFailing?: boolean;
-  /** Whether another shard would take it above twice its share. */
+  /** Whether one more shard would take the candidate above twice its share. */
   readonly isFull?: boolean;
 }
 
-/** Refines the order of preference by what is known about one shard. */
+/**
+ * Ranks a candidate as the next leader of one shard, by its standing and by what is known about that shard.
+ */
 export function successorRank(candidate: Broker, known: Circumstances): Rank {
   return [
     Number(known.hasFailedThere === true),
     known.failedMoves ?? 0,
-    // A deploy counts last: a worker that it replaces is better than one that fails or is full.
-    // A cordoned broker ranks with the damped ones.
+    // The deploy is left out here and counts last, because a worker that the deploy replaces is still better
+    // than a worker that fails or is full. A cordoned broker ranks with the damped workers.
     Math.max(placeOf(candidate, { ...known, deploy: null }), isSound(candidate) ? 0 : DAMPED_PLACE),
     Number(known.isFailing === true),
     Number(known.isFull === true),

@@ -14,21 +14,28 @@ import { whyUnsaved } from './saves.ts';
 interface Grounds {
   readonly rule: string;
   readonly detail: string;
-  /** Which side failed. The shard then goes to the back of the queue. `null`: nobody failed. */
+  /**
+   * The side that has failed, or `null` if nobody has. After a failure, the shard goes to the back of the
+   * queue.
+   */
   readonly failedAt: 'destination' | 'leader' | null;
 }
 
 /**
- * Returns why a move cannot or should not finish, or `null`: the destination is gone, the copy stalled or does not
- * gain, the fenced leader did not drain or lost the destination, or the copy that re-replication replaces is back.
+ * Returns why a move cannot or should not finish, or `null`. The grounds are:
+ *
+ * - the destination is gone, or may no longer take the shard
+ * - the copy has stalled, or does not gain on the leader
+ * - the fenced leader did not drain, or has lost the destination
+ * - the copy that a re-replication replaces is back
  */
 export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Grounds | null {
   const { to, drops } = move;
   const fenced = move.step === 'fenced';
-  // A fenced shard has no serving leader. If the old leader cannot serve again, a promotion follows.
+  // A fence is abandoned only if the old leader can serve again. Otherwise a promotion ends the move.
   if (fenced && !pass.cluster.leaderServes(row)) return null;
   if (fenced && !pass.isHeard(row.leader)) {
-    // The old leader may be dead. Once its lease is over, the destination leads if it is in sync.
+    // The old leader may be dead, so wait. Once its lease is over, the destination leads if it is in sync.
     const detail = `${row.leader}, which led it, was not heard within its lease; it is heard again or declared down within seconds`;
     pass.wait(row, 'leader_unheard', detail);
     return null;
@@ -68,7 +75,7 @@ function fenceTimedOut(pass: Pass, row: Assignment, move: Move): Grounds | null 
   const unsaved = whyUnsaved(pass, row);
   if (unsaved !== null) return { rule: 'unsaved', detail: unsaved, failedAt: null };
   if (pass.reports.saving?.has(row.shard) === true) {
-    // No row changes if the worker stops reporting its saves, so the walk has to look.
+    // No row changes if the worker stops reporting its saves, so ask for another pass to check.
     pass.wakeAt(Math.max(until, pass.nowMs + pass.policy.passIntervalMs));
     return null;
   }
@@ -99,8 +106,8 @@ function timedOut(pass: Pass, row: Assignment, move: Move): Grounds | null {
 }
 
 /**
- * Abandons a move. The new copy is dropped, unless it is needed or nearly complete after a fence, which helps
- * the next attempt. After the fence, the old leader serves again at a new epoch.
+ * Abandons a move. The new copy is dropped, unless the shard needs it, or it is nearly complete after a fence
+ * and so helps the next attempt. After a fence, the old leader serves again at a new epoch.
  */
 export function abandon(pass: Pass, row: Assignment, move: Move, { rule, detail, failedAt }: Grounds): Step {
   const fenced = move.step === 'fenced';
@@ -118,7 +125,10 @@ export function abandon(pass: Pass, row: Assignment, move: Move, { rule, detail,
   return pass.write(row, { ...move, drops }, change, { step: 'abandon', opensEpoch: fenced, requires, why });
 }
 
-/** Whether the process that the fence was for is in sync, was until now, or lacks few enough records for a fence. */
+/**
+ * Whether the destination's copy is worth keeping after a fence. It is if the same process is in sync, was in
+ * sync during the fence, or lacks few enough records for a new fence.
+ */
 function isNearlyThere(pass: Pass, row: Assignment, { to }: Move): boolean {
   const report = pass.report(row);
   if (!pass.mayHold(row, to) || report?.destinationRenewed === true) return false;

@@ -19,17 +19,20 @@ import { servicesAmong } from '../service/index.ts';
 /** The parts of a snapshot that are neither rows nor the time. */
 export type Facts = Omit<PlacementSnapshot, 'nowMs' | 'brokers' | 'resources' | 'assignments'>;
 
-/** With more changed aims than this between two passes, sorting a new queue is faster than updating it. */
+/**
+ * If more aims than this change between two passes, the queue is rebuilt, because sorting a new queue is then
+ * faster than updating the old queue.
+ */
 const MOST_UPDATES = 2_000;
 
-/** The group of `ofStopping` that has the durable shards. It sorts before every broker's id. */
+/** The key in `ofStopping` under which all durable shards are grouped. It sorts before every broker's id. */
 export const ANY_OWNER = '';
 
 type Rows = Map<string, Assignment>;
 
 /**
- * The rows of a cluster, indexed so that a pass reads only the shards that need something. Its owner writes every
- * change to it; a pass only reads it.
+ * The rows of a cluster, indexed so that a pass reads only the shards that need something. The caller writes
+ * every change to the cluster; a pass only reads it.
  */
 export class Cluster {
   facts: Facts = { policy: DEFAULT_POLICY, firstRegisteredAtMs: null, layout: null, events: [] };
@@ -45,11 +48,17 @@ export class Cluster {
   readonly #failing = new Map<string, Assignment>();
   /** Rows with an aim or a move. */
   readonly #underWay = new Map<string, Assignment>();
-  /** By broker: the shards that it leads once the moves in flight have finished. */
+  /** For each broker, the number of shards that the broker leads once the moves in flight have finished. */
   readonly #leaderships = new Map<string, number>();
-  /** The same by resource, and then by broker. Only for resources that `leadershipsIn` was asked about. */
+  /**
+   * Like `#leaderships`, by resource and then by broker. It covers only the resources that `leadershipsIn`
+   * has been asked about.
+   */
   readonly #leadershipsIn = new Map<string, Map<string, number>>();
-  /** These four depend on brokers and resources. `null`: built at the next use. */
+  /**
+   * The next four indexes depend on brokers and resources. A change sets an index to `null`, and the next use
+   * rebuilds it.
+   */
   #unserved: Map<string, Assignment> | null = null;
   #ofStopping: Map<string, Rows> | null = null;
   #queue: MoveQueue | null = null;
@@ -83,14 +92,17 @@ export class Cluster {
     return [...this.#moving.values()].sort((a, b) => compareShards(a.shard, b.shard));
   }
 
-  /** By shard: the rows whose leader does not serve. */
+  /** The rows whose leader does not serve, by shard key. */
   get unserved(): ReadonlyMap<string, Assignment> {
     if (this.#unserved !== null) return this.#unserved;
     const rows = [...this.#assignments.values()].filter((row) => !this.leaderServes(row));
     return (this.#unserved = new Map(rows.map((row) => [row.shard, row])));
   }
 
-  /** The rows whose leader is stopping, by shard. Ephemeral ones are grouped by their leader, all others under `ANY_OWNER`. */
+  /**
+   * The rows whose leader is stopping, in groups. Ephemeral shards are grouped by their leader's id, and all
+   * durable shards are under `ANY_OWNER`.
+   */
   get ofStopping(): ReadonlyMap<string, ReadonlyMap<string, Assignment>> {
     if (this.#ofStopping !== null) return this.#ofStopping;
     this.#ofStopping = new Map();
@@ -98,25 +110,28 @@ export class Cluster {
     return this.#ofStopping;
   }
 
-  /** By shard: the rows whose handler fails on their owner. */
+  /** The rows whose handler fails on their owner, by shard key. */
   get failing(): ReadonlyMap<string, Assignment> {
     return this.#failing;
   }
 
-  /** By resource: the workers that name it, including those that are gone. Both are sorted. */
+  /**
+   * The workers of each resource, including the workers that are gone. The resources and the workers are both
+   * sorted.
+   */
   get workersOf(): ReadonlyMap<string, readonly Broker[]> {
     if (this.#workersOf !== null) return this.#workersOf;
     const found = servicesAmong([...this.#brokers.values()].sort((a, b) => compareStrings(a.id, b.id)));
     return (this.#workersOf = new Map([...found].sort(([a], [b]) => compareStrings(a, b))));
   }
 
-  /** The moves to the layout that stands. */
+  /** The moves that are left until the standing layout is reached. */
   get queue(): MoveQueue {
     this.#updates = 0;
     return (this.#queue ??= new MoveQueue(this, this.#underWay.values()));
   }
 
-  /** Copies on a broker, including those that are joining or about to leave. */
+  /** Returns the number of copies on a broker, including copies that are joining or about to leave. */
   copiesOn(broker: string): number {
     return this.#copies.get(broker) ?? 0;
   }
@@ -139,7 +154,7 @@ export class Cluster {
     return counts.get(broker) ?? 0;
   }
 
-  /** Whether the shard's resource has a pace of its own. */
+  /** Whether the shard's resource moves at its own pace, and so does not use the policy's slots. */
   hasOwnPace(shard: string): boolean {
     return hasOwnPace(this.#resources.get(splitShard(shard).resource), this.facts);
   }
@@ -166,7 +181,7 @@ export class Cluster {
   setBroker(id: string, row: Broker | undefined): void {
     const before = this.#brokers.get(id);
     put(this.#brokers, id, row);
-    // Building these reads all rows, and most changes of a broker leave them as they are.
+    // Rebuilding these two indexes reads all rows, so they are dropped only if this change can affect them.
     const isNamed = this.copiesOn(id) > 0;
     if (isNamed && isServing(before) !== isServing(row)) this.#unserved = null;
     if (isNamed && isStopping(before) !== isStopping(row)) this.#ofStopping = null;
@@ -206,7 +221,10 @@ export class Cluster {
     this.#queue?.update(shard, underWay);
   }
 
-  /** Writes every row that is not the very object that the cluster has, and removes those that are gone. */
+  /**
+   * Makes the cluster equal to the snapshot. Rows are compared by identity: each row that is a different
+   * object is written, and rows that the snapshot lacks are removed.
+   */
   follow({ nowMs: _now, brokers, resources, assignments, ...facts }: PlacementSnapshot): void {
     this.facts = facts;
     align(this.#brokers, brokers, ({ id }) => id, this.setBroker.bind(this));
@@ -214,7 +232,7 @@ export class Cluster {
     align(this.#assignments, assignments, ({ shard }) => shard, this.setAssignment.bind(this));
   }
 
-  /** Lists all rows, for a cluster time in ms. */
+  /** Returns all rows as a snapshot at the given cluster time, ms. */
   snapshotAt(nowMs: number): PlacementSnapshot {
     const brokers = [...this.#brokers.values()];
     const resources = [...this.#resources.values()];

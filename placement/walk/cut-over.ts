@@ -4,10 +4,10 @@ import { advanceMove } from './moves.ts';
 import { Pass } from './pass.ts';
 
 /**
- * Returns the cut-overs that a pass would decide for these shards, and none of its other steps.
+ * Returns the cut-overs that a pass would decide for these shards, without the other steps of that pass.
  *
- * @param snapshot Only the shards in question, with their resources and brokers. Each has its leader and the destination
- *   as its only copies: a choice among more copies would need all rows.
+ * @param snapshot Only the shards in question, with their resources and brokers. Each shard must have its
+ * leader and the destination as its only copies, because a choice among more copies would need all rows.
  */
 export function cutOvers(snapshot: PlacementSnapshot, reports: Reports): Step[] {
   const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);

@@ -2,18 +2,19 @@ import { paceOf, SHUTDOWN_HANDOVERS, splitShard, type SlotUse } from '../model/i
 import type { Cluster } from './cluster.ts';
 
 /**
- * The most moves that one pass starts. A shard has no owner from its fence until its new owner has confirmed, so it
- * must not queue behind thousands of others. The next pass follows as soon as these are written.
+ * The most moves of ephemeral shards that one pass starts. A shard has no owner from its fence until its new
+ * owner has confirmed, so it must not queue behind thousands of other shards. The next pass follows as soon
+ * as these moves are written.
  */
 export const STARTS_PER_PASS = 50;
 
 /**
- * Counts the moves of resources with a pace of their own. Each resource has its own slots at each broker, so a slow
- * worker delays only the shards that go to it or leave it.
+ * Counts the moves of resources that have a pace of their own. Each resource has its own slots at each
+ * broker, so a slow worker delays only the shards that go to that worker or leave it.
  */
 export class EphemeralSlots {
   readonly #cluster: Cluster;
-  /** By resource, then by broker. */
+  /** The moves in flight, by resource and then by broker. */
   readonly #inUse = new Map<string, Map<string, number>>();
   readonly #limits = new Map<string, number>();
   #inFlight = 0;
@@ -36,7 +37,7 @@ export class EphemeralSlots {
     this.#started++;
   }
 
-  /** Counts a move that is in flight (1), or has ended (-1). */
+  /** Counts a move that has started (`by` is 1) or has ended (`by` is -1). */
   count(shard: string, { from, to }: SlotUse, by: 1 | -1): void {
     const { resource } = splitShard(shard);
     const inUse = this.#inUse.get(resource) ?? new Map<string, number>();

@@ -2,8 +2,8 @@ import type { Assignment, Policy, ShardReport } from '../model/index.ts';
 import type { Pass } from './pass.ts';
 
 /**
- * The part of `fenceTimeoutMs` that catching up may take at the measured rate. The shard is unavailable
- * meanwhile.
+ * The fraction of `fenceTimeoutMs` that the destination may need to catch up at its measured rate. The shard
+ * is unavailable for that time.
  */
 const FENCED_PART = 0.5;
 

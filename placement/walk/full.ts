@@ -5,8 +5,9 @@ import type { QueuedMove, MoveQueue } from './queue.ts';
 import { lackOfSpace } from './space.ts';
 
 /**
- * Handles moves to full brokers when nothing else moves. If they wait for each other in a ring, one shard goes by
- * way of a broker with free capacity, which costs one more copy. Otherwise they are listed.
+ * Handles the moves to full brokers once nothing else is moving. If those moves wait for each other in a
+ * ring, one shard takes a detour through a broker with free capacity, which costs one more copy. Otherwise
+ * the moves are listed as waiting.
  */
 export function resolveFull(pass: Pass, blocked: readonly QueuedMove[]): void {
   const { brokers } = pass.cluster;
@@ -18,7 +19,7 @@ export function resolveFull(pass: Pass, blocked: readonly QueuedMove[]): void {
       pass.hasCapacity(id) &&
       whyNoNewLeaders(brokers.get(id)) === null,
   );
-  // A follower's detour is cheaper: it moves no leadership twice.
+  // Prefer the detour of a follower, because a leader's detour would move the leadership twice.
   const leads = ({ row, drops }: QueuedMove): number => Number(drops === row.leader);
   for (const entry of ringOf(pass, blocked).sort((a, b) => leads(a) - leads(b))) {
     const { row, drops } = entry;
@@ -49,9 +50,13 @@ export function resolveFull(pass: Pass, blocked: readonly QueuedMove[]): void {
   }
 }
 
-/** Returns moves of which each frees the destination of the one before, and the first that of the last; or none. */
+/**
+ * Finds a ring among the blocked moves, in which each move waits for the next move to free its destination.
+ * Returns an empty list if there is no ring.
+ */
 function ringOf({ cluster }: Pass, blocked: readonly QueuedMove[]): QueuedMove[] {
-  // A broker above its cap is still full after one copy has left.
+  // Only a broker that is exactly at its cap can be part of a ring. A broker above its cap is still full
+  // after one copy has left.
   let open = blocked.filter(
     ({ drops }) => drops !== null && cluster.copiesOn(drops) === cluster.brokers.get(drops)?.maxShards,
   );
@@ -69,11 +74,17 @@ function ringOf({ cluster }: Pass, blocked: readonly QueuedMove[]): QueuedMove[]
   return [];
 }
 
-/** Keeps rings from closing: the last free place in a ring of full brokers must go to a move of that ring. */
+/**
+ * Prevents deadlocks among full brokers. If some moves form a ring, the last free place in that ring must go
+ * to a move of the ring.
+ */
 export class OpenRings {
   readonly #pass: Pass;
   readonly #queue: MoveQueue;
-  /** By broker: the moves that take a copy off it. Few passes need them. */
+  /**
+   * For each broker, the moves that take a copy off that broker. The map is built on demand, because few
+   * passes need it.
+   */
   #leaving: Map<string | null, QueuedMove[]> | undefined;
 
   constructor(pass: Pass, queue: MoveQueue) {
@@ -81,7 +92,9 @@ export class OpenRings {
     this.#queue = queue;
   }
 
-  /** The moves that would need a detour if this one took the last free place of its destination. */
+  /**
+   * Returns the moves that would need a detour if the given move took the last free place of its destination.
+   */
   shutOutBy({ to, drops, adds }: QueuedMove): QueuedMove[] {
     if (to === null || !adds || this.#pass.freeCapacity(to) !== 1) return [];
     const full = new Set([to]);

@@ -1,3 +1,18 @@
+/**
+ * The walk takes shards to their aims, one safe step at a time. Writing the aims directly would not work: a
+ * new leader may lack records, and the old leader may not yet know that it is replaced. So a move is
+ * make-before-break, with a fence, and each step waits for a report from the brokers.
+ *
+ * Example: b1 hands a shard to b2.
+ *
+ * 1. `stage`: b2 joins the replicas, and copies the records while b1 still serves.
+ * 2. `fence`: b2 is nearly in sync. The shard gets a new epoch, in which b1 accepts no writes.
+ * 3. `cutOver`: b1 has reported that it has drained, and b2 has every record. b2 leads at a new epoch.
+ *
+ * The move of a follower has two steps: `join`, and `seat` once the new copy is in sync. A move that cannot
+ * finish is abandoned (`abandon.ts`). `queue.ts` orders the moves, and `start.ts` starts as many as the slots
+ * allow.
+ */
 import {
   splitShard,
   type Assignment,
@@ -16,7 +31,10 @@ import { waitsForSaves } from './saves.ts';
 /** A move before it starts. */
 export type NewMove = Omit<Move, 'step' | 'startedAtMs' | 'progressAtMs'>;
 
-/** Stages a leadership move, or lets a copy join. An ephemeral copy is in sync at once. */
+/**
+ * Writes the first step of a move: it stages a hand-over, or lets a new copy join. A copy of an ephemeral
+ * shard is in sync at once.
+ */
 export function startMove(pass: Pass, row: Assignment, start: NewMove, why: Why): Step {
   const { role, from, to, reason, copied, drops } = start;
   const [step, first] = role === 'leader' ? (['stage', 'staged'] as const) : (['join', 'joining'] as const);
@@ -31,7 +49,10 @@ export function startMove(pass: Pass, row: Assignment, start: NewMove, why: Why)
   return pass.write(row, { ...move, drops: null }, { replicas, inSync, state, move }, facts);
 }
 
-/** Starts a hand-over that no layout has planned. For a resource with its own pace, it does so only if a slot is free. */
+/**
+ * Starts a hand-over that no layout has planned. For a resource with its own pace, the hand-over starts only
+ * if a slot is free.
+ */
 export function handOver(
   pass: Pass,
   row: Assignment,
@@ -53,8 +74,9 @@ export function handOver(
 }
 
 /**
- * Whether the destination gets time to prepare before the fence. If not, the write that starts the move also fences the
- * leader. An operator's move is always staged first, as its answer says.
+ * Whether a hand-over is staged first, which gives the destination time to prepare. Otherwise the write that
+ * starts the move also fences the leader. An operator's move is always staged, because the answer to the
+ * operator says so.
  */
 function needsStaging(pass: Pass, row: Assignment, { reason, to }: NewMove): boolean {
   const mayFence = pass.cluster.leaderServes(row) && row.state === 'active';
@@ -92,7 +114,7 @@ function fenceIfReady(pass: Pass, row: Assignment, staged: Move): void {
   const report = pass.report(row);
   const synced = row.inSync.includes(to);
   if (!synced && (report === null || !isNearEnough(report, pass.policy))) return;
-  // `fenceTimeoutMs` counts from here.
+  // `fenceTimeoutMs` counts from `progressAtMs`, so the fence resets that time.
   const move: Move = {
     ...staged,
     drops: dropAtCutOver(pass, row, staged),

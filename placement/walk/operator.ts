@@ -24,24 +24,28 @@ import { lackOfSpace } from './space.ts';
 export interface MoveRequest {
   readonly shard: string;
   readonly role: MoveRole;
-  /** For a follower move: the broker whose copy leaves. `null`: no copy leaves, or it is a leader move. */
+  /**
+   * For a follower move, the broker whose copy leaves. It is `null` if no copy leaves, or for a leader move.
+   */
   readonly from: string | null;
   readonly to: string;
-  /** Whether it takes the place of a move in flight. Default: it is refused then. */
+  /**
+   * Whether this move replaces a move in flight. By default the request is refused while a move is in flight.
+   */
   readonly replace?: boolean;
 }
 
 /**
- * The step that an operator's request leads to and the zones that the shard spans before and after; or the
- * reason for refusing.
+ * The answer to an operator's request: either the step to write, with the zones that the shard spans before
+ * and after, or the reason for refusing.
  */
 export type OperatorAnswer =
   | { readonly step: Step; readonly zonesBefore: number; readonly zonesAfter: number }
   | { readonly refused: string };
 
 /**
- * Decides an operator's move. Refuses where the planner would not make the move; works while placement is
- * paused. The shard loses its aim, and the next layout starts from the move's end.
+ * Decides an operator's move. It refuses a move that the planner would not make, but it works while placement
+ * is paused. The shard loses its aim, and the next layout starts from where the move ends.
  */
 export function operatorMove(
   snapshot: PlacementSnapshot,
@@ -61,7 +65,9 @@ export function operatorMove(
     : start(pass, row, request);
 }
 
-/** Cancels a move and starts another in one write, so that no other move takes its slot in between. */
+/**
+ * Cancels a move and starts another move in one write, so that no third move can take the slot in between.
+ */
 function replace(pass: Pass, row: Assignment, move: Move, request: MoveRequest): OperatorAnswer {
   const { cluster, nowMs, reports } = pass;
   if (move.to === request.to) return { refused: `${row.shard}: its move already goes to ${move.to}` };
@@ -156,7 +162,7 @@ export function operatorCancelAll(
   const covering = scopeFinder([scope]);
   const refused = pass.cluster.moving.flatMap((row) => {
     const { shard, move } = row;
-    // A broker that stops would leave its shards unserved.
+    // Hand-overs from a stopping broker are not cancelled, because its shards would be left unserved.
     if (move === null || move.reason === 'shutdown' || covering(shard, move) === undefined) return [];
     const answer = cancel(pass, row, move);
     return 'refused' in answer ? [{ shard, detail: answer.refused }] : [];

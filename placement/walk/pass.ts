@@ -23,15 +23,18 @@ import { EphemeralSlots } from './ephemeral-slots.ts';
 import { Service } from '../service/index.ts';
 import { Stopped } from './stopped.ts';
 
-/** A step without the parts that follow from its row. */
+/** The fields of a step that do not follow from the shard's row. */
 type StepFacts = Pick<Step, 'step' | 'why'> & Partial<Pick<Step, 'copies' | 'opensEpoch' | 'requires'>>;
 
-/** The reason for a step that follows from a rule, without a choice among brokers. */
+/** Builds the explanation of a step that follows from a rule, without a choice among brokers. */
 export function byRule(rule: string, detail: string): Why {
   return { rule, detail, rejected: [], runnerUp: null };
 }
 
-/** One pass: what it reads, the steps that it has decided, and the slots and capacity that these leave. */
+/**
+ * The working state of one pass: its inputs, the steps that it has decided, and the slots and capacity that
+ * those steps leave.
+ */
 export class Pass {
   readonly cluster: Cluster;
   readonly nowMs: number;
@@ -39,16 +42,24 @@ export class Pass {
   readonly policy: Policy;
   readonly stopped: Stopped;
   readonly steps: Step[] = [];
-  /** By shard: the rows that the steps make, except new ones without an aim. A shard has at most one step in a pass. */
+  /**
+   * The rows as they will be after this pass's steps, by shard key. New shards without an aim are left out. A
+   * shard has at most one step in a pass.
+   */
   readonly written = new Map<string, Assignment>();
   readonly waiting = new Map<string, WaitingRow>();
-  /** The moves in flight. Those of resources with a pace of their own are only in `ephemeralSlots`. */
+  /**
+   * Counts the moves in flight. Moves of resources with a pace of their own are counted in `ephemeralSlots`
+   * instead.
+   */
   readonly slots = new MoveSlots();
   readonly ephemeralSlots: EphemeralSlots;
   nextDeadlineMs: number | null = null;
   readonly #added = new Map<string, number>();
   readonly #bytesComing = new Map<string, number>();
-  /** By resource, or `null` for all, and then by broker: the leaderships that the steps give it, less those that they take. */
+  /**
+   * The net leaderships that this pass's steps give each broker, by resource. The key `null` has the totals.
+   */
   readonly #gained = new Map<string | null, Map<string, number>>();
   readonly #services = new Map<string, Service>();
   readonly #needs = new Map<string, Step['requires'][number]>();
@@ -71,7 +82,10 @@ export class Pass {
     return this.#services.get(resource)!;
   }
 
-  /** By how many the steps so far change the shards that a broker is going to lead: of one resource, or with `null` of all. */
+  /**
+   * Returns the net number of leaderships that the steps so far give a broker: of one resource, or of all for
+   * `null`.
+   */
   gained(resource: string | null, id: string): number {
     return this.#gained.get(resource)?.get(id) ?? 0;
   }
@@ -119,18 +133,24 @@ export class Pass {
     return cap - this.cluster.copiesOn(id) - (this.#added.get(id) ?? 0);
   }
 
-  /** The whole sizes of the copies to a broker that are in flight, or that this pass begins or ends. */
+  /**
+   * Returns the total size of the shards that are being copied to a broker, including copies that this pass
+   * begins or ends. Each shard counts with its full size.
+   */
   bytesComingTo(id: string): number {
     return this.#bytesComing.get(id) ?? 0;
   }
 
-  /** Whether a copy may be dropped: another in-sync copy is on a broker that was heard. */
+  /**
+   * Whether the copy on this broker may be dropped. For a durable shard, another in-sync copy must be on a
+   * broker that was heard.
+   */
   mayDrop(row: Assignment, id: string): boolean {
     if (!this.cluster.resourceOf(row.shard).durable) return true;
     return row.inSync.some((other) => other !== id && this.isHeard(other));
   }
 
-  /** The leader's report, if it is about the present generation. */
+  /** Returns the last report of the shard's leader, or `null` if that report is about an older generation. */
   report(row: Assignment): ShardReport | null {
     const report = this.reports.shards.get(row.shard);
     return report?.generation === row.generation ? report : null;
@@ -141,7 +161,10 @@ export class Pass {
     return failures.filter(({ to, atMs }) => failureCounts(atMs, this.cluster.brokers.get(to), this.nowMs));
   }
 
-  /** The condition that a broker is still live and the same process. A million steps may share it. */
+  /**
+   * Returns a step's condition that the broker is still live and still the same process. The object is
+   * cached, because a million steps may need it.
+   */
   needs(broker: string): Step['requires'][number] {
     let need = this.#needs.get(broker);
     if (need === undefined) {
@@ -203,13 +226,13 @@ export class Pass {
     return step;
   }
 
-  /** Adds a step, and counts the copies of its row. */
+  /** Adds a step to the pass, and counts the copies of its new row against the brokers' caps. */
   add(step: Step): void {
     this.steps.push(step);
     this.#count(step.next.replicas, 1);
   }
 
-  /** Lists a shard as waiting. The first reason wins. */
+  /** Lists a shard as waiting. If the shard is listed already, the first reason is kept. */
   wait({ shard }: Assignment, reason: string, detail: string): void {
     if (!this.waiting.has(shard)) this.waiting.set(shard, { shard, reason, detail });
   }

@@ -15,13 +15,14 @@ import { canCutOver } from './fence.ts';
 import { including } from './moves.ts';
 import type { Pass } from './pass.ts';
 
-/** By shard: the rows whose leader may be replaced now, because it can no longer serve them. */
+/** Returns the rows whose leader can no longer serve and may be replaced now, by shard key. */
 export function vacancies(pass: Pass): Map<string, Assignment> {
   const { cluster, reports } = pass;
   const vacant = new Map<string, Assignment>();
   for (const shard of [...cluster.unserved.keys(), ...reports.unconfirmed.keys()]) {
     const row = cluster.assignments.get(shard);
-    // A drained leader hands over even if its broker is gone: the move finishes in this pass.
+    // A shard whose leader has drained is not vacant, even if that broker is gone, because its move finishes
+    // in this pass.
     if (row === undefined || row.parked !== undefined || canCutOver(pass, row)) continue;
     if (cluster.leaderServes(row) && !mayReplace(pass, row)) continue;
     if (backsOff(pass, row)) continue;
@@ -39,7 +40,10 @@ export function isAwaited(pass: Pass, row: Assignment, broker = row.leader): boo
   return true;
 }
 
-/** Without this wait, a shard that crashes its workers could end them all within a second. */
+/**
+ * Whether the shard must wait before it gets another owner, because its last owners have died. Without this
+ * wait, a shard that crashes its workers could end them all within a second.
+ */
 function backsOff(pass: Pass, row: Assignment): boolean {
   const waitsUntilMs = pass.reports.backsOffUntilMs?.get(row.shard) ?? 0;
   if (waitsUntilMs <= pass.nowMs) return false;
@@ -54,8 +58,8 @@ function backsOff(pass: Pass, row: Assignment): boolean {
 
 /**
  * Whether to replace a leader that is up but has not confirmed the shard in time, for example because its
- * disk hangs. If that process never served the shard, another in-sync copy may lead at once. Otherwise it may
- * still serve at an earlier epoch while it has a lease.
+ * disk hangs. If that process never served the shard, another in-sync copy may lead at once. Otherwise the
+ * process may still serve at an earlier epoch while it has a lease, so the shard waits.
  */
 function mayReplace(pass: Pass, row: Assignment): boolean {
   const hasServed = pass.reports.unconfirmed.get(row.shard) === 'leader';
@@ -67,7 +71,10 @@ function mayReplace(pass: Pass, row: Assignment): boolean {
   return !hasServed && pass.cluster.resourceOf(row.shard).durable;
 }
 
-/** Whether the lease, expiry and margin of a departed broker have not passed yet. The shard then waits for them. */
+/**
+ * Whether a departed broker may still serve the shard, because its lease, expiry and margin have not passed
+ * yet. If so, the shard is listed as waiting.
+ */
 export function isLeased(pass: Pass, row: Assignment, broker: string): boolean {
   const until = leasedUntilMs(pass.reports, row, broker);
   if (until <= pass.nowMs) return false;
@@ -90,7 +97,10 @@ export function leasedUntilMs(reports: Reports, { shard, leader }: Assignment, b
     : ofBroker;
 }
 
-/** Whether a broker may take over a vacant shard. An ephemeral shard has no log to hand over. */
+/**
+ * Whether a broker may take over a vacant shard. A durable shard needs a copy in sync. An ephemeral shard has
+ * no log, so any suitable broker will do.
+ */
 export function mayLead(pass: Pass, row: Assignment, id: string): boolean {
   if (!pass.isHeard(id)) return false;
   if (pass.cluster.resourceOf(row.shard).durable) return id !== row.leader && row.inSync.includes(id);
@@ -102,13 +112,16 @@ export function mayLead(pass: Pass, row: Assignment, id: string): boolean {
 
 interface Promotion {
   readonly to: string;
-  /** The copies that the layout keeps. A new ephemeral copy replaces the old leader's, unless that is among them. */
+  /**
+   * The copies that the layout keeps. A new copy of an ephemeral shard replaces the old leader's copy, unless
+   * the old leader is in this list.
+   */
   readonly keeps: readonly string[];
 }
 
 /**
- * Makes a broker the leader at once. A joining copy continues unless it involves the new leader. A leader move
- * ends, and its copy is dropped if it is incomplete.
+ * Makes a broker the leader at once. A follower move in flight continues unless it involves the new leader. A
+ * leader move ends, and its new copy is dropped if that copy is incomplete.
  */
 export function promote(pass: Pass, row: Assignment, { to, keeps }: Promotion, why: Why): void {
   const { move, leader: from } = row;
@@ -117,9 +130,11 @@ export function promote(pass: Pass, row: Assignment, { to, keeps }: Promotion, w
     move?.role === 'follower' && pass.mayHold(row, move.to) && ![move.to, move.from, move.drops].includes(to);
   const isIncomplete = move !== null && move.copied && move.to !== to && !row.inSync.includes(move.to);
   const drops = isNew && !keeps.includes(from) ? from : isIncomplete && !goesOn ? move.to : null;
-  // The new leader may acknowledge records without the copies on brokers that do not serve.
+  // Copies on brokers that do not serve leave the in-sync set, because the new leader may acknowledge records
+  // without them.
   const inSync = including(row.inSync, to).filter((id) => pass.serves(id));
-  // Without this, each layout would hand the broker another shard that it does not open.
+  // If the old leader is up but did not confirm, record a failure against it. Otherwise each layout would
+  // hand that broker another shard that it does not open.
   const failed = pass.cluster.leaderServes(row) && {
     failedMoves: row.failedMoves + 1,
     failures: withFailure(pass.failures(row), from, pass.nowMs, MOST_TRIES),
@@ -138,7 +153,10 @@ export function promote(pass: Pass, row: Assignment, { to, keeps }: Promotion, w
   );
 }
 
-/** Gives a new shard its first row, on `replicas` (the leader first). It is empty, so all copies are in sync. */
+/**
+ * Gives a new shard its first row, with copies on `replicas`. The first replica leads. The shard is empty, so
+ * all copies are in sync.
+ */
 export function place(pass: Pass, target: AimRow, replicas: readonly string[], why: Why): void {
   const { shard, reason } = target;
   const requires = replicas.map((id) => pass.needs(id));
@@ -149,7 +167,7 @@ export function place(pass: Pass, target: AimRow, replicas: readonly string[], w
   pass.written.set(shard, writeStep(undefined, aimed, { maxGeneration: 0 }));
 }
 
-/** Returns the step that gives a new shard these copies. The first leads. */
+/** Returns the step that gives a new shard these copies. The first replica leads. */
 export function placeStep(
   shard: string,
   replicas: readonly string[],

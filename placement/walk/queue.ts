@@ -17,7 +17,7 @@ export interface QueuedMove extends Leg {
   /** Whether data must be copied. */
   readonly copied: boolean;
   readonly isDurable: boolean;
-  /** Its position in the shard's route; -1 for the move in flight. */
+  /** The index of the move among its shard's moves, or -1 for the move in flight. */
   readonly index: number;
   readonly resource: string;
   readonly number: number;
@@ -28,7 +28,10 @@ interface Rows {
   readonly resources: ReadonlyMap<string, Resource>;
 }
 
-/** First what leaves, then what is missing or breaks a constraint, then leaders, load, zones and copies. */
+/**
+ * The order of moves by reason: drains first, then missing copies and broken constraints, and then leaders,
+ * load, zones and the balance of copies.
+ */
 const RANKS: Readonly<Partial<Record<Reason, number>>> = {
   drain: 1,
   restore: 2,
@@ -56,7 +59,10 @@ function inTurn(a: QueuedMove, b: QueuedMove): number {
   );
 }
 
-/** The moves between rows and their aims, in the order of the walk. Each kind of slot has a lane of its own. */
+/**
+ * The moves between the rows and their aims, in the order of the walk. Each kind of slot has its own lane, so
+ * that a lack of one kind does not block the other moves.
+ */
 export class MoveQueue {
   readonly lanes = {
     flying: [] as QueuedMove[],
@@ -64,9 +70,15 @@ export class MoveQueue {
     handOvers: [] as QueuedMove[],
     copies: [] as QueuedMove[],
   };
-  /** Leaderships and copies include those in flight. `optional` and `needed` count the moves that have not started. */
+  /**
+   * The moves that are left. `leaderMoves` and `copies` include the moves in flight. `optional` and `needed`
+   * count only moves that have not started.
+   */
   readonly left = { leaderMoves: 0, copies: 0, optional: 0, needed: 0 };
-  /** Exact, although a sum of sizes may be beyond the safe integers. */
+  /**
+   * The known sizes of the copies that are left. It is a bigint, because a sum of sizes may exceed the safe
+   * integers.
+   */
   #bytes = 0n;
   #unsized = 0;
   #ephemeral = 0;
@@ -127,7 +139,8 @@ export class MoveQueue {
     };
     const entries = routeOf(row, this.#rows.brokers, this.#rows.resources.get(resource) ?? {}).map(
       (leg, index) => {
-        // A failed attempt may have left a copy that has not caught up.
+        // A failed attempt may have left a copy that has not caught up. The move must then still copy data,
+        // although it adds no replica.
         const resumes =
           row.move === null && leg.to !== null && leg.drops !== null && !row.inSync.includes(leg.to);
         return entryOf(leg, isDurable && (leg.adds || resumes), index);

@@ -9,9 +9,12 @@ import {
 import type { Pass } from './pass.ts';
 
 /**
- * The replica to remove when `to` takes over; `null` if the shard stays within its replication factor. The choice
- * in `drops` stands unless it is fit and another copy is lost, or is unfit and the shard has no aim.
- * A move by hand comes without a choice.
+ * Returns the replica to remove when `to` takes over, or `null` if the shard stays within its replication
+ * factor.
+ *
+ * The planned choice in `drops` normally stands. The choice is made again if that copy is healthy while
+ * another copy is lost, or while another copy is unhealthy and the shard has no aim. An operator's move comes
+ * without a planned choice.
  */
 export function dropAtCutOver(
   pass: Pass,
@@ -22,14 +25,15 @@ export function dropAtCutOver(
   const resource = cluster.resourceOf(row.shard);
   const others = row.replicas.filter((id) => id !== to);
   if (others.length < resource.replicationFactor) return null;
-  // This move added no copy, so the layout chooses which one is surplus.
+  // This move added no copy, so leave it to the layout to choose the surplus copy.
   if (drops === null && copied === false && resource.durable) return null;
   const isFit = (id: string): boolean => pass.mayHold(row, id) && row.inSync.includes(id);
   const { aim } = row;
-  // Dropping another copy than the route says might leave the shard in one zone.
+  // With an aim, only a lost copy overrides the plan. Dropping any other copy than the planned one might
+  // leave the shard in a single zone.
   const mayStay = (id: string): boolean => (aim === undefined ? isFit(id) : pass.serves(id));
   if (drops !== null && (!isFit(drops) || others.every(mayStay))) return drops;
-  // Choosing reads all rows of the resource.
+  // Return early if there is no choice, because choosing reads all rows of the resource.
   if (others.length === 1) return others[0] ?? null;
   const rows = Array.from({ length: resource.shards }, (_, n) =>
     cluster.assignments.get(shardKey(resource, n)),

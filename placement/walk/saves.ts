@@ -1,4 +1,5 @@
-// A worker that keeps its state by key saves it after the fence. No move may lose what it has not saved.
+// A worker that keeps its state by key saves that state after the fence. No move may lose what the worker has
+// not saved.
 import type { Assignment } from '../model/index.ts';
 import type { Pass } from './pass.ts';
 
@@ -8,7 +9,10 @@ export function whyUnsaved({ reports }: Pass, { shard, leader }: Assignment): st
   return error === undefined ? null : `${leader} cannot save its keys, and keeps it until it can: ${error}`;
 }
 
-/** Returns whether the shard must stay where it is. If so, the pass says why. */
+/**
+ * Returns whether the shard must stay where it is, because its worker cannot save its keys. If so, the shard
+ * is listed as waiting.
+ */
 export function waitsForSaves(pass: Pass, row: Assignment): boolean {
   const detail = whyUnsaved(pass, row);
   if (detail !== null) pass.wait(row, 'unsaved', detail);

@@ -1,4 +1,4 @@
-// Writes the moves that `placement/service/moves/` decides.
+// Turns the moves that the rules in `placement/service/moves/` yield into steps.
 import type { Assignment } from '../model/index.ts';
 import { suspectMoves, type ServiceMove } from '../service/index.ts';
 import { handOver } from './moves.ts';
@@ -15,7 +15,10 @@ export function handOverAll(pass: Pass, moves: Iterable<ServiceMove>): void {
     );
 }
 
-/** Gives owners to the suspects among the vacant shards. Removes them from `vacant`, and returns their number. */
+/**
+ * Gives owners to the vacant shards that are suspected of crashing workers. Removes those shards from
+ * `vacant`, and returns their number.
+ */
 export function spreadSuspects(pass: Pass, vacant: Map<string, Assignment>): number {
   const vacancies = vacant.size;
   for (const { row, to, rule, detail } of suspectMoves(pass, vacant, (...choice) =>

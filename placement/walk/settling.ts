@@ -18,15 +18,16 @@ import type { Cluster } from './cluster.ts';
 
 /** What the pending events mean for a pass. */
 export interface Settling {
-  /** When they must be answered, cluster time in ms; `Infinity` if there are none. */
+  /** When the events must be answered, cluster time in ms; `Infinity` if there are none. */
   readonly dueAtMs: number;
-  /** Whether they end the layout that stands, so that its optional moves wait for the next. */
+  /** Whether the events will replace the standing layout, so that its optional moves should not start. */
   readonly isOutdated: boolean;
 }
 
 /**
- * Decides how long events wait for others. An event that concerns only ephemeral resources has their short settle time.
- * But one layout answers all events, so while an event for durable resources waits, the short ones wait with it.
+ * Decides how long the pending events wait for further events. An event that concerns only ephemeral
+ * resources has their short settle time. But one layout answers all events, so while an event for durable
+ * resources is waiting, the other events wait with it.
  */
 export function settlingOf(cluster: Cluster, events: readonly PendingEvent[], nowMs: number): Settling {
   const { policy } = cluster.facts;
@@ -60,8 +61,9 @@ function isJoin({ event }: Cause): boolean {
 }
 
 /**
- * A worker that has handed over its shards ends. The layout did not count on it, and a deploy has hundreds of these. But the
- * last of a release ends the deploy, and what that has left uneven need not wait.
+ * Whether the event is the exit of a worker that has already handed over its shards. Such an exit needs no
+ * quick layout, and a deploy has hundreds of them. The last worker of a release is an exception: its exit
+ * ends the deploy, and what the deploy has left uneven should not wait.
  */
 function isEmptyDeparture(cluster: Cluster, { event, broker = '' }: Cause): boolean {
   const row = cluster.brokers.get(broker);
@@ -72,7 +74,10 @@ function isEmptyDeparture(cluster: Cluster, { event, broker = '' }: Cause): bool
   return !resources.some((resource) => endsDeploy(row!, cluster.workersOf.get(resource) ?? []));
 }
 
-/** The state keeps only a few events of a kind, so the join of a worker can displace that of another broker. */
+/**
+ * Reconstructs the joins of brokers whose events were dropped. The state keeps only a few events of each
+ * kind, so the join of a worker can displace the join of a broker.
+ */
 function lostRegistrations(cluster: Cluster, events: readonly PendingEvent[]): PendingEvent[] {
   const first = events.find(({ cause }) => isJoin(cause));
   if (first === undefined) return [];
@@ -86,14 +91,18 @@ function lostRegistrations(cluster: Cluster, events: readonly PendingEvent[]): P
     .filter(({ cause }) => ownSettleMs(cluster, cause, 0) === null);
 }
 
-/** The longest settle time of the resources that an event concerns; `null` unless all have a pace of their own. */
+/**
+ * Returns the longest settle time among the resources that an event concerns. Returns `null` unless all these
+ * resources have a pace of their own.
+ */
 function ownSettleMs(cluster: Cluster, cause: Cause, nowMs: number): number | null {
   const { policy } = cluster.facts;
   let longest: number | null = null;
   for (const resource of concerned(cluster, cause)) {
     if (!hasOwnPace(resource, cluster.facts)) return null;
     const { settleMs: own } = paceOf(resource, policy);
-    // The rest of a longer time is left to `arrivalsOf`, so that other resources do not wait for it.
+    // A join waits here for at most the policy's time. `arrivalsOf` enforces the rest of a resource's longer
+    // time, so that other resources do not wait for it.
     const settleMs = isJoin(cause) ? Math.min(own, policyInForce(policy).ephemeralSettleMs) : own;
     const workers =
       isJoin(cause) && typeof resource.settleMs !== 'number'

@@ -11,8 +11,9 @@ import { byRule, type Pass } from './pass.ts';
 import { Successors } from '../service/index.ts';
 
 /**
- * Starts to hand over the leaderships of stopping brokers. Their processes end soon whatever the cluster does, so no
- * pause, approval or settle time holds these moves back, and they do not count against `maxConcurrentHandovers`.
+ * Starts to hand over the leaderships of stopping brokers. Those processes end soon whatever the cluster
+ * does. So no pause, approval or settle time delays these moves, and they do not count against
+ * `maxConcurrentHandovers`.
  *
  * @param aims The aims of a layout that this pass has made.
  */
@@ -52,8 +53,9 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
 }
 
 /**
- * Yields the rows that can start a hand-over. Those of one worker come together, so that it gets few messages and answers
- * with few. Once the pass has started enough, it reads no further worker's rows.
+ * Yields the rows of stopping brokers that can start a hand-over. The rows of one worker come together, so
+ * that the worker gets and sends few messages. Once the pass has started enough moves, the rows of further
+ * workers are not read.
  */
 function* rowsInTurn(pass: Pass): Generator<Assignment> {
   const { cluster, written } = pass;

@@ -1,11 +1,17 @@
 import type { Assignment } from '../model/index.ts';
 import type { Pass } from './pass.ts';
 
-/** A shard's stored size is renewed once the shard has grown by a quarter. */
+/**
+ * The factor by which a shard may be larger than its stored size. The stored size is updated only once the
+ * shard has grown by a quarter.
+ */
 const MARGIN = 1.25;
 const MIB = 2 ** 20;
 
-/** Why the broker's disk cannot take a copy of the shard beside those on their way; `null` if it can, or nobody knows. */
+/**
+ * Returns why the broker's disk cannot take a copy of the shard beside the copies that are on their way
+ * there. Returns `null` if the copy fits, or if the free space is unknown.
+ */
 export function lackOfSpace(pass: Pass, { shard, sizeBytes = 0 }: Assignment, to: string): string | null {
   const reported = pass.reports.freeBytes?.get(to) ?? null;
   if (reported === null || !pass.cluster.resourceOf(shard).durable) return null;

@@ -22,7 +22,7 @@ import { lackOfSpace } from './space.ts';
 /**
  * Starts the moves that slots and capacity allow, in the order of the queue.
  *
- * @param hold What keeps the optional moves from starting; a pause keeps all.
+ * @param hold What keeps the optional moves from starting. A pause keeps all moves from starting.
  */
 export function startMoves(
   pass: Pass,
@@ -44,7 +44,7 @@ export function startMoves(
   ];
   const withoutRoom: QueuedMove[] = [];
   const rings = new OpenRings(pass, queue);
-  // Only what is about to start is waited for, so no move waits for ever.
+  // A move gives way only to moves of a ring that are about to start, so that no move waits for ever.
   const isNear = (entry: QueuedMove): boolean =>
     entry.row.move !== null ||
     pass.written.has(entry.row.shard) ||
@@ -66,8 +66,9 @@ export function startMoves(
 }
 
 /**
- * A drain or re-replication never waits for approval, so neither does a move that frees its destination. Starts one and
- * returns true, or adds those that lack capacity themselves to `blocked`.
+ * Starts an optional move that frees the destination of a blocked drain or re-replication. Those never wait
+ * for approval, so the freeing move must not either. Returns whether a move was started. Freeing moves that
+ * lack capacity themselves are added to `blocked`.
  */
 function freeCapacity(pass: Pass, queue: MoveQueue, blocked: QueuedMove[]): boolean {
   const optional = queue.list().filter(({ reason }) => isOptional(reason));
@@ -76,7 +77,8 @@ function freeCapacity(pass: Pass, queue: MoveQueue, blocked: QueuedMove[]): bool
     const leaving = new Set(optional.filter(({ drops }) => drops === broker).map(({ row }) => row));
     for (const entry of optional) {
       const { row, to, drops } = entry;
-      // A leader's copy leaves only after the leadership.
+      // If the full broker leads the shard, its copy can leave only after the hand-over, so the hand-over
+      // qualifies too.
       if (to === null || !leaving.has(row) || (drops !== broker && row.leader !== broker)) continue;
       const obstacle = obstacleTo(pass, entry, null);
       if (obstacle === null) {
@@ -96,7 +98,7 @@ function freeCapacity(pass: Pass, queue: MoveQueue, blocked: QueuedMove[]): bool
   return false;
 }
 
-/** What a move waits for; `null` if it may start now. */
+/** Returns what a move must wait for, or `null` if the move may start now. */
 export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): WaitReason | null {
   const { row, role, from, to, drops, copied, adds } = entry;
   const stop = pass.stopped.by(entry);
@@ -105,7 +107,8 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
   if (to !== null && !hasSlot(pass, entry, to)) return 'slot';
   const isLater = role === 'follower' ? from === row.leader : !adds && !row.replicas.includes(to ?? '');
   if (isLater || row.move !== null || pass.written.has(row.shard)) return 'earlier_move';
-  // A step for a shard that its leader is about to confirm would be refused as stale.
+  // Wait until the leader has confirmed the shard. The confirmation raises the generation, so an earlier step
+  // would be refused as stale.
   if (!pass.cluster.leaderServes(row) || row.state !== 'active') return 'leader';
   if (waitsForSaves(pass, row)) return 'unsaved';
   if (drops !== null && !pass.serves(drops) && (isLeased(pass, row, drops) || isAwaited(pass, row, drops)))
@@ -139,12 +142,16 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
   return 'out_of_sync';
 }
 
-/** No row changes when a disk gets space, so the walk has to look. */
+/**
+ * Returns why a copy must wait for disk space on its destination, or `null`. No row changes when a disk gets
+ * space, so this asks for another pass.
+ */
 function waitForSpace(pass: Pass, row: Assignment, to: string): WaitReason | null {
   if (pass.reports.freeBytes?.get(to) === null && (row.sizeBytes ?? 0) > 0) return unheard(pass);
   const lack = lackOfSpace(pass, row, to);
   if (lack === null) return null;
-  // Part of a copy in flight is on the disk already, and counts twice until it ends.
+  // While other copies are in flight, do not report a lack of space: their bytes on the disk count twice
+  // until those copies end.
   if (pass.bytesComingTo(to) === 0)
     pass.wait(
       row,
@@ -166,7 +173,10 @@ function isClosedTo({ role, adds }: QueuedMove, broker: Broker | undefined): boo
   return (adds && whyNoNewCopies(broker) !== null) || (role === 'leader' && whyLeadsNothing(broker) !== null);
 }
 
-/** No row changes when a broker is heard again, so the walk has to look. */
+/**
+ * Returns the reason `unheard`, and asks for another pass, because no row changes when a broker is heard
+ * again.
+ */
 function unheard(pass: Pass): WaitReason {
   pass.wakeAt(pass.nowMs + pass.policy.passIntervalMs);
   return 'unheard';

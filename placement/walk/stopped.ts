@@ -1,7 +1,7 @@
 import { isOptional, scopeFinder, type Stop, type StoppedMoves, type WaitReason } from '../model/index.ts';
 import type { QueuedMove, MoveQueue } from './queue.ts';
 
-/** The pauses and cancellations, as the walk asks about them. */
+/** Tells the walk which moves an operator has paused or cancelled. */
 export class Stopped {
   readonly #stops: readonly Stop[];
   readonly #paused;
@@ -13,7 +13,10 @@ export class Stopped {
     this.#cancelled = scopeFinder(stops.filter(({ kind }) => kind === 'cancelled'));
   }
 
-  /** The stop that keeps a move from starting. A cancellation lets surplus copies go: it may have left one itself. */
+  /**
+   * Returns the pause or cancellation that keeps a move from starting. Surplus copies are still dropped after
+   * a cancellation, because cancelling a move can leave a surplus copy behind.
+   */
   by(move: Pick<QueuedMove, 'row' | 'from' | 'to' | 'drops'>): Stop | undefined {
     const { shard } = move.row;
     return this.#paused(shard, move) ?? (move.to === null ? undefined : this.#cancelled(shard, move));
@@ -33,7 +36,7 @@ export class Stopped {
   }
 }
 
-/** The code of the moves that wait for a stop. */
+/** Returns the `WaitReason` of a move that this pause or cancellation keeps from starting. */
 export function stopWait({ kind, scope }: Stop): WaitReason {
   if (kind === 'cancelled') return kind;
   return scope === 'broker' ? 'broker_paused' : 'resource_paused';

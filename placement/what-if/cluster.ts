@@ -39,7 +39,10 @@ import {
 } from '../model/index.ts';
 import { Cluster } from '../walk/index.ts';
 
-/** A cluster file does not date registrations: they count as older than any settle window. */
+/**
+ * The time at which a simulated cluster's first broker counts as having registered. A cluster file lacks that
+ * time, so it is set before any settle window.
+ */
 const LONG_AGO_MS = -(2 ** 42);
 
 /** A finished move, as `simulate` prints it. */
@@ -49,7 +52,10 @@ export interface WhatIfMove {
   readonly from: string | null;
   readonly to: string;
   readonly reason: Move['reason'];
-  /** The destination had no in-sync copy when the simulator first saw the move. */
+  /**
+   * Whether the move copied data, because the destination had no in-sync copy when the simulator first saw
+   * the move.
+   */
   readonly copied: boolean;
 }
 
@@ -59,9 +65,9 @@ export interface WhatIfMove {
  */
 export class WhatIfCluster extends Cluster {
   readonly #slots = new MoveSlots();
-  /** By shard: the moves that `#slots` counts. */
+  /** The move that `#slots` counts for each shard. */
   readonly #slotted = new Map<string, Move>();
-  /** By shard, then broker: the pass in which the copy comes into sync. */
+  /** The pass in which each new copy will come into sync, by shard and then by broker. */
   readonly #arrivals = new Map<string, Map<string, number>>();
   /** Shards whose move in flight copies data. */
   readonly #copying = new Set<string>();
@@ -110,13 +116,13 @@ export class WhatIfCluster extends Cluster {
     this.observer?.(change, this.nowMs);
   }
 
-  /** Begins or ends some stops. */
+  /** Replaces the pauses and cancellations, and tells the observer if they have changed. */
   putStops(stops: readonly Stop[], because: readonly Cause[] = []): void {
     if (stops !== this.stops) this.tell({ kind: 'stops', stops, previous: this.stops, because });
     this.stops = stops;
   }
 
-  /** Notes an event for the next layout. `null` is none. */
+  /** Notes an event for the next layout. `null` is ignored. */
   note(cause: Cause | null): void {
     if (cause === null) return;
     const events = withEvent(this.facts.events, { serial: ++this.#events, atMs: this.nowMs, cause });
@@ -149,7 +155,7 @@ export class WhatIfCluster extends Cluster {
     this.#copying.delete(shard);
   }
 
-  /** Gives a shard another key. Its move goes on. */
+  /** Gives a shard another key after a rename. A move in flight continues. */
   rekey(from: string, to: string): void {
     const row = this.assignments.get(from);
     const arrivals = this.#arrivals.get(from);
@@ -181,7 +187,7 @@ export class WhatIfCluster extends Cluster {
     }
   }
 
-  /** The leader reports exactly these copies as in sync. */
+  /** Simulates a leader's report that exactly these copies are in sync. */
   report(row: Assignment, inSync: readonly string[]): void {
     this.tell({ kind: 'report', inSync, previous: row });
     this.note(inSyncEvent(row, inSync));
@@ -234,7 +240,10 @@ export class WhatIfCluster extends Cluster {
     return this.snapshotAt(this.nowMs);
   }
 
-  /** The reports of leaders that are up. A fenced leader has drained once the destination is in sync. */
+  /**
+   * Returns the reports that the leaders would send. A fenced leader has drained as soon as the destination
+   * is in sync.
+   */
   reports(): Reports {
     const shards = new Map<string, ShardReport>();
     for (const row of this.moving) {
@@ -293,7 +302,7 @@ export class WhatIfCluster extends Cluster {
     });
   }
 
-  /** A leader that is up confirms at once. */
+  /** Confirms an `assigning` shard at once, if its leader is up. */
   #confirm(shard: string): void {
     const row = this.assignments.get(shard);
     if (row?.state !== 'assigning' || !this.serves(row.leader)) return;
@@ -338,7 +347,10 @@ export class WhatIfCluster extends Cluster {
     if (this.#arrivals.get(shard)?.size === 0) this.#arrivals.delete(shard);
   }
 
-  /** A copy catches up only from a leader that is up and in sync. */
+  /**
+   * Whether the broker's copy can catch up, which needs both the broker and a leader that is in sync to be
+   * up.
+   */
   #canArrive(shard: string, broker: string): boolean {
     const row = this.assignments.get(shard);
     return (
@@ -370,5 +382,5 @@ export type WhatIfChange =
   | { readonly kind: 'step'; readonly step: Step; readonly previous: Assignment | undefined }
   | { readonly kind: 'report'; readonly inSync: readonly string[]; readonly previous: Assignment };
 
-/** Hears of each write, with the cluster time in ms. */
+/** A function that is called for each write to a simulated cluster, with the cluster time in ms. */
 export type WhatIfObserver = (change: WhatIfChange, timeMs: number) => void;

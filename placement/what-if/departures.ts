@@ -38,7 +38,10 @@ export function depart(cluster: WhatIfCluster, broker: Broker, action: Departure
   return null;
 }
 
-/** The broker has missed its last deadline. Simulated brokers always answer, so one that would stay cannot be shown. */
+/**
+ * Evicts a broker as if it had missed its last deadline. If the cluster would spare the broker, the event is
+ * refused, because the simulator cannot show a broker that stays and does not answer.
+ */
 function evictUnresponsive(cluster: WhatIfCluster, broker: Broker): string | null {
   const spared = policyInForce(cluster.facts.policy).evictUnresponsive
     ? (evictionUnderWay(cluster.brokers.values(), (id) => cluster.copiesOn(id) > 0) ??
@@ -55,7 +58,10 @@ function costOf(cluster: WhatIfCluster, { id }: Broker): EvictionCost {
   return cost;
 }
 
-/** Stops the stopping brokers that no shard waits for; with `isLate`, all of them. Returns whether one stopped. */
+/**
+ * Stops each stopping broker that no shard waits for, or every stopping broker if `isLate`. Returns whether
+ * any broker has stopped.
+ */
 export function finishShutdowns(cluster: WhatIfCluster, { isLate }: { readonly isLate: boolean }): boolean {
   const isNeeded = ({ id }: Broker): boolean =>
     cluster
@@ -78,7 +84,7 @@ export function finishShutdowns(cluster: WhatIfCluster, { isLate }: { readonly i
 /** Writes a broker that no longer serves. Each shard that has another in-sync copy drops this one from its in-sync set. */
 export function putGone(cluster: WhatIfCluster, broker: Broker): void {
   cluster.putBroker(broker);
-  // Where it led, another copy in sync takes over at once.
+  // Every other in-sync copy can acknowledge without this broker, because a simulated failover takes no time.
   for (const row of cluster.rowsOn(broker.id))
     cluster.change(
       row,

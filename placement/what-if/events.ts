@@ -81,12 +81,16 @@ export type WhatIfAction =
   | {
       readonly type: 'setResource';
       readonly resource: string;
-      /** Labels are merged with those that it has; `null` removes one. */
+      /**
+       * The changed settings. The labels are merged with the resource's labels, and `null` removes a label.
+       */
       readonly patch: Partial<Omit<ResourceSettings, 'labels'>> & Pick<Override, 'labels'>;
     }
   | {
       readonly type: 'setResources' | 'deleteResources' | 'apply';
-      /** Returns the new rows by key; `null` deletes one. It may throw `EventRefused`. */
+      /**
+       * Returns the new resources by key; `null` deletes a resource. The function may throw `EventRefused`.
+       */
       readonly changes: (rows: WhatIfRows) => ReadonlyMap<string, Resource | null>;
     }
   | { readonly type: 'setPolicy'; readonly patch: Partial<Policy> }
@@ -99,7 +103,7 @@ export type WhatIfAction =
   | { readonly type: 'measure'; readonly shards: readonly MeasureChange[] }
   | { readonly type: 'inSync'; readonly shard: string; readonly inSync: readonly string[] };
 
-/** New values for a shard. `null` makes one unknown. */
+/** A new load or size for a shard. `null` makes the value unknown. */
 type MeasureChange = { readonly shard: string } & { readonly [Key in keyof Measures]?: number | null };
 
 /** The cluster cannot take this event in its present state. */
@@ -262,7 +266,7 @@ function setMode(cluster: WhatIfCluster, change: ModeChange): void {
   cluster.putBroker(withMode(broker, change, cluster.nowMs));
 }
 
-/** The broker falls silent. */
+/** Simulates a broker that falls silent and is declared down. */
 function down(cluster: WhatIfCluster, id: string): void {
   const broker = brokerOf(cluster, id);
   if (!cluster.serves(id)) throw new EventRefused(`broker ${id} is already ${broker.lifecycle}`);

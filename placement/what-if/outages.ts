@@ -4,17 +4,26 @@ import type { WhatIfChange, WhatIfCluster } from './cluster.ts';
 /** The most shards that the text of an outage names. */
 const MAX_NAMED = 3;
 
-/** Shards whose clients suffer the same harm for the same time. A hand-over is too short to count. */
+/**
+ * A set of shards whose clients suffer the same harm for the same time. A hand-over is too short to count as
+ * an outage.
+ */
 export interface Outage {
   /** `unserved`: no broker serves the shards. `refuses_appends`: fewer copies than `minInSync` are in sync. */
   readonly harm: 'unserved' | 'refuses_appends';
   /** In shard order. */
   readonly shards: readonly string[];
-  /** Virtual time, ms. */
+  /** When the outage begins, virtual time in ms. */
   readonly fromMs: number;
-  /** Virtual time, ms; `null` if the outage never ends. A real one is longer: here, failovers and copies take no time. */
+  /**
+   * When the outage ends, virtual time in ms, or `null` if it never ends. A real outage is longer, because
+   * simulated failovers and copies take no time.
+   */
   readonly untilMs: number | null;
-  /** `catch_up`: a copy that was behind is in sync again. `event`: a later event, such as the return of a broker. */
+  /**
+   * What ends the outage. `catch_up` means that a copy that was behind is in sync again. `event` means a
+   * later event, such as the return of a broker.
+   */
   readonly endedBy: 'failover' | 'new_copy' | 'catch_up' | 'event' | null;
   /** Set for a failover of shards that are not exclusive, which does not wait for a lease. */
   readonly isQuick?: true;
@@ -23,7 +32,10 @@ export interface Outage {
 type Begun = Pick<Outage, 'harm' | 'fromMs'>;
 type Ending = NonNullable<Outage['endedBy']>;
 
-/** Follows which shards of a simulated cluster are unserved or refuse appends. It looks only at what has changed. */
+/**
+ * Tracks which shards of a simulated cluster are unserved or refuse appends. It checks only the shards that
+ * have changed.
+ */
 export class OutageLog {
   readonly #cluster: WhatIfCluster;
   readonly #open = new Map<string, Begun>();
@@ -50,7 +62,7 @@ export class OutageLog {
     } else if (['resource', 'resourceRemoved', 'renamed'].includes(change.kind)) this.#isAllDue = true;
   }
 
-  /** Call it after each event and each pass. */
+  /** Checks the changed shards, and opens or ends their outages. Call it after each event and each pass. */
   update(): void {
     const due = this.#isAllDue
       ? new Set([...this.#open.keys(), ...this.#cluster.assignments.keys()])
@@ -60,7 +72,12 @@ export class OutageLog {
     this.#isAllDue = false;
   }
 
-  /** @param unplaceable - what the planner finds at the end; some of these shards may never have had a place. */
+  /**
+   * Returns the outages, the earliest first.
+   *
+   * @param unplaceable - the shards that the planner cannot place at the end. Some of them may never have
+   * been placed
+   */
   list(unplaceable: readonly WaitingRow[]): Outage[] {
     const { assignments, virtualMs } = this.#cluster;
     const never = { untilMs: null, endedBy: null };

@@ -35,13 +35,19 @@ export const DEFAULT_MAX_PASSES = 100_000;
 export interface WhatIfEvent {
   readonly action: WhatIfAction;
   /**
-   * Apply the event this long after the one before it, converged or not (virtual ms). `null`: apply it once
-   * the cluster has converged.
+   * Applies the event this long after the previous event (virtual ms), whether the cluster has converged or
+   * not. With `null`, the event is applied once the cluster has converged.
    */
   readonly afterMs: number | null;
-  /** Apply it after this many passes at the latest. Moves take no time, so only this meets them in flight. */
+  /**
+   * Applies the event after this many passes at the latest. Simulated moves take no time, so this is the only
+   * way for an event to meet a move in flight.
+   */
   readonly afterPasses?: number;
-  /** Runs right before the event, and may throw `EventRefused`. `parseEvents` puts the rules of a live cluster here. */
+  /**
+   * A check that runs right before the event, and may throw `EventRefused`. `parseEvents` uses it to enforce
+   * the rules of a live cluster.
+   */
   readonly check?: (rows: WhatIfRows) => void;
   /** The event as the caller wrote it, to be printed with its phase. */
   readonly source: unknown;
@@ -60,11 +66,14 @@ export interface WhatIfStep extends Pick<
   Step,
   'step' | 'shard' | 'role' | 'from' | 'to' | 'drops' | 'reason' | 'copies'
 > {
-  /** Counts from 1 in each phase. 0: the event itself led to this step. */
+  /**
+   * The pass that decided the step, counted from 1 in each phase. It is 0 if the event itself led to the
+   * step.
+   */
   readonly pass: number;
 }
 
-/** What followed one event, or the start. */
+/** The part of a simulation that follows one event, or the start. */
 export interface Phase extends Findings {
   readonly event: unknown;
   readonly settled: boolean;
@@ -218,7 +227,8 @@ function runPhase(
     if (isNew) run.layouts.push(decided.header);
     if (result.pending === null && (isNew || minimum === undefined)) {
       const made = run.moves.filter(({ role }) => role === 'leader').length;
-      // A proof holds for the phase only if no leadership moved before it, or if it confirms the earlier proof.
+      // A proven minimum holds for the whole phase only if no leadership has moved before it, or if it agrees
+      // with the earlier minimum.
       minimum = left !== null && (made === 0 || made + left === minimum) ? made + left : null;
     }
     const { stops } = cluster;
@@ -246,8 +256,9 @@ function runPhase(
 }
 
 /**
- * The time of the next pass; `null` if the cluster has converged. That includes the end of damping. Maintenance, pauses
- * and cordons are what the caller wants to see, so they end only if the clock passes them for another reason.
+ * Returns the time of the next pass, or `null` if the cluster has converged. The simulation waits for damping
+ * to end. It does not wait for maintenance, pauses and cordons, because the caller wants to see their effect;
+ * they end only if the clock passes them for another reason.
  */
 function nextStopMs(
   { brokers, stops }: WhatIfCluster,

@@ -1,29 +1,38 @@
-// Chooses which shards move and where to, without making more copies than the counts need.
-// Example: b1 and b2 hold 199, 199, 1 and 1 GB each, and give two shards each to b3 and b4. All end with 200 GB.
+// Chooses which shards move and where they go, without making more copies than the counts need. This is a
+// local search: it swaps one planned move for another while that evens out the bytes.
+// Example: b1 and b2 hold shards of 199, 199, 1 and 1 GB each, and give two shards each to b3 and b4. All
+// four brokers end with 200 GB.
 import { scoreOf } from '../../model/index.ts';
 import { Holdings } from '../rules/holdings.ts';
 import type { Disks } from './disks.ts';
 import { Exchanger, type Goal, type Offers } from './exchange.ts';
 
 /**
- * For each moving copy: how many other destinations it tries, how many partners at each, and how many of the fullest and
- * emptiest brokers may give or take the partner instead. With few moving copies, that is every exchange of a small cluster.
+ * The width of the search for each moving copy: the other destinations that it tries, the partner copies that
+ * it tries at each destination, and the fullest and emptiest brokers that may act as a third party. The width
+ * grows from `least` to `most` as fewer copies move, so a small cluster tries every exchange.
  */
 const SAMPLE = {
   least: { destinations: 1, partners: 4, others: 0.4 },
   most: { destinations: 16, partners: 256, others: 6 },
 };
-/** The pairs of moves that a round looks at, as far as `SAMPLE` allows. */
+/** The number of pairs of moves that one round should try, within the bounds of `SAMPLE`. */
 const OFFERS_PER_ROUND = 10_000;
-/** A search looks at this many pairs of moves for each position, or at `least`. So its time is linear. */
+/**
+ * Limits the pairs of moves that a whole search tries: `perPosition` for each copy in the cluster, but no
+ * fewer than `least`. The limit keeps the running time linear.
+ */
 const OFFERS = { least: 400_000, perPosition: 2 };
-/** It ends sooner with a round that gains less than this part of what all have gained. */
+/**
+ * The search stops early when a round gains less than this fraction of what all rounds have gained together.
+ */
 const LEAST_PART = 0.005;
 
 /**
- * Exchanges the copies that move for others, while that lowers the goal.
+ * Swaps copies that are planned to move for other copies, as long as that lowers the cost that `goal`
+ * defines.
  *
- * @param isWorthALook Whether an exchange that begins with this move may gain something.
+ * @param isPromising - returns false if no exchange that begins with this move can gain anything
  */
 export function chooseMovingCopies(
   disks: Disks,
@@ -32,7 +41,7 @@ export function chooseMovingCopies(
 ): void {
   const exchanger = new Exchanger(disks, goal);
   const mostOffers = Math.max(OFFERS.least, OFFERS.perPosition * disks.copies.broker.length);
-  // Most copies stay where they are, so one list of them serves all rounds.
+  // Most copies stay where they are, so one index of all copies serves every round.
   const all = new Holdings(disks, disks.freeShards);
   for (let round = 0, gained = 0; exchanger.offers < mostOffers; round++) {
     const shards = disks.freeShards.filter((s) => disks.copies.beyond(s, disks.cluster.copies) > 0);
@@ -46,7 +55,8 @@ export function chooseMovingCopies(
       const from = disks.copies.broker[position]!;
       const added = disks.copiesAdded(position, to);
       if (added > 0 || (others === 0 && !isWorthALook(position, to))) return;
-      // Only a move that saves a copy can pay for that of a shard which stays so far.
+      // Moving a shard that stays so far costs a copy. Such a partner is affordable only if the first move
+      // saves a copy.
       const holdings = added < 0 ? all : moving;
       const s = disks.shardOf[position]!;
       const offers: Offers = (offer) => {
@@ -78,7 +88,10 @@ function sampleFor(moving: number): typeof SAMPLE.least {
   return { destinations: count('destinations'), partners: count('partners'), others: count('others') };
 }
 
-/** The brokers that the shard is to leave, and some others. */
+/**
+ * Returns the brokers to try for one of the shard's copies: the brokers that the shard is planned to leave,
+ * and a sample of other brokers.
+ */
 function destinationsOf(
   { cluster, copies }: Disks,
   s: number,

@@ -1,19 +1,20 @@
-// The bytes on every broker while copies are exchanged.
-// Example: b1 hands b3 a shard of 1 GB. Handing over one of 199 GB of the same stream instead keeps every count and zone.
+// Tracks the bytes on every broker while the disk stage exchanges copies.
+// Example: b1 hands b3 a shard of 1 GB. Handing over a shard of 199 GB of the same stream instead keeps every
+// count and zone.
 import type { LayoutInput } from '../input/input.ts';
 import type { Places } from '../input/sets.ts';
 import { Exchanges } from '../rules/exchanges.ts';
 import type { Targets } from '../rules/targets.ts';
 import { bytesOn, byteShares } from './shares.ts';
 
-/** A gain below this part of all bytes may be a rounding error. */
+/** A gain below this fraction of all bytes may be a rounding error. */
 const NOISE = 1e-12;
 
 export class Disks extends Exchanges {
-  /** By broker. A broker with a share of 0 takes no part. */
+  /** The bytes on each broker. A broker whose `share` is 0 takes no part in exchanges. */
   readonly bytes: Float64Array;
   readonly share: Float64Array;
-  /** By shard. */
+  /** The size of each shard, in bytes. */
   readonly sizes: Float64Array;
   constructor(cluster: LayoutInput, targets: Targets, places: Places) {
     super(cluster, targets, places);
@@ -28,18 +29,18 @@ export class Disks extends Exchanges {
     return this.bytes[b]! / this.share[b]!;
   }
 
-  /** The open brokers that have a share, the emptiest first. */
+  /** Returns the open brokers that have a share of the bytes, the emptiest first. */
   byFullness(): number[] {
     const brokers = this.cluster.brokers.open.filter((b) => this.share[b]! > 0);
     return brokers.sort((a, b) => this.fullness(a) - this.fullness(b) || a - b);
   }
 
-  /** The highest `fullness`. */
+  /** The highest `fullness` of any broker. */
   get fullest(): number {
     return this.share.reduce((most, own, b) => (own > 0 ? Math.max(most, this.fullness(b)) : most), 0);
   }
 
-  /** The least gain that counts. */
+  /** The smallest gain that cannot be a rounding error. */
   get noise(): number {
     return NOISE * this.share.reduce((sum, own) => sum + own, 0);
   }

@@ -1,32 +1,42 @@
-// An exchange moves one copy, and a second one to keep the counts. This file finds the best second copy for a first.
-// Example: the layout copies a shard of 1 GB from b1 to b3. The first move takes that back. The second moves another of
-// b1's shards to b3, which is best if it halves the difference between the two disks.
+// An exchange moves one copy, and then a second copy to restore the counts. This file finds the best second
+// move for a given first move.
+// Example: the layout copies a shard of 1 GB from b1 to b3. The first move takes that back. The second moves
+// another of b1's shards to b3, ideally a shard that halves the difference between the two disks.
 import { NONE } from '../input/sets.ts';
 import type { Disks } from './disks.ts';
 
-/** What exchanges lower: the sum of a cost for each broker's bytes, and a price for the bytes that are copied. */
+/**
+ * The function that exchanges minimise: a cost for the bytes on each broker, plus a price for each byte that
+ * is copied.
+ */
 export interface Goal {
   cost(b: number, bytes: number): number;
   readonly perByteCopied: number;
-  /** The least that an exchange must gain. */
+  /** An exchange is made only if it lowers the cost by more than this. */
   readonly leastGain: number;
-  /** The most by which all exchanges together may raise what is moved. */
+  /** How many copies, bytes and hand-overs all exchanges together may add to the layout. */
   readonly most: { readonly copies: number; readonly bytes: number; readonly handOvers: number };
-  /** Whether leaders are left for the caller to choose afterwards. */
+  /**
+   * If true, an exchange need not find leaders for the moved shards, because the caller chooses the leaders
+   * afterwards.
+   */
   readonly ignoresLeaders?: boolean;
 }
 
-/** Calls its argument with each second move that is worth a look. */
+/** Calls `offer` with each candidate for the second move of an exchange. */
 export type Offers = (offer: (position: number, to: number) => void) => void;
 
 export class Exchanger {
-  /** How many second moves it has looked at. */
+  /** How many second moves have been tried so far. */
   offers = 0;
   readonly #disks: Disks;
   readonly #goal: Goal;
-  /** The first move of the exchange in hand, which has been made, and its gain. */
+  /** The first move of the current exchange, and its gain. The move is already applied to the disks. */
   readonly #first = { position: NONE, to: NONE, gain: 0 };
-  /** The best second move so far, with the gain of both. Its position is NONE if the first is best alone. */
+  /**
+   * The best second move so far, and the gain of both moves together. `position` is NONE if the first move is
+   * best alone.
+   */
   readonly #best = { position: NONE, to: NONE, gain: 0 };
 
   constructor(disks: Disks, goal: Goal) {
@@ -65,7 +75,8 @@ export class Exchanger {
     const from = disks.copies.broker[position]!;
     this.offers++;
     if (from === to || position === this.#first.position) return;
-    // Only a shard of the same resource can make up for the first move's count.
+    // If the first move has unbalanced its resource, only a shard of the same resource can restore that
+    // balance.
     const { resourceOf } = disks.cluster.shards;
     const isOfOther =
       resourceOf[disks.shardOf[position]!] !== resourceOf[disks.shardOf[this.#first.position]!];
@@ -96,7 +107,10 @@ export class Exchanger {
     return before - after - price;
   }
 
-  /** Judges the moves, which have been made. */
+  /**
+   * Returns whether the two moves, which are already applied, keep the budget, the counts, the zones and the
+   * caps.
+   */
   #isAllowed(second: number, to: number): boolean {
     const disks = this.#disks;
     const { most } = this.#goal;
@@ -111,8 +125,9 @@ export class Exchanger {
   }
 
   /**
-   * Whether the two shards have leaders among their new copies that are as level. A leadership stays, goes back to
-   * today's leader, or goes to the copy that has moved.
+   * Looks for leaders among the new copies of the two shards that keep the leaderships as balanced as before.
+   * A leadership may stay, return to the current leader, or go to the copy that has moved. With `keeps`, the
+   * leaders that are found are applied.
    */
   #findLeaders(second: number, to: number, { keeps }: { keeps: boolean }): boolean {
     const disks = this.#disks;

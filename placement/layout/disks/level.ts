@@ -1,19 +1,26 @@
-// Levels bytes by exchanges that make no further copy. It lowers the sum of the brokers' fullness to the fourth power,
-// which the fullest brokers dominate.
-// Example: two brokers with 1.5 and 0.5 times their share cost 5.06 + 0.06. With 1.1 and 0.9 they cost 1.46 + 0.66.
+// Balances the bytes on the brokers by exchanges that make no additional copy. The search minimises the sum
+// of the brokers' fullness to the fourth power, so the fullest brokers matter most.
+// Example: two brokers with 1.5 and 0.5 times their share cost 5.06 + 0.06. With 1.1 and 0.9 they cost 1.46 +
+// 0.66.
 import { chooseMovingCopies } from './choose.ts';
 import { Disks } from './disks.ts';
 
-/** Two brokers, or two results, whose fullness differs by less are equally level. */
+/** Two brokers, or two results, count as equally full if their fullness differs by less than this. */
 const SAME = 0.004;
-/** A fullest broker that is at most this part of its share above it needs no second search. */
+/** If the fullest broker exceeds its share by at most this fraction, no further search is made. */
 export const NEAR = 0.04;
-/** How many times as much the bytes of the fullest brokers cost in a further search, and how many of those there may be. */
+/**
+ * In a further search, the bytes of the fullest brokers cost `times` as much. At most `most` such searches
+ * are made.
+ */
 const PUSH = { times: 8, most: 4 };
 
 /**
- * Returns the most level disks that it finds. The fullest broker may only be able to give a large shard to one that must pass
- * another on, and the first of these exchanges gains nothing. So further searches push its bytes off, and then level again.
+ * Returns the most balanced disks that the search finds.
+ *
+ * A plain descent can get stuck: the fullest broker may only be able to give a large shard to a broker that
+ * must pass another shard on, and the first of these exchanges gains nothing. So further searches make the
+ * fullest brokers' bytes more expensive, which pushes them off, and then balance again.
  */
 export function levelled(start: Disks, { ignoresLeaders }: { ignoresLeaders: boolean }): Disks {
   const most = { copies: 0, bytes: Infinity, handOvers: 0 };
@@ -30,7 +37,8 @@ export function levelled(start: Disks, { ignoresLeaders }: { ignoresLeaders: boo
   };
   let best = descend(start);
   if (best.fullest <= 1 + NEAR) return best;
-  // With so few shards, two brokers may be as level with their shards exchanged, and that may copy far less.
+  // With few shards, two brokers may be equally balanced with their shards swapped, and that variant may copy
+  // far less.
   const cheapest = new Disks(start.cluster, start.targets, best);
   chooseMovingCopies(cheapest, { ...terms, cost: () => 0, perByteCopied: 1 }, () => true);
   if (descend(cheapest).fullest <= best.fullest + (cheapest.change.bytes < 0 ? SAME : -SAME)) best = cheapest;

@@ -1,20 +1,35 @@
-// Under `sizeTolerance`: the fullest broker exchanges large copies for small ones, until every broker is within the limit.
-// Example: b1 holds 199 and 199 GB, and b2 1 and 1. They exchange one shard each, and end with 200 GB.
+// Enforces the policy's `sizeTolerance`: the fullest broker exchanges large copies for small copies, until
+// every broker is within the limit.
+// Example: b1 holds 199 and 199 GB, and b2 holds 1 and 1 GB. They exchange one shard each, and both end with
+// 200 GB.
 import type { Disks } from './disks.ts';
 import { Exchanger, type Goal, type Offers } from './exchange.ts';
 import { Holdings } from '../rules/holdings.ts';
 
-/** For each copy of a full broker: at how many of the emptiest brokers it looks for a partner, and among how many. */
+/**
+ * For each copy on a full broker, the search visits `destinations` of the emptiest brokers, and tries
+ * `partners` copies on each.
+ */
 const SAMPLE = { destinations: 4, partners: 32 };
-/** If that finds nothing, the partner may also come from one of the emptiest brokers, or go there. */
+/**
+ * If no direct exchange works, the search tries a triangle through one of the emptiest `brokers`, with
+ * `partners` copies on each.
+ */
 const THIRD = { brokers: 8, partners: 12 };
-/** A full broker gives up after this many of its copies in a row have found no partner. */
+/** The search gives up on a full broker after this many of its copies in a row have found no partner. */
 const MOST_MISSES = 64;
 const MOST_ROUNDS = 8;
-/** A copy of this many times a broker's excess leaves room for a partner of half its size. */
+/**
+ * The search prefers a copy of this many times the broker's excess bytes, because a partner of half that size
+ * then still ends the excess.
+ */
 const ENOUGH = 2;
 
-/** @param limit By broker: the most bytes that it should hold. */
+/**
+ * Exchanges copies until no broker is above its limit, or no exchange helps.
+ *
+ * @param limit - the most bytes that each broker should hold
+ */
 export function relieve(disks: Disks, goal: Goal, limit: Float64Array): void {
   const exchanger = new Exchanger(disks, goal);
   const { open } = disks.cluster.brokers;
@@ -22,7 +37,7 @@ export function relieve(disks: Disks, goal: Goal, limit: Float64Array): void {
   const sizeAt = (position: number): number => disks.sizes[disks.shardOf[position]!]!;
   for (let round = 0, hasGained = true; hasGained && round < MOST_ROUNDS && open.some(isOver); round++) {
     const holdings = new Holdings(disks, disks.freeShards);
-    /** By full broker: the copies that it has not tried yet, the largest last. */
+    /** For each full broker, the copies that have not been tried yet, the largest last. */
     const untried = new Map(
       open.filter(isOver).map((b) => [b, holdings.of(b).sort((x, y) => sizeAt(x) - sizeAt(y))]),
     );
@@ -35,7 +50,8 @@ export function relieve(disks: Disks, goal: Goal, limit: Float64Array): void {
       const own = untried.get(fullest)!;
       let hasExchanged = false;
       for (let misses = 0; !hasExchanged && misses < MOST_MISSES && own.length > 0; misses++) {
-        // The smallest copy that may well end the excess comes first, and else the largest.
+        // Try the smallest copy that is likely to end the excess. If every copy is too small for that, try
+        // the largest.
         const enough = ENOUGH * (disks.bytes[fullest]! - limit[fullest]!);
         const tooSmall = own.findLastIndex((position) => sizeAt(position) < enough);
         const position = own.splice(Math.min(tooSmall + 1, own.length - 1), 1)[0]!;
@@ -50,7 +66,10 @@ export function relieve(disks: Disks, goal: Goal, limit: Float64Array): void {
   }
 }
 
-/** Exchanges the copy with the first of the brokers that has a partner for it. */
+/**
+ * Exchanges the copy with the first of `brokers` that has a suitable partner copy. Returns whether an
+ * exchange was made.
+ */
 function giveAway(
   position: number,
   brokers: readonly number[],
@@ -61,7 +80,8 @@ function giveAway(
   const s = disks.shardOf[position]!;
   let searches = 0;
   for (const to of brokers) {
-    // A broker that the shard's rules or zones rule out asks for no offers, and does not count.
+    // The exchanger does not call this for a broker that the shard's rules or zones exclude, so such a broker
+    // does not count as a search.
     const sampled: Offers = (offer) => {
       searches++;
       if (thirds.length === 0) holdings.sample(to, s, SAMPLE.partners, (other) => offer(other, from));

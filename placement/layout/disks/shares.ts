@@ -5,7 +5,7 @@ import type { Sets } from '../input/sets.ts';
 import type { Shares } from '../input/shares.ts';
 import type { Targets } from '../rules/targets.ts';
 
-/** Returns by broker the bytes of its copies. */
+/** Returns the total size of the copies on each broker. */
 export function bytesOn({ brokers }: LayoutInput, copies: Sets, sizes: Float64Array): Float64Array {
   const bytes = new Float64Array(brokers.nowhere + 1);
   for (let s = 0; s < sizes.length; s++) {
@@ -16,12 +16,14 @@ export function bytesOn({ brokers }: LayoutInput, copies: Sets, sizes: Float64Ar
 }
 
 /**
- * Returns by broker its share of bytes, which follows from its share of copies: from its weight, its cap and the zone rules.
- * Resources with the same rules divide the bytes that their open brokers hold.
+ * Returns each broker's share of the bytes. That share follows from the broker's share of the copies, and so
+ * from its weight, its cap and the zone rules. Resources with the same rules are treated together: their open
+ * brokers divide the bytes that they hold.
  */
 export function byteShares(cluster: LayoutInput, targets: Targets, copies: Sets): Float64Array {
   const { brokers, shards, pools, state } = cluster;
-  // A leader that divides by weight alone would move back what this one has moved.
+  // An older Raft leader divides bytes by weight alone. While the cluster may elect such a leader, use its
+  // rule, or it would undo these moves.
   const isByWeight = !hasFeature(cluster.snapshot, 'byteShares');
   const kinds = new Map<
     object,
@@ -58,7 +60,10 @@ export function byteShares(cluster: LayoutInput, targets: Targets, copies: Sets)
   return shares;
 }
 
-/** Scales each zone's due to within a copy of what it holds. Shards keep their zones even where that leaves counts uneven. */
+/**
+ * Scales the copies that are `due` to each zone to within one copy of what the zone has. Shards keep their
+ * zones even if that leaves the counts uneven, so a zone cannot always reach its due.
+ */
 function withinReach({ rows, open }: BrokerTable, due: Float64Array, held: Int32Array): Float64Array {
   const zones = new Map(open.map((b) => [rows[b]!.zone, { due: 0, held: 0 }]));
   for (const b of open) {

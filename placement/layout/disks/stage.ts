@@ -1,6 +1,9 @@
-// Levels bytes per broker among the layouts that are equally level by count. It levels first, and then copies
-// the fewest bytes that keep every broker within 2 % of that.
-// Example: a new broker gets 3 of 6 shards with 900, 700, 500, 30, 20 and 10 GB. It gets 930 GB, not the smallest 60.
+// The disk stage of a layout. Many layouts are equally balanced by count, and the flows choose among them
+// without regard to size. This stage picks a layout that also balances the bytes. It works in two steps, each
+// a local search: first it makes the disks as even as it can, and then it copies the fewest bytes that keep
+// every broker within 2 % of that result.
+// Example: a new broker gets 3 of 6 shards with 900, 700, 500, 30, 20 and 10 GB. It gets 930 GB, and not the
+// smallest 60 GB.
 import type { Cost, RuleConflict } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
 import type { Places } from '../input/sets.ts';
@@ -21,17 +24,28 @@ import { levelled, NEAR } from './level.ts';
 import { relieve } from './relieve.ts';
 import { bytesOn, byteShares } from './shares.ts';
 
-/** How far a broker may end from the most level layout so that fewer bytes are copied, as a part of its share. */
+/**
+ * To copy fewer bytes, a broker may end this far from the most balanced layout, as a fraction of its share.
+ */
 const SLACK = 0.02;
-/** One byte off a broker above its limit is worth this many bytes copied. So shards of nearly one size are not exchanged. */
+/**
+ * Taking one byte off a broker above its limit is worth copying this many bytes. The bound keeps shards of
+ * nearly equal size from being exchanged.
+ */
 const WORTH_OF_RELIEF = 50;
-/** Once copies move, a broker is brought within this part of the tolerance. So a small change of sizes moves nothing. */
+/**
+ * Once copies move at all, a broker is brought within this fraction of the tolerance. The margin keeps a
+ * small change of sizes from starting new moves.
+ */
 const AIM = 0.8;
 
-/** By broker, in bytes. */
+/** The least and the most bytes for each broker. */
 type Range = Readonly<Record<'least' | 'most', Float64Array>>;
 
-/** Returns a layout with the same counts and as many copies, whose disks are more level. It is the given one if it finds none. */
+/**
+ * Returns a layout with the same counts and the same number of copies made, but more balanced disks. Returns
+ * the given layout if the search finds nothing better.
+ */
 export const levelDisks: Stage = (cluster, targets, given) => {
   const counted = given.places;
   if (!cluster.shards.hasSizes || copiesMade(cluster, targets, counted) === 0) return given;
@@ -41,7 +55,10 @@ export const levelDisks: Stage = (cluster, targets, given) => {
   return withOtherCopies(given, saveBytes(disks, rangeAround(disks)));
 };
 
-/** Also tries the exchanges that take more hand-overs, as where the fullest broker leads its large shards. */
+/**
+ * Searches again, and also allows exchanges that need more hand-overs. That helps when the fullest broker
+ * leads its large shards. Returns `null` if the result is not clearly better.
+ */
 function withOtherLeaders(kept: Disks, counted: Places): Disks | null {
   const { cluster, targets } = kept;
   const { copies, fullest } = levelled(new Disks(cluster, targets, kept), { ignoresLeaders: true });
@@ -52,7 +69,9 @@ function withOtherLeaders(kept: Disks, counted: Places): Disks | null {
   return isLevel && leadersHaveCopies(cluster, places) ? new Disks(cluster, targets, places) : null;
 }
 
-/** By broker: the bytes with which it counts as about as level as it is now. */
+/**
+ * Returns, for each broker, the range of bytes in which the broker counts as about as balanced as it is now.
+ */
 function rangeAround({ bytes, share }: Disks): Range {
   return {
     least: share.map((own, b) => Math.min(own, bytes[b]!) - SLACK * own),
@@ -63,7 +82,8 @@ function rangeAround({ bytes, share }: Disks): Range {
 /** Copies the fewest bytes that keep every broker within its range. */
 function saveBytes(disks: Disks, { least, most }: Range): Places {
   const { bytes, change } = disks;
-  // Half an exchange may leave the range, so its cost is finite, but above any saving.
+  // The first move of an exchange may leave the range. So leaving it has a finite cost, but a cost above any
+  // possible saving.
   const barrier = 4 * bytes.reduce((highest, own) => Math.max(highest, own), 0);
   const goal: Goal = {
     cost: (b, own) => (least[b]! <= own && own <= most[b]! ? 0 : barrier),
@@ -76,9 +96,10 @@ function saveBytes(disks: Disks, { least, most }: Range): Places {
 }
 
 /**
- * Makes further copies, until no broker is more than `sizeTolerance` above its share. Returns `start` if it makes none.
+ * Plans additional copies until no broker is more than `sizeTolerance` above its share. Returns `start` if it
+ * plans none.
  *
- * @param budget The most that these copies may cost.
+ * @param budget - the most that the additional copies may cost
  */
 export function relieveDisks(cluster: LayoutInput, targets: Targets, start: Places, budget: Cost): Places {
   const limit = limitsOf(cluster, targets, start);
@@ -87,7 +108,8 @@ export function relieveDisks(cluster: LayoutInput, targets: Targets, start: Plac
   const before = disks.bytes.slice();
   const most = { ...budget, handOvers: Infinity };
   const relieveTo = (own: Float64Array): void => {
-    // The step finishes a broker that is nearly within its limit. The square lets the fuller of two such brokers give.
+    // The constant term rewards bringing a broker all the way within its limit. The square makes the fuller
+    // of two brokers give first.
     const cost = (b: number, bytes: number): number => {
       const excess = bytes - own[b]!;
       return excess <= 0 ? 0 : disks.share[b]! + WORTH_OF_RELIEF * excess * (1 + excess / disks.share[b]!);
@@ -101,13 +123,15 @@ export function relieveDisks(cluster: LayoutInput, targets: Targets, start: Plac
   const ranked = fullnessRanked(disks).slice(0, before.filter((own, b) => own > limit[b]!).length);
   relieveTo(aim);
   relieveTo(limit);
-  // A budget may allow only a small step of a relief that pays as a whole.
+  // A budget may allow only a small part of a relief that is worthwhile as a whole, so under a budget any
+  // gain counts.
   const least = budget.copies === Infinity && budget.bytes === Infinity ? SLACK : 0;
   const after = fullnessRanked(disks);
-  // Where the aim is out of reach, noise alone offers small gains for ever, or lets two brokers take turns to be full.
+  // If the aim cannot be reached, keep the result only for a clear gain. Otherwise noise in the sizes would
+  // offer small gains for ever, or two brokers would take turns being full.
   const pays = ranked.some((fullness, i) => after[i]! < fullness * (1 - least));
   if (!pays && aim.some((own, b) => disks.bytes[b]! > own)) return start;
-  // A broker may go back towards where it was, but not above its aim.
+  // To save bytes, a broker may go back towards its earlier fullness, but not above its aim.
   const range = rangeAround(disks);
   return saveBytes(disks, {
     least: range.least.map((own, b) => Math.min(own, before[b]!)),
@@ -123,7 +147,7 @@ function fullnessRanked(disks: Disks): number[] {
     .reverse();
 }
 
-/** Names the brokers that end above `sizeTolerance`. */
+/** Returns a conflict for each broker that ends above `sizeTolerance`. */
 export function sizeConflicts(cluster: LayoutInput, targets: Targets, end: Places): RuleConflict[] {
   const limit = limitsOf(cluster, targets, end);
   if (limit === null) return [];
@@ -139,7 +163,10 @@ export function sizeConflicts(cluster: LayoutInput, targets: Targets, end: Place
     }));
 }
 
-/** By broker: the most bytes that `sizeTolerance` allows. `null` if that is off, or nobody is above it. */
+/**
+ * Returns the most bytes that `sizeTolerance` allows each broker. Returns `null` if the tolerance is off, or
+ * if no broker exceeds it.
+ */
 function limitsOf(cluster: LayoutInput, targets: Targets, { copies }: Places): Float64Array | null {
   const { sizeTolerance = null } = cluster.snapshot.policy;
   if (sizeTolerance === null || !cluster.shards.hasSizes) return null;

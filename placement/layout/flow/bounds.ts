@@ -1,23 +1,27 @@
 import { NONE } from '../input/sets.ts';
 import { CostTable, isLess, type Groups, type FlowProblem } from './problem.ts';
 
-/** The typical bounds are the medians of this many shards. */
+/** The bounds of a typical shard are the medians over a sample of this many shards. */
 const SAMPLES = 9;
-/** The entries of a row of bounds: to a non-replica in the position's group, to one in another, to a known broker. */
+/**
+ * A row of bounds has three entries, each the least cost of one kind of move: to a broker without a copy in
+ * the same group (WITHIN), to such a broker in another group (ACROSS), and to a broker that the shard knows
+ * (KNOWN).
+ */
 const WITHIN = 0;
 const ACROSS = 1;
 const KNOWN = 2;
 const ENTRIES = 3;
-/** The row of the typical bounds. */
+/** The first row of the table has the bounds of a typical shard. */
 const TYPICAL = 0;
 
-/** A potential for each broker, and upper bounds of them. */
+/** A potential for each broker, with upper bounds that let a search skip whole groups of brokers. */
 export class PotentialTable extends CostTable {
-  /** By group. */
+  /** The highest potential in each group. */
   readonly highest: CostTable;
-  /** One entry, for all groups except that of nowhere. */
+  /** The highest potential of any real broker, as a table with a single entry. */
   readonly top = new CostTable(1);
-  /** The brokers that the bounds cover. */
+  /** The brokers that `highest` and `top` cover, by group. */
   groups: Groups;
   readonly #vacant: number;
 
@@ -28,7 +32,7 @@ export class PotentialTable extends CostTable {
     this.highest = new CostTable(groups.length);
   }
 
-  /** Makes the upper bounds exact: those of one group, or of all. */
+  /** Recomputes `highest` and `top` from the potentials: for the group `only`, or for all groups. */
   survey(only?: number): void {
     const { highest, top, major, minor, groups } = this;
     top.set(0, -Number.MAX_VALUE, 0);
@@ -47,16 +51,16 @@ export class PotentialTable extends CostTable {
 }
 
 /**
- * Lower bounds of the cost of moving a position, by shard. Most shards of a large cluster are alike: a move costs a
- * copy, and may lose a zone. One test for each broker speaks for all these *typical* shards, so a search reads only
- * those that an event has made cheaper.
+ * Lower bounds of the cost of moving a position, for each shard. Most shards of a large cluster are alike: a
+ * move costs a copy, and may lose a zone. One test for each broker covers all these *typical* shards, so a
+ * search reads only the shards that an event has made cheaper to move.
  *
- * The *gain* of an arc is positive if it lowers the potential at its end, and 0 if it is tight.
+ * The *gain* of an arc is positive if the arc lowers the potential at its end, and 0 if the arc is tight.
  */
 export class Bounds {
   readonly #problem: FlowProblem;
   #rows: CostTable;
-  /** By shard: where its row begins; NONE until it is needed. */
+  /** For each shard, the index at which its row of bounds begins, or NONE until the row is first needed. */
   readonly #rowOf: Int32Array;
   readonly #rowOfClass: (number | undefined)[] = [];
   readonly #vacant: number;
@@ -78,14 +82,17 @@ export class Bounds {
     this.#nextRow = ENTRIES;
   }
 
-  /** Call this when a position of the shard has moved. */
+  /** Refreshes the bounds of a shard. Call it whenever one of the shard's positions has moved. */
   update(s: number): void {
     const { classOf } = this.#problem;
     if (classOf[s] === NONE && this.#rowOf[s]! > TYPICAL) this.#measure(s, this.#rowOf[s]!);
     else classOf[s] = this.#rowOf[s] = NONE;
   }
 
-  /** Whether an arc of the shard is cheaper than that of a typical shard, or leads where few others do. */
+  /**
+   * Whether the shard has an arc that is cheaper than that of a typical shard, or an arc to a broker that few
+   * other shards can reach.
+   */
   isCheap(s: number): boolean {
     if (this.#problem.hasRareArc?.[s] === 1) return true;
     const row = this.rowOf(s);
@@ -93,7 +100,10 @@ export class Bounds {
     return row !== TYPICAL && (isBelow(WITHIN) || isBelow(ACROSS) || isBelow(KNOWN));
   }
 
-  /** The first shard from `from` on that is atypical or has known brokers to go to, or `end`. */
+  /**
+   * Returns the first shard from `from` on that is not typical or has known brokers to go to. Returns `end`
+   * if there is none.
+   */
   skipTypical(from: number, end: number): number {
     if (this.#rows.major[TYPICAL + KNOWN] !== Infinity) return from;
     let s = from;
@@ -107,7 +117,10 @@ export class Bounds {
     return (this.#rowOf[s] = own === NONE ? this.#newRow(s) : (this.#rowOfClass[own] ??= this.#newRow(s)));
   }
 
-  /** The sign of this bounds the gains of a position's arcs to non-replicas. */
+  /**
+   * Returns an upper bound of the gain of moving a position from the broker `from` to a broker without a
+   * copy. Only the sign of the result is meaningful.
+   */
   nonReplicaGain({ major, minor, highest, top }: PotentialTable, from: number, row = TYPICAL): number {
     const rows = this.#rows;
     const group = this.#problem.groupOf[from]!;
@@ -121,7 +134,7 @@ export class Bounds {
     );
   }
 
-  /** The same for its arcs to known brokers. */
+  /** Like `nonReplicaGain`, for the arcs to the brokers that the shard knows. */
   knownGain(table: PotentialTable, from: number, s: number): number {
     const { known, positions } = this.#problem;
     const entry = this.rowOf(s) + KNOWN;
@@ -166,7 +179,7 @@ export class Bounds {
         const major = groups[group]!.length === 0 ? Infinity : costs.shift(own, group);
         if (major === Infinity) continue;
         const entry = row + (group === own ? WITHIN : ACROSS);
-        // `PotentialTable.top` does not cover nowhere.
+        // `PotentialTable.top` does not cover the broker `nowhere`, so an arc to that broker gets no bound.
         if (group === this.#vacant) rows.set(entry, -Infinity, 0);
         if (major <= rows.major[entry]!)
           rows.lower(entry, major, costs.shiftMinor(own, group) + costs.nonReplica(group) - here);

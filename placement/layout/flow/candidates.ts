@@ -2,21 +2,36 @@ import { Sets } from '../input/sets.ts';
 import type { Network } from './network.ts';
 import type { Potentials } from './potentials.ts';
 
-/** How many of a broker's typical positions a search tries. If only others lead on, the next phase names one of them. */
+/**
+ * A search tries the fraction `part` of a broker's typical positions, but at least `least`. If the only way
+ * on is through an untried position, the next phase finds that position.
+ */
 const PATIENCE = { least: 32, part: 1 / 64 };
-/** A prime. Positions this far apart belong to different resources, whose cells fill independently. */
+/**
+ * The step between two positions that a search draws. It is a large prime, so that consecutive draws hit
+ * different resources, whose cells fill independently.
+ */
 const STRIDE = 1_000_003;
 
-/** Chooses the positions that a search tries at each broker. Some of them may have left it. */
+/**
+ * Chooses the positions that a search tries at each broker. The lists are not updated after a move, so a
+ * position may have left the broker.
+ */
 export class Candidates {
   readonly #network: Network;
   readonly #potentials: Potentials;
-  /** By broker: all positions that it could give at the start. */
+  /** For each broker, all positions that the broker could give away at the start. */
   readonly #stock: Sets;
-  /** By broker: typical positions with a tight arc to a known broker, and positions that no other can stand in for. */
+  /**
+   * For each broker, the typical positions with a tight arc to a known broker. `#mustTry` has the positions
+   * for which no other position can stand in.
+   */
   #typical: number[][] = [];
   #mustTry: number[][] = [];
-  /** By broker: the positions drawn so far. A search continues where the last one stopped. */
+  /**
+   * For each broker, how many positions have been drawn so far. A search continues where the last search
+   * stopped.
+   */
   readonly #draws: Int32Array;
 
   constructor(network: Network, potentials: Potentials) {
@@ -25,7 +40,8 @@ export class Candidates {
     network.total.forEach((count, b) => (first[b + 1] = first[b]! + count));
     this.#network = network;
     this.#potentials = potentials;
-    // Brokers that drew in step would pick the same resources, and heap the shards with a doubled zone there.
+    // Each broker starts at its own offset. Brokers that drew in step would pick the same resources, and
+    // those resources would get all shards with two copies in a zone.
     this.#draws = network.total.map((_, b) => network.problem.score(0, b) >>> 12);
     this.#stock = new Sets(first);
     for (let s = 0; s < positions.end.length; s++) {
@@ -35,7 +51,7 @@ export class Candidates {
     }
   }
 
-  /** Call this when the potentials have changed. */
+  /** Rebuilds the lists of candidates. Call it whenever the potentials have changed. */
   collect(): void {
     const { width, problem, shardOf } = this.#network;
     const { candidates, tree, bounds } = this.#potentials;
@@ -56,19 +72,23 @@ export class Candidates {
     this.#mustTry[this.#network.problem.positions.broker[position]!]?.push(position);
   }
 
-  /** How many positions one search tries. */
+  /** Returns how many positions one search tries at the broker. */
   count(b: number): number {
     const { bounds, broker } = this.#potentials;
     const stock = bounds.nonReplicaGain(broker, b) >= 0 ? this.#stock.size(b) : 0;
     return this.#mustTry[b]!.length + patience(this.#typical[b]!.length) + patience(stock);
   }
 
-  /** @param left The tries that the search has left at the broker after this one. */
+  /**
+   * Returns the next position to try at the broker.
+   *
+   * @param left - the tries that the search has left at the broker after this one
+   */
   draw(b: number, left: number): number {
     const mustTry = this.#mustTry[b]!;
     const typical = this.#typical[b]!;
     const turn = this.#draws[b]!++;
-    // Rare arcs come first, or a search would reach every broker before it finds one.
+    // Rare arcs are tried first. Otherwise a search would reach every broker before it finds a rare arc.
     const nth = this.#network.problem.hasRareArc === undefined ? left : Math.max(0, this.count(b) - 1 - left);
     if (nth < mustTry.length) return mustTry[turn % mustTry.length]!;
     if (nth < mustTry.length + patience(typical.length)) return typical[(turn * STRIDE) % typical.length]!;

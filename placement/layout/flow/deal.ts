@@ -2,18 +2,26 @@ import { NONE } from '../input/sets.ts';
 import type { Shares } from '../input/shares.ts';
 import { isFree, type Groups, type FlowProblem } from './problem.ts';
 
-/** A position goes to the emptiest of this many equally cheap brokers of a group. A few are nearly as good as all. */
+/**
+ * A position goes to the emptiest of this many equally cheap brokers in a group. A few choices balance nearly
+ * as well as all (the "power of two choices").
+ */
 const CHOICES = 4;
-/** Up to this many vacant positions times brokers, each position compares all brokers. That mostly ends level without a search. */
+/**
+ * If the vacant positions times the brokers are at most this number, each position compares all brokers. The
+ * result is then usually balanced without a search.
+ */
 const MOST_FOR_ALL_CHOICES = 100_000;
-/** The `fullness` of a cell that has its share. */
+/** The value of `Dealer.#fullness` for a cell that already has its share. */
 const FULL = 2;
 
 /**
- * Gives every shard the positions that cost it least, whatever the other shards do. Among equally cheap brokers
- * it takes an empty one, so new shards land almost balanced, in a time that does not grow with the brokers.
+ * Gives every shard the positions that cost that shard least, whatever the other shards do. Among equally
+ * cheap brokers it takes an empty broker, so new shards land almost balanced, in a time that does not grow
+ * with the number of brokers.
  *
- * @returns The resources with a broker outside floor and ceiling, and the positions by broker.
+ * @returns the resources that have a broker outside floor and ceiling, and the number of positions on each
+ * broker
  */
 export function deal(problem: FlowProblem): { unbalanced: number[]; total: Int32Array } {
   const dealer = new Dealer(problem);
@@ -25,12 +33,12 @@ class Dealer {
   readonly total: Int32Array;
   readonly #problem: FlowProblem;
   readonly #count: Int32Array;
-  /** By broker: its total against its share, with one more position. */
+  /** For each broker, the ratio of its total to its share if the broker took one more position. */
   readonly #load: Float64Array;
   readonly #choices: number;
   #shares: Shares;
   #groups: Groups = [];
-  /** The best destination for the position in hand. */
+  /** The best destination found so far for the current position. */
   readonly #best = { broker: NONE, major: 0, minor: 0, cell: 0, total: 0 };
 
   constructor(problem: FlowProblem) {
@@ -44,7 +52,7 @@ class Dealer {
     for (const b of this.total.keys()) this.#add(b, 0);
   }
 
-  /** Returns whether the resource is balanced afterwards. */
+  /** Deals the shards of one resource. Returns whether the resource is balanced afterwards. */
   dealResource(r: number): boolean {
     const { positions, firstShard, shares, classOf } = this.#problem;
     const { floor, ceiling } = (this.#shares = shares[r]!);
@@ -55,7 +63,10 @@ class Dealer {
     return true;
   }
 
-  /** A shard's costs are those of a flow, so positions that no single move improves are the cheapest. */
+  /**
+   * Moves the shard's positions one at a time until no move lowers the cost. The costs of one shard are those
+   * of a flow, so this local optimum is also the global optimum.
+   */
   #dealShard(s: number): void {
     const { positions, pinned, costs } = this.#problem;
     const size = positions.size(s);
@@ -109,14 +120,15 @@ class Dealer {
         const cost = minor + costs.at(b);
         const cell = this.#fullness(b);
         this.#consider(s, b, major, cost, cell);
-        // A full cell is a poor choice, but in a zone that is full the search must end too.
+        // A full cell is a poor choice, so it counts as only a fraction of a choice. It must count for
+        // something, or the search would not end early in a full zone.
         if (cost === least) choices += cell < FULL ? 1 : 1 / CHOICES;
       }
     }
     return best.broker;
   }
 
-  /** Whether a cost is below that of staying, and no higher than the best so far. */
+  /** Whether a cost is below the cost of staying, and no higher than that of the best destination so far. */
   #competes(major: number, minor: number): boolean {
     const dearer = major - this.#best.major || minor - this.#best.minor;
     return minor < Infinity && (dearer < 0 || (dearer === 0 && this.#best.broker !== NONE));
@@ -138,7 +150,10 @@ class Dealer {
     best.total = total;
   }
 
-  /** Orders cells: those below their floor by the part that they have, then those below their ceiling. */
+  /**
+   * Returns a sort key for the broker's cell. Cells below their floor come first, by the fraction of the
+   * share that they have. Then come cells below their ceiling, and then full cells.
+   */
   #fullness(b: number): number {
     const count = this.#count[b]!;
     const share = this.#shares.exact[b]!;

@@ -3,38 +3,59 @@ import { NONE } from '../input/sets.ts';
 import type { FlowProblem } from './problem.ts';
 import { Rings } from './rings.ts';
 
-/** A resource keeps a table of its cells if it has a position for this many brokers. */
+/**
+ * A resource gets its own table of cells if it has at least one position for every this many brokers. Smaller
+ * resources share one table.
+ */
 const BROKERS_PER_POSITION = 8;
 
 type Table = Readonly<Record<'cell' | 'count', Int32Array>>;
 
-/** The present flow. Only cells with a position exist, so memory grows with the positions, not with resources × brokers. */
+/**
+ * The current state of the flow. A cell (one resource on one broker) exists only while it has a position, so
+ * memory grows with the positions, and not with resources × brokers.
+ */
 export class Network {
   readonly problem: FlowProblem;
   /** The number of brokers, including nowhere. */
   readonly width: number;
-  /** By broker: its positions. */
+  /** The number of positions on each broker. */
   readonly total: Int32Array;
-  /** By position. */
+  /** The shard of each position. */
   readonly shardOf: Int32Array;
-  /** Only for a resource that has been open. */
+  /** The cell of each position. An entry is valid only once the position's resource has been opened. */
   readonly cellOf: Int32Array;
-  /** By cell. */
+  /** The broker of each cell. The next two fields are indexed by cell too. */
   readonly brokerOf: Int32Array;
   readonly resourceOf: Int32Array;
   readonly positionsOfCell: Rings;
-  /** By broker: its cell of the open resource, or NONE, and the positions in it. */
+  /**
+   * For each broker, its cell of the open resource, or NONE. `count` has the number of positions in that
+   * cell.
+   */
   cell: Int32Array;
   count: Int32Array;
-  /** The one resource that is being balanced without regard to totals; NONE while all are balanced together. */
+  /**
+   * The resource that is being balanced by itself, without regard to the totals. It is NONE while all
+   * resources are balanced together.
+   */
   alone = NONE;
   readonly cellsOfResource: Rings;
-  /** By resource: where `cell` and `count` are, once it has been open. A small event needs the cells of few. */
+  /**
+   * For each resource that has been opened, the arrays that `cell` and `count` point to. They are built on
+   * demand, because a small event touches few resources.
+   */
   readonly #tables: (Table | undefined)[];
-  /** The table that small resources share, and the one whose cells it has. */
+  /**
+   * The table that all small resources share. `#inShared` is the resource whose cells the table has at
+   * present.
+   */
   readonly #shared: Table;
   #inShared = NONE;
-  /** Stands for the brokers, so that one join after another does not pick the same shards. */
+  /**
+   * A hash of the set of brokers. It shuffles the positions, so that successive joins do not pick the same
+   * shards.
+   */
   readonly #salt: number;
   readonly #unused: number[] = [];
   #cells = 0;
@@ -59,7 +80,7 @@ export class Network {
     this.#tables = shares.map(() => undefined);
   }
 
-  /** Lets `cell`, `count` and `cellStep` describe a resource. */
+  /** Makes `r` the open resource, which is the resource that `cell` and `count` describe. */
   open(r: number): void {
     if (r === this.#open) return;
     this.#open = r;
@@ -95,7 +116,8 @@ export class Network {
   #makeCells(r: number): void {
     const { first, end, broker } = this.problem.positions;
     const { firstShard } = this.problem;
-    // Brokers that all gave their first shards would give the same ones, and so tie those that take them into groups.
+    // Shuffle the positions. If every broker gave its first shards, all would give the same shards, and the
+    // receiving brokers would share too many shards.
     const order: number[] = [];
     for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
       for (let position = first[s]!; position < end[s]!; position++) {
@@ -107,19 +129,22 @@ export class Network {
     for (const position of order) this.#enter(position, broker[position]!);
   }
 
-  /** The cell of a position. It may open the position's resource. */
+  /** Returns the cell of a position. This opens the position's resource if it has never been open. */
   cellAt(position: number): number {
     const r = this.problem.resourceOf[this.shardOf[position]!]!;
     if (this.#tables[r] === undefined) this.open(r);
     return this.cellOf[position]!;
   }
 
-  /** The cost of the arc from a cell to its broker. A resource that is alone pays it at the ends of a path. */
+  /**
+   * Returns the cost of the arc from a cell to its broker. While a resource is balanced alone the result is
+   * 0, because the balancer then charges that cost at the two ends of a path.
+   */
   cellStep(r: number, b: number, count: number): number {
     return this.alone === NONE ? this.problem.cellStep(this.problem.shares[r]!, b, count) : 0;
   }
 
-  /** Moves a position, and leaves its resource open. */
+  /** Moves a position to another broker. The position's resource is open afterwards. */
   move(position: number, to: number): void {
     const cell = this.cellOf[position]!;
     const from = this.brokerOf[cell]!;

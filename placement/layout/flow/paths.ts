@@ -5,36 +5,42 @@ import type { Potentials } from './potentials.ts';
 import { CostTable, isFree } from './problem.ts';
 
 /**
- * Finds augmenting paths of tight arcs, and moves positions along them. Node `b` is a broker, and node `width + c`
- * is cell `c`. Nodes take turns, one position each, so a search costs little where paths are plenty. Brokers get
- * every other turn: with many resources the cells would crowd them out.
+ * Finds augmenting paths of tight arcs, and moves positions along those paths. Node `b` is a broker, and node
+ * `width + c` is cell `c`. The nodes take turns and try one position each, so a search is cheap where paths
+ * are plentiful. Brokers get every second turn, because with many resources the cells would crowd them out.
  *
- * A position reaches all its successors at once. A path therefore has no shortcut, and the costs of two moves of
- * one shard add up (Murota, Discrete Convex Analysis, the unique-min condition).
+ * A position reaches all its successors at once. A path therefore has no shortcut, and the costs of two moves
+ * of one shard add up (Murota, Discrete Convex Analysis, the unique-min condition).
  */
 export class Paths {
   readonly #network: Network;
   readonly #potentials: Potentials;
-  /** By node: the phase in which it was reached, the position that moves to it, and its items not yet tried. */
+  /**
+   * For each node, the phase in which a search reached the node. `#via` has the position that moves to the
+   * node, and `#untried` counts the node's items that are still to be tried.
+   */
   readonly #reachedIn: Int32Array;
   readonly #via: Int32Array;
   readonly #untried: Int32Array;
   readonly #candidates: Candidates;
   #brokerQueue: number[] = [];
   #cellQueue: number[] = [];
-  /** The brokers that the last turn reached. */
+  /** The brokers that the search has reached in its last turn. */
   #arrivals: number[] = [];
   #phase = 0;
   #search = 0;
-  /** By cell's node: the last search that found a way from it to a broker. */
+  /** For the node of each cell, the number of the last search that found a way from that cell to a broker. */
   readonly #leadsOnIn: Int32Array;
   /** The tight arcs between cells that this search has met, as pairs of nodes. */
   #arcs: number[] = [];
-  /** By group: the potential that the position in hand would bring there. */
+  /** For each group, the potential that the current position would bring to a broker of that group. */
   readonly #offer: CostTable;
-  /** By group: the least minor potential of a broker that the shard does not know, if it is to be tight. */
+  /**
+   * For each group, the least minor potential that a broker must have for the current position's arc to be
+   * tight. It applies only to brokers that the shard does not know.
+   */
   readonly #least: Float64Array;
-  /** Whether the open resource is flat. */
+  /** Whether the open resource is flat, so that its cells have the potentials of their brokers. */
   #isFlat = false;
 
   constructor(network: Network, potentials: Potentials) {
@@ -50,22 +56,28 @@ export class Paths {
     this.#least = new Float64Array(network.problem.groups.length);
   }
 
-  /** Forgets the dead ends. Call it when the potentials have changed. */
+  /**
+   * Begins a phase, in which no node counts as a dead end yet. Call it whenever the potentials have changed.
+   */
   beginPhase(): void {
     this.#phase++;
     if (this.#network.alone === NONE) this.#candidates.collect();
   }
 
-  /** Between searches: whether a failed search of this phase has passed the node. */
+  /**
+   * Whether the node has been reached in this phase. Between searches, that means that the node is a dead
+   * end.
+   */
   isReached(node: number): boolean {
     return this.#reachedIn[node] === this.#phase;
   }
 
   /**
-   * Moves one of a broker's positions along a single arc, to the first of the takers that it can reach.
+   * Moves one of the giver's positions along a single arc, to the first of the takers that the position can
+   * reach.
    *
-   * @param pays Holds for the first of the takers, if any.
-   * @returns The taker, or NONE.
+   * @param pays - whether a move to this taker lowers the cost. It holds for a prefix of `takers`
+   * @returns the taker, or NONE
    */
   moveDirectly(giver: number, takers: readonly number[], pays: (taker: number) => boolean): number {
     const network = this.#network;
@@ -93,10 +105,11 @@ export class Paths {
   }
 
   /**
-   * Takes one position from a broker's total and adds one to another's.
+   * Finds a path from the giver to a taker, and moves positions along it. The giver then has one position
+   * less, and the taker one more.
    *
-   * @param choose Picks the taker among newly reached brokers, or NONE to search on.
-   * @returns The taker; NONE if no path leads to one.
+   * @param choose - picks the taker among newly reached brokers, or returns NONE to search on
+   * @returns the taker, or NONE if no path leads to a taker
    */
   augment(giver: number, choose: (brokers: readonly number[]) => number): number {
     const { width } = this.#network;
@@ -121,12 +134,13 @@ export class Paths {
   }
 
   /**
-   * Opens the nodes of a search that has succeeded to the next one, except the cells from which no path leads to any broker.
-   * They can be most of the network, and every search would read them again.
+   * After a successful search, unmarks the reached nodes so that the next search can use them. Cells from
+   * which no path leads to any broker stay marked. Such cells can be most of the network, and every search
+   * would read them again.
    */
   #keepOnlyDeadEnds(): void {
     const [leadsOnIn, arcs, search] = [this.#leadsOnIn, this.#arcs, this.#search];
-    // The cell of a resource that is alone is its broker's only one.
+    // While a resource is balanced alone, each broker has only one cell, so no cell is a dead end by itself.
     const isAlone = this.#network.alone !== NONE;
     for (const node of this.#cellQueue) if (isAlone || this.#untried[node]! > 0) leadsOnIn[node] = search;
     for (let isDone = false; !isDone;) {
@@ -173,7 +187,7 @@ export class Paths {
     }
   }
 
-  /** Whether the arc from its broker to a cell is tight. */
+  /** Whether the arc from the cell's broker to the cell is tight. */
   #mayGive(cell: number): boolean {
     const network = this.#network;
     const { broker, cell: cells, flat } = this.#potentials;
@@ -183,7 +197,7 @@ export class Paths {
     return flat[r] === 1 ? step === 0 : cells.compare(cell, broker.major[b]! - step, broker.minor[b]!) === 0;
   }
 
-  /** Returns whether the cell had a position to try. */
+  /** Tries the next promising position of the cell. Returns false if the cell had none left. */
   #turnOfCell(cell: number): boolean {
     const { width, positionsOfCell, resourceOf } = this.#network;
     while (this.#untried[width + cell]!-- > 0) {
@@ -195,13 +209,14 @@ export class Paths {
     return false;
   }
 
-  /** Computes what the position offers each group. */
+  /** Makes the position the current one, and computes `#offer` and `#least` for every group. */
   #takeInHand(r: number, position: number): void {
     const network = this.#network;
     const { costs, groups, groupOf, positions } = network.problem;
     const from = positions.broker[position]!;
     this.#isFlat = this.#potentials.flat[r] === 1;
-    // Most positions of a flat resource have no arc to try, and then its cells are not needed.
+    // A flat resource is not opened yet: most of its positions have no arc to try, and then its cells are not
+    // needed.
     if (!this.#isFlat) network.open(r);
     costs.select(network.shardOf[position]!);
     const startMajor = this.#majorAt(from);
@@ -213,7 +228,10 @@ export class Paths {
     }
   }
 
-  /** Whether the arcs from the position in hand to a broker's cell, and on to the broker, are both tight. */
+  /**
+   * Whether both arcs are tight: from the current position to the broker's cell, and from that cell to the
+   * broker.
+   */
   #leadsTo(r: number, position: number, b: number): boolean {
     const network = this.#network;
     const { problem } = network;
@@ -254,7 +272,10 @@ export class Paths {
     }
   }
 
-  /** The index of the first broker from `from` on whose `#minorAt` is at least `least`, or the length of the list. */
+  /**
+   * Returns the index of the first broker from `from` on whose `#minorAt` is at least `least`. Returns the
+   * length of the list if there is none.
+   */
   #next(brokers: readonly number[], from: number, least: number): number {
     const { minor } = this.#potentials.broker;
     let i = from;
@@ -272,7 +293,7 @@ export class Paths {
     return i;
   }
 
-  /** The potential of a broker's cell of the open resource. This part needs a cell with a position. */
+  /** Returns the major potential of a broker's cell of the open resource. The cell must have a position. */
   #majorAt(b: number): number {
     const { broker, cell } = this.#potentials;
     return this.#isFlat ? broker.major[b]! : cell.major[this.#network.cell[b]!]!;
@@ -289,7 +310,7 @@ export class Paths {
     network.open(r);
     const cell = network.cell[b]!;
     const from = network.width + network.cellOf[position]!;
-    // A broker that is reached chooses itself which of its cells to try.
+    // A broker that the search has reached tries its own cells, so they need not be reached from here.
     const isTaken = this.isReached(b);
     const isCovered = isTaken && (cell === NONE || this.#mayGive(cell));
     const isReached = isCovered || (cell !== NONE && this.isReached(network.width + cell));
@@ -317,7 +338,7 @@ export class Paths {
       const withinResource = this.#via[network.width + network.cellOf[position]!]!;
       position = withinResource === NONE ? this.#via[to]! : withinResource;
     }
-    // The giver goes first, so that no cell on the way is ever empty and loses its potential.
+    // The giver's position moves first, so that no cell on the path becomes empty and loses its potential.
     for (const { position, to } of moves.reverse()) this.#move(position, to);
     for (const { position } of moves)
       this.#potentials.shardChanged(

@@ -4,31 +4,43 @@ import type { Network } from './network.ts';
 import { CostTable, isFree } from './problem.ts';
 
 /**
- * Shortest distances in the residual network, by Bellman-Ford, one resource at a time. An arc is *tight* if
- * it costs exactly the difference of the potentials at its ends. Moving positions along tight arcs keeps the flow
- * the cheapest one for its totals.
+ * Shortest distances in the residual network, computed by Bellman-Ford for one resource at a time. An arc is
+ * *tight* if it costs exactly the difference of the potentials at its ends. Moving positions along tight arcs
+ * keeps the flow the cheapest flow for its totals.
  *
- * A resource is *flat* if it is balanced and none of its positions offers a shorter way from broker to broker. Its
- * cells then have the potentials of their brokers, and need no search.
+ * A resource is *flat* if it is balanced and none of its positions offers a shorter way from broker to
+ * broker. The cells of a flat resource have the potentials of their brokers, and need no search.
  */
 export class Potentials {
   readonly broker: PotentialTable;
-  /** For resources that are not flat. An empty cell has no entry: its arc to its broker counts as tight. */
+  /**
+   * The potential of each cell of a resource that is not flat. An empty cell has no entry, and the arc to its
+   * broker counts as tight.
+   */
   readonly cell: CostTable;
-  /** By resource. */
+  /** For each resource, 1 if the resource is flat. */
   readonly flat: Uint8Array;
   readonly #mayBeUnbalanced: Uint8Array;
-  /** By resource: 1 if all its shards were found typical, and none has changed since. */
+  /** For each resource, 1 if all its shards were found to be typical, and none has changed since. */
   readonly #allTypical: Uint8Array;
-  /** By resource: the positions that may have a tight arc, unless that is a typical one to a non-replica. */
+  /**
+   * For each resource, the positions that may have a tight arc. Typical arcs to brokers without a copy are
+   * left out, because `Bounds` covers them.
+   */
   readonly candidates: number[][];
-  /** The positions that lowered a potential. They connect every broker with its source. */
+  /**
+   * The positions whose arcs have lowered a potential. They form the shortest-path tree, which connects every
+   * broker with its source.
+   */
   tree: number[] = [];
-  /** By position of a resource that is not flat: 0 if none of its arcs is tight. */
+  /** For each position of a resource that is not flat, 0 if none of the position's arcs is tight. */
   readonly #promising: Uint8Array;
   readonly #network: Network;
   readonly bounds: Bounds;
-  /** By broker: its cell of the open resource, and the last round that lowered it. */
+  /**
+   * The potentials of the open resource's cells, by broker. `#loweredIn` has the last round of Bellman-Ford
+   * that lowered each potential.
+   */
   readonly #open: PotentialTable;
   readonly #loweredIn: Int32Array;
   readonly #lowered: number[] = [];
@@ -37,7 +49,7 @@ export class Potentials {
   #round = 0;
   #lastLowered = 0;
 
-  /** @param unbalanced The resources with a cell outside floor and ceiling. */
+  /** @param unbalanced - the resources that have a cell outside floor and ceiling */
   constructor(network: Network, unbalanced: readonly number[]) {
     const { problem, width, cellOf } = network;
     this.#network = network;
@@ -54,7 +66,10 @@ export class Potentials {
     this.#loweredIn = new Int32Array(width);
   }
 
-  /** Lowers the entries of `broker`, which the caller has set, until no arc offers a shorter way. */
+  /**
+   * Lowers the brokers' potentials until no arc offers a shorter way. The caller sets their starting values
+   * in `broker`.
+   */
   compute(): void {
     const { alone, width } = this.#network;
     const resources = this.flat.length;
@@ -73,7 +88,7 @@ export class Potentials {
     }
   }
 
-  /** False only if no arc of the position is tight. */
+  /** Whether the position may have a tight arc. False is certain, and true is not. */
   isPromising(r: number, position: number): boolean {
     if (this.flat[r] === 0) return this.#promising[position] === 1;
     const { shardOf, problem } = this.#network;
@@ -86,7 +101,7 @@ export class Potentials {
     );
   }
 
-  /** Call this when a position of the shard has moved. */
+  /** Discards what is cached about a shard. Call it whenever one of the shard's positions has moved. */
   shardChanged(r: number, s: number): void {
     const { positions, pinned } = this.#network.problem;
     for (let position = positions.first[s]!; position < positions.end[s]!; position++)
@@ -116,7 +131,8 @@ export class Potentials {
       if (isCalm && (s = bounds.skipTypical(s, end)) === end) break;
       for (let position = positions.first[s]!; position < positions.end[s]!; position++) {
         if (pinned[position] === 1) continue;
-        // The cells of a resource that only some brokers accept give tighter bounds.
+        // If only some brokers accept the resource, its own cells give tighter bounds. So treat the resource
+        // as not flat, and relax it.
         if (
           !isCalm &&
           groupsOf[r] !== groups &&
@@ -129,7 +145,7 @@ export class Potentials {
     return true;
   }
 
-  /** Returns the brokers whose potential fell. */
+  /** Runs Bellman-Ford on the cells of one resource. Returns the brokers whose potential fell. */
   #relaxResource(r: number): number[] {
     const network = this.#network;
     network.open(r);
@@ -158,7 +174,10 @@ export class Potentials {
     }
   }
 
-  /** Keeps the potentials of the open resource's cells. Returns the brokers whose potential they lower. */
+  /**
+   * Stores the potentials of the open resource's cells, and passes them on to the brokers. Returns the
+   * brokers whose potential fell.
+   */
   #closeCells(r: number): number[] {
     const network = this.#network;
     const open = this.#open;
@@ -173,7 +192,10 @@ export class Potentials {
     return fallen;
   }
 
-  /** Starts each cell of the open resource at its distance by way of its broker. */
+  /**
+   * Sets the starting potential of each cell of the open resource: the distance of the cell by way of its
+   * broker.
+   */
   #openCells(r: number): void {
     const network = this.#network;
     const { count, width } = network;
@@ -192,7 +214,10 @@ export class Potentials {
     open.survey();
   }
 
-  /** Returns the highest gain of the position's arcs, or 0 if one may be tight. Reads the shard only if it must. */
+  /**
+   * Returns the highest gain of the position's arcs, or 0 if an arc may be tight. The shard's costs are read
+   * only if its bounds allow a gain.
+   */
   #visit(table: PotentialTable, s: number, position: number, candidates: number[]): number {
     const from = this.#network.problem.positions.broker[position]!;
     const known = this.bounds.knownGain(table, from, s);
@@ -235,7 +260,10 @@ export class Potentials {
     return gain;
   }
 
-  /** Returns the gain. It lowers only cells: the way on to a broker may cost more. */
+  /**
+   * Relaxes one arc, and returns its gain. Only the potential of a cell is lowered here, because the arc from
+   * the cell to its broker may cost more.
+   */
   #relaxArc(table: PotentialTable, b: number, major: number, minorBefore: number): number {
     const minor = minorBefore + this.#network.problem.costs.at(b);
     const gain = minor === Infinity ? -1 : table.compare(b, major, minor);

@@ -8,53 +8,72 @@ export type Groups = readonly (readonly number[])[];
  *
  *     shard → its zones → cell (resource × broker) → broker
  *
- * A position is a leadership or a copy. The last broker index means *nowhere*: a position there is vacant. Bounds are
- * steep costs, so every problem has a solution. A cost is a pair of whole numbers, *major* before *minor*,
- * because the objective has more levels than one double can keep apart.
+ * A position is a leadership or a copy. The last broker index means *nowhere*: a position there is vacant.
+ * Bounds are modelled as steep costs, so every problem has a solution. A cost is a pair of whole numbers,
+ * *major* before *minor*, because the objective has more tiers than one double can keep apart.
  */
 export interface FlowProblem {
-  /** Where the positions are. The solver starts from here and writes its result here. */
+  /**
+   * The broker of every position. The solver starts from these brokers, and overwrites them with its result.
+   */
   readonly positions: Sets;
-  /** By position: 1 if it may not move. */
+  /** For each position, 1 if the solver may not move the position. */
   readonly pinned: Uint8Array;
   /**
-   * By shard: its class, or NONE. The shards of a class are at their cheapest positions, and differ only in which brokers of
-   * a group they have and know. So the solver reads one of them for all. It takes a shard out of its class when it moves.
+   * The class of each shard, or NONE. The shards of a class are at their cheapest positions, and differ only
+   * in which brokers of a group they have and know. So the solver reads one shard of a class in place of all.
+   * When the solver moves a shard, it takes the shard out of its class.
    */
   readonly classOf: Int32Array;
-  /** By resource: its first shard. One more entry marks the end. */
+  /** The index of the first shard of each resource. One more entry marks the end. */
   readonly firstShard: Int32Array;
-  /** By shard. */
+  /** The resource of each shard. */
   readonly resourceOf: Int32Array;
-  /** By shard: the brokers that may cost less than `ShardCosts.nonReplica`, or are not in `groups`. */
+  /**
+   * The brokers that each shard *knows*: those that may cost less than `ShardCosts.nonReplica`, or are not in
+   * `groups`. As a rule, they have a copy of the shard.
+   */
   readonly known: Sets;
-  /** By shard: 1 if it knows a broker that few shards know. A search tries these shards first. */
+  /**
+   * For each shard, 1 if the shard knows a broker that few shards know. A search tries these shards first.
+   */
   readonly hasRareArc?: Uint8Array | undefined;
   /** The brokers that accept new positions, grouped by zone. */
   readonly groups: Groups;
-  /** By resource: the same groups, with only the brokers that accept its positions. */
+  /** For each resource, `groups` with only the brokers that accept positions of that resource. */
   readonly groupsOf: readonly Groups[];
-  /** By broker, including nowhere. */
+  /** The group of each broker, including `nowhere`. */
   readonly groupOf: Int32Array;
   readonly costs: ShardCosts;
-  /** By resource: the positions that each broker should have. */
+  /** For each resource, how many of its positions each broker should have. */
   readonly shares: readonly Shares[];
   readonly totals: Shares;
-  /** Every `cellStep` is a multiple of this. */
+  /** Every result of `cellStep` is a multiple of this unit. */
   readonly cellUnit: number;
-  /** Every `totalStep` is near a multiple of this, and the minor cost of a path stays below half of it. */
+  /**
+   * Every result of `totalStep` is near a multiple of this unit, and the minor cost of a path stays below
+   * half a unit.
+   */
   readonly totalUnit: number;
-  /** A hash of shard and broker, unsigned. The higher one wins where costs are equal. */
+  /**
+   * Returns an unsigned hash of a shard and a broker. Between brokers of equal cost, the higher score wins.
+   */
   readonly score: (s: number, b: number) => number;
-  /** The major cost of one more position in a cell that has `count`. It never falls as `count` grows. */
+  /**
+   * Returns the major cost of one more position in a cell that has `count` positions. The cost never falls as
+   * `count` grows.
+   */
   readonly cellStep: (shares: Shares, b: number, count: number) => number;
-  /** Like `cellStep`, for a broker's total. */
+  /** Returns the major cost of one more position on a broker that has `count` positions in total. */
   readonly capStep: (b: number, count: number) => number;
-  /** The minor cost of one more position in a broker's total. */
+  /** Returns the minor cost of one more position on a broker that has `count` positions in total. */
   readonly totalStep: (b: number, count: number) => number;
 }
 
-/** Objects that are built by spreading each have a shape of their own, which makes V8 read their fields slowly. */
+/**
+ * Copies the fields into a literal, so that all problems have the same hidden class in V8
+ * (docs/internals/solver.md).
+ */
 export function inOneShape(given: FlowProblem): FlowProblem {
   const { positions, pinned, classOf, firstShard, resourceOf, known, hasRareArc, groups, groupsOf, groupOf } =
     given;
@@ -66,19 +85,22 @@ export function inOneShape(given: FlowProblem): FlowProblem {
   };
 }
 
-/** The arcs of one shard. They are computed when needed: there are shards × brokers of them. */
+/** The costs of one shard's arcs. They are computed on demand, because there are shards × brokers arcs. */
 export interface ShardCosts {
   /** Chooses the shard that the other methods describe, with its positions as they are now. */
   select(s: number): void;
-  /** True only if no other positions cost the shard less. It saves the search for them. */
+  /**
+   * Returns true only if no other positions would cost the selected shard less. The dealer then skips the
+   * shard.
+   */
   isCheapest(): boolean;
   /** The minor cost of a position on the broker; `Infinity` if it is forbidden. */
   at(b: number): number;
   /** A lower bound of `at` for the brokers of a group that are not `known`. */
   nonReplica(group: number): number;
-  /** The major cost of moving a position between groups; `Infinity` if it is forbidden. */
+  /** The major cost of moving a position from one group to another; `Infinity` if that move is forbidden. */
   shift(from: number, to: number): number;
-  /** The minor cost of that. */
+  /** The minor cost of moving a position from one group to another. */
   shiftMinor(from: number, to: number): number;
 }
 
@@ -87,7 +109,7 @@ export function isLess(major: number, minor: number, thanMajor: number, thanMino
   return major < thanMajor || (major === thanMajor && minor < thanMinor);
 }
 
-/** A cost for each index. */
+/** An array of costs, each with a major and a minor part. */
 export class CostTable {
   readonly major: Float64Array;
   readonly minor: Float64Array;
@@ -97,7 +119,7 @@ export class CostTable {
     this.minor = new Float64Array(size);
   }
 
-  /** A copy with twice as many entries. */
+  /** Returns a copy of the table with room for twice as many entries. */
   doubled(): CostTable {
     const table = new CostTable(2 * this.major.length);
     table.major.set(this.major);
@@ -110,7 +132,10 @@ export class CostTable {
     this.minor[i] = minor;
   }
 
-  /** Keeps the lower cost, and returns whether that is the given one. It ignores an infinite `minor`. */
+  /**
+   * Stores the given cost at `i` if it is lower than the stored cost, and returns whether it was. A cost with
+   * an infinite `minor` is never stored.
+   */
   lower(i: number, major: number, minor: number): boolean {
     const falls = minor < Infinity && isLess(major, minor, this.major[i]!, this.minor[i]!);
     if (falls) this.set(i, major, minor);
@@ -123,7 +148,10 @@ export class CostTable {
   }
 }
 
-/** Whether a shard may take a position on the broker: it has none there, or the broker is nowhere. */
+/**
+ * Whether the shard may take a position on the broker. A shard has at most one position on a real broker, but
+ * any number on `nowhere`.
+ */
 export function isFree({ positions, groupOf }: FlowProblem, s: number, b: number): boolean {
   return b === groupOf.length - 1 || !positions.has(s, b);
 }

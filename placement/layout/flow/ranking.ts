@@ -1,9 +1,12 @@
 import type { Network } from './network.ts';
 import { CostTable } from './problem.ts';
 
-/** What it costs each broker to give a position, or to take one, and the brokers that are to do so next. */
+/** A priority queue of brokers, ordered by what it costs each broker to give a position, or to take one. */
 export class Ranking extends CostTable {
-  /** The cheapest first. Among equals the fullest broker gives and the emptiest takes, which leaves less to do for the totals. */
+  /**
+   * The brokers, the cheapest first. Among equals the fullest broker gives first and the emptiest takes
+   * first, which leaves less work for balancing the totals.
+   */
   queue: number[] = [];
   readonly #total: Int32Array;
   readonly #share: Float64Array;
@@ -16,7 +19,7 @@ export class Ranking extends CostTable {
     this.#sign = role === 'take' ? 1 : -1;
   }
 
-  /** The first of these brokers. There must be one. */
+  /** Returns the broker that ranks first. The list must not be empty. */
   best(brokers: readonly number[]): number {
     let best = brokers[0]!;
     for (let i = 1; i < brokers.length; i++) if (this.#order(brokers[i]!, best) < 0) best = brokers[i]!;
@@ -27,7 +30,7 @@ export class Ranking extends CostTable {
     this.queue = brokers.sort((a, b) => this.#order(a, b));
   }
 
-  /** Call this when a broker's cost has risen. */
+  /** Moves a broker back in the queue. Call it when the broker's cost has risen. */
   requeue(b: number): void {
     const { queue } = this;
     const from = queue.indexOf(b);

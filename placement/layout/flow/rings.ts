@@ -1,6 +1,9 @@
-/** Circular lists of items, one for each owner. A reader continues where the last one stopped. */
+/**
+ * A circular list of items for each owner. Each list has a cursor, so a reader continues where the last
+ * reader stopped.
+ */
 export class Rings {
-  /** By owner. */
+  /** The number of items in each owner's list. */
   readonly size: Int32Array;
   readonly #head: Int32Array;
   readonly #next: Int32Array;
@@ -13,7 +16,7 @@ export class Rings {
     this.#previous = new Int32Array(items);
   }
 
-  /** Adds an item, which has its turn after all others. */
+  /** Adds an item to the owner's list. The new item has its turn after all other items. */
   add(owner: number, item: number): void {
     if (this.size[owner]!++ === 0) this.#head[owner] = this.#previous[item] = item;
     const head = this.#head[owner]!;
@@ -27,19 +30,19 @@ export class Rings {
     this.#link(this.#previous[item]!, this.#next[item]!);
   }
 
-  /** Returns the item whose turn it is, and moves on. */
+  /** Returns the item at the owner's cursor, and advances the cursor. */
   turn(owner: number): number {
     const item = this.#head[owner]!;
     this.#head[owner] = this.#next[item]!;
     return item;
   }
 
-  /** The item whose turn it is. */
+  /** Returns the item at the owner's cursor, without advancing the cursor. */
   head(owner: number): number {
     return this.#head[owner]!;
   }
 
-  /** The item whose turn comes next. */
+  /** Returns the item that follows the given item in its list. */
   after(item: number): number {
     return this.#next[item]!;
   }

@@ -7,10 +7,16 @@ import { inOneShape, type FlowProblem } from './problem.ts';
 import { Ranking } from './ranking.ts';
 
 /**
- * Moves the positions of a problem to where they cost least, by successive shortest paths (Ahuja, Magnanti and
- * Orlin, Network Flows, sections 9.7 and 14.4). It adds one layer at a time: each shard alone, each resource
- * alone, then the totals. Every stage starts from the optimum of the one before, so the residual network
- * never has a negative cycle, and a part that is balanced already costs no search.
+ * Moves the positions of a problem to where they cost least.
+ *
+ * Moving one position at a time from the fullest to the emptiest broker can get stuck. Suppose that b1 has
+ * too many positions and b3 too few, but b3 may take none of b1's shards. The fix is a path: b1 gives a shard
+ * to b2, and b2 gives another shard to b3. The solver finds the cheapest such paths, by the method of
+ * successive shortest paths (Ahuja, Magnanti and Orlin, Network Flows, sections 9.7 and 14.4).
+ *
+ * The solver adds one layer of costs at a time: each shard alone, each resource alone, and then the totals.
+ * Every layer starts from the optimum of the layer before. So the residual network never has a negative
+ * cycle, and a part that is already balanced needs no search.
  */
 export function solve(given: FlowProblem): void {
   const problem = inOneShape(given);
@@ -31,7 +37,10 @@ class Balancer {
   readonly #potentials: Potentials;
   readonly #paths: Paths;
   readonly #brokers: readonly number[];
-  /** By broker, reduced by its potential. A tight path from `a` to `b` changes the cost by `give[a] + take[b]`. */
+  /**
+   * The cost for each broker of giving a position, reduced by the broker's potential. `#take` has the cost of
+   * taking a position. A tight path from `a` to `b` changes the total cost by `give[a] + take[b]`.
+   */
   readonly #give: Ranking;
   readonly #take: Ranking;
 
@@ -44,14 +53,15 @@ class Balancer {
     this.#take = new Ranking(network, 'take');
   }
 
-  /** Balances one resource alone, or with NONE all of them together. */
+  /** Balances the resource `r` alone. With NONE, balances the totals of all resources together. */
   balance(r: number): void {
     const { broker } = this.#potentials;
     this.#network.alone = r;
     if (r !== NONE) this.#network.open(r);
     for (const b of this.#brokers) broker.set(b, 0, 0);
     for (const b of this.#brokers) this.#updateCosts(b);
-    // Each guess that moves nothing makes the next one rarer.
+    // Guessed potentials are tried first, because they move many positions in one phase. Each guess that
+    // moves nothing lengthens the pause before the next guess.
     for (let misses = 0, pause = 0; !this.#isOptimal();) {
       if (pause-- <= 0) {
         if (r !== NONE && misses === 0) this.#startWithinShares();
@@ -64,14 +74,17 @@ class Balancer {
     }
   }
 
-  /** No path costs less than the difference of its potentials, so this proves that none pays. */
+  /**
+   * Whether the flow is optimal. No path costs less than the difference of its potentials. So if the best
+   * giver and the best taker gain nothing, no path does.
+   */
   #isOptimal(): boolean {
     return !this.#pays(this.#give.best(this.#brokers), this.#take.best(this.#brokers));
   }
 
   /**
-   * Measures distances from the true cost of giving a position up. This finds a path that pays if there is one,
-   * but only from the fullest brokers.
+   * Starts each broker's potential at the true cost of giving a position up. This start always finds a path
+   * that lowers the cost if there is one, but only from the fullest brokers.
    */
   #startAtCosts(): void {
     const { broker } = this.#potentials;
@@ -80,8 +93,9 @@ class Balancer {
   }
 
   /**
-   * Guesses that every broker ends between its floor and its ceiling, as it nearly always does for a resource alone. Those
-   * above their ceilings give first, and the others only what is missing then.
+   * Starts the potentials from the guess that every broker ends between its floor and its ceiling, which is
+   * nearly always true for a resource alone. Brokers above their ceilings give first, and the other brokers
+   * give only what is still missing.
    */
   #startWithinShares(): void {
     const { major } = this.#potentials.broker;
@@ -91,8 +105,9 @@ class Balancer {
   }
 
   /**
-   * Guesses the final potentials, so that one phase moves many positions. Brokers that reach each other share a
-   * level, and will end near their mean. All that are fuller start at that mean, and give alike.
+   * Starts the potentials from a guess of their final values, so that one phase moves many positions. Brokers
+   * that can reach each other form a cluster of equal potential, and will end near their mean. Every broker
+   * that is fuller than that mean starts at the mean, so all these brokers give alike.
    */
   #startAtLevels(): void {
     const { alone, problem } = this.#network;
@@ -108,13 +123,17 @@ class Balancer {
     this.#startAtCosts();
     for (const members of levels.values()) {
       const steps = Math.trunc(members.reduce((sum, b) => sum + lane[b]! / unit, 0) / members.length);
-      // One step is what the next position costs a broker that has exactly its share. Nobody should give that one.
+      // A mean of one step is the cost of the next position for a broker that has exactly its share. No
+      // broker should give at that price, so use 0.
       const mean = alone === NONE && steps === 1 ? 0 : unit * steps;
       for (const b of members) lane[b] = Math.max(lane[b]!, mean);
     }
   }
 
-  /** Computes the potentials and uses the tight paths that pay. Returns how many. */
+  /**
+   * Computes the potentials, and moves positions along every tight path that lowers the cost. Returns the
+   * number of paths.
+   */
   #augment(): number {
     this.#potentials.compute();
     this.#paths.beginPhase();
@@ -144,7 +163,10 @@ class Balancer {
     return moved;
   }
 
-  /** Most paths of a large event are one arc long. Taking these first leaves few for the search, which reads far more. */
+  /**
+   * Finds a path of a single arc. Most paths of a large event are that short, and taking them first leaves
+   * few for the full search, which reads far more.
+   */
   readonly #direct = (giver: number): number =>
     this.#paths.moveDirectly(giver, this.#take.queue, (taker) => this.#mayMove(giver, taker));
 
@@ -154,7 +176,7 @@ class Balancer {
       return this.#mayMove(giver, best) ? best : NONE;
     });
 
-  /** False only if no search from the broker can reach a taker. */
+  /** Whether a search from the giver may reach a taker. False is certain, and true is not. */
   #isHopeful(giver: number): boolean {
     const paths = this.#paths;
     const { minor } = this.#potentials.broker;
@@ -180,7 +202,10 @@ class Balancer {
     }
   }
 
-  /** A broker that gave or took beyond its level would only have to undo that. */
+  /**
+   * Whether a position should pass from the giver to the taker in this phase. A broker that gave or took
+   * beyond its guessed potential would only have to undo that later.
+   */
   #mayMove(giver: number, taker: number): boolean {
     const { alone, problem } = this.#network;
     const major = alone === NONE ? 0 : problem.cellUnit / 2;

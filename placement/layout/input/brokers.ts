@@ -18,12 +18,16 @@ import {
 import { deployAmong, LAST_PLACE, placeOf, standingOf, type Deploy } from '../../service/index.ts';
 import { NO_CAP, shares, type Shares } from './shares.ts';
 
-/** The group of all brokers that do not share their zone with another live broker. */
+/** The group of the live brokers that are alone in their zones. */
 export const SOLO = 0;
-/** The group of `BrokerTable.nowhere`. */
+/** The group that contains only `BrokerTable.nowhere`, where the vacant positions are. */
 export const VACANT = 1;
 
-/** The order in which brokers are chosen to lead. Below these, a rank is a position in `leaderZones`. Late brokers have a rank for each place. */
+/**
+ * The ranks by which brokers are chosen to lead; lower is better. A broker without any of these drawbacks has
+ * the index of its zone in `leaderZones` as its rank. From `late` on, there is one rank for each value of
+ * `BrokerTable.late`.
+ */
 export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 20 + LAST_PLACE } as const;
 
 const STANDING_WORDS = {
@@ -33,44 +37,63 @@ const STANDING_WORDS = {
   outgoing: 'of the release that a deploy replaces',
 } as const;
 
-/** What ranks brokers besides their rows. */
+/** The facts outside the brokers' rows that affect their ranks. */
 interface Circumstances {
   /** The brokers that have missed a deadline to confirm. */
   readonly late?: ReadonlySet<string> | undefined;
-  /** Cluster time, ms. Without it no deploy is under way. */
+  /** Cluster time, ms. If it is absent, no deploy counts as under way. */
   readonly nowMs?: number;
 }
 
 /**
- * The brokers of a snapshot, sorted by id. Elsewhere a broker is its index here. A *pool* is the same brokers as one
- * resource sees them: to it, a broker that breaks its constraints is draining.
+ * The brokers of a snapshot, sorted by id. The rest of the layout identifies a broker by its index in this
+ * table.
+ *
+ * A *pool* is a table of the same brokers as one resource sees them. In a pool, a broker that breaks the
+ * resource's constraints counts as draining.
  */
 export class BrokerTable {
   readonly rows: readonly Broker[];
-  /** The index after the last broker. It has the positions that no broker takes, and an entry in every array. */
+  /**
+   * The index after the last broker. This pseudo-broker has the positions that no real broker takes, and it
+   * has an entry in every array.
+   */
   readonly nowhere: number;
   readonly weight: Int32Array;
   readonly cap: Int32Array;
   readonly hash: Int32Array;
-  /** 1 if the broker may lead shards and have copies: it is live, not asked to drain, and meets the constraints. */
+  /**
+   * For each broker, 1 if the broker may lead shards and have copies: it is live, is not asked to drain, and
+   * meets the constraints.
+   */
   readonly live: Uint8Array;
-  /** 1 if the broker is live or draining. */
+  /** For each broker, 1 if the broker is live or draining. */
   readonly serving: Uint8Array;
-  /** The first broker of the same zone. A broker without a zone is a zone of its own. */
+  /**
+   * The zone of each broker, as the index of the first broker in that zone. A broker without a zone is a zone
+   * of its own.
+   */
   readonly zone: Int32Array;
   readonly liveList: readonly number[];
-  /** The live brokers of each zone that has some. */
+  /** The live brokers, grouped by zone. Zones without a live broker are left out. */
   readonly zones: readonly (readonly number[])[];
-  /** SOLO, VACANT, then each zone with several live brokers. Zone rules treat the brokers of a group alike. All pools have the same groups. */
+  /**
+   * The brokers of each group: SOLO, VACANT, and then each zone with several live brokers. Zone rules treat
+   * the brokers of a group alike. All pools have the same groups.
+   */
   readonly groups: readonly (readonly number[])[];
   readonly groupOf: Int32Array;
-  /** The brokers that are live, but not in this pool. */
+  /** The brokers that are live, but break the constraints of this pool. */
   readonly excluded: readonly number[];
-  /** 1 if the broker is live and takes new copies. Other live brokers are *closed*, and keep their copies. */
+  /**
+   * For each broker, 1 if the broker is *open*: live, and taking new copies. The other live brokers are
+   * *closed*, and only keep their copies.
+   */
   readonly takes: Uint8Array;
   /**
-   * The broker's place in the order of preference. Above 0 it keeps what it has, and is among the last to get more: it is a
-   * worker that is not ready, or has missed a deadline to confirm.
+   * Each broker's place in the order of preference; 0 is best. A broker above 0 is *late*: a worker that is
+   * not ready, or a broker that has missed a deadline to confirm. A late broker keeps what it has, and is
+   * among the last to get more.
    */
   readonly late: Uint8Array;
   readonly open: readonly number[];
@@ -78,15 +101,18 @@ export class BrokerTable {
   readonly openGroups: readonly (readonly number[])[];
   readonly closed: readonly number[];
   readonly leaderZones: readonly string[];
-  /** A shard is led by a broker of the lowest rank that it can reach. */
+  /**
+   * The rank of each broker (see `RANK`). A shard is led by a broker of the lowest rank that the shard can
+   * reach.
+   */
   readonly rank: Int32Array;
-  /** The open brokers of the lowest rank. They share the leaderships. */
+  /** The open brokers of the lowest rank. These brokers share the leaderships. */
   readonly leading: readonly number[];
-  /** `null` unless this is a pool of workers with several releases. */
+  /** The deploy that is under way, if this is a pool of workers with several releases. Otherwise `null`. */
   readonly deploy: Deploy | null;
-  /** Whether this is the pool of a resource for workers, and none of them runs. */
+  /** Whether this is the pool of a resource for workers, and no such worker is running. */
   readonly lacksWorkers: boolean;
-  /** `null` unless this is a pool. */
+  /** The constraints and leader zones that define this pool. It is `null` in the table of all brokers. */
   readonly #rules: Ruled | null;
   readonly #hasWorkers: boolean;
   readonly #circumstances: Circumstances;
@@ -147,7 +173,10 @@ export class BrokerTable {
     this.leading = this.best(this.open);
   }
 
-  /** The pool of a resource. Resources with the same rules share one, and those without any get this object unless it has workers. */
+  /**
+   * Returns the pool of a resource. Resources with the same rules share one pool. A resource without rules
+   * gets this table itself, unless the cluster has workers, which that resource must not use.
+   */
   poolOf({ constraints = null, leaderZones: own }: Ruled, policy: Policy): BrokerTable {
     const leaderZones = own ?? policy.leaderZones ?? [];
     if (constraints === null && leaderZones.length === 0 && !this.#hasWorkers) return this;
@@ -157,35 +186,48 @@ export class BrokerTable {
     return this.#pools.get(key)!;
   }
 
-  /** The position of a broker's zone in `leaderZones`; their number if it is not among them. */
+  /**
+   * Returns the index of the broker's zone in `leaderZones`, or the length of that list if the zone is not in
+   * it.
+   */
   zoneRank(b: number): number {
     const at = this.leaderZones.indexOf(this.rows[b]!.zone ?? '');
     return at < 0 ? this.leaderZones.length : at;
   }
 
-  /** The rank that a broker has while it is open. */
+  /**
+   * Returns the rank that the broker has while it is open, which is also the rank that it would have without
+   * a cordon.
+   */
   openRank(b: number): number {
     if (this.late[b]! > 0) return RANK.late + this.late[b]! - 1;
     return this.rows[b]!.damping === undefined ? this.zoneRank(b) : RANK.damped;
   }
 
-  /** Whether the broker is open, and late. */
+  /** Whether the broker is open, but ranks behind the others because it is late. */
   ranksLate(b: number): boolean {
     return this.rank[b]! >= RANK.late && this.rank[b]! < RANK.barred;
   }
 
-  /** Those of the brokers that have the lowest rank. */
+  /** Returns the brokers in `among` that have the lowest rank. */
   best(among: readonly number[], rankOf = (b: number) => this.rank[b]!): number[] {
     const lowest = among.reduce((low, b) => Math.min(low, rankOf(b)), Infinity);
     return among.filter((b) => rankOf(b) === lowest);
   }
 
-  /** Whether the broker has no share of leaderships, because others rank before it for more than their zone. */
+  /**
+   * Whether the broker has no share of the leaderships for a reason other than its zone, such as damping, a
+   * cordon or a drain.
+   */
   isLastChoice(b: number): boolean {
     return this.rank[b]! >= RANK.damped && !this.leading.includes(b);
   }
 
-  /** Whether a leadership may move. A cordoned or late broker keeps its own, and a damped one only relieves a worse rank. Balance waits for a deploy. */
+  /**
+   * Whether a leadership may move from one broker to another. A cordoned or late broker keeps its
+   * leaderships. A damped broker takes a leadership only from a broker of a worse rank. During a deploy, no
+   * leadership moves merely for balance.
+   */
   mayHandOver(from: number, to: number): boolean {
     const { rank, takes } = this;
     return (
@@ -197,14 +239,14 @@ export class BrokerTable {
     );
   }
 
-  /** Divides leaderships among some brokers, by weight and within caps. */
+  /** Divides `count` leaderships among the given brokers, by weight and within their caps. */
   sharesAmong(among: readonly number[], count: number): Shares {
     const live = new Uint8Array(this.live.length);
     for (const b of among) live[b] = 1;
     return shares(count, { live, weight: this.weight, cap: this.cap });
   }
 
-  /** Returns a zero for every broker. */
+  /** Returns a new array of counters, with a zero for every broker and for `nowhere`. */
   counts(): Int32Array {
     return new Int32Array(this.nowhere + 1);
   }
@@ -237,7 +279,10 @@ export class BrokerTable {
     return this.serving[b] === 1 && !isLive(this.rows[b]) ? 'draining' : this.rows[b]!.lifecycle;
   }
 
-  /** For people: the lifecycle, or for a live broker the constraint or mode that limits it. */
+  /**
+   * Describes the broker's state for people: its lifecycle, or for a live broker the constraint or mode that
+   * limits it.
+   */
   standing(b: number): string {
     const row = this.rows[b]!;
     return isLive(row)

@@ -8,13 +8,13 @@ import {
 } from '../../model/index.ts';
 import type { BrokerTable } from './brokers.ts';
 
-/** The failed moves that still count. */
+/** The recent failed moves, which make a layout avoid their destinations. */
 export class Failures {
-  /** When the first of them stops counting, cluster time in ms. */
+  /** When the first of the failures stops counting, cluster time in ms. */
   untilMs = Infinity;
   readonly #brokers: BrokerTable;
   readonly #nowMs: number;
-  /** By shard, then by broker. */
+  /** The number of failed moves, by shard and then by destination. */
   readonly #times = new Map<number, Map<number, number>>();
   readonly #failed: FailedMove[] = [];
   #shunned: ReadonlySet<string> | undefined;
@@ -39,12 +39,18 @@ export class Failures {
     return this.#times.size === 0 ? 0 : (this.#times.get(s)?.get(b) ?? 0);
   }
 
-  /** Whether nothing of the shard is sent to the broker for now. */
+  /**
+   * Whether moves of the shard to the broker have failed so often that neither a copy nor the leadership is
+   * sent there for now.
+   */
   bars(s: number, b: number): boolean {
     return this.times(s, b) >= MOST_TRIES;
   }
 
-  /** Whether no data is copied to the broker for now. Ask only after the last `add`. */
+  /**
+   * Whether moves of several shards have failed at the broker, so that no data is copied to it for now. Call
+   * this only after the last `add`, because the result is cached.
+   */
   shuns(b: number): boolean {
     return (
       this.#failed.length > 0 && (this.#shunned ??= blame(this.#failed).shunned).has(this.#brokers.id(b))

@@ -13,87 +13,115 @@ import { Failures } from './failures.ts';
 import { NONE, Sets } from './sets.ts';
 import { Shards } from './shards.ts';
 
-/** The layout leaves the shard alone, and it counts for nobody: no broker can lead it now. */
+/**
+ * The state of a shard that no broker can lead now. The layout leaves the shard alone, and counts it towards
+ * no broker's share.
+ */
 export const IDLE = 0;
-/** Its leader serves. */
+/** The state of a shard whose leader serves. */
 export const LED = 1;
-/** One of its `successors` will lead it. */
+/** The state of a shard that has lost its leader. One of the shard's `successors` will take over. */
 export const LEADERLESS = 2;
-/** It has no data, so any broker may lead it. */
+/** The state of a shard without data, which any broker may lead. */
 export const EMPTY = 3;
 
 /** The reports that affect a layout. */
 export type LateReports = Pick<Reports, 'unheard' | 'unconfirmed' | 'late'>;
 
-/** The parts of a shard that a layout counts, but does not move. */
+/** Pins the leader or the copies of a shard: a layout counts a pinned part, but does not move it. */
 export interface Pin {
-  /** The leader must be live. */
+  /** Whether the leadership stays where it is. The leader must be live. */
   readonly leader: boolean;
-  /** The copies on live brokers. The shard still gets those that it lacks. */
+  /**
+   * Whether the copies on live brokers stay where they are. The shard still gets the copies that it lacks.
+   */
   readonly copies: boolean;
 }
 
 /** What a layout may not change. */
 export interface LayoutLocks {
-  /** Whether a leadership may only stay, or go where its aim says. */
+  /** If true, each leadership stays where it is, or goes where the shard's aim says. */
   readonly keepsLeaders?: boolean;
-  /** By shard key. Only plans for other systems have pins. */
+  /** The pins, by shard key. Only plans for other systems, such as Kafka, have pins. */
   readonly pins?: ReadonlyMap<string, Pin>;
   /** Whether the policy `zone` allows no more copies in a zone than an even spread needs. Only plans for Kafka ask for that. */
   readonly evenZones?: boolean;
-  /** Whether to leave out the searches that only a small cluster has time for. So brute force can check what large clusters run. */
+  /**
+   * Leaves out the searches that only a small cluster has time for. Tests set this, so that brute force can
+   * check the code that large clusters run.
+   */
   readonly asLarge?: boolean;
 }
 
 /**
- * The start of a layout: a snapshot in indices, with its moves in flight counted as finished. A rule never writes to the
- * input that it is given. If it changes the start, it returns another input, made by `with` or `draft`.
+ * The starting point of a layout: a snapshot with indices in place of names, in which the moves in flight
+ * count as finished.
+ *
+ * A rule never writes to the input that it is given. A rule that changes the starting point returns another
+ * input, made by `with` or `draft`.
  */
 export class LayoutInput {
   readonly snapshot: PlacementSnapshot;
   readonly brokers: BrokerTable;
   readonly shards: Shards;
-  /** By resource. */
+  /** The pool of each resource. */
   readonly pools: readonly BrokerTable[];
   readonly failures: Failures;
-  /** By shard: IDLE, LED, LEADERLESS or EMPTY. */
+  /** The state of each shard: IDLE, LED, LEADERLESS or EMPTY. */
   readonly state: Uint8Array;
-  /** By shard; NONE unless it is LED. */
+  /** The leader of each shard, or NONE unless the shard is LED. */
   readonly leader: Int32Array;
   readonly copies: Sets;
-  /** By position of `copies`: 1 if the copy is out of sync, and no move waits for it. */
+  /** For each position of `copies`, 1 if that copy is out of sync and is not the destination of a move. */
   readonly behind: Uint8Array;
-  /** By shard: 1 if it has a move in flight, a copy out of sync, a failure, a home or a pin. */
+  /**
+   * For each shard, 1 if the shard needs individual attention: it has a move in flight, a copy out of sync, a
+   * failure, a home or a pin.
+   */
   readonly marked: Uint8Array;
-  /** Positions of `copies` that are out of sync in a set above its factor. They go first, whatever balance says. */
+  /**
+   * The positions of the copies that are out of sync while their shard has too many copies. These copies are
+   * dropped first, whatever balance says.
+   */
   readonly stale = new Set<number>();
-  /** By shard: its move in flight, if that can finish. */
+  /** The move in flight of each shard, if that move can still finish. */
   readonly moves = new Map<number, Move>();
-  /** By LEADERLESS shard: the brokers that may take over at once. */
+  /** For each LEADERLESS shard, the brokers that may take over at once. */
   readonly successors = new Map<number, readonly number[]>();
-  /** By shard: its `home`, the broker that is to get its leadership back. */
+  /** For each shard that has a `home`, that broker, which is to get the leadership back. */
   readonly preferredLeaders = new Map<number, number>();
-  /** New shards that fit only after other copies have moved. The layout makes capacity free, and the next places them. */
+  /**
+   * The new shards that fit only after other copies have moved. This layout frees the capacity, and the next
+   * layout places the shards.
+   */
   readonly reserved: ReadonlySet<number> = new Set();
-  /** By broker: 1 if it serves and was heard within its lease. */
+  /** For each broker, 1 if the broker serves and was heard within its lease. */
   readonly heard: Uint8Array;
-  /** By broker: 1 if it registered less than `moveStallMs` ago and still has copies out of sync. */
+  /**
+   * For each broker, 1 if the broker registered less than `moveStallMs` ago and still has copies out of sync.
+   */
   readonly catchingUp: Uint8Array;
-  /** By broker: 1 if it is away with copies that are not replaced yet, because it may come back. */
+  /** For each broker, 1 if the broker is away but may come back, so that its copies are not replaced yet. */
   readonly awaited: Uint8Array;
-  /** By broker: the copies that its cap allows right now, before any leaves. */
+  /** For each broker, how many more copies its cap allows right now, before any copy leaves. */
   readonly free: Int32Array;
-  /** Brokers that are full but hold no more than their share of any resource, so no copy would leave them by itself. */
+  /**
+   * The brokers that are at their cap without exceeding their share of any resource. Balance alone would
+   * never take a copy off such a broker.
+   */
   readonly fullAtShare: ReadonlySet<number> = new Set();
-  /** Whether a leadership may only stay, or go where its aim says. */
+  /** If true, each leadership stays where it is, or goes where the shard's aim says. */
   readonly keepsLeaders: boolean;
   readonly evenZones: boolean;
   readonly asLarge: boolean;
-  /** By shard. Empty if no shard has a pin. */
+  /** The pin of each shard. The list is empty if no shard has a pin. */
   readonly pins: readonly (Pin | undefined)[];
-  /** When time alone outdates this input, cluster time in ms. */
+  /** The cluster time (ms) at which this input becomes outdated even if no row changes. */
   expiresAtMs = Infinity;
-  /** The brokers whose leaderships are away for a time. `rules/absence.ts` decides this and the next. */
+  /**
+   * The brokers that have given their leaderships away for a while. `rules/absence.ts` sets this field and
+   * `skipBalancingCopies`.
+   */
   readonly absent: readonly number[] = [];
   readonly skipBalancingCopies: LayoutHeader['sparesCopies'];
   private readonly shardHash: Int32Array;
@@ -156,12 +184,18 @@ export class LayoutInput {
     return this.pools[this.shards.resourceOf[s]!]!;
   }
 
-  /** The leader of a shard, or a successor, all of which have one rank; else NONE. */
+  /**
+   * Returns the shard's leader. For a LEADERLESS shard it returns the first successor, which has the same
+   * rank as the other successors. Otherwise it returns NONE.
+   */
   incumbent(s: number): number {
     return this.state[s] === LEADERLESS ? this.successors.get(s)![0]! : this.leader[s]!;
   }
 
-  /** By shard: the leader that the standing layout wants, or else the one that it has. */
+  /**
+   * Returns, for each shard, the leader that the standing layout aims at, or the current leader if the shard
+   * has no aim.
+   */
   aimedLeaders(): Int32Array {
     return this.leader.map((b, s) => {
       const aim = this.shards.rows[s]?.aim;
@@ -169,7 +203,10 @@ export class LayoutInput {
     });
   }
 
-  /** Whether a late broker gets no copy of the shard, because enough better ones have one or can take one. */
+  /**
+   * Whether the broker is late and should get no copy of the shard, because enough better brokers have a copy
+   * or can take one.
+   */
   passesOver(s: number, b: number): boolean {
     if (this.brokers.late[b] === 0) return false;
     const { liveList, late, takes } = this.pool(s);
@@ -183,7 +220,7 @@ export class LayoutInput {
     return false;
   }
 
-  /** The closed brokers that keep a copy of the shard. */
+  /** Returns the closed brokers that have a copy of the shard. Those copies stay where they are. */
   closedCopies(s: number): readonly number[] {
     const { closed } = this.pool(s);
     return closed.length === 0
@@ -191,12 +228,15 @@ export class LayoutInput {
       : closed.filter((b) => this.copies.has(s, b) && !this.stale.has(this.copies.positionOf(s, b)));
   }
 
-  /** The copies that a shard can have: its replication factor, or fewer if there are fewer live brokers. */
+  /**
+   * Returns how many copies a shard of the resource can have: the replication factor, or the number of live
+   * brokers if that is lower.
+   */
   factor(r: number): number {
     return Math.min(this.shards.resources[r]!.replicationFactor, this.pools[r]!.liveList.length);
   }
 
-  /** Whether the shard takes part but has no copy yet. */
+  /** Whether the shard takes part in the layout, but has no copy yet. */
   isNew(s: number): boolean {
     return this.state[s] === EMPTY && this.copies.size(s) === 0;
   }
@@ -247,7 +287,8 @@ export class LayoutInput {
     const { durable, replicationFactor } = this.shards.resource(s);
     const leader = brokers.indexOf(row.leader);
     const serves = brokers.serving[leader] === 1 && row.inSync.includes(row.leader);
-    // A leader that is late to confirm is replaced, unless this very process may still serve the shard.
+    // A leader that is late to confirm is replaced, unless the same process may still serve the shard at an
+    // earlier epoch.
     const replaced = !serves || (served !== undefined && served !== 'leader');
     const able = replaced && durable ? this.#ableToLead(s, row) : null;
     const isLed = serves && !able?.length;
@@ -289,18 +330,22 @@ export class LayoutInput {
     const { registeredAtMs } = this.brokers.rows[b]!;
     const untilMs = registeredAtMs + this.snapshot.policy.moveStallMs;
     this.behind[position] = 1;
-    // 0 means that a cluster file gives no time.
+    // A registration time of 0 means that the cluster file gives no time.
     if (this.brokers.live[b] === 0 || registeredAtMs === 0 || untilMs <= this.snapshot.nowMs) return;
     this.catchingUp[b] = 1;
     this.#expireAt(untilMs);
   }
 
-  /** The in-sync copies that may be promoted: those of the lowest rank. */
+  /**
+   * Returns the brokers that may be promoted: among the heard brokers with a copy in sync, those of the
+   * lowest rank.
+   */
   #ableToLead(s: number, { inSync, leader, move }: Assignment): number[] {
     const others = inSync.filter((id) => id !== leader).map((id) => this.brokers.indexOf(id));
     const heard = others.filter((b) => this.heard[b] === 1);
     const live = heard.filter((b) => this.brokers.live[b] === 1);
-    // The lost leader may have drained already. Then the walk cuts over, and the layout must agree.
+    // The lost leader of a fenced shard may have drained already. The walk then cuts over to the move's
+    // destination, so the layout must choose the same broker.
     const fenced = live.filter((b) => move?.step === 'fenced' && this.brokers.id(b) === move.to);
     return fenced.length > 0 ? fenced : this.pool(s).best(heard);
   }

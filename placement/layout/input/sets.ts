@@ -1,22 +1,22 @@
 /** Stands for "no broker", "no shard" or "no position". Real indices are 0 or more. */
 export const NONE = -1;
 
-/** The leader, or NONE, and the copies of every shard. */
+/** Where every shard is: its leader, or NONE, and its copies. */
 export interface Places {
   readonly leader: Int32Array;
   readonly copies: Sets;
 }
 
-/** By `Sets.first`, which clones share. */
+/** Caches `Sets.shardOf`. The key is `Sets.first`, so that clones share one entry. */
 const SHARDS_BY_POSITION = new WeakMap<Int32Array, Int32Array>();
 
 /** A short list of brokers for every shard, in one flat array. An index into that array is a replica *position*. */
 export class Sets {
-  /** By shard: its first position. One more entry marks the end. */
+  /** The first position of each shard. One more entry marks the end. */
   readonly first: Int32Array;
-  /** By shard: the position after the last one in use. */
+  /** For each shard, the position after the last position in use. */
   readonly end: Int32Array;
-  /** By position. */
+  /** The broker at each position. */
   readonly broker: Int32Array;
 
   /** Makes empty lists. Shard `s` has space for `first[s + 1] - first[s]` brokers. */
@@ -26,7 +26,7 @@ export class Sets {
     this.broker = broker;
   }
 
-  /** Makes lists of one broker each, and empty ones for NONE. */
+  /** Makes a list with one broker for each shard. A shard whose entry is NONE gets an empty list. */
   static ofOne(brokers: Int32Array): Sets {
     const first = new Int32Array(brokers.length + 1);
     const end = new Int32Array(brokers.length);
@@ -37,7 +37,7 @@ export class Sets {
     return new Sets(first, end, brokers.slice());
   }
 
-  /** By position: its shard. */
+  /** The shard of each position. */
   get shardOf(): Int32Array {
     const { first } = this;
     let shardOf = SHARDS_BY_POSITION.get(first);
@@ -48,7 +48,7 @@ export class Sets {
     return shardOf;
   }
 
-  /** Returns lists with the brokers of both. */
+  /** Returns, for each shard, the union of this list and the other list. */
   union(other: Sets): Sets {
     const first = this.first.slice();
     for (let s = 0; s < first.length; s++) first[s]! += other.first[s]!;
@@ -87,7 +87,7 @@ export class Sets {
     return list;
   }
 
-  /** Returns the new position. */
+  /** Appends a broker to the shard's list, and returns the new position. */
   add(s: number, b: number): number {
     this.broker[this.end[s]!] = b;
     return this.end[s]!++;
@@ -106,7 +106,7 @@ export class Sets {
     this.broker[this.first[s]!] = b;
   }
 
-  /** How many brokers of the shard's list the other list lacks. */
+  /** Counts the brokers that are in this list of the shard, but not in the other list. */
   beyond(s: number, other: Sets): number {
     let count = 0;
     for (let position = this.first[s]!; position < this.end[s]!; position++)
@@ -114,7 +114,7 @@ export class Sets {
     return count;
   }
 
-  /** Adds the positions of the shards `from` to `to - 1` to the counts by broker. */
+  /** Counts the positions of the shards `from` to `to - 1` on each broker, and adds them to `counts`. */
   tally(counts: Int32Array, from = 0, to = this.end.length): Int32Array {
     const { first, end, broker } = this;
     for (let s = from; s < to; s++)

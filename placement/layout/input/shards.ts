@@ -10,15 +10,18 @@ import { sizesOf } from './sizes.ts';
 
 const ZERO = '0'.charCodeAt(0);
 
-/** The shards of a snapshot, by resource and then by number. Elsewhere a shard or resource is its index here. */
+/**
+ * The shards of a snapshot, ordered by resource and then by number. The rest of the layout identifies a shard
+ * or a resource by its index here.
+ */
 export class Shards {
   readonly count: number;
   readonly resources: readonly Resource[];
   readonly resourceKeys: readonly string[];
-  /** By resource: its first shard. One more entry marks the end. */
+  /** The index of the first shard of each resource. One more entry marks the end. */
   readonly first: Int32Array;
   readonly resourceOf: Int32Array;
-  /** A shard that was never placed has no row. */
+  /** The assignment of each shard, or `undefined` for a shard that was never placed. */
   readonly rows: readonly (Assignment | undefined)[];
   /** Whether some shard has a size above 0. */
   readonly hasSizes: boolean;
@@ -28,7 +31,7 @@ export class Shards {
   #knownSizes: Float64Array | undefined;
   #sizes: Float64Array | undefined;
 
-  /** @throws {Error} If an assignment is not one of a resource, or occurs twice. */
+  /** @throws {Error} If an assignment belongs to no resource of the snapshot, or occurs twice. */
   constructor({ resources, assignments }: PlacementSnapshot) {
     const keyed = resources.map((resource) => ({ key: resourceKey(resource), resource }));
     keyed.sort((a, b) => compareStrings(a.key, b.key));
@@ -56,7 +59,7 @@ export class Shards {
     return rows;
   }
 
-  /** NONE if the cluster has no such shard. */
+  /** Returns the index of the shard with this key, or NONE if the cluster has no such shard. */
   indexOf(shard: string): number {
     let number = 0;
     let slash = shard.length - 1;
@@ -67,7 +70,8 @@ export class Shards {
     )
       number += unit * digit;
     if (slash === shard.length - 1 || shard[slash] !== '/') return NONE;
-    // Rows of a resource mostly come together, and cutting out each key would take longer than all else that reads them.
+    // The rows of a resource mostly come together, so try the last resource first. Slicing the key out of
+    // every name would take longer than the rest of reading the row.
     const last = this.resourceKeys[this.#lastResource];
     const r =
       last?.length === slash && shard.startsWith(last)
@@ -83,12 +87,12 @@ export class Shards {
     return this.rows[s]?.shard ?? `${this.resourceKeys[r]}/${s - this.first[r]!}`;
   }
 
-  /** By shard; 0 if it is unknown. */
+  /** The load of each shard; 0 if it is unknown. */
   get loads(): Float64Array {
     return (this.#loads ??= new Float64Array(this.count).map((_, s) => this.rows[s]?.load ?? 0));
   }
 
-  /** By shard, in bytes; 0 if it is unknown. */
+  /** The size of each shard in bytes; 0 if it is unknown. */
   get knownSizes(): Float64Array {
     if (this.#knownSizes !== undefined) return this.#knownSizes;
     const sizes = (this.#knownSizes = new Float64Array(this.count));
@@ -96,7 +100,7 @@ export class Shards {
     return sizes;
   }
 
-  /** By shard: the bytes that a copy of it is taken to have. */
+  /** The size that the layout assumes for each shard, in bytes. An unknown size counts as the median size. */
   get sizes(): Float64Array {
     return (this.#sizes ??= this.hasSizes
       ? sizesOf(this.rows, (s) => this.resource(s).durable)

@@ -1,6 +1,9 @@
 /** `cap` of a broker without `maxShards`: larger than any number of copies. */
 export const NO_CAP = 0x7fffffff;
-/** Above the rounding error of a share, and below the smallest fraction that weights can give. */
+/**
+ * The tolerance for comparing shares. It is above their rounding error, and below the smallest fraction that
+ * weights can produce.
+ */
 export const EPSILON = 2e-8;
 
 /** How many leaderships or copies each broker should have. All arrays are by broker. */
@@ -9,11 +12,14 @@ export interface Shares {
   readonly ceiling: Int32Array;
   /** The share before rounding. */
   readonly exact: Float64Array;
-  /** Only for leaders of several ranks, or beside pins: what each leadership above the ceiling costs, on top of the squared distance. */
+  /**
+   * For each broker, an extra cost for each leadership above its ceiling, on top of the squared distance. It
+   * is set only if the brokers have several ranks, or if shards are pinned.
+   */
   readonly rankPenalty?: Int32Array | undefined;
 }
 
-/** One broker in `waterFill`. */
+/** One broker in `waterFill`: its weight, and the bounds of its part. */
 export interface Vessel {
   readonly weight: number;
   readonly least: number;
@@ -21,8 +27,9 @@ export interface Vessel {
 }
 
 /**
- * Divides `total` by weight within bounds: each gets `weight · level`, or the bound that this passes. If the
- * bounds do not allow the total, all are at a bound (Bitran and Hax, 1981).
+ * Divides `total` by weight within bounds, by water-filling (Bitran and Hax, 1981). Each vessel gets its
+ * weight times a common water level, clamped to its bounds. If the bounds do not allow the total, every
+ * vessel ends at a bound.
  */
 export function waterFill(total: number, vessels: readonly Vessel[]): Float64Array {
   const parts = new Float64Array(vessels.length);
@@ -34,7 +41,8 @@ export function waterFill(total: number, vessels: readonly Vessel[]): Float64Arr
       const { weight, least, most } = vessels[i]!;
       parts[i] = Math.max(least, Math.min(most, weight * level));
     }
-    // If the bounds cut off more than they add, the true level is higher and the upper bounds stay reached.
+    // If the upper bounds cut off more than the lower bounds add, the true water level is higher, so the
+    // vessels at their upper bounds are final. The reverse holds for the lower bounds.
     const side = Math.sign(open.reduce((sum, i) => sum + cutOff(i), 0));
     if (side === 0) break;
     for (const i of open) if (Math.sign(cutOff(i)) === side) left -= parts[i]!;
@@ -43,7 +51,10 @@ export function waterFill(total: number, vessels: readonly Vessel[]): Float64Arr
   return parts;
 }
 
-/** Rounds shares down and up. A count within `tolerance` percent of its share is between the two as well. */
+/**
+ * Rounds each share down to a floor and up to a ceiling. With a `tolerance` in percent, the two are widened
+ * to include every count that is that close to the share.
+ */
 export function rounded(parts: Float64Array, tolerance = 0): Shares {
   const exact = parts.map((part) => (Math.abs(part - Math.round(part)) < EPSILON ? Math.round(part) : part));
   const floor = new Int32Array(exact.length);
@@ -72,10 +83,11 @@ export function shares(
 }
 
 /**
- * The shares beside closed brokers, which may have any number. The others keep their usual floors and ceilings while
- * these can be met, so closing a broker of a balanced cluster moves nothing.
+ * Returns the shares for a cluster in which some brokers are closed. A closed broker may have any count. The
+ * open brokers keep their `usual` floors and ceilings while those can be met, so closing a broker of a
+ * balanced cluster moves nothing.
  *
- * @param rest The shares of what the closed brokers do not have.
+ * @param rest - the open brokers' shares of everything that the closed brokers do not have
  */
 export function beside(closed: readonly number[], usual: Shares, rest: Shares): Shares {
   const sum = (values: Int32Array | Float64Array): number =>
@@ -107,7 +119,10 @@ export function squaredStep({ floor, ceiling }: Shares, b: number, count: number
   return count < ceiling[b]! ? 0 : 2 * (count - ceiling[b]!) + 1;
 }
 
-/** The same for the leaderships of a resource, whose distance is squared only beside a `rankPenalty`. */
+/**
+ * Returns the cost of one more leadership of a resource on the broker. The distance from the share counts
+ * linearly, or squared if the shares have a `rankPenalty`.
+ */
 export function leaderStep(shares: Shares, b: number, count: number): number {
   const step = squaredStep(shares, b, count);
   if (shares.rankPenalty === undefined) return Math.sign(step);

@@ -1,6 +1,9 @@
 import type { Assignment } from '../../model/index.ts';
 
-/** Returns by shard its size in bytes. A durable shard of unknown size counts as one of the median size. */
+/**
+ * Returns the size of each shard in bytes. A durable shard of unknown size gets the median of the known
+ * sizes.
+ */
 export function sizesOf(
   rows: readonly (Assignment | undefined)[],
   isDurable: (s: number) => boolean,

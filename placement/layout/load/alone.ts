@@ -4,10 +4,10 @@ import { targetsOf } from '../rules/targets.ts';
 import { levelLoad } from './stage.ts';
 
 /**
- * Runs only the load stage, for a caller who has levelled the counts in steps of its own. It starts from the leaders that
- * the rows are aimed at, and counts moves from those that they have.
+ * Runs only the load stage, for a caller that has balanced the counts by steps of its own. The stage starts
+ * from the leaders that the rows are aimed at, and counts moves from the current leaders.
  *
- * @returns By shard: its leader, if that differs from its aim.
+ * @returns the new leader of each shard whose leader differs from its aim, by shard key
  */
 export function leadersForLoad(snapshot: PlacementSnapshot, locks: LayoutLocks): Map<string, string> {
   const cluster = new LayoutInput(snapshot, undefined, locks);

@@ -7,29 +7,44 @@
 import { NONE } from '../input/sets.ts';
 import { mayGive, mayTake, type Leaderships } from './leaderships.ts';
 
-/** How many shards are tried on each side of the ideal load, and how many brokers for a shard that may go anywhere. */
+/**
+ * A search tries this many shards on each side of the ideal load. For a shard that may go to any broker, it
+ * also tries this many brokers.
+ */
 const WIDTH = 3;
 /** After this many steps, the search for one chain tries only chains of one or two hand-overs. */
 const STEPS_FOR_LONG_CHAINS = 20_000;
-/** The weight of level loads below the goal. It only decides between chains that are about equal above the goal. */
+/**
+ * The weight in the cost of uneven loads below the goal. It is small, so it only decides between chains that
+ * are about equal above the goal.
+ */
 const TIE_BREAK = 0.01;
-/** The weight of the first broker's load above the goal, against that of the others. Restarts use 1, and so find other chains. */
+/**
+ * The first broker's load above the goal counts this many times as much as that of other brokers. Restarts
+ * use 1, and so find different chains.
+ */
 const PRIORITY = 2;
 
-/** What a chain is to do for the broker at which it begins. */
+/** What a chain must achieve for the broker at which the chain begins. */
 interface Task {
-  /** The load above which the broker has a cost. The same holds for the other brokers, in proportion to their weights. */
+  /**
+   * The load above which the broker has a cost. The other brokers have the same goal, scaled by their
+   * weights.
+   */
   readonly goal: number;
   /** The least load that the broker must lose. With `-Infinity`, any chain will do, even one that does harm. */
   readonly minGain: number;
 }
 
-/** A hand-over, and through `previous` the chain that ends with it. */
+/** One hand-over in a chain. `previous` links to the hand-overs before it. */
 interface Link {
   readonly shard: number;
   readonly to: number;
   readonly previous: Link | null;
-  /** The moves that the chain adds to the layout. A leadership that moves anyway adds none. */
+  /**
+   * The number of moves that the chain up to here adds to the layout. A leadership that moves anyway adds
+   * none.
+   */
   readonly moves: number;
   /** The cost that the chain adds to the brokers between its two ends. */
   readonly cost: number;
@@ -41,20 +56,26 @@ interface Chain {
   readonly score: number;
 }
 
-/** Finds and makes chains. It remembers what the chains of each shard were worth, and so skips most searches (lazy greedy). */
+/**
+ * Finds chains and applies them. The class remembers the score of each shard's last chain, and skips a shard
+ * whose old score cannot win (a lazy greedy search).
+ */
 export class Chains {
   readonly #state: Leaderships;
-  /** By shard: the score of the best chain that began with it when it was last tried. */
+  /** For each shard, the score of the best chain that began with the shard when it was last tried. */
   readonly #scores = new Map<number, number>();
 
-  /** The shards that stay with their leaders. */
+  /** The shards whose leader `fix` has chosen. No chain moves them again. */
   readonly #fixed = new Set<number>();
 
   constructor(state: Leaderships) {
     this.#state = state;
   }
 
-  /** Makes the chain from this broker that saves the most cost for each move. Returns whether there was one. */
+  /**
+   * Applies the chain from this broker that saves the most cost per move. Returns false if there is no useful
+   * chain.
+   */
   lower(broker: number, task: Task): boolean {
     const state = this.#state;
     const search = new Search(state, broker, task, this.#fixed);
@@ -63,7 +84,8 @@ export class Chains {
     for (let i = shards.length - 1; i >= 0 && state.load[shards[i]!]! >= task.minGain; i--) {
       const shard = shards[i]!;
       const toBeat: number = best?.score ?? 0;
-      // Nearly every chain has two hand-overs or more, and the shards that follow are lighter.
+      // Nearly every chain has at least two hand-overs, and the remaining shards are lighter. So none of them
+      // can beat the best score.
       if (search.mostSaved(shard) / 2 <= toBeat) break;
       if (this.#fixed.has(shard) || (this.#scores.get(shard) ?? Infinity) <= toBeat) continue;
       const chain = search.from(shard);
@@ -73,7 +95,10 @@ export class Chains {
     return this.#make(best);
   }
 
-  /** Gives a shard a leader by the best chain, even if that does harm, and leaves the shard there. Returns whether it could. */
+  /**
+   * Makes `to` the leader of the shard by the best chain, even if that chain does harm, and keeps later
+   * chains from moving the shard. Returns false if the counts allow no such chain.
+   */
   fix(shard: number, to: number, goal: number): boolean {
     const state = this.#state;
     const from = state.leader[shard]!;
@@ -92,23 +117,35 @@ export class Chains {
   }
 }
 
-/** A breadth-first search for chains from one broker. Of the chains that reach the same broker, only the cheapest goes on. */
+/**
+ * A breadth-first search for chains from one broker. If several chains reach the same broker, only the
+ * cheapest is extended.
+ */
 class Search {
   readonly #state: Leaderships;
   readonly #broker: number;
-  /** For each unit of weight: the load from which a broker costs something. */
+  /** The load per unit of weight above which a broker has a cost. */
   readonly #goal: number;
-  /** For each unit of weight: the most that the broker, or any broker that gains load, may carry after the chain. */
+  /**
+   * The highest load per unit of weight that is allowed after the chain, for the first broker and for any
+   * broker that gains load.
+   */
   readonly #ceiling: number;
   readonly #minGain: number;
   readonly #lastLongStep: number;
-  /** By pool: its brokers with free capacity, the least busy first. */
+  /** For each pool, the brokers with free capacity, the least busy first. */
   readonly #leastBusy = new Map<object, number[]>();
   readonly #fixed: ReadonlySet<number>;
-  /** The shard with which the chains begin, and the best of those chains so far. */
+  /**
+   * The shard whose hand-over begins every chain of the current search. `#best` is the best such chain so
+   * far.
+   */
   #first = NONE;
   #best: Chain | null = null;
-  /** By broker: the cost of the cheapest of those chains that has reached it, if the broker kept the shard. */
+  /**
+   * For each broker, the cost of the cheapest chain that has reached the broker, assuming that the chain ends
+   * there.
+   */
   readonly #cheapest: Float64Array;
 
   constructor(state: Leaderships, broker: number, { goal, minGain }: Task, fixed: ReadonlySet<number>) {
@@ -153,7 +190,10 @@ class Search {
     return this.#best;
   }
 
-  /** Adds chains that are one hand-over longer, by their last broker. Their shards leave the broker before near the goal. */
+  /**
+   * Extends a chain by one hand-over in every useful way, and stores the results in `longer` under their last
+   * broker. The shards are chosen so that the broker that passes them on ends near the goal.
+   */
   #extend(previous: Link, longer: Map<number, Link>): void {
     const state = this.#state;
     const { to: at, shard: taken } = previous;
@@ -174,7 +214,10 @@ class Search {
     }
   }
 
-  /** Considers the ways to end a chain: where it is, or with a hand-over back to the first broker. */
+  /**
+   * Tries the two ways to end a chain: at its last broker, or with one more hand-over back to the first
+   * broker.
+   */
   #close(link: Link): void {
     const state = this.#state;
     const { load, carried, weight } = state;
@@ -183,7 +226,7 @@ class Search {
     const first = this.#first;
     state.steps++;
     if (state.mayLeadMore(to, shard) && state.mayLeadFewer(broker, first)) this.#consider(link, NONE);
-    // This load would leave both ends equally busy.
+    // A returned shard with this load would leave the first and the last broker equally busy.
     const ideal =
       ((carried[to]! + load[shard]!) * weight[broker]! - (carried[broker]! - load[first]!) * weight[to]!) /
       (weight[broker]! + weight[to]!);
@@ -195,7 +238,10 @@ class Search {
     for (const last of state.nearest(this.#returnable(link), ideal, 1, closes)) this.#consider(link, last);
   }
 
-  /** The shortest list that has all shards that could close the chain. */
+  /**
+   * Returns a short list of shards that includes every shard that could close the chain by going back to the
+   * first broker.
+   */
   #returnable({ shard, to }: Link): readonly number[] {
     const state = this.#state;
     const first = this.#first;
@@ -207,7 +253,11 @@ class Search {
     return shards.length < offered.length ? shards : offered;
   }
 
-  /** @param returned The shard that goes back to the first broker, if any. */
+  /**
+   * Keeps a finished chain if it is allowed and has the best score so far.
+   *
+   * @param returned - the shard that goes back to the first broker, or NONE
+   */
   #consider(link: Link, returned: number): void {
     const { load } = this.#state;
     const back = returned === NONE ? 0 : load[returned]!;
@@ -227,12 +277,18 @@ class Search {
     return { shard, to, previous, moves: moves + (previous?.moves ?? 0), cost: cost + (previous?.cost ?? 0) };
   }
 
-  /** No broker may become as busy as the first one was. So every chain is progress, and chains cannot undo each other. */
+  /**
+   * Whether a broker may take this change of load. No broker may become as busy as the first broker was, so
+   * every chain is progress, and chains cannot undo each other.
+   */
   #allows(b: number, change: number): boolean {
     return change <= 0 || this.#state.level(b, change) <= this.#ceiling;
   }
 
-  /** What a change of load adds to a broker's cost. Load above the goal costs, and the more the higher it is. */
+  /**
+   * Returns how much a change of load adds to a broker's cost. Only load above the goal costs much, and the
+   * cost grows faster than the load.
+   */
   #cost(b: number, change: number): number {
     const state = this.#state;
     return state.weight[b]! * (this.#costAt(b, state.level(b, change)) - this.#costAt(b, state.level(b)));
@@ -245,7 +301,10 @@ class Search {
     return weight * (above + above * above) + TIE_BREAK * ratio * ratio;
   }
 
-  /** The brokers that may lead the shard. If it may go anywhere, these are the least busy ones, at most `most`. */
+  /**
+   * Returns the brokers that may lead the shard. If the shard may go to any broker, returns only the `most`
+   * least busy brokers.
+   */
   #takers(s: number, most: number): readonly number[] {
     const state = this.#state;
     if (!state.isDataless(s)) return state.optionsOf(s);

@@ -2,10 +2,10 @@ import type { RuleConflict } from '../../model/index.ts';
 
 /** The busiest broker's load divided by its bound. */
 export interface LoadRatios {
-  /** Once the moves in flight have finished. */
+  /** The ratio once the moves in flight have finished, without the moves of this layout. */
   readonly before: number;
   readonly after: number;
-  /** Whether the layout that stands, walked to its end, is about as level as this one. */
+  /** Whether finishing the standing layout would balance the load about as well as this layout does. */
   readonly suitsStanding: boolean;
 }
 

@@ -2,14 +2,17 @@ import { NONE } from '../input/sets.ts';
 import type { Leaderships } from './leaderships.ts';
 import { fairShares } from './shares.ts';
 
-/** Brokers that can pass load to each other, with their fair shares. The shares fall as busy brokers are set aside. */
+/**
+ * A set of brokers that can pass load to each other, with their fair shares. When a busy broker is set aside,
+ * the shares of the other brokers fall.
+ */
 export class Group {
   readonly #state: Leaderships;
   readonly #members: readonly number[];
-  /** The members that may still be lowered. */
+  /** The members whose load the search may still lower. */
   readonly #open: Set<number>;
   readonly #setAside = new Set<number>();
-  /** By broker. */
+  /** The fair share of each broker. */
   #shares: Float64Array;
 
   constructor(state: Leaderships, members: readonly number[]) {
@@ -23,7 +26,10 @@ export class Group {
     return this.#shares[b]!;
   }
 
-  /** The broker's share, or more if its hottest shard alone would put even the largest broker above that. */
+  /**
+   * Returns the lowest load that the broker can hope to reach: its share, or more if its hottest shard alone
+   * would put even the largest broker above that share.
+   */
   leastLoad(b: number): number {
     const { weight } = this.#state;
     const largest = this.#members.reduce(
@@ -33,7 +39,10 @@ export class Group {
     return Math.max(this.share(b), (this.#state.hottest(b) * weight[b]!) / largest);
   }
 
-  /** Of the open brokers whose load is above `ratio` times their share, the one with the most load for its weight. */
+  /**
+   * Returns the broker with the most load for its weight, among the open brokers whose load exceeds `ratio`
+   * times their share. Returns NONE if there is none.
+   */
   busiestAbove(ratio: number): number {
     const state = this.#state;
     let busiest = NONE;
@@ -49,7 +58,7 @@ export class Group {
     this.#open.delete(b);
   }
 
-  /** Leaves a broker with the load that it has. The others share the rest. */
+  /** Gives up on lowering a broker. The broker keeps its load, and the other brokers share the rest. */
   setAside(b: number): void {
     this.#open.delete(b);
     this.#setAside.add(b);

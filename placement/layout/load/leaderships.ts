@@ -6,31 +6,40 @@ import type { Targets } from '../rules/targets.ts';
 import type { LoadGroup } from './levels.ts';
 import type { PoolLoad } from './shares.ts';
 
-/** Loads are scaled to whole numbers with about this sum. Sums of those are exact, in whatever order they are made. */
+/**
+ * Loads are scaled to whole numbers with about this sum. Sums of whole numbers are exact, so the result does
+ * not depend on the order of additions.
+ */
 const TOTAL_UNITS = 2 ** 50;
-/** The budget of one layout, in `Leaderships.steps`. The next layout goes on from where it ran out. */
+/**
+ * The most `Leaderships.steps` that one layout may spend on load. If they run out, the next layout continues
+ * from the result.
+ */
 const MOST_STEPS = 2_000_000;
 /** Looking up the counts of two resources takes about as long as this many steps. */
 const STEPS_PER_LOOKUP = 3;
 /** Lowering a broker by this part of its share is worth hand-overs, even if the broker stays above the tolerance. */
 export const MIN_GAIN = 0.01;
 
-/** A count that hand-overs must not take further outside floor and ceiling. */
+/**
+ * A broker's count with its floor and ceiling. Hand-overs must not take the count further outside that range.
+ */
 export interface Quota {
   count: number;
   readonly floor: number;
   readonly ceiling: number;
 }
 
-/** The leaderships of a broker: all of them, or those of one resource. */
+/** The leaderships of one broker, either in total or of one resource. */
 export interface Led extends Quota {
-  /** Those that may move, the lightest first. */
+  /** The shards whose leadership may move, the lightest first. */
   readonly shards: number[];
 }
 
 /**
- * Whether only the busiest broker of a group is lowered, and only towards its bound. A leader of release 0.2.0 could undo
- * other moves, so this holds while the cluster may have one.
+ * Whether the stage must use the rule of release 0.2.0, which lowers only the busiest broker of a group, and
+ * only towards its bound. The rule applies while the cluster may elect a Raft leader of that release, because
+ * such a leader would undo other moves.
  */
 export function lowersOnlyBusiest({ snapshot }: LayoutInput): boolean {
   return !hasFeature(snapshot, 'fairShares');
@@ -47,39 +56,50 @@ export function mayTake({ count, ceiling }: Quota): boolean {
 /** The leaders of a layout while the load stage changes them, with the loads and counts that follow. */
 export class Leaderships {
   readonly cluster: LayoutInput;
-  /** By shard. */
+  /** The leader of each shard. `load` is indexed by shard too. */
   readonly leader: Int32Array;
   readonly load: Float64Array;
-  /** By broker, in the unit of `load`. The bound is 0 if the broker takes no part. */
+  /**
+   * The load on each broker, in the unit of `load`. A broker whose `bound` is 0 takes no part in the stage.
+   */
   readonly carried: Float64Array;
   readonly bound: Float64Array;
-  /** By broker. */
+  /** The weight of each broker. */
   readonly weight: Int32Array;
-  /** By broker. */
+  /** The leaderships of each broker, over all resources. */
   readonly totals: readonly Led[];
-  /** By broker: its copies. Only the hand-over of a shard without data changes them. */
+  /** The number of copies on each broker. Only the hand-over of a shard without data changes these counts. */
   readonly copyTotals: readonly Quota[];
   readonly lowersOnlyBusiest: boolean;
-  /** The shards that searches have looked at: a measure of time that is the same on every machine. */
+  /**
+   * Counts the shards that searches have examined. It measures the work done, and unlike a clock it is the
+   * same on every machine.
+   */
   steps = 0;
   readonly #targets: Targets;
   readonly #start: Places;
-  /** By shard. */
+  /** For each shard, 1 if `isDataless` holds. */
   readonly #dataless: Uint8Array;
-  /** By shard: its leader and the copies that may take over. Empty if the leadership may not move. */
+  /**
+   * For each shard, the leader and the brokers that may take over. The list is empty if the leadership may
+   * not move.
+   */
   readonly #holders: Sets;
-  /** By broker: the load of its hottest shard that may not move. */
+  /** For each broker, the load of its hottest shard that may not move. */
   readonly #hottestFixed: Float64Array;
-  /** By pool, then by leader. */
+  /** The load that each broker leads, separately for each pool. */
   readonly #poolLoads = new Map<BrokerTable, Float64Array>();
-  /** By resource, then by broker. They are made when needed. */
+  /** The leaderships by resource and then by broker. The entries are built on demand. */
   readonly #cells: Map<number, Led>[] = [];
-  /** By broker: the shards of which it is a holder. */
+  /** For each broker, the shards that the broker leads or could take over. */
   readonly #held: number[][];
-  /** The same by their leaders, the lightest first. They are made when needed. */
+  /**
+   * `#offers[to][from]` lists the shards that `from` leads and `to` could take over, the lightest first. The
+   * entries are built on demand.
+   */
   readonly #offers: number[][][] = [];
 
-  /** @param start The layout by count. */
+  /** @param start - the layout that is balanced by count */
   constructor(cluster: LayoutInput, targets: Targets, start: Places, groups: readonly LoadGroup[]) {
     const { brokers, shards } = cluster;
     this.cluster = cluster;
@@ -126,7 +146,7 @@ export class Leaderships {
     this.copyTotals = brokers.rows.map((_, b) => ({
       count: copies[b]!,
       floor: targets.copies.totals.floor[b]!,
-      // A cycle of hand-overs needs one free place at each broker.
+      // A cycle of hand-overs needs one free place at each broker, so the ceiling stays one below the cap.
       ceiling: Math.min(targets.copies.totals.ceiling[b]!, targets.cap[b]! - 1),
     }));
   }
@@ -135,12 +155,15 @@ export class Leaderships {
     return this.steps < MOST_STEPS;
   }
 
-  /** Whether the shard has no data and one copy, which goes wherever its leadership goes. */
+  /** Whether the shard has no data and a single copy. That copy simply follows the leadership. */
   isDataless(s: number): boolean {
     return this.#dataless[s] === 1;
   }
 
-  /** The brokers that may lead a shard whose leadership may move, including its leader. */
+  /**
+   * Returns the brokers that may lead the shard, including its leader. The shard's leadership must be free to
+   * move.
+   */
   optionsOf(s: number): number[] {
     if (!this.isDataless(s)) return this.#holders.of(s);
     return this.cluster.pool(s).leading.filter((b) => this.mayLead(s, b));
@@ -157,13 +180,16 @@ export class Leaderships {
     return free[b]! > 0 && !failures.shuns(b) && this.copyTotals[b]!.count < this.#targets.cap[b]!;
   }
 
-  /** 1 if the shard's leadership must move for this broker to lead it, else 0. */
+  /**
+   * Returns 1 if making this broker the shard's leader takes a hand-over, and 0 if the broker leads the shard
+   * already or can be promoted.
+   */
   movesTo(s: number, b: number): number {
     const { leader, successors } = this.cluster;
     return Number(leader[s] === NONE ? successors.get(s)?.includes(b) !== true : leader[s] !== b);
   }
 
-  /** The broker's load for each unit of its weight, if it had `change` more. */
+  /** Returns the broker's load per unit of weight, after adding `change` to the load. */
   level(b: number, change = 0): number {
     return (this.carried[b]! + change) / this.weight[b]!;
   }
@@ -173,7 +199,10 @@ export class Leaderships {
     return Math.max(this.#hottestFixed[b]!, this.load[this.totals[b]!.shards.at(-1) ?? NONE] ?? 0);
   }
 
-  /** The load that the brokers of a group have to share, by pool. Cordoned brokers keep theirs, and so do those `without`. */
+  /**
+   * Returns the load that the brokers of a group have to share, for each pool. The load of cordoned brokers,
+   * and of the brokers in `without`, is left out because it stays where it is.
+   */
   poolLoads(group: readonly number[], without: ReadonlySet<number>): PoolLoad[] {
     return [...this.#poolLoads]
       .filter(([{ leading }]) => group.includes(leading[0] ?? NONE))
@@ -186,14 +215,14 @@ export class Leaderships {
       }));
   }
 
-  /** What the broker leads of the shard's resource. */
+  /** Returns the broker's leaderships of the resource that the shard belongs to. */
   cell(s: number, b: number): Led {
     const r = this.cluster.shards.resourceOf[s]!;
     const cells = (this.#cells[r] ??= this.#cellsOf(r));
     return cells.get(b) ?? this.#addCell(cells, r, b);
   }
 
-  /** The shards with data that one broker may hand to another, the lightest first. */
+  /** Returns the shards with data that `from` may hand to `to`, the lightest first. */
   offers(from: number, to: number): number[] {
     if (this.#offers[to] === undefined) {
       const offers: number[][] = (this.#offers[to] = []);
@@ -203,7 +232,7 @@ export class Leaderships {
     return (this.#offers[to][from] ??= []);
   }
 
-  /** The counts of a broker that include the shard while the broker leads it. */
+  /** Returns the counts of the broker that change when the broker gains or loses the shard's leadership. */
   quotas(s: number, b: number): Quota[] {
     const led = [this.cell(s, b), this.totals[b]!];
     return this.isDataless(s) ? [...led, this.copyTotals[b]!] : led;
@@ -238,13 +267,16 @@ export class Leaderships {
     this.leader[s] = to;
   }
 
-  /** Hands leaderships over until the shards have these leaders. */
+  /** Hands leaderships over until every shard has the leader given in `leader`. */
   reset(leader: Int32Array): void {
     this.steps += leader.length;
     leader.forEach((b, s) => b !== this.leader[s] && this.handOver(s, b));
   }
 
-  /** Of the shards in a list that pass a test: the `count` nearest below a load, and as many from that load on. */
+  /**
+   * Returns the shards whose loads are nearest to `load`: up to `count` below it, and up to `count` at or
+   * above it. Only shards that pass `test` count. The list must have the lightest shard first.
+   */
   nearest(shards: readonly number[], load: number, count: number, test: (s: number) => boolean): number[] {
     const middle = this.#positionOf(shards, load);
     const found: number[] = [];
@@ -256,7 +288,9 @@ export class Leaderships {
     return found;
   }
 
-  /** Where a shard with this load belongs in a list that has the lightest first. */
+  /**
+   * Returns the index at which a shard with this load belongs in a list that has the lightest shard first.
+   */
   #positionOf(shards: readonly number[], load: number, s = NONE): number {
     let low = 0;
     let high = shards.length;
@@ -285,13 +319,16 @@ export class Leaderships {
     this.carried[b]! += change;
   }
 
-  /** The lists that have the shard while this broker leads it. */
+  /** Returns the sorted lists that contain the shard while this broker leads it. */
   #listsOf(s: number, b: number): number[][] {
     const takers = this.isDataless(s) ? [] : this.#holders.of(s).filter((to) => to in this.#offers);
     return [this.cell(s, b).shards, this.totals[b]!.shards, ...takers.map((to) => this.offers(b, to))];
   }
 
-  /** Returns whether the leadership may move. A copy that the layout makes anyway is in sync before it leads. */
+  /**
+   * Lists the brokers that may lead the shard in `#holders`, and returns whether the leadership may move. A
+   * copy that the layout makes anyway counts too, because that copy is in sync before it leads.
+   */
   #findHolders(s: number): boolean {
     const { shards, state, moves, pins, behind, copies: today } = this.cluster;
     const { copies } = this.#start;
@@ -311,7 +348,10 @@ export class Leaderships {
     return this.#holders.size(s) > 0;
   }
 
-  /** Another destination for such a move would leave the counts uneven until the rest of its chain is approved. */
+  /**
+   * Whether the shard's leadership moves without waiting for approval, as in a drain. Load must not redirect
+   * such a move, or the counts would be uneven until the rest of the chain is approved.
+   */
   #movesBeforeApproval(s: number): boolean {
     const { snapshot, state, leader } = this.cluster;
     return snapshot.policy.approval !== 'none' && (state[s] !== LED || !this.#hasShare(s, leader[s]!));

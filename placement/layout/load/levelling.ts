@@ -1,5 +1,5 @@
-// The main loop of the load stage: lower the busiest broker, set aside what cannot be lowered, and go on with the rest.
-// `stage.ts` explains it with an example.
+// The main loop of the load stage: lower the busiest broker, set aside a broker that cannot be lowered, and
+// go on with the rest. `stage.ts` explains the loop with an example.
 import { NONE } from '../input/sets.ts';
 import { compareObjectives } from '../rules/objective.ts';
 import { Chains } from './chains.ts';
@@ -7,33 +7,42 @@ import { Group } from './group.ts';
 import { MIN_GAIN, type Leaderships } from './leaderships.ts';
 import { limitOf } from './levels.ts';
 
-/** Once leaderships move, they move until brokers are within this part of the tolerance. So a small change of load moves nothing. */
+/**
+ * Once leaderships move at all, they move until the brokers are within this fraction of the tolerance. The
+ * margin keeps a small change of load from starting new moves.
+ */
 const AIM = 0.8;
-/** Restarts try this many of the hottest shards, each with this many leaders, until the layout has taken this many steps. */
+/**
+ * Limits the restarts: they try the hottest `shards`, each with a few other `leaders`, until the layout has
+ * used `steps`.
+ */
 const RESTARTS = { shards: 12, leaders: 3, steps: 500_000 };
 
-/** By shard: a leader that is chosen before the search begins. */
+/** The leaders that a restart chooses for some shards before its search begins. */
 type Fixed = ReadonlyMap<number, number>;
 
-/** The leaders that a search has ended with. A lower rating is better. */
+/** The outcome of one search: the leader of each shard, and a rating. A lower rating is better. */
 interface Result {
   readonly fixed: Fixed;
   readonly leader: Int32Array;
   readonly rating: readonly number[];
 }
 
-/** Levels one group of brokers by chains of hand-overs. */
+/** Balances the load of one group of brokers by chains of hand-overs. */
 export class Levelling {
   readonly #state: Leaderships;
   readonly #members: readonly number[];
-  /** As ratios of a load to its share. */
+  /**
+   * The highest ratio of load to share that is within the tolerance. `#aim` is the lower ratio that moves try
+   * to reach.
+   */
   readonly #limit: number;
   readonly #aim: number;
-  /** The leaders and shares before any hand-over. */
+  /** The leaders before any hand-over. `#whole` has the shares at that time. */
   readonly #start: Int32Array;
   readonly #whole: Group;
 
-  /** @param tolerance In percent. */
+  /** @param tolerance - in percent */
   constructor(state: Leaderships, members: readonly number[], tolerance: number) {
     this.#state = state;
     this.#members = members;
@@ -44,14 +53,14 @@ export class Levelling {
   }
 
   /**
-   * Searches, and then restarts the search with other leaders for the hottest shards, because those decide how many other
-   * shards must make room. It tries each choice alone, then together with the best choices, and then as a change to the
-   * best result.
+   * Searches once, and then restarts the search with other leaders for the hottest shards, because those
+   * shards decide how many other shards must make room. Each choice of leader is tried alone, then together
+   * with the best choices, and then as a change to the best result.
    */
   run(): void {
     const state = this.#state;
     const choices = this.#otherLeaders();
-    // A shard without a leader is waiting for this layout, so there is no time for restarts.
+    // Skip the restarts if nothing had to move, or if a shard without a leader is waiting for this layout.
     if (!this.#settle() || state.cluster.successors.size > 0) return;
     let best = this.#result(new Map());
     const restart = (from: Int32Array, fixed: Fixed): void => {
@@ -66,8 +75,8 @@ export class Levelling {
   }
 
   /**
-   * Makes rounds until one moves nothing. The next layout begins with that same round, so planning again moves nothing.
-   * Returns whether any round has moved something.
+   * Runs rounds until a round moves nothing, and returns whether any round has moved something. The next
+   * layout begins with the same round as the last, so planning again moves nothing.
    */
   #settle(): boolean {
     let rounds = 0;
@@ -76,9 +85,10 @@ export class Levelling {
   }
 
   /**
-   * Returns whether it has moved anything.
+   * Lowers the busiest brokers, one chain at a time. Returns whether any leadership has moved.
    *
-   * @param trigger The ratio above which a broker is lowered, until the first chain has been made.
+   * @param trigger - the ratio of load to share above which a broker is lowered. After the first chain,
+   * `#aim` applies instead
    */
   #round(chains: Chains, trigger: number): boolean {
     const state = this.#state;
@@ -98,14 +108,20 @@ export class Levelling {
     return hasMoved;
   }
 
-  /** A gain below `MIN_GAIN` is worth a chain only if exchanging half of the broker's shards at that pace reaches the aim. */
+  /**
+   * Returns the least load that a chain must take off the broker. A gain below `MIN_GAIN` is accepted only if
+   * exchanging half of the broker's shards with that gain each would reach the aim.
+   */
   #minGain(b: number, least: number): number {
     const { carried, totals } = this.#state;
     const chains = totals[b]!.count / 2;
     return Math.min(MIN_GAIN * least, (carried[b]! - this.#aim * least) / Math.max(1, chains));
   }
 
-  /** Returns `null` if the counts do not allow these leaders. */
+  /**
+   * Searches again from the leaders `from`, with the leaders in `fixed` chosen first. Returns `null` if the
+   * counts do not allow those leaders.
+   */
   #restart(from: Int32Array, fixed: Fixed): Result | null {
     const state = this.#state;
     state.reset(from);
@@ -118,8 +134,9 @@ export class Levelling {
   }
 
   /**
-   * Rates by how far the brokers are above the aim, the busiest first and in steps of `MIN_GAIN`, then by the moves, and
-   * then by the load that moves: a hand-over interrupts the requests of its shard.
+   * Rates the current leaders. The rating compares first how far the brokers are above the aim, the busiest
+   * broker first and in steps of `MIN_GAIN`. Then it compares the number of moves, and last the load that
+   * moves, because a hand-over interrupts the requests of its shard.
    */
   #result(fixed: Fixed): Result {
     const state = this.#state;
@@ -134,7 +151,10 @@ export class Levelling {
     };
   }
 
-  /** The hottest shards, each with the least busy brokers that may lead it. */
+  /**
+   * Returns the choices for restarts: each of the hottest shards, paired with each of the least busy brokers
+   * that may lead it.
+   */
   #otherLeaders(): (readonly [shard: number, leader: number])[] {
     const state = this.#state;
     const hottest = this.#members

@@ -18,33 +18,39 @@ const MOST_NAMED = 5;
 export interface BrokerLoad {
   readonly broker: string;
   readonly load: number;
-  /** In proportion to its weight. `null`: it has no share of any load, as during a drain or a cordon. */
+  /**
+   * The broker's bound, which is in proportion to its weight. It is `null` if the broker has no share of any
+   * load, as during a drain or a cordon.
+   */
   readonly bound: number | null;
   /** `load` divided by `bound`. */
   readonly ratio: number | null;
-  /** At most `bound`: a hot shard or zone raises only the fair shares of the brokers that must carry it. */
+  /**
+   * The broker's fair share, which is at most `bound`. A hot shard or zone raises only the fair shares of the
+   * brokers that must carry it.
+   */
   readonly fairShare: number | null;
 }
 
-/** A shard that puts any leader above its share, by more than the tolerance. */
+/** A shard whose load alone would put any leader above its share by more than the tolerance. */
 export interface HotShard {
   readonly shard: string;
   readonly load: number;
-  /** The share of the load of the largest broker that may lead it. */
+  /** The share of the load that is due to the largest broker that may lead the shard. */
   readonly share: number;
 }
 
-/** How level the load of a cluster is. */
+/** How balanced the load of a cluster is. */
 export interface LoadLevels {
-  /** By id. */
+  /** Every broker, sorted by id. */
   readonly brokers: readonly BrokerLoad[];
-  /** The broker with the highest ratio. No placement brings that below 1. */
+  /** The broker with the highest ratio of load to bound. No placement can bring the highest ratio below 1. */
   readonly busiest: BrokerLoad & {
     readonly bound: number;
     readonly ratio: number;
     readonly fairShare: number;
   };
-  /** The hottest first, at most five. */
+  /** The shards that are too hot for any placement: the hottest first, and at most five. */
   readonly tooHot: readonly HotShard[];
 }
 
@@ -99,16 +105,19 @@ type Loaded = Omit<HotShard, 'share'>;
 
 interface PoolTally {
   total: number;
-  /** The hottest first. */
+  /** The pool's hottest shards, the hottest first. */
   readonly hottest: Loaded[];
 }
 
 /** Brokers that can pass load to each other, because they may lead the same resources. */
 export interface LoadGroup {
   readonly members: readonly number[];
-  /** The load for each unit of weight, if it could be divided at will. */
+  /** The group's load per unit of weight, if the load could be divided at will. */
   readonly mean: number;
-  /** The same, but no lower than the hottest shard and the constraints allow. */
+  /**
+   * The lowest load per unit of weight that the busiest member can have. It exceeds `mean` if a hot shard or
+   * a constraint forces that.
+   */
   readonly bound: number;
 }
 
@@ -118,10 +127,10 @@ export class LoadTally<Shard> {
   readonly #brokers: BrokerTable;
   readonly #led: Float64Array;
   readonly #pools = new Map<BrokerTable, PoolTally>();
-  /** By leader: the hottest shard that the brokers share. */
+  /** For each broker, the hottest shard that the broker leads, among the shards whose load is shared. */
   readonly #hottest: ({ readonly load: number; readonly pool: BrokerTable } | undefined)[] = [];
 
-  /** @param keyOf It is called only for the hottest shards. */
+  /** @param keyOf - returns the key of a shard. It is called only for the hottest shards */
   constructor(brokers: BrokerTable, keyOf: (shard: Shard) => string) {
     this.#keyOf = keyOf;
     this.#brokers = brokers;
@@ -130,7 +139,7 @@ export class LoadTally<Shard> {
 
   add(pool: BrokerTable, leader: number, shard: Shard, load: number): void {
     this.#led[leader]! += load;
-    // A cordoned broker keeps its load, so the others do not share it.
+    // A cordoned broker keeps its load, so that load is not part of what the other brokers share.
     if (pool.rank[leader] === RANK.cordoned || pool.leading.length === 0) return;
     if (!this.#pools.has(pool)) this.#pools.set(pool, { total: 0, hottest: [] });
     const sum = this.#pools.get(pool)!;
@@ -159,7 +168,11 @@ export class LoadTally<Shard> {
     });
   }
 
-  /** @param tolerance In percent. */
+  /**
+   * Returns each broker's load beside its bound and fair share, or `null` if no broker has a bound.
+   *
+   * @param tolerance - in percent
+   */
   levels(tolerance: number): LoadLevels | null {
     const { rows, weight } = this.#brokers;
     const groupOf = new Map(this.groups().flatMap((group) => group.members.map((b) => [b, group])));
@@ -199,7 +212,10 @@ export class LoadTally<Shard> {
     }));
   }
 
-  /** A shard that is too hot for the share of any broker is its leader's fair share. The other brokers share the rest. */
+  /**
+   * Computes the fair shares for reports. If a shard is too hot for the share of any broker, its load becomes
+   * its leader's fair share, and the other brokers share the rest.
+   */
   #fairShares(): Float64Array {
     const { weight } = this.#brokers;
     const hot = new Map<number, number>();
@@ -220,13 +236,13 @@ export class LoadTally<Shard> {
   }
 }
 
-/** Returns the brokers whose load is more than `ratio` times their fair share, the furthest first. */
+/** Returns the brokers whose load is more than `ratio` times their fair share, the highest ratio first. */
 export function aboveFairShare<Row extends BrokerLoad>(brokers: readonly Row[], ratio: number): Row[] {
   const ratioOf = ({ load, fairShare }: Row): number => (fairShare === null ? 0 : load / fairShare);
   return brokers.filter((row) => ratioOf(row) > ratio).sort((a, b) => ratioOf(b) - ratioOf(a));
 }
 
-/** The highest ratio that is within a tolerance in percent. It leaves room for the rounding of sums. */
+/** Converts a tolerance in percent to the highest allowed ratio, with a small margin for rounding errors. */
 export function limitOf(tolerance: number): number {
   return 1 + tolerance / 100 + 1e-9;
 }

@@ -7,7 +7,10 @@ export interface PoolLoad {
   readonly load: number;
 }
 
-/** Returns the groups of brokers that can pass load to each other, directly or through others. Each is sorted. */
+/**
+ * Returns the groups of brokers that can pass load to each other, directly or through other brokers. Each
+ * group is sorted.
+ */
 export function groupsOf(pools: readonly Pick<PoolLoad, 'members'>[]): number[][] {
   let groups: Set<number>[] = [];
   for (const { members } of pools) {
@@ -18,7 +21,7 @@ export function groupsOf(pools: readonly Pick<PoolLoad, 'members'>[]): number[][
   return groups.map((group) => [...group].sort((a, b) => a - b));
 }
 
-/** Returns the load that only these brokers may lead, for each unit of their weight. */
+/** Returns the load that only these brokers may lead, divided by their total weight. */
 export function meanWithin(
   brokers: readonly number[],
   pools: readonly PoolLoad[],
@@ -30,10 +33,10 @@ export function meanWithin(
 }
 
 /**
- * Returns each broker's fair share. The pool or group with the highest mean gets that mean, and the remaining brokers
- * divide the remaining load in the same way.
+ * Returns each broker's fair share. The pool or group with the highest mean load gets that mean. The
+ * remaining brokers then divide the remaining load in the same way.
  *
- * @param without Brokers that get no share.
+ * @param without - the brokers that get no share
  */
 export function fairShares(
   pools: readonly PoolLoad[],
@@ -52,7 +55,10 @@ export function fairShares(
   return shares;
 }
 
-/** Takes brokers out of the pools. Pools that then have the same members become one, and empty pools are dropped. */
+/**
+ * Removes the brokers from the pools. Pools that then have the same members are merged, and empty pools are
+ * dropped.
+ */
 function excluding(pools: readonly PoolLoad[], brokers: ReadonlySet<number>): PoolLoad[] {
   const merged = new Map<string, PoolLoad>();
   for (const pool of pools) {

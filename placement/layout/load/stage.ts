@@ -1,7 +1,9 @@
-// The last stage of a layout: hands leaderships over until load is level. It copies no data, and keeps every count of
-// leaderships within its floor and ceiling.
+// The last stage of a layout: it hands leaderships over until the load is balanced. The stage copies no data,
+// and keeps every count of leaderships within its floor and ceiling.
 //
-// Lower the busiest broker, set aside what cannot be lowered, and go on with the rest. With a tolerance of 10 %:
+// The best assignment is NP-hard to find (it is makespan scheduling), and simply moving the hottest shard
+// would break the counts. So the stage is a local search with ejection chains. It lowers the busiest broker,
+// sets aside a broker that cannot be lowered, and goes on with the rest. With a tolerance of 10 %:
 //
 //             shards             load   1. set a aside   2. lower b         shards           load
 //     a       900, 10, 10         920        920                            900, 10, 10       920
@@ -9,15 +11,18 @@
 //     c       10, 10, 10           30         30         gives 10 for 100   100, 10, 10       120
 //     share                       387        120
 //
-// 1. a is the busiest. It is far above its share of 387, but within 10 % of its hottest shard, which some broker must lead.
-//    So a is set aside, and b and c have to share only 240. A broker is also set aside if no hand-overs can lower it.
-// 2. b is now more than 10 % above its share. A *chain* of hand-overs lowers it; here the chain is an exchange with c.
+// 1. a is the busiest broker. It is far above its share of 387, but within 10 % of its hottest shard, which
+//    some broker must lead. So a is set aside, and b and c have to share only 240. A broker is also set aside
+//    if no hand-overs can lower it.
+// 2. b is now more than 10 % above its share. A *chain* of hand-overs lowers b; here the chain is an exchange
+//    with c.
 //
-// Reports use two figures. A broker's *bound* is the least that the busiest broker can have: 900 for all three. Its *fair
-// share* leaves out the hot shards and zones that other brokers must carry: 900, 130 and 130.
+// Reports use two figures. A broker's *bound* is the least load that the busiest broker can have: 900 for all
+// three. Its *fair share* leaves out the hot shards and zones that other brokers must carry: 900, 130 and
+// 130.
 //
-// `levelling.ts` has that loop, `group.ts` and `shares.ts` the shares, and `chains.ts` the search for a chain. `leaderships.ts`
-// knows which hand-overs are allowed, and `levels.ts` computes the figures for reports.
+// `balancer.ts` has the loop, `group.ts` and `shares.ts` the shares, and `chains.ts` the search for a chain.
+// `leaderships.ts` knows which hand-overs are allowed, and `ratios.ts` computes the figures for reports.
 import { LED, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places } from '../input/sets.ts';
 import type { Targets } from '../rules/targets.ts';
@@ -27,10 +32,16 @@ import { Levelling } from './levelling.ts';
 import { aboveFairShare, limitOf, LoadTally, type LoadLevels } from './levels.ts';
 import { loadConflicts } from './texts.ts';
 
-/** In percent. Nearer to the bound, chains would go on for gains that nobody can measure. */
+/**
+ * The smallest tolerance that the stage uses, in percent. With less, chains would go on for gains that nobody
+ * can measure.
+ */
 const LEAST_TOLERANCE = 0.1;
 
-/** Does nothing if the policy has no `loadTolerance`, or if no shard has a load. */
+/**
+ * Balances the load by hand-overs. Returns the given layout if the policy has no `loadTolerance`, or if no
+ * shard has a load.
+ */
 export const levelLoad: Stage = (cluster, targets, given) => {
   const counted = given.places;
   const { loadTolerance = null } = cluster.snapshot.policy;
@@ -61,7 +72,7 @@ export const levelLoad: Stage = (cluster, targets, given) => {
     },
     conflicts: loadConflicts(levels, tolerance, state?.hasBudget ?? true),
   };
-  // The proofs know only counts.
+  // The proofs of fewest moves consider only counts, so they no longer hold once load has moved a leader.
   const proofs =
     places === counted ? given.proofs : { ...given.proofs, fewestMoves: null, leadersFit: false };
   return { ...given, places, proofs, load };
@@ -84,7 +95,11 @@ function isLevel({ brokers }: LoadLevels, limit: number): boolean {
   return aboveFairShare(brokers, limit).length === 0;
 }
 
-/** @param leader By shard. */
+/**
+ * Adds up the load on each broker.
+ *
+ * @param leader - the leader of each shard
+ */
 export function tallyOf(cluster: LayoutInput, leader: Int32Array): LoadTally<number> {
   const keyOf = (s: number): string => cluster.shards.key(s);
   const tally = new LoadTally(cluster.brokers, keyOf);
@@ -94,15 +109,19 @@ export function tallyOf(cluster: LayoutInput, leader: Int32Array): LoadTally<num
   return tally;
 }
 
-/** The highest ratio under other leaders, against the same bounds. */
+/**
+ * Returns the highest ratio of load to bound that a broker would have under the leaders `leader`. The bounds
+ * stay as given.
+ */
 function highestRatio(cluster: LayoutInput, { brokers }: LoadLevels, leader: Int32Array): number {
   const carried = carriedUnder(cluster, leader);
   return brokers.reduce((most, { bound }, b) => Math.max(most, bound === null ? 0 : carried[b]! / bound), 0);
 }
 
 /**
- * Whether other leaders do about as well as those of `found`. The busiest brokers of both are compared, then the second
- * busiest, and so on. Each may be within the tolerance of the fair share, or of the load found if that is above it.
+ * Whether the leaders `leader` balance the load about as well as the result `found`. The busiest brokers of
+ * both are compared, then the second busiest, and so on. A broker passes if it is within the tolerance of its
+ * fair share, or of its load in `found` if that load is itself above the tolerance.
  */
 function isAboutAsLevel(cluster: LayoutInput, leader: Int32Array, found: LoadLevels, limit: number): boolean {
   const carried = carriedUnder(cluster, leader);
@@ -118,7 +137,7 @@ function isAboutAsLevel(cluster: LayoutInput, leader: Int32Array, found: LoadLev
     .every((has, i) => has <= allowed[i]!);
 }
 
-/** By broker: its load under these leaders. */
+/** Returns the load that each broker would carry under these leaders. */
 function carriedUnder({ brokers, shards }: LayoutInput, leader: Int32Array): Float64Array {
   const { loads } = shards;
   const carried = new Float64Array(brokers.nowhere);

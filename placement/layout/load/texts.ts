@@ -2,9 +2,11 @@ import { splitShard, type RuleConflict } from '../../model/index.ts';
 import { aboveFairShare, limitOf, type BrokerLoad, type LoadLevels } from './levels.ts';
 
 /**
- * The shards that are too hot, and the broker that stays furthest above the tolerance, in percent.
+ * Returns a conflict for each shard that is too hot, and one for the broker that stays furthest above the
+ * tolerance.
  *
- * @param isFinished Whether the search came to its end within its budget.
+ * @param tolerance - in percent
+ * @param isFinished - whether the search ended before its budget of steps ran out
  */
 export function loadConflicts(
   { brokers, tooHot }: LoadLevels,
@@ -40,7 +42,7 @@ function timesText({ load, ratio, fairShare }: BrokerLoad): string {
   return ofBound === ofShare ? `${ofBound} times its bound` : `${ofShare} times its fair share`;
 }
 
-/** Returns a load with three digits, or without its fraction if it has more. */
+/** Formats a load with three significant digits. A load of 100 or more is rounded to a whole number. */
 export function loadText(load: number): string {
   return String(load >= 100 ? Math.round(load) : Number(load.toPrecision(3)));
 }

@@ -1,6 +1,8 @@
-// Keeps a layout within `copyBudget` and `copyBudgetBytes`. It takes every needed copy, and then those optional copies of
-// the whole layout that gain most. So no copy is wasted, and the next layout finds the rest.
-// Example: a drain needs 30 copies, and levelling 492 more. A budget of 100 leaves 70 for the most uneven resources.
+// Keeps a layout within `copyBudget` and `copyBudgetBytes`. The result has every needed copy, and then the
+// optional copies of the full layout that gain most (a greedy knapsack). Each copy is part of the full
+// layout, so none is wasted, and the next layout finds the rest.
+// Example: a drain needs 30 copies, and balance needs 492 more. A budget of 100 leaves 70 for the most uneven
+// resources.
 import { isOutdated, type Cost } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
 import { NONE, type Places } from '../input/sets.ts';
@@ -10,21 +12,28 @@ import { compareObjectives, copyParts, madeOf } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { withoutOptional, type CopyMove } from './optional.ts';
 
-/** With more moves than this to choose from, a pass takes the best half of what the budget allows, not just one. */
+/**
+ * Up to this many candidate moves, each round takes only the best move. With more candidates, a round spends
+ * up to half of the remaining budget, to save time.
+ */
 const MOST_TAKEN_SINGLY = 200;
-/** Each move lowers what the next gains in the totals. Within a pass that gain may fall by this part. */
+/**
+ * Each move lowers what the next move gains in the totals. A move of a batch is still made if its gain has
+ * fallen by at most this fraction.
+ */
 const LEEWAY = 0.25;
 
 export const NO_BUDGET: Cost = { copies: Infinity, bytes: Infinity };
 
-/** What the copies that have not started may cost. */
+/** Returns the budget that is left for new copies, after the copies in flight. */
 export function budgetOf({ snapshot, shards, moves }: LayoutInput): Cost {
   const { policy, layout, events } = snapshot;
   const budget = { copies: policy.copyBudget ?? Infinity, bytes: policy.copyBudgetBytes ?? Infinity };
   const flying = [...moves].filter(([, { copied }]) => copied).map(([s]) => shards.sizes[s]!);
   const left = less(budget, { copies: flying.length, bytes: flying.reduce((sum, size) => sum + size, 0) });
   if (layout?.deferred === undefined || isOutdated(events)) return left;
-  // The layout that stands has spent the budget. Routine events, such as new loads, must not spend it again.
+  // The standing layout has already spent the budget. A routine event, such as new loads, must not grant the
+  // budget again, so only what is still aimed at may be spent.
   const aimed = { copies: 0, bytes: 0 };
   shards.rows.forEach((row, s) => {
     const copies = row?.aim?.replicas.filter((id) => !row.replicas.includes(id)).length ?? 0;
@@ -37,7 +46,10 @@ export function budgetOf({ snapshot, shards, moves }: LayoutInput): Cost {
   };
 }
 
-/** The copies that a layout makes. A shard of unknown size counts as one of the median size. */
+/**
+ * Returns the number and the bytes of the copies that a layout makes. An unknown size counts as the median
+ * size.
+ */
 export function costOf(cluster: LayoutInput, { copies }: Places): Cost {
   const cost = { copies: 0, bytes: 0 };
   cluster.shards.sizes.forEach((size, s) => {
@@ -56,13 +68,16 @@ export function isWithin(cost: Cost, budget: Cost): boolean {
   return cost.copies <= budget.copies && cost.bytes <= budget.bytes;
 }
 
-/** Returns the part of a layout that the budget pays for, with the most level leaders that its copies allow. */
+/**
+ * Returns the part of a layout that the budget pays for, with the most balanced leaders that its copies
+ * allow.
+ */
 export function withinBudget(cluster: LayoutInput, targets: Targets, whole: Places, budget: Cost): Places {
   const { draft, optional } = withoutOptional(cluster, targets, whole);
   if (optional.length === 0) return whole;
   const needed = draft.copies.clone();
   const spent = costOf(cluster, draft);
-  // A needed copy beyond the budget leaves nothing, not even for shards of no size.
+  // If the needed copies alone exceed the budget, no optional copy is made, not even of an empty shard.
   if (isWithin(spent, budget)) spend(draft, optional, less(budget, spent));
   const { copies } = draft;
   const leader = leadersAmong(cluster, targets, copies);
@@ -73,7 +88,8 @@ export function withinBudget(cluster: LayoutInput, targets: Targets, whole: Plac
         : copies.has(s, b) && cluster.pool(s).live[b] === 1
     )
       return;
-    // None of these copies can lead the shard. It waits as a whole if its leader can stay, and else moves as a whole.
+    // None of the affordable copies can lead the shard. If the current leader can stay, all moves of the
+    // shard wait. Otherwise all of them are made.
     const canWait = needed.has(s, b) && cluster.pool(s).live[b] === 1;
     copies.set(s, (canWait ? needed : whole.copies).of(s));
     leader[s] = canWait ? b : whole.leader[s]!;
@@ -92,7 +108,10 @@ function spend(draft: Draft, moves: readonly CopyMove[], budget: Cost): void {
     change.bytes + sizeOf(move) <= most.bytes;
   const fits = ({ to }: CopyMove): boolean => draft.copiesOn(to) < targets.cap[to]!;
   const weightOf = (move: CopyMove): number => (budget.bytes === Infinity ? 1 : 1 + sizeOf(move));
-  /** Lower is better. Under a budget in bytes it counts for each byte. */
+  /**
+   * Ranks a move by its change to the objective; lower is better. Under a budget in bytes, the change is
+   * divided by the size of the shard.
+   */
   const rankOf = (move: CopyMove): number[] => changeBy(draft, move).map((part) => part / weightOf(move));
   for (let left = moves.filter(isAffordable); ; left = left.filter(isAffordable)) {
     const ranked = left.filter(fits).map((move) => ({ move, rank: rankOf(move) }));
@@ -105,7 +124,8 @@ function spend(draft: Draft, moves: readonly CopyMove[], budget: Cost): void {
     const batch = ranked.filter(
       ({ move }, i) => i <= Math.min(half.copies, ranked.length / 2) && (bytes += sizeOf(move)) <= half.bytes,
     );
-    // Near the end the totals gain nothing, so the leeway also allows each broker some copies.
+    // Near the end, a move gains almost nothing in the totals, so a relative leeway is not enough. This
+    // absolute leeway allows each broker a few copies.
     const some = (LEEWAY * batch.length) / cluster.brokers.open.length;
     for (const { move, rank } of batch) {
       const at = rank.length - (targets.tradesZones ? 2 : 1);
@@ -117,7 +137,7 @@ function spend(draft: Draft, moves: readonly CopyMove[], budget: Cost): void {
   }
 }
 
-/** How the move would change the parts of the objective that copies decide. */
+/** Returns how the move would change each part of the objective that depends on copies. */
 function changeBy(draft: Draft, { position, to }: CopyMove): number[] {
   const from = draft.copies.broker[position]!;
   const before = copyParts(draft.targets, draft.change);

@@ -1,6 +1,6 @@
-// Splits the copies of a layout into those that are needed, and those that only improve balance.
-// Example: a shard on b1, b2 and the draining b3 is to end on b1, b4 and b5. One of the two copies replaces b3's. The
-// other takes the place of b2's, and is optional.
+// Splits the copies of a layout into needed copies, and optional copies that only improve balance.
+// Example: a shard on b1, b2 and the draining b3 is to end on b1, b4 and b5. One of the two new copies
+// replaces the copy on b3, and is needed. The other replaces the copy on b2, and is optional.
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { Places, Sets } from '../input/sets.ts';
 import { touchedShards } from '../rules/classes.ts';
@@ -8,13 +8,13 @@ import { Draft } from '../rules/draft.ts';
 import { compareObjectives, copyParts, madeOf } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 
-/** The move of one copy, as a position of a draft and its destination. */
+/** The move of one copy: the copy's position in a draft, and the broker that it goes to. */
 export interface CopyMove {
   readonly position: number;
   readonly to: number;
 }
 
-/** The brokers that are to lose their copy of the shard although they could keep it. */
+/** Returns the brokers that lose their copy of the shard in `copies`, although they could keep it. */
 export function couldStay(cluster: LayoutInput, copies: Sets, s: number): number[] {
   const today = cluster.copies;
   const { live } = cluster.pool(s);
@@ -41,7 +41,7 @@ export function withoutOptional(
       draft.move(position, to);
     }
   }
-  // A copy that makes capacity free on a full broker is needed too.
+  // A move that frees capacity on a full broker is needed too, so make those moves again.
   for (let count = Infinity; optional.length < count;) {
     count = optional.length;
     optional = optional.filter(({ position, to }) => {
@@ -54,7 +54,10 @@ export function withoutOptional(
   return { draft, optional };
 }
 
-/** Of the ways to keep one old copy in place of a new one, that which leaves the best zones and counts. */
+/**
+ * Returns the best way to undo one new copy of the shard in favour of a broker in `staying`, judged by zones
+ * and counts.
+ */
 function bestReturn(draft: Draft, s: number, staying: readonly number[]): CopyMove {
   const { copies, cluster, targets } = draft;
   const moves: CopyMove[] = [];

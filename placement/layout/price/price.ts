@@ -1,5 +1,6 @@
-// Says why a layout makes each of its copies, and what the optional ones buy.
-// Example: a drain makes 522 copies. 30 replace those of the broker, and 492 take a topic's spread of copies from 3 to 1.
+// Says why a layout makes each of its copies, and what the optional copies achieve.
+// Example: a drain makes 522 copies. 30 replace the copies of the drained broker, and 492 take a topic's
+// spread of copies from 3 to 1.
 import {
   emptyPrice,
   storedBytes,
@@ -23,9 +24,12 @@ import { couldStay, withoutOptional } from './optional.ts';
 export interface Prices {
   /** The copies that have not started, by cause. */
   readonly price: Price;
-  /** Absent unless some of them are optional. */
+  /** What the optional copies achieve. It is absent if the layout has no optional copy. */
   readonly gain?: Gain;
-  /** By broker: its bytes once the moves in flight have finished, and at the end. Absent if no shard has a size. */
+  /**
+   * The bytes on each broker: `before` once the moves in flight have finished, and `after` the whole layout.
+   * It is absent if no shard has a size.
+   */
   readonly bytes?: Readonly<Record<'before' | 'after', Readonly<Record<string, number>>>>;
 }
 
@@ -58,7 +62,8 @@ function priceOf(cluster: LayoutInput, targets: Targets, { copies, touched }: Fi
     const drain = Math.min(made - optional, drained.length);
     const rule = targets.zones[shards.resourceOf[s]!]!;
     const mended = spread.read(today, s).tooMany(rule) - spread.read(copies, s).tooMany(rule);
-    // A surplus copy that leaves mends a zone for nothing.
+    // Dropping a surplus copy can fix a zone violation without any new copy, so those fixes are not charged
+    // to zones.
     const zones = Math.max(0, Math.min(optional, mended - (staying - optional)));
     add('drain', drain);
     add('repair', made - optional - drain);
@@ -68,7 +73,7 @@ function priceOf(cluster: LayoutInput, targets: Targets, { copies, touched }: Fi
   return price;
 }
 
-/** Compares the end of a layout with the end of its needed moves alone. */
+/** Compares the balance after the whole layout with the balance after only its needed moves. */
 function gainOf(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Gain {
   const { copies, change } = withoutOptional(cluster, targets, end).draft;
   const { zoneViolations } = end.objective;
@@ -93,7 +98,7 @@ function evennessOf(
   const leaders = Sets.ofOne(leader);
   const totals = [leaders.tally(brokers.counts()), copies.tally(brokers.counts())] as const;
   const balance = new Balance(snapshot.brokers, snapshot.policy);
-  // One resource of each pool tells which brokers are peers.
+  // `Balance` needs one resource of each pool, to learn which brokers' totals can be compared.
   for (const r of new Map(pools.map((pool, r) => [pool, r])).values())
     balance.add(shards.resources[r]!, ...totals);
   const { leaderSpreadTotal, copySpreadTotal } = balance.spreads(...totals);
@@ -112,7 +117,10 @@ function evennessOf(
   };
 }
 
-/** Most minus fewest in the worst resource. It reads all brokers only for a resource that could be worse than the last. */
+/**
+ * Returns the largest spread of any resource: the highest count on a broker minus the lowest. The lowest
+ * count is computed only for a resource whose highest count could beat the widest spread so far.
+ */
 function widestSpread(
   { brokers, shards, pools }: LayoutInput,
   sets: Sets,

@@ -1,5 +1,7 @@
-// Cuts a layout's copies to the budget, and spends what is left of that on `sizeTolerance`.
-// Example: a join needs 100 copies, and the budget is 120. The other 20 may relieve the fullest broker.
+// The budget stage of a layout. It cuts the layout's copies down to the budget, and spends what is left of
+// the budget on `sizeTolerance`.
+// Example: a join needs 100 copies, and the budget is 120. The other 20 copies may relieve the fullest
+// broker.
 import { storedBytes, type Cost } from '../../model/index.ts';
 import { relieveDisks } from '../disks/stage.ts';
 import type { Places } from '../input/sets.ts';
@@ -18,14 +20,16 @@ export const keepToBudget: Stage = (cluster, targets, given) => {
     return withOtherCopies(given, whole);
   const cost = costOf(cluster, levelled);
   const isCut = !isWithin(cost, budget);
-  // The two copies of an exchange belong together, so the search for them keeps to the budget itself.
+  // The two copies of an exchange belong together, so exchanges cannot be cut afterwards. The search for them
+  // is given the remaining budget instead.
   const places = isCut ? withinBudget(cluster, targets, levelled, budget) : relieved(less(budget, cost));
   const [all, paid] = [whole, places].map((each) => ({
     copies: copiesMade(cluster, targets, each),
     bytes: bytesCopied(cluster, each),
   }));
   const { copies, bytes } = less(all!, paid!);
-  // A cut layout has leaders that were chosen for its copies, but is less level than the bound for copies assumes.
+  // The leaders of a cut layout were chosen for its copies. But the layout is less balanced than the lower
+  // bound of copies assumes, so that bound is dropped.
   const kept = isCut
     ? { places, proofs: { ...given.proofs, fewestCopies: 0, leadersFit: true } }
     : withOtherCopies(given, places);

@@ -8,25 +8,25 @@ import type { Targets } from '../rules/targets.ts';
 import { Spread } from '../rules/zones.ts';
 
 /**
- * Where one shard should be, if that differs from its row after the move in flight. The leader is the first of
- * `replicas`. Without any move, the reason is `failover` or `new`.
+ * Where one shard should be, if that differs from where its move in flight leaves it. The leader is the first
+ * of `replicas`. If the shard only needs a promotion or a first placement, the reason is `failover` or `new`.
  */
 export interface ShardAim extends AimRow {
   /**
-   * The broker that takes over from a lost leader, once that leader's lease is over; else `null`. It differs
-   * from `leader` if the shard moves on afterwards.
+   * The broker that takes over from a lost leader once that leader's lease is over, or `null`. This broker
+   * differs from `leader` if the shard moves on afterwards.
    */
   readonly promote: string | null;
   /**
-   * The first copies of a new shard, the leader first; else `null`. They differ from `replicas` only if a
-   * broker that should have a copy is still full.
+   * The first copies of a new shard, with the leader first, or `null`. The list differs from `replicas` only
+   * if a broker that should have a copy is still full.
    */
   readonly place: readonly string[] | null;
 }
 
 /**
- * By shard: its leader before any move starts. If the final leader of a leaderless shard cannot take over at
- * once, a successor stands in.
+ * Returns each shard's leader after promotions and placements, but before any move starts. If the final
+ * leader of a leaderless shard cannot take over at once, one of the shard's successors stands in.
  */
 export function firstLeaders(
   cluster: LayoutInput,
@@ -40,7 +40,8 @@ export function firstLeaders(
   const choices = new Map<number, readonly number[]>();
   for (const [s, able] of successors) {
     if (first[s] !== NONE) continue;
-    // An ephemeral shard could go to any broker, but a copy there might be wasted.
+    // Any broker could stand in for an ephemeral shard. Prefer a broker that has a copy or will get one, so
+    // that no copy is wasted.
     const holders = able.filter((b) => cluster.copies.has(s, b) || copies.has(s, b));
     choices.set(s, holders.length > 0 ? holders : able);
   }
@@ -90,7 +91,10 @@ export function aimsOf(
   return aims;
 }
 
-/** The shards whose leadership neither leaves a broker above its ceiling of the resource nor fills one below its floor. */
+/**
+ * Returns the shards whose hand-over serves only the totals: the old leader is not above its ceiling of the
+ * resource, and the new leader is not below its floor.
+ */
 function movedForTotals(
   { brokers, shards }: LayoutInput,
   targets: Targets,

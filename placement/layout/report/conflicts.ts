@@ -33,12 +33,19 @@ export function conflictsOf({ pools, shards, snapshot }: LayoutInput, { zones }:
   });
 }
 
-/** Ends a sentence that states `own` with the figure that it replaces, unless the two are the same. */
+/**
+ * Returns " instead of X" to end a sentence about the figure `own`, or nothing if `own` equals the `usual`
+ * figure.
+ */
 function insteadOf(own: string | undefined, usual: string | undefined): string {
   return own === usual ? '' : ` instead of ${usual}`;
 }
 
-/** @param sizes The number of shards in each group that is balanced by itself. */
+/**
+ * Returns the zone conflicts under one zone rule.
+ *
+ * @param sizes - the number of shards in each set of shards that is balanced by itself
+ */
 function conflictsOfRule(brokers: BrokerTable, rule: ZoneRule, sizes: readonly number[]): ZoneConflict[] {
   const { factor, policy, most, wanted } = rule;
   const shared = brokers.zones.filter((zone) => zone.length > 1);
@@ -130,7 +137,7 @@ export function ruleConflictsOf(
 function ofConstraints(cluster: LayoutInput, targets: Targets, r: number, isFull: boolean): string[] {
   const { brokers } = cluster;
   const pool = cluster.pools[r]!;
-  // Its shards only wait for a worker.
+  // The resource's shards are only waiting for a worker, which is not a conflict.
   if (pool.lacksWorkers) return [];
   const resource = cluster.shards.resources[r]!;
   const { shards, replicationFactor } = resource;

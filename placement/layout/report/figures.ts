@@ -12,23 +12,26 @@ import type { Targets } from '../rules/targets.ts';
 export interface LayoutFigures {
   /** Leaderships that move, including those in flight. Promotions and placements are not moves. */
   readonly leaderMoves: number;
-  /** Copies still to start. The copies of new shards are empty and do not count. */
+  /** The copies that are still to start. The copies of new shards are empty, and do not count. */
   readonly copies: number;
   /** The proven minimum of `leaderMoves`; `null` if more hand-overs save a copy, or if a cap, a failure or a copy out of sync is in the way. */
   readonly minimumLeaderMoves: number | null;
-  /** Only in place of `minimumLeaderMoves`: `leaderMoves`, if no layout that is as balanced and has the same copies needs fewer. */
+  /**
+   * Set only if `minimumLeaderMoves` is `null`. It equals `leaderMoves` if no layout with the same copies and
+   * the same balance needs fewer hand-overs.
+   */
   readonly minimumLeaderMovesForCopies?: number;
   /** No layout that is as balanced as this one needs fewer copies. */
   readonly copiesLowerBound: number;
-  /** `copies` if it reaches the lower bound, else `null`. */
+  /** The proven minimum of `copies`, or `null` if `copies` is above the lower bound. */
   readonly minimumCopies: number | null;
 }
 
-/** A finished layout in indices. */
+/** A finished layout, with indices in place of names. */
 export interface FinalPlaces extends Places {
-  /** By shard: its leader after promotions and placements, before any move starts. */
+  /** The leader of each shard after promotions and placements, before any move starts. */
   readonly firstLeader: Int32Array;
-  /** The only shards of which there is anything to report, ascending. */
+  /** The shards that change or are unusual, in ascending order. Reports need to read no other shard. */
   readonly touched: readonly number[];
   readonly objective: Objective;
 }
@@ -47,7 +50,8 @@ export function figuresOf(
   const isFewest =
     proofs.fewestMoves !== null &&
     isMinimal(cluster, targets, outcome, { moved, fewest: proofs.fewestMoves });
-  // A leadership that returns to its preferred leader is a hand-over that balance does not need.
+  // A leadership that returns to its home is a hand-over that balance does not need, so no minimum is claimed
+  // then.
   const isFewestForCopies = proofs.leadersFit && moved > 0 && cluster.preferredLeaders.size === 0;
   return {
     leaderMoves,
@@ -59,7 +63,10 @@ export function figuresOf(
   };
 }
 
-/** Whether leaders end balanced by weight alone, and no obstacle has cost a move. */
+/**
+ * Whether the number of hand-overs is provably minimal: the leaders end balanced by weight alone, and no
+ * obstacle has cost an extra move.
+ */
 function isMinimal(
   cluster: LayoutInput,
   targets: Targets,
@@ -105,8 +112,9 @@ function waitsForCapacity(cluster: LayoutInput, { touched, copies }: FinalPlaces
 }
 
 /**
- * A lower bound from counts alone. Each copy made adds one to a shard, a cell and a total, so it takes as many
- * as shards lack, as brokers are below their floors, as they are above their ceilings, or as zones are above their limits.
+ * Returns a lower bound of the copies that any equally balanced layout must make, from counts alone. Each new
+ * copy adds one to a shard, a cell and a total. So a layout needs at least as many copies as the shards lack,
+ * as the brokers are below their floors or above their ceilings, and as the zones are above their limits.
  */
 function fewestCopies(cluster: LayoutInput, targets: Targets, { copies, objective }: FinalPlaces): number {
   const { brokers, shards } = cluster;
@@ -132,7 +140,7 @@ function fewestCopies(cluster: LayoutInput, targets: Targets, { copies, objectiv
         }
       }
     }
-    // A layout that is as balanced leaves no broker further out than this.
+    // An equally balanced layout leaves no broker further than this outside its floor and ceiling.
     const slack = Math.floor(Math.sqrt(squaresLeft));
     for (const b of brokers.liveList) {
       grown += after[b]! - before[b]!;

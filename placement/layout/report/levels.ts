@@ -16,13 +16,19 @@ import { outside } from '../input/shares.ts';
 import { leaderShares, memoized } from '../rules/targets.ts';
 import { ShareTable } from './share-table.ts';
 
-/** Judges counts within what the rules allow. All counts are by broker, in the order of their ids. */
+/**
+ * Measures how balanced given counts are, comparing only brokers that the rules treat alike. All counts are
+ * indexed by broker, in the order of the brokers' ids.
+ */
 export class Balance {
-  /** The resources of which a broker leads more or less than its share. */
+  /** The number of resources of which some broker leads more or less than its share. */
   outOfLevel = 0;
   readonly #brokers: BrokerTable;
   readonly #policy: Policy;
-  /** The brokers of the actual spreads. */
+  /**
+   * The brokers that the `actual` spreads compare: the live brokers, and the draining brokers that still have
+   * copies.
+   */
   readonly #present: readonly number[];
   /** How many resources each pool has. */
   readonly #pools = new Map<BrokerTable, number>();
@@ -32,7 +38,10 @@ export class Balance {
   #actualLeaderSpread = 0;
   #actualCopySpread = 0;
 
-  /** @param isEmpty Whether a broker has no copy. A draining one that has none no longer counts. */
+  /**
+   * @param isEmpty - whether a broker has no copy. A draining broker without a copy is left out of all
+   * spreads
+   */
   constructor(brokers: readonly Broker[], policy: Policy, isEmpty = (_id: string): boolean => false) {
     this.#brokers = new BrokerTable(brokers);
     this.#policy = policy;
@@ -42,7 +51,7 @@ export class Balance {
     );
   }
 
-  /** Compares the brokers that should lead a resource, and those that take its copies. */
+  /** Adds one resource, with the leaderships and the copies that each broker has of it. */
   add(resource: Resource, led: Int32Array, copies: Int32Array): void {
     const pool = this.#brokers.poolOf(resource, this.#policy);
     const { serving, rank } = pool;
@@ -51,14 +60,17 @@ export class Balance {
     this.#actualCopySpread = Math.max(this.#actualCopySpread, spreadOf(copies, this.#present));
     this.#leaderSpread = Math.max(this.#leaderSpread, spreadOf(led, pool.leading));
     this.#copySpread = Math.max(this.#copySpread, spreadOf(copies, pool.open));
-    // Shards whose leader is gone count towards no share until they have a new one.
+    // Shards whose leader is gone count towards no share until they have a new leader.
     const count = led.reduce((sum, n, b) => sum + n * serving[b]!, 0);
     const held = pool.closed.reduce((sum, b) => sum + (rank[b] === RANK.cordoned ? led[b]! : 0), 0);
     const shares = this.#sharesOf(pool, count, held);
     if (led.some((n, b) => serving[b] === 1 && outside(shares, b, n) > 0)) this.outOfLevel++;
   }
 
-  /** The largest differences. Totals are compared between brokers that are there for the same resources. */
+  /**
+   * Returns the spreads, given each broker's total leaderships and copies. Totals are compared only between
+   * brokers that may serve the same resources.
+   */
   spreads(led: Int32Array, copies: Int32Array): Spreads & Pick<Levels, 'actual' | 'leftOut'> {
     const amongPeers = (counts: Int32Array, role: 'leading' | 'open'): number => {
       const poolsOf = this.#brokers.rows.map(() => '');
@@ -108,7 +120,7 @@ function whyLeftOut(pool: BrokerTable, b: number, isPresent: boolean): string {
   return whyNoNewCopies(row) ?? (row.damping === undefined ? 'leader_zones' : 'damping');
 }
 
-/** Most minus fewest among some brokers. */
+/** Returns the highest count minus the lowest count among the given brokers. */
 export function spreadOf(counts: Int32Array, among: readonly number[]): number {
   let least = Infinity;
   let most = 0;
@@ -119,7 +131,7 @@ export function spreadOf(counts: Int32Array, among: readonly number[]): number {
   return Math.max(0, most - least);
 }
 
-/** Counts leaders and copies as the rows have them. */
+/** Counts the leaders and copies of the current rows, and measures their balance. */
 export function levelsOf(snapshot: PlacementSnapshot): Levels {
   const table = new ShareTable(snapshot);
   for (const row of snapshot.assignments) table.add(row);

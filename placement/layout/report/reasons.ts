@@ -19,7 +19,10 @@ import { memoized, targetsOf, type RoleShares, type Targets } from '../rules/tar
 /** A reason lists this many other brokers, the nearest rivals first. */
 const MOST_REJECTED = 5;
 
-/** The reason for a placement without its counts. A pass may place a million shards, and nobody reads their reasons. */
+/**
+ * The explanation of every new shard's placement. It has no counts, because a pass may place a million
+ * shards, and nobody reads all their explanations.
+ */
 export const PLACED: Why = {
   rule: 'resource_share',
   detail: 'new shards fill each broker up to its share of the resource, then to its share of all shards',
@@ -27,7 +30,7 @@ export const PLACED: Why = {
   runnerUp: null,
 };
 
-/** By rule: what it says. */
+/** The sentence that explains each rule. */
 const RULES = {
   resource_share: PLACED.detail,
   in_sync_copy: 'it has no leader',
@@ -57,7 +60,9 @@ const SERVICE = {
   draining: 'accepts no writes (it is fenced for a hand-over and has not drained yet)',
 };
 
-/** A move to explain. `null`: nobody gives, or nobody takes. */
+/**
+ * A move to explain. `from` is `null` if a copy is only added, and `to` is `null` if a copy is only dropped.
+ */
 interface Asked {
   readonly shard: string;
   readonly role: MoveRole;
@@ -68,7 +73,7 @@ interface Asked {
 
 type Counts = Readonly<Record<MoveRole, Int32Array>>;
 
-/** Returns the reasons for a snapshot. It reads all rows. */
+/** Returns an explainer for the rows and moves of a snapshot. Building it reads all rows. */
 export function reasons(snapshot: PlacementSnapshot, late: ReadonlySet<string> = new Set()): Reasons {
   const cluster = new LayoutInput(snapshot, { unheard: new Set(), unconfirmed: new Map(), late });
   const { admitted } = admit(cluster);
@@ -81,7 +86,10 @@ export class Reasons {
   readonly #targets: Targets;
   #counted: Counts | undefined;
   readonly #byResource = new Map<number, Counts>();
-  /** By broker. The moves of a resource name the same few again and again. */
+  /**
+   * Caches the text about each broker's counts, for each resource and role. The moves of a resource name the
+   * same few brokers again and again.
+   */
   readonly #textsOf = memoized((_r: number, _role: MoveRole): Record<number, string> => ({}));
   #loads: LoadLevels | null | undefined;
 
@@ -94,7 +102,10 @@ export class Reasons {
     return (this.#counted ??= this.#count(0, this.#cluster.shards.count));
   }
 
-  /** The rule behind a move, the counts at both ends, and what speaks against other brokers. */
+  /**
+   * Explains a move: the rule behind it, the counts at both of its ends, and what speaks against other
+   * brokers.
+   */
   why({ shard, role, reason, ...ids }: Asked): Why {
     const { shards, copies } = this.#cluster;
     const s = shards.indexOf(shard);
@@ -141,7 +152,10 @@ export class Reasons {
     };
   }
 
-  /** The present placement: a line about the leader, one for each copy, and one about its load. `null`: there is no such shard. */
+  /**
+   * Describes where a shard is: a line about the leader, a line for each copy, and a line about the load.
+   * Returns `null` if there is no such shard.
+   */
   place(shard: string): readonly string[] | null {
     const { shards } = this.#cluster;
     const s = shards.indexOf(shard);
@@ -180,7 +194,10 @@ export class Reasons {
     ];
   }
 
-  /** Whether the move copies data although the totals ask for nothing at its ends, so that only bytes explain it. */
+  /**
+   * Whether the move copies data although the totals of both brokers are within their shares. Only
+   * `sizeTolerance` can explain such a move.
+   */
   #relieves(s: number, { role, from, to }: { role: MoveRole; from: number; to: number }): boolean {
     const { snapshot, shards, copies } = this.#cluster;
     if ((snapshot.policy.sizeTolerance ?? null) === null || !shards.hasSizes) return false;
@@ -195,7 +212,7 @@ export class Reasons {
     return this.#loads === null ? 'carries no load' : carriesText(this.#loads.brokers[b]!);
   }
 
-  /** What rules a broker out, if anything does. */
+  /** Returns why the broker cannot be the destination of the move, or `null` if it could be. */
   #bar(s: number, b: number, { role, from }: { role: MoveRole; from: number }): string | null {
     const { copies, behind, failures, free, shards } = this.#cluster;
     const brokers = this.#cluster.pool(s);
@@ -218,7 +235,9 @@ export class Reasons {
       : null;
   }
 
-  /** The counts and shares that bear on a shard, and a text about a broker's. */
+  /**
+   * Returns the counts and shares of the shard's resource, and a function that describes them for one broker.
+   */
   #standing(
     s: number,
     role: MoveRole,
@@ -252,13 +271,16 @@ export class Reasons {
 interface Rival {
   readonly b: number;
   readonly bar: string | null;
-  /** Above its ceiling of the resource; `Infinity` if it is ruled out. */
+  /** How far the broker is above its ceiling of the resource; `Infinity` if the broker is ruled out. */
   readonly rank: number;
-  /** Above its share of the totals. */
+  /** How far the broker is above its share of the totals. */
   readonly over: number;
 }
 
-/** The brokers that are nearest to being chosen, the nearest first. It asks what bars a broker only if that could matter. */
+/**
+ * Returns the brokers that came nearest to being chosen, the nearest first. `barOf` is slow, so it is called
+ * only for a broker that could enter the list.
+ */
 function nearestOf(
   brokers: readonly number[],
   ends: readonly number[],

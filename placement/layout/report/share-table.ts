@@ -19,9 +19,12 @@ export type ShareRole = (typeof SHARE_ROLES)[number];
 export interface ShareRow {
   readonly counts: number[];
   readonly floors: number[];
-  /** `null`: the broker keeps whatever it has. */
+  /** The ceiling of each broker, or `null` for a broker that keeps whatever it has. */
   readonly ceilings: (number | null)[];
-  /** The fewest that must move until every serving broker is between its floor and its ceiling. */
+  /**
+   * The fewest leaderships or copies that must move until every serving broker is between its floor and its
+   * ceiling.
+   */
   readonly distance: number;
 }
 
@@ -33,13 +36,16 @@ export class ShareTable {
   readonly rows: Rows;
   readonly #brokers: BrokerTable;
   readonly #numbers: ReadonlyMap<string, number>;
-  /** A row for each resource, then one with the totals. */
+  /**
+   * The counts as a flat table: a row for each resource and a last row with the totals, each with a column
+   * for every broker.
+   */
   readonly #counts: Record<ShareRole, Int32Array>;
   #shares: Record<ShareRole, RoleShares> | undefined;
   readonly #pairs: SharedShards<string>;
   #minZones = Infinity;
   readonly #losses = new ZoneLosses();
-  /** By resource: the brokers that may have its copies. */
+  /** The pool of each resource, computed on demand. */
   readonly #pools: (BrokerTable | undefined)[] = [];
   #onFewerZones = 0;
   #isMoving = false;
@@ -55,7 +61,7 @@ export class ShareTable {
     this.#counts = { leaders: new Int32Array(size), copies: new Int32Array(size) };
   }
 
-  /** Sorted by id. */
+  /** The brokers, sorted by id. */
   get brokers(): readonly Broker[] {
     return this.#brokers.rows;
   }
@@ -65,7 +71,7 @@ export class ShareTable {
     return [...this.#numbers.keys()];
   }
 
-  /** What one failure of a zone, or of two brokers, would cost. Without shards they span 0 zones. */
+  /** What the loss of a zone, or of two brokers, would cost. `minZonesPerShard` is 0 if there is no shard. */
   get exposure(): Pick<Levels, 'minZonesPerShard' | 'worstPair'> & ZoneFigures {
     const worstPair = this.#pairs.worst();
     return {
@@ -80,12 +86,15 @@ export class ShareTable {
     return (this.#zoneFigures ??= this.#computeZoneFigures());
   }
 
-  /** By broker: the known sizes of its copies. `null` if no shard has a size. */
+  /** The known sizes of the copies on each broker, or `null` if no shard has a size. */
   get bytes(): Float64Array | null {
     return this.#bytes;
   }
 
-  /** Counts one shard. All must be counted before anything is read. An unknown broker or resource has no count. */
+  /**
+   * Counts one shard. Add all shards before reading any figure. Unknown brokers and resources are not
+   * counted.
+   */
   add(row: Assignment): void {
     const { shard, leader, replicas, sizeBytes } = row;
     const r = this.#numbers.get(shard.slice(0, shard.lastIndexOf('/')));
@@ -112,7 +121,10 @@ export class ShareTable {
     if (r !== undefined) this.#countZones(r, row, zones.length);
   }
 
-  /** The leaderships and the copies of each broker: of the resource with this key, or with `null` in total. */
+  /**
+   * Returns the leaderships and the copies on each broker: of the resource with this key, or in total for
+   * `null`.
+   */
   counts(resource: string | null): [leaders: Int32Array, copies: Int32Array] {
     const r = this.#numberOf(resource);
     return [this.#countsOf('leaders', r), this.#countsOf('copies', r)];
@@ -122,7 +134,11 @@ export class ShareTable {
     return this.counts(null)[1][this.#brokers.indexOf(id)]! > 0;
   }
 
-  /** @param resource The key of a resource, or `null` for the totals. */
+  /**
+   * Returns each broker's count beside its floor and ceiling.
+   *
+   * @param resource - the key of a resource, or `null` for the totals
+   */
   row(role: ShareRole, resource: string | null): ShareRow {
     const r = this.#numberOf(resource);
     const { floor, ceiling } = this.#sharesOf(role, r);
@@ -134,7 +150,7 @@ export class ShareTable {
     };
   }
 
-  /** The `distance` of a row, without building the row. */
+  /** Returns `ShareRow.distance` without building the whole row. */
   distance(role: ShareRole, resource: string | null): number {
     const r = this.#numberOf(resource);
     const { floor, ceiling } = this.#sharesOf(role, r);
@@ -148,7 +164,11 @@ export class ShareTable {
     return Math.max(above, below);
   }
 
-  /** @param span The number of zones that have a copy of the shard. */
+  /**
+   * Adds one shard to the figures about zones.
+   *
+   * @param span - the number of zones that have a copy of the shard
+   */
   #countZones(r: number, { replicas, inSync, aim, move }: Assignment, span: number): void {
     const { durable, minInSync, replicationFactor } = this.rows.resources[r]!;
     this.#isMoving ||= aim !== undefined || move !== null;
@@ -157,7 +177,10 @@ export class ShareTable {
     if (durable) this.#losses.add(this.#servingZones(inSync), minInSync);
   }
 
-  /** The copy of an idle shard may count as in sync although its broker is down. */
+  /**
+   * Returns the zones of the brokers that serve. The check is needed because a shard without a leader may
+   * list a copy as in sync although its broker is down.
+   */
   #servingZones(ids: readonly string[]): (string | null)[] {
     const zones = [];
     for (const id of ids) {
@@ -207,7 +230,7 @@ export class ShareTable {
       const led = this.#countsOf('leaders', r);
       const copies = this.#countsOf('copies', r);
       return {
-        // Shards whose leader is gone count towards no share until they have a new one.
+        // Shards whose leader is gone count towards no share until they have a new leader.
         shards: led.reduce((sum, n, b) => sum + n * serving[b]!, 0),
         leaders: closed.reduce((sum, b) => sum + (rank[b] === RANK.cordoned ? led[b]! : 0), 0),
         copies: closed.reduce((sum, b) => sum + copies[b]!, 0),

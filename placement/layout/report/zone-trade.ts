@@ -1,6 +1,6 @@
-// Says from counts alone what the zone policy costs, and what another would.
-// Example: 120 shards in zones of 2, 2 and 1 brokers. `zone` keeps the lone broker at 120 copies, above its share of 72.
-// `broker` would give each 72, and put 48 shards on two zones.
+// Estimates from counts alone what the zone policy costs, and what another policy would cost.
+// Example: 120 shards in zones of 2, 2 and 1 brokers. The policy `zone` keeps the lone broker at 120 copies,
+// above its share of 72. The policy `broker` would give each broker 72, and put 48 shards on only two zones.
 import {
   balancesTotals,
   compareStrings,
@@ -17,7 +17,7 @@ import { BrokerTable } from '../input/brokers.ts';
 import { memoized } from '../rules/targets.ts';
 import { copyParts, zoneRule, type ZoneRule } from '../rules/zones.ts';
 
-/** Above the rounding error of a sum of shares. */
+/** A tolerance for comparing sums of shares, larger than their rounding error. */
 const SLACK = 1e-4;
 
 const ceiling = (exact: number): number => Math.max(0, Math.ceil(exact - SLACK));
@@ -26,12 +26,12 @@ type Rows = Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy' | 'cluste
 
 type Stopped = Pick<ZoneLoss, 'zone' | 'withoutAppends'>;
 
-/** How the copies lie. */
+/** The figures of the current placement. */
 interface Today {
   readonly copiesOn: (broker: string) => number;
   readonly onFewerZones: number;
   readonly losses: readonly Stopped[];
-  /** Whether a layout is still to change that. */
+  /** Whether moves are still to come, which will change these figures. */
   readonly isMoving?: boolean;
 }
 
@@ -40,13 +40,13 @@ interface Kind {
   readonly pool: BrokerTable;
   readonly rule: ZoneRule;
   shards: number;
-  /** By `minInSync`: the shards of the durable resources. */
+  /** The number of durable shards, for each value of `minInSync`. */
   readonly durable: Map<number, number>;
 }
 
-/** What some zone rules lead to, in exact shares. */
+/** The placement that a set of zone rules leads to, estimated from the shares before rounding. */
 interface Outcome {
-  /** By broker. */
+  /** The copies on each broker. */
   readonly copies: Float64Array;
   readonly onFewerZones: number;
   readonly crowded: number;
@@ -54,7 +54,8 @@ interface Outcome {
 }
 
 /**
- * `null` if the zones cost nothing, or if a broker that takes no copies may be the cause.
+ * Returns what the zone policy costs, with the best alternative. Returns `null` if the zones cost nothing, or
+ * if the cause of an imbalance may be a broker that takes no copies.
  *
  * @param evenZones - as for `zoneRule`
  */
@@ -71,7 +72,7 @@ export function zoneTradeOf(rows: Rows, today: Today, evenZones = false): ZoneTr
   const shareOf = (b: number): number => ceiling(even.copies[b]!);
   const totals = balancesTotals(rows) ? {} : ({ balanceTotals: true } as const);
   const trading = kinds.find((kind) => outcomeOf(brokers, [kind]).onFewerZones > SLACK)?.rule.policy;
-  // Without `balanceTotals` a broker may keep up to what separate zones give it.
+  // Without `balanceTotals`, a broker may keep as many copies as the policy `zone` would give it.
   const ignoresTotals = !balancesTotals(rows) && trading === 'broker' && today.isMoving !== true;
   const above = brokers.open
     .filter((b) => Math.min(has(b), ceiling((ignoresTotals ? spread : own).copies[b]!)) > shareOf(b))
@@ -89,7 +90,8 @@ export function zoneTradeOf(rows: Rows, today: Today, evenZones = false): ZoneTr
   const figuresOf = (outcome: Outcome): Figures => figuresBeside(today, outcome);
   const crowding = kinds.find((kind) => outcomeOf(brokers, [kind]).crowded > SLACK)?.rule.policy;
   const safest = evenZones ? 'zone' : 'majority';
-  // `majority` too may allow more than an even spread, such as three of seven copies in one of four zones.
+  // Even `majority` may allow more copies in a zone than an even spread needs, such as three of seven copies
+  // in one of four zones.
   if (crowding !== undefined && all(safest).crowded < own.crowded - SLACK)
     return trade(crowding, { ...changeTo(safest, rows), ...figuresOf(all(safest)) });
   const wouldGain =
@@ -114,7 +116,7 @@ function changeTo(
   return { zonePolicy, ...(first !== undefined && { alter: { resources: keys.length, first } }) };
 }
 
-/** The largest first. */
+/** Groups the resources into kinds, the kind with the most shards first. */
 function kindsOf(brokers: BrokerTable, { resources, policy }: Rows, evenZones: boolean): Kind[] {
   const kindOf = memoized((pool: BrokerTable, zonePolicy: ZonePolicy, factor: number): Kind => ({
     pool,
@@ -143,7 +145,7 @@ function outcomeOf(
   ruleOf = ({ rule }: Kind): ZoneRule => rule,
 ): Outcome {
   const copies = new Float64Array(brokers.nowhere);
-  /** By zone: the shards whose appends its loss would stop. */
+  /** For each zone, the number of shards whose appends would stop if the zone were lost. */
   const stopped = new Map<string, number>();
   let [onFewerZones, crowded] = [0, 0];
   for (const kind of kinds) {
@@ -181,7 +183,8 @@ type Figures = Pick<ZoneAlternative, 'mostCopies' | 'onFewerZones' | 'crowded' |
 
 function figuresBeside(today: Today, outcome: Outcome): Figures {
   const crowded = ceiling(outcome.crowded);
-  // The figure of the worst zone would hide that the loss of another zone stops more shards.
+  // If the worst zone gets no worse, name another zone that does. The figure of the worst zone alone would
+  // hide that risk.
   const [risk] =
     worstLoss(outcome.losses) > worstLoss(today.losses) ? [] : raisedLosses(today.losses, outcome.losses);
   const withoutAppends = stoppedBy(outcome.losses, risk?.zone);
@@ -194,7 +197,10 @@ function figuresBeside(today: Today, outcome: Outcome): Figures {
   };
 }
 
-/** Returns the shards that the loss of this zone would stop, or without one, that of the worst zone. */
+/**
+ * Returns how many shards the loss of this zone would stop. Without a zone, returns the figure of the worst
+ * zone.
+ */
 function stoppedBy(losses: readonly Stopped[], zone: string | undefined): number {
   return worstLoss(losses.filter((loss) => zone === undefined || loss.zone === zone));
 }

@@ -1,6 +1,7 @@
-// A broker that is away for a time, as in maintenance, hands its leaderships to copies that exist, and gets them back.
-// Example: b1 and b2 share 8 shards, and b3 leads 4 others. While b1 is away, b2 leads all 8. Leading 6 each would take
-// two copies to b3, and those would be wasted once b1 is back.
+// Handles a broker that is away for a while, as in maintenance. Such a broker hands its leaderships to
+// existing copies, and gets them back later. No data is copied to balance them.
+// Example: b1 and b2 share 8 shards, and b3 leads 4 others. While b1 is away, b2 leads all 8. Leading 6 each
+// would take two copies to b3, and those copies would be wasted once b1 is back.
 import {
   isTemporarilyAbsent,
   type AimRow,
@@ -12,7 +13,10 @@ import { chooseLeaders, NO_PENALTY } from './leaders.ts';
 import { compareObjectives, leaderParts, objectiveOf } from './objective.ts';
 import type { Targets } from './targets.ts';
 
-/** Under leader zones any absence counts: the other brokers of the zone would copy all that the broker led. */
+/**
+ * Returns the brokers that have copies and are away for a while. In a leader zone, a broker that is merely
+ * awaited counts too, because the other brokers of that zone would otherwise copy every shard that it led.
+ */
 function absentBrokers(cluster: LayoutInput): number[] {
   const { brokers, snapshot, catchingUp, awaited, copies } = cluster;
   const preferredLeaders = new Set(cluster.preferredLeaders.values());
@@ -39,7 +43,8 @@ export function withAbsence(input: LayoutInput, targets: Targets): LayoutInput {
   const isReturning =
     last === 'resting' || (last === 'returning' && assignments.some(({ aim }) => aim !== undefined));
   if (!isReturning) return input;
-  // Leaderships return without copies if that ends as level, even if more of them move.
+  // The returning leaderships make no copies if the result is just as balanced without copies, even if that
+  // takes more hand-overs.
   const balanceOf = (cluster: LayoutInput): number[] => {
     const leader = chooseLeaders(cluster, targets, NO_PENALTY);
     return leaderParts(objectiveOf(cluster, targets, { leader, copies: cluster.copies }));
@@ -49,14 +54,16 @@ export function withAbsence(input: LayoutInput, targets: Targets): LayoutInput {
 }
 
 /**
- * The snapshot without the modes and disk reports that make brokers absent. If its layout makes copies, as after a
- * join, they are not skipped. `null`: copies are level anyway, or the absence is short enough to wait for.
+ * Returns the snapshot without the modes and disk reports that make brokers absent. If a layout of that
+ * snapshot makes copies, as after a join, those copies are due anyway and must not be skipped. Returns `null`
+ * if the copies are balanced anyway, or if the absence is short enough to wait for.
  */
 export function snapshotWithoutAbsence(cluster: LayoutInput, today: Objective): PlacementSnapshot | null {
   const { brokers, snapshot, awaited, absent } = cluster;
   if (cluster.keepsLeaders || absent.length === 0) return null;
   const zones = leaderZonesOf(cluster);
-  // Balance would take from a damped broker the copies that it has for its leader zone.
+  // A damped broker in a leader zone counts as a short absence. Otherwise balance would take away the copies
+  // that the broker needs to lead again.
   const isShort = (b: number): boolean =>
     !isTemporarilyAbsent(brokers.rows[b]) || (brokers.takes[b] === 1 && zones.has(brokers.rows[b]!.zone));
   if (awaited.includes(1) || absent.some(isShort)) return null;
@@ -67,7 +74,7 @@ export function snapshotWithoutAbsence(cluster: LayoutInput, today: Objective): 
   return { ...snapshot, brokers: present, policy: { ...snapshot.policy, ...byCount } };
 }
 
-/** Whether the aims give an open broker a copy of a shard that is placed already. */
+/** Whether the aims give an open broker a new copy of a shard that is already placed. */
 export function makesCopies(
   { brokers, shards, copies }: LayoutInput,
   aims: readonly (AimRow & { place: unknown })[],

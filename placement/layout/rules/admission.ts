@@ -36,7 +36,11 @@ export interface AdmissionResult {
   readonly waits: WaitList;
 }
 
-/** @param reserves Whether new shards also take part that fit only after other copies have moved. */
+/**
+ * Decides which shards take part in the layout, and lists the others as waiting.
+ *
+ * @param reserves - whether to also admit new shards that fit only after other copies have moved
+ */
 export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionResult {
   const cluster = input.draft();
   const waits = new WaitList(input.shards);
@@ -54,7 +58,8 @@ export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionR
     expiresAtMs = Math.min(expiresAtMs, placesAtMs);
     waits.add('waiting', s, 'settling', detail);
   };
-  // A resource that was scaled to zero starts cold again.
+  // If the shard's last owner was gone before the current workers began to arrive, the resource was scaled to
+  // zero. The shard then waits for the new fleet, as in a cold start.
   const awaitsNewFleet = (s: number): boolean => {
     const goneAtMs = brokers.rows[brokers.indexOf(shards.rows[s]!.leader)]?.downSinceMs ?? Infinity;
     return goneAtMs < (arrivalFor(s)?.beganAtMs ?? -Infinity);
@@ -91,7 +96,7 @@ export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionR
   return { admitted: cluster.with({ reserved: new Set(reserved), expiresAtMs }), waits };
 }
 
-/** Those of the refused shards that would fit if all copies could be arranged freely. */
+/** Returns the refused shards that would fit if all copies could be rearranged freely. */
 function fittingLater(cluster: LayoutInput, refused: readonly number[]): number[] {
   if (refused.length === 0) return [];
   const { brokers, state, copies } = cluster;
@@ -103,7 +108,10 @@ function fittingLater(cluster: LayoutInput, refused: readonly number[]): number[
   return active.every((s) => fit.has(s)) ? refused.filter((s) => fit.has(s)) : [];
 }
 
-/** Those of the shards that fit into a capacity by broker. The smallest pool chooses first. */
+/**
+ * Returns the shards that fit into the given capacity of each broker. The pool with the fewest brokers is
+ * served first.
+ */
 function fitting(cluster: LayoutInput, capacity: Int32Array, shards: readonly number[]): Set<number> {
   const free = capacity.slice();
   const fit = new Set<number>();
@@ -123,14 +131,19 @@ function fitting(cluster: LayoutInput, capacity: Int32Array, shards: readonly nu
       if (copies > 0 && !room.admit(copies)) continue;
       fit.add(s);
       if (copies <= 0 || turn === turns.length - 1) continue;
-      // Shards that fit at all fit on the emptiest brokers (Ryser, 1957). Later pools get what that leaves.
+      // If the shards fit at all, they fit on the emptiest brokers (Ryser, 1957). Charge those brokers, and
+      // leave the rest to the later pools.
       for (const b of open.sort((x, y) => free[y]! - free[x]!).slice(0, copies)) free[b]!--;
     }
   });
   return fit;
 }
 
-/** Under caps an ephemeral shard takes a broker that has a copy, or else reserves free capacity. */
+/**
+ * Admits an ephemeral shard without a leader while some brokers are near their caps. The shard goes to a
+ * broker that has a copy or ample room. Failing that, it reserves a free place on the broker with the most
+ * room.
+ */
 function admitEphemeral(cluster: LayoutInput, s: number, heard: readonly number[], waits: WaitList): void {
   const { copies, free, shards } = cluster;
   const brokers = cluster.pool(s);
@@ -176,7 +189,7 @@ function listUnavailable(cluster: LayoutInput, s: number, waits: WaitList): void
   waits.add('unplaceable', s, 'only_copy_unavailable', parts.join('; '));
 }
 
-/** Why a new shard is not placed, if it is not. */
+/** Returns the reason to report for the new shards of a pool that are not placed. */
 function refusalOf(
   { brokers: all, free }: LayoutInput,
   brokers: BrokerTable,
@@ -220,26 +233,31 @@ function waitOf(snapshot: PlacementSnapshot, brokers: BrokerTable, resource: Res
 }
 
 /**
- * Tells which new shards fit, each with its copies on distinct brokers. The test is the Gale-Ryser condition:
- * for every k, the k shards with the most copies need no more than the brokers can give to k shards.
+ * Decides which new shards fit, given that the copies of a shard need distinct brokers. The test is the
+ * Gale-Ryser condition: for every k, the k shards with the most copies need no more copies than the brokers
+ * can take of k shards.
  */
 export class Capacity {
-  /** Free capacities, descending, without those that `#given` has used up. */
+  /** The brokers' free capacities in descending order, without the capacities that `#given` has used up. */
   readonly #free: number[];
-  /** By k: the most copies that the brokers can take of k shards. */
+  /** `#given[k]` is the most copies that the brokers can take of k shards. */
   readonly #given = [0];
-  /** By number of copies: the shards admitted. */
+  /** `#admitted[n]` is the number of admitted shards with n copies. */
   readonly #admitted: number[] = [];
 
   constructor(free: readonly number[]) {
     this.#free = free.toSorted((a, b) => b - a);
   }
 
-  /** Admits a shard if it fits beside all those admitted before. */
+  /**
+   * Admits a shard with this many copies if it fits beside all shards admitted before. Returns whether it
+   * did.
+   */
   admit(copies: number): boolean {
     while ((this.#free.at(-1) ?? Infinity) < this.#given.length) this.#free.pop();
     this.#given.push(this.#given.at(-1)! + this.#free.length);
-    // `#given` is concave, so it is enough to test where the number of copies changes.
+    // `#given` is concave, so the condition needs testing only at each k where the number of copies per shard
+    // changes.
     for (let each = Math.max(copies, this.#admitted.length), k = 0, needed = 0; each > 0; each--) {
       const count = (this.#admitted[each] ?? 0) + Number(each === copies);
       k += count;

@@ -1,5 +1,6 @@
-// Runs both flows on given terms, and keeps the best result so far.
-// Example: the first attempt makes 2 copies and 1 hand-over, and the next, just as level, 0 and 2. The second is kept.
+// Runs the flow of leaders and the flow of copies on given terms, and keeps the best result so far.
+// Example: the first attempt makes 2 copies and 1 hand-over. The next is just as balanced, with no copy and 2
+// hand-overs. The second attempt is kept.
 import type { LayoutInput } from '../input/input.ts';
 import { NONE, type Places, type Sets } from '../input/sets.ts';
 import { chooseWithinCaps, fitsToday } from './caps.ts';
@@ -17,7 +18,10 @@ import {
 import type { Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';
 
-/** Makes the first result, and also returns the leaders that move least. */
+/**
+ * Makes the first attempt of a search. It returns that result as `places`, and the balanced leaders with the
+ * fewest hand-overs as `nearest`.
+ */
 export type Beginning = (attempts: Attempts) => { readonly places: Places; readonly nearest: Places };
 
 function beginWithLeaders(attempts: Attempts): ReturnType<Beginning> {
@@ -29,12 +33,15 @@ export class Attempts {
   readonly cluster: LayoutInput;
   readonly targets: Targets;
   readonly chooseCopies: ChooseCopies;
-  /** The hand-overs of the leaders that move least. */
+  /** The fewest hand-overs that can balance the leaders. */
   readonly fewestMoves: number;
   best: Places;
-  /** The most level copies for any leaders, and of those the fewest. Absent until they are computed. */
+  /**
+   * The most balanced copies that any choice of leaders allows, with the fewest copies made. It is absent
+   * until it has been computed.
+   */
   fewestCopies: Sets | undefined;
-  /** Forbids the leaders that would cost some shard a copy. */
+  /** A penalty for all attempts, which forbids the leaders that would leave some shard short of a copy. */
   bar = NO_PENALTY;
   readonly #fitted = new Set<Places>();
   readonly #ranks = new WeakMap<Places, number[]>();
@@ -48,15 +55,16 @@ export class Attempts {
     this.fewestMoves = leadersMoved(cluster, nearest);
   }
 
-  /** Whether the best leaders were chosen for the best copies. */
+  /** Whether the leaders of the best result were chosen for exactly its copies. */
   get leadersFit(): boolean {
     return this.#fitted.has(this.best);
   }
 
   /**
-   * Chooses leaders, and then copies for them.
+   * Chooses leaders, and then copies for those leaders.
    *
-   * @param terms.planned Copies that the leaders keep to if they can. Then these are the result, unless they are today's.
+   * @param terms.planned - copies that the leaders should stay within. If they can, the planned copies are
+   * the result, unless they are simply the current copies
    */
   choose({ penalty, planned }: { penalty?: Penalty; planned?: Sets } = {}): Places {
     const { cluster, targets, bar } = this;
@@ -71,7 +79,7 @@ export class Attempts {
     return places;
   }
 
-  /** Like `choose`, and keeps the result if it is the best. */
+  /** Runs `choose`, and keeps the result as `best` if it is better than the best so far. */
   attempt(terms?: Parameters<Attempts['choose']>[0]): Places {
     const next = this.choose(terms);
     const fits = fitsToday(this.cluster, next) || !fitsToday(this.cluster, this.best);
@@ -85,7 +93,10 @@ export class Attempts {
     return compareObjectives(this.#rank(places), this.#ranks.get(this.best)!) < 0;
   }
 
-  /** The copies without those that have no broker, or wait for one that is away. */
+  /**
+   * Counts the copies that would start now. Copies without a broker, and copies that wait for an absent
+   * broker, do not count.
+   */
   copiesMadeNow(places: Places): number {
     const { cluster, targets } = this;
     const isWhole = !defersBalance(cluster) && !places.copies.broker.includes(cluster.brokers.nowhere);
@@ -103,7 +114,8 @@ export class Attempts {
     const copies = copyParts(targets, objective);
     const moved = leadersMoved(cluster, places);
     const made = copiesMade(cluster, targets, places);
-    // Copies that wait for a broker are never made if it returns.
+    // While a broker is awaited, the copies made now matter more than the balance of copies, because the
+    // deferred copies are never made if the broker returns.
     if (defersBalance(cluster)) return [...leaders, this.copiesMadeNow(places), moved, ...copies, made];
     return [...leaders, ...copies, made, moved];
   }

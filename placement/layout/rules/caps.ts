@@ -1,6 +1,7 @@
-// Keeps brokers within `maxShards`. A leader needs a copy, and only the flow of copies knows whether a broker has room.
-// Example: b1 is full, and should lead two shards that it has no copy of. If it can pass only one of its copies on, both
-// flows run again, and b1 may lead only one of the two.
+// Keeps brokers within `maxShards`. A leader needs a copy, but only the flow of copies knows whether a broker
+// has room.
+// Example: b1 is full, and should lead two shards that it has no copy of. If b1 can pass only one of its
+// copies on, both flows run again, and b1 may lead only one of the two shards.
 import { EMPTY, IDLE, LEADERLESS, type LayoutInput } from '../input/input.ts';
 import { balanceCopies, type ChooseCopies } from './copies.ts';
 import { chooseLeaders, type Penalty, type Planned } from './leaders.ts';
@@ -19,7 +20,10 @@ export function chooseWithinCaps(
   planned?: Planned,
 ): Places {
   const { brokers } = cluster;
-  /** By broker: the only shards that it may lead without having a copy today. */
+  /**
+   * For each broker that was over its cap, the only shards that the broker may lead without having a copy
+   * now.
+   */
   const rations = new Map<number, Set<number>>();
   const closed = new Set<number>();
   const cap = targets.cap.slice();
@@ -34,7 +38,8 @@ export function chooseWithinCaps(
       rations.size === 0 ? penalty : rationed,
       planned,
     );
-    // A large failover must not wait for a flow whose moves would all be deferred.
+    // Skip the flow of copies if all its moves would be deferred anyway, because a large failover must not
+    // wait for that flow.
     const keepsPositions = !isSmall(cluster) && onlyWaits(cluster, leader);
     const places = { leader, copies: chooseCopies(targets, { leader, closed, keepsPositions }) };
     const total = places.copies.tally(brokers.counts());
@@ -44,7 +49,7 @@ export function chooseWithinCaps(
     if (over.every((b) => arriving[b]!.length === 0 && cap[b]! >= Math.min(total[b]!, targets.hardCap[b]!)))
       return places;
     for (const b of over) {
-      // A broker that must keep copies above its cap may as well lead them.
+      // If the broker must keep copies above its cap anyway, it may as well lead those shards.
       cap[b] = Math.max(cap[b]!, Math.min(total[b]!, targets.hardCap[b]!));
       const newcomers = arriving[b]!.filter((s) => leader[s] === b);
       rations.set(b, new Set(newcomers.slice(total[b]! - targets.cap[b]!)));
@@ -53,7 +58,10 @@ export function chooseWithinCaps(
   }
 }
 
-/** Targets that all sets meet. Only missing copies and caps are left to cost something. */
+/**
+ * Returns targets without shares and zone limits for copies, so that only missing copies and caps cost
+ * anything.
+ */
 export function capsAlone(targets: Targets): Targets {
   const { shares, totals } = targets.copies;
   const unbounded = {
@@ -75,7 +83,7 @@ export function capsAlone(targets: Targets): Targets {
   });
 }
 
-/** By broker: the placed shards of which it gets a copy. */
+/** Returns, for each broker, the existing shards of which the broker gets a new copy. */
 function arrivals(cluster: LayoutInput, { leader, copies }: Places): number[][] {
   const lists = [...cluster.brokers.live].map((): number[] => []);
   leader.forEach((_, s) => {
@@ -84,7 +92,7 @@ function arrivals(cluster: LayoutInput, { leader, copies }: Places): number[][] 
   return lists;
 }
 
-/** Whether every copy has a broker, and none is above its cap. */
+/** Whether every copy has a broker, and no broker is above its cap. */
 export function fitsInTheEnd({ brokers }: LayoutInput, { cap }: Targets, { copies }: Places): boolean {
   const total = copies.tally(brokers.counts());
   return total[brokers.nowhere] === 0 && total.every((count, b) => count <= cap[b]!);
@@ -100,8 +108,8 @@ export function fitsToday(cluster: LayoutInput, { copies }: Places): boolean {
 }
 
 /**
- * Places the new shards in today's free capacity, as near to `wanted` as it allows. They may move on
- * from there.
+ * Places the new shards in the capacity that is free now, as near to `wanted` as possible. Returns an input
+ * in which the shards are placed, so that a second search can move them on.
  */
 export function placeToday(cluster: LayoutInput, targets: Targets, wanted: Places): LayoutInput {
   const { leader, copies: positions } = wanted;
@@ -114,7 +122,8 @@ export function placeToday(cluster: LayoutInput, targets: Targets, wanted: Place
     positions.tally(others, s, s + 1);
   });
   const hardCap = others.map((count, b) => Math.min(NO_CAP, count + cluster.free[b]!));
-  // A new copy in a place that another is on its way to could close a ring of full brokers.
+  // Keep to the final caps too. A new copy in a place that another copy is heading for could close a ring of
+  // full brokers.
   const cap = hardCap.map((most, b) => Math.min(most, targets.cap[b]!));
   const today = changeTargets(targets, { cap, hardCap, capYieldsToZones: true });
   const preferred = leader.map((b, s) => (isLoose(s) ? b : NONE));
@@ -145,7 +154,7 @@ function brokersFullAtShare({ brokers, shards, copies, free }: LayoutInput, targ
   return fullAtShare;
 }
 
-/** By broker that is above its cap: its copies that break a constraint. */
+/** Counts, for each broker that is above its cap, the copies on that broker that break a constraint. */
 export function misplacedAboveCaps(cluster: LayoutInput, sets: Sets): Int32Array {
   const { brokers, state } = cluster;
   const total = sets.tally(brokers.counts());

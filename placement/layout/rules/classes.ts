@@ -1,35 +1,50 @@
-// Sorts the shards that ask for nothing into classes, so that a rule reads one shard of a class in place of all.
-// Example: 100,000 shards each have a copy in sync in three zones. They form 18 classes: the orders of the zones, times the
-// position of the leader. After a drain, the 3,000 shards of that broker are in none, and only they are read one by one.
+// Sorts the shards that need nothing into classes, so that a rule can read one shard of a class in place of
+// all.
+// Example: 100,000 shards each have a copy in sync in three zones. They form 18 classes: the orders of the
+// zones, times the position of the leader. After a drain, the 3,000 shards of the draining broker are in no
+// class, and only those are read one by one.
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { LED, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places } from '../input/sets.ts';
 import { spanOf, Spread, type ZoneLimits } from './zones.ts';
 
 /**
- * A shard has a class if it is led and whole, its copies are in sync on open brokers and keep the zone rules, and it has no
- * move, failure, home or pin. Shards of one class differ only in which brokers of a zone and rank they are on.
+ * The classes of a cluster's shards. A shard has a class if it has a leader and all its copies, the copies
+ * are in sync on open brokers and keep the zone rules, and the shard has no move, failure, home or pin.
+ * Shards of one class differ only in which brokers of a zone and rank they are on.
  */
 export interface Classes {
-  /** By shard; NONE if it has none. */
+  /** The class of each shard, or NONE. */
   readonly classOf: Int32Array;
   /** The shards without a class, ascending. */
   readonly classless: readonly number[];
-  /** By shard: how many copies may double up in a zone before it has lost a zone. */
+  /**
+   * For each shard, how many copies may share a zone with another copy before the shard counts as having lost
+   * a zone.
+   */
   readonly mayDouble: Uint8Array;
-  /** Today's `zonesLost` of the shards that have a class. */
+  /** The sum of the objective's `zonesLost` over the shards that have a class, at the start. */
   readonly zonesLostInClasses: number;
 }
 
-/** Larger numbers are slow as keys. A shard that needs one spans many zones, and few others are like it. */
+/**
+ * The largest key of a class. Larger numbers are slow as keys of a map. A shard that would need a larger key
+ * spans many zones and has few equals, so it gets no class.
+ */
 const MOST_KEY = 2 ** 30;
 
 /** The classes of resources with the same pool, zone rule and durability. */
 interface Family {
-  /** By broker: a digit from 1 that stands for its zone and rank; 0 if a shard on it has no class. */
+  /**
+   * For each broker, a digit from 1 that stands for the broker's zone and rank. The digit is 0 if no shard on
+   * the broker can have a class.
+   */
   readonly digits: Int32Array;
   readonly base: number;
-  /** By the number that the position of a shard's leader and the digits of its brokers make. */
+  /**
+   * The classes by key. A key is a number in `base`: first the position of the shard's leader, and then the
+   * digit of each broker.
+   */
   readonly classes: Map<number, ShardClass>;
 }
 
@@ -40,7 +55,11 @@ interface ShardClass {
   readonly zonesLost: number;
 }
 
-/** @param zones By resource. Resources with the same pool and rule share one object. */
+/**
+ * Sorts the shards into classes.
+ *
+ * @param zones - the zone rule of each resource. Resources with the same pool and rule must share one object
+ */
 export function classesOf(cluster: LayoutInput, zones: readonly ZoneLimits[], regainsZones = false): Classes {
   const classifier = new Classifier(cluster, regainsZones);
   zones.forEach((rule, r) => classifier.addResource(r, rule));
@@ -128,7 +147,10 @@ function familyOf({ takes, groupOf, rank }: BrokerTable): Family {
   return { digits, base: kinds.size + 1, classes: new Map() };
 }
 
-/** The shards that have no class, or are not where they are today, ascending. No rule has anything to say of the others. */
+/**
+ * Returns the shards that have no class or differ from the current placement, in ascending order. No rule
+ * needs to read the other shards.
+ */
 export function touchedShards(today: Places, { classOf }: Classes, { leader, copies }: Places): number[] {
   const touched: number[] = [];
   const { first, end, broker } = copies;

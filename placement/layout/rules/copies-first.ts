@@ -1,7 +1,8 @@
-// Chooses the copies as if any of them could lead, and then level leaders among them. If there are such leaders, no layout
-// that is as level makes fewer copies.
-// Example: shards on 4+3, 4+2, 3+1 and 2+1, the leader first. One hand-over from 4 to 1 would level them, but takes two
-// copies. The copies are level as they are, and allow two hand-overs instead: from 4 to 3, and from 3 to 1.
+// Chooses the copies as if any copy could lead, and then looks for balanced leaders among those copies. If
+// such leaders exist, no equally balanced layout makes fewer copies.
+// Example: four shards are on brokers 4+3, 4+2, 3+1 and 2+1, with the leader first. One hand-over from 4 to 1
+// would balance the leaders, but needs two new copies. The copies are balanced as they are, and allow two
+// hand-overs instead: from 4 to 3, and from 3 to 1.
 import { objectiveList } from '../../model/index.ts';
 import type { Sets } from '../input/sets.ts';
 import type { Attempts, Beginning } from './attempts.ts';
@@ -11,14 +12,21 @@ import { defersBalance } from './whole-sets.ts';
 import { isSmall } from './costs.ts';
 import { wastesZones } from './regain.ts';
 
-/** How often the flows alternate while some leader lacks one of the fewest copies, and how often in a row in vain. */
+/**
+ * While some leader lacks a copy, the two flows alternate for at most `most` rounds, and stop after `misses`
+ * rounds in a row without an improvement.
+ */
 const ROUNDS = { most: 6, misses: 2 };
 
-/** The beginning of a large cluster without caps. New shards keep their leaders, which makes their flow much faster. */
+/**
+ * Makes the first attempt for a large cluster without caps, by choosing the copies before the final leaders.
+ * New shards keep their first leaders, which makes the flow of copies much faster.
+ */
 export const beginWithCopies: Beginning = (attempts) => {
   const { cluster, targets, bar } = attempts;
   const leader = chooseLeaders(cluster, targets, bar);
-  // The only copy of an ephemeral shard costs nothing, and goes where its leadership goes.
+  // The only copy of an ephemeral shard costs nothing and follows the leadership, so such a cluster usually
+  // needs no flow of copies.
   if (
     cluster.shards.resources.every(({ durable, replicationFactor }) => !durable && replicationFactor === 1)
   ) {
@@ -51,11 +59,15 @@ export function replaceCopiesByHandOvers(attempts: Attempts): void {
     misses = attempts.best === next ? 0 : misses + 1;
     leader = next.leader;
   }
-  // The fewest copies allow no level leaders. Today's may still be as good as any that do.
+  // The fewest copies allow no balanced leaders. The current copies may still be as good as any copies that
+  // do, so try them too.
   attempts.attempt({ planned: today });
 }
 
-/** A large cluster does not search for a zone that only the rounding of shares could win. */
+/**
+ * Whether the copies of the best result leave nothing to improve. A large cluster ignores lost zones that
+ * only the rounding of shares could win back.
+ */
 function hasLevelCopies({ cluster, targets, best }: Attempts): boolean {
   const parts = copyParts(targets, objectiveOf(cluster, targets, best));
   const losesNoMoreThanNeeded =
@@ -63,7 +75,10 @@ function hasLevelCopies({ cluster, targets, best }: Attempts): boolean {
   return (losesNoMoreThanNeeded ? parts.slice(0, -1) : parts).every((part) => part === 0);
 }
 
-/** The most level copies, and of those the fewest. They include the given leaders where that costs nothing. */
+/**
+ * Returns the most balanced copies, with the fewest copies made. The given leaders get a copy wherever that
+ * costs nothing.
+ */
 function fewestCopies(attempts: Attempts, leader: Int32Array, mayLose = (_s: number): boolean => true): Sets {
   const { cluster, targets } = attempts;
   const isFixed = (s: number): boolean => {

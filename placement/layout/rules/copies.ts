@@ -1,5 +1,7 @@
-// Chooses the copies for given leaders: first zones, then the balance of copies, then the fewest copies made.
-// Example: b1, b2 and b3 have 4 copies each, and b4 joins. Each passes one on to b4, but never that of a leader.
+// Chooses the copies for given leaders. The goals are first the zones, then the balance of copies, and then
+// the fewest copies made.
+// Example: b1, b2 and b3 have 4 copies each, and b4 joins. Each passes one copy on to b4, but never the copy
+// of a leader.
 import { VACANT, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { isLess, type FlowProblem, type ShardCosts } from '../flow/problem.ts';
@@ -21,15 +23,23 @@ import {
 import { crowdingStep, Spread, type ZoneLimits } from './zones.ts';
 import { zonePrices } from './zone-prices.ts';
 
-/** The terms of a choice of copies. */
+/** The conditions under which `chooseCopies` works. */
 export interface CopyTerms {
-  /** By shard. */
+  /** The leader of each shard. */
   readonly leader: Int32Array;
-  /** Whether the shard's leader is merely preferred for a copy. Default: it must have one. */
+  /**
+   * Whether the shard's leader is *loose*: preferred for a copy, but not guaranteed one. By default every
+   * leader gets a copy.
+   */
   readonly isLoose?: (s: number) => boolean;
-  /** Whether that preference is worth several copies made. It still yields to balance. */
+  /**
+   * If true, giving a loose leader its copy is worth several additional copies. Balance still comes first.
+   */
   readonly insists?: boolean;
-  /** Whether no number of such preferences is worth a copy. The result then has the fewest copies for any leaders. */
+  /**
+   * If true, the preference for loose leaders never justifies an additional copy. The result then has the
+   * fewest copies that any leaders allow.
+   */
   readonly fewest?: boolean;
   /** Brokers that take no new copies. */
   readonly closed?: ReadonlySet<number>;
@@ -43,7 +53,7 @@ interface FlowStart extends Pick<FlowProblem, 'positions' | 'pinned' | 'classOf'
   readonly preferred: Int32Array;
 }
 
-/** Returns by shard its copies on live brokers. A copy that no broker can take is on `brokers.nowhere`. */
+/** Returns each shard's copies on live brokers. A copy that no broker can take is on `brokers.nowhere`. */
 export function chooseCopies(cluster: LayoutInput, targets: Targets, terms: CopyTerms): Sets {
   const start: FlowStart = {
     positions: cluster.copies.clone(),
@@ -110,10 +120,13 @@ function listPositions(
   while (positions.size(s) < size) positions.add(s, brokers.nowhere);
 }
 
-/** `chooseCopies` for one cluster. */
+/** `chooseCopies`, bound to one cluster. */
 export type ChooseCopies = (targets: Targets, terms: CopyTerms) => Sets;
 
-/** Solves each flow once: the search in a small cluster often comes back to the same leaders. */
+/**
+ * Returns `chooseCopies` for one cluster. For a small cluster it caches the results, because the search there
+ * often comes back to the same leaders.
+ */
 export function rememberedCopies(cluster: LayoutInput): ChooseCopies {
   if (!isSmall(cluster)) return (targets, terms) => chooseCopies(cluster, targets, terms);
   const solvedFor = memoized((_targets: Targets, _terms: string): { copies?: Sets } => ({}));
@@ -156,7 +169,10 @@ export function balanceCopies(
   solve({ ...common, known, positions, pinned, classOf, costs, cellStep, totalStep });
 }
 
-/** The flow takes the shards of a class to be at their cheapest. So it must read those that prefer other zones one by one. */
+/**
+ * Dissolves the classes whose shards would be cheaper in other zones. The flow assumes that the shards of a
+ * class are at their cheapest, so it must read those shards one by one.
+ */
 function dissolveClasses(classOf: Int32Array, costs: CopyCosts): void {
   const dissolves: (boolean | undefined)[] = [];
   classOf.forEach((own, s) => {
@@ -178,14 +194,17 @@ function cellStep(shares: Shares, b: number, count: number): number {
   return MAJOR.resourceShare * squaredStep(shares, b, count);
 }
 
-/** Between sets that need equally many copies made, in units of `Minor.preference`. */
+/** Tie-breaks between sets of copies that need equally many copies made, in units of `Minor.preference`. */
 const PREFER = { inSync: 4, neverFailed: 4, arriving: 8, leader: 8, ownZone: 1, uncrowdedZone: 2 };
-/** How many more copies may be made so that a leader keeps its own, under `CopyTerms.insists`. */
+/**
+ * Under `CopyTerms.insists`, up to this many additional copies may be made so that a loose leader gets its
+ * copy.
+ */
 const INSISTED_COPIES = 8;
 
 interface CostTerms extends Pick<FlowStart, 'positions' | 'preferred'> {
   readonly minor: Minor;
-  /** By group. See `zonePrices`. */
+  /** The price of a copy in each group. See `zonePrices`. */
   readonly prices: readonly number[];
   readonly insists: boolean;
   readonly fewest: boolean;
@@ -201,7 +220,10 @@ class CopyCosts implements ShardCosts {
   readonly #minor: Minor;
   readonly #prices: readonly number[];
   readonly #spread: Spread;
-  /** By shard: its vacant positions at the start. No shard gives a copy up for another's sake. */
+  /**
+   * For each shard, its vacant positions at the start. The flow may not raise that number, so no shard loses
+   * a copy for the sake of another shard.
+   */
   readonly #mostVacant: Uint8Array;
   #s = NONE;
   #pool!: BrokerTable;
@@ -210,7 +232,7 @@ class CopyCosts implements ShardCosts {
   #copy = 0;
   #arriving = NONE;
   #preferred = NONE;
-  /** For a copy on the preferred leader, in units of `Minor.preference`. */
+  /** The reward for a copy on the shard's loose leader, in units of `Minor.preference`. */
   readonly #bonus: number;
 
   constructor(cluster: LayoutInput, targets: Targets, terms: CostTerms) {
@@ -253,7 +275,10 @@ class CopyCosts implements ShardCosts {
     );
   }
 
-  /** False only if the shard gains nothing by moving a copy to another zone. */
+  /**
+   * Whether the selected shard may get cheaper by moving a copy to another zone. False is certain, and true
+   * is not.
+   */
   prefersOtherZones(): boolean {
     const { groupOf, openGroups } = this.#pool;
     const { first, end, broker } = this.#positions;
@@ -306,26 +331,32 @@ class CopyCosts implements ShardCosts {
       this.#rule.tradesZones &&
       this.#spread.doubled + Math.min(0, change) >= this.#targets.mayDouble[this.#s]!;
     const doubling = change * (isTraded ? tradedZone : PREFER.ownZone * preference);
-    // Crowding costs less than a copy, so it decides only where the copies go that are made anyway.
+    // Crowding costs less than a copy, so it only steers the copies that are made anyway.
     const crowding = this.#crowding(from, to) * PREFER.uncrowdedZone * preference;
     return doubling + crowding + this.#prices[from]! - this.#prices[to]!;
   }
 
-  /** Whether the preferred leader has a position, or could get one only by one more copy. */
+  /** Whether the loose leader already has a position, or could get one only through an additional copy. */
   #hasCheapestLeader(): boolean {
     const s = this.#s;
     const needsCopy = !this.#isNew && !this.#cluster.copies.has(s, this.#preferred);
     return needsCopy || this.#positions.has(s, this.#preferred);
   }
 
-  /** Whether the shard lacks a copy that only shunned brokers can take. Their sources may have been at fault. */
+  /**
+   * Whether the shard lacks a copy that only shunned brokers can take. Those brokers are then tried anyway,
+   * because the failed moves may have been the fault of their sources.
+   */
   #hasNoChoice(): boolean {
     const { brokers, copies, failures } = this.#cluster;
     const isShort = copies.of(this.#s).filter((b) => brokers.serving[b] === 1).length < this.#rule.factor;
     return isShort && this.#pool.open.every((b) => copies.has(this.#s, b) || failures.shuns(b));
   }
 
-  /** How a move between two groups changes the number of doubled copies. */
+  /**
+   * Returns how a move between two groups changes the number of copies that share a zone with an earlier
+   * copy.
+   */
   #doubling(from: number, to: number): number {
     const { inGroup } = this.#spread;
     return (to > VACANT && inGroup[to]! > 0 ? 1 : 0) - (from > VACANT && inGroup[from]! > 1 ? 1 : 0);
@@ -339,7 +370,10 @@ class CopyCosts implements ShardCosts {
     );
   }
 
-  /** The cost of one more doubled copy, which is one zone fewer. */
+  /**
+   * Returns the major cost of one more copy in a zone that has a copy already, which means that the shard
+   * spans one zone fewer.
+   */
   #doublingStep(doubled: number): number {
     const { factor, span, policy, tradesZones } = this.#rule;
     const lost = policy === 'broker' ? MAJOR.zoneLost : MAJOR.zoneLostStrictly;

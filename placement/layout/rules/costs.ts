@@ -1,44 +1,63 @@
-// Turns the order of the objective into costs, one level far above the next.
-// Example: a copy costs 2^23 and a hand-over 2^9, so a flow takes a long chain of hand-overs rather than one more copy.
+// Turns the order of the objective into costs. The costs form tiers, each far above the next, so that no sum
+// of lower costs outweighs a higher cost.
+// Example: a copy costs 2^23 and a hand-over 2^9, so a flow takes a long chain of hand-overs rather than one
+// more copy.
 import type { LayoutInput } from '../input/input.ts';
 import type { FlowProblem } from '../flow/problem.ts';
 import { NONE } from '../input/sets.ts';
 import { squaredStep } from '../input/shares.ts';
 import type { RoleShares, Targets } from './targets.ts';
 
-/** The upper levels of the objective as costs of the flow. Each outweighs a long path of the ones below. */
+/**
+ * The upper tiers of the objective, as major costs of the flow. Each tier outweighs a long path of the tiers
+ * below it.
+ */
 export const MAJOR = {
   overHardCap: 2 ** 47,
   vacant: 2 ** 43,
-  /** For each other vacant position of the shard: the shard with the fewest copies is served first. */
+  /**
+   * Added for each other vacant position of the same shard, so that the shard with the fewest copies is
+   * served first.
+   */
   moreVacant: 2 ** 38,
   overCap: 2 ** 35,
   zoneViolation: 2 ** 30,
-  /** Under the policies `zone` and `majority`. */
+  /** The cost of a lost zone under the policies `zone` and `majority`. */
   zoneLostStrictly: 2 ** 25,
-  /** Times a step of a squared distance, which is below 2^18. */
+  /**
+   * The cost of an imbalance within a resource. It is multiplied by a step of a squared distance, which is
+   * below 2^18.
+   */
   resourceShare: 2 ** 6,
-  /** Under the policy `broker`, unless the resource trades zones. */
+  /**
+   * The cost of a lost zone under the policy `broker`, unless the resource trades zones for balanced totals.
+   */
   zoneLost: 1,
 } as const;
 
-/** The lower levels. */
+/** The lower tiers of the objective, as minor costs of the flow. */
 export interface Minor {
   readonly totalShare: number;
-  /** For a lost zone of a resource that trades zones. Only their flows of copies have this level. */
+  /**
+   * The cost of a lost zone for a resource that trades zones. It is 0 in every flow that has no such
+   * resource, and in flows of leaders.
+   */
   readonly tradedZone: number;
   readonly leaderMove: number;
   readonly copy: number;
-  /** For a shard that is not durable, in place of `copy`. */
+  /** The cost of a copy of an ephemeral shard, which has no data. It replaces `copy`. */
   readonly emptyCopy: number;
-  /** For sending a leadership that is on its way to another broker. It is the highest level below a move. */
+  /**
+   * The extra cost of sending a leadership elsewhere while its move is in flight. It is the highest tier
+   * below `leaderMove`.
+   */
   readonly redirect: number;
   readonly preference: number;
-  /** Scores are the last level, with this many bits. 0: the flow does without. */
+  /** How many bits of the rendezvous score serve as the last tie-break. With 0, the flow uses no scores. */
   readonly scoreBits: number;
 }
 
-/** What a flow saves first. */
+/** Which of hand-overs and copies a flow minimises first. */
 export type Order = 'movesFirst' | 'copiesFirst';
 
 /** The minor costs as powers of two, by order and by the size of the flow. */
@@ -56,7 +75,10 @@ const LEVELS = {
   movesFirst: { small: minor(POWERS.movesFirst.small, 16), large: minor(POWERS.movesFirst.large, 0) },
   copiesFirst: { small: minor(POWERS.copiesFirst.small, 10), large: minor(POWERS.copiesFirst.large, 0) },
 };
-/** The same with a level for traded zones. A flow of copies moves no leader, which leaves bits for it. */
+/**
+ * The minor costs for resources that trade zones. A flow of copies moves no leader, which leaves bits free
+ * for the additional tier.
+ */
 const TRADING_LEVELS: typeof LEVELS = {
   movesFirst: {
     small: minor({ ...POWERS.movesFirst.small, tradedZone: 34 }, 16),
@@ -85,7 +107,10 @@ function minor(powers: Omit<Minor, 'scoreBits' | 'tradedZone'> & Partial<Minor>,
   };
 }
 
-/** Scores make the optimum unique, but then every moved position needs a search of its own. Large flows do without. */
+/**
+ * Whether the flow is small enough to break ties by scores. Scores make the optimum unique, but then every
+ * moved position needs a search of its own, which a large flow cannot afford.
+ */
 export function isSmall({ brokers, shards, asLarge }: LayoutInput, positions = shards.count): boolean {
   return !asLarge && positions <= MOST_SCORED.positions && positions * brokers.nowhere <= MOST_SCORED.arcs;
 }
@@ -99,7 +124,10 @@ export function minorFor(
   return (tradesZones ? TRADING_LEVELS : LEVELS)[order][isSmall(cluster, positions) ? 'small' : 'large'];
 }
 
-/** The classes of a flow, as its own array. Scores set every shard apart. */
+/**
+ * Returns a copy of the classes for one flow, which may change the copy. A flow with scores gets no classes,
+ * because scores make every shard different.
+ */
 export function classesFor({ classOf }: Targets, { scoreBits }: Minor): Int32Array {
   return scoreBits === 0 ? classOf.slice() : new Int32Array(classOf.length).fill(NONE);
 }
@@ -109,7 +137,10 @@ export function copyCost({ shards }: LayoutInput, s: number, { copy, emptyCopy }
   return shards.resource(s).durable ? copy : emptyCopy;
 }
 
-/** The higher the score, the lower its cost. */
+/**
+ * Returns the tie-break cost of putting the shard on the broker. A higher rendezvous score gives a lower
+ * cost.
+ */
 export function scoreCost(cluster: LayoutInput, s: number, b: number, { scoreBits }: Minor): number {
   return scoreBits === 0 ? 0 : ~cluster.score(s, b) >>> (32 - scoreBits);
 }

@@ -8,7 +8,10 @@ import { staysWith } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { Spread } from './zones.ts';
 
-/** The counts of a resource are kept in a table if it has a shard for this many brokers. Others are counted on demand. */
+/**
+ * A resource gets a table of counts if it has at least one shard for every this many brokers. Smaller
+ * resources are counted on demand.
+ */
 const BROKERS_PER_SHARD = 8;
 
 /** Counts positions on live brokers, by resource and in total. */
@@ -18,7 +21,7 @@ class Counts {
   readonly #sets: Sets;
   readonly #tables: (Int32Array | undefined)[];
 
-  /** @param touched The shards that may be idle, or have a position on a broker that is not live. */
+  /** @param touched - the shards that may be idle, or may have a position on a broker that is not live */
   constructor(cluster: LayoutInput, sets: Sets, touched: readonly number[]) {
     this.#cluster = cluster;
     this.#sets = sets;
@@ -67,9 +70,12 @@ export class Draft implements Places {
   readonly targets: Targets;
   readonly leader: Int32Array;
   readonly copies: Sets;
-  /** By position. */
+  /** The shard of each position. */
   readonly shardOf: Int32Array;
-  /** Since the start: the parts of the objective, and what is moved. */
+  /**
+   * The net change since the draft was made: in each part of the objective, and in the hand-overs, copies and
+   * bytes that the layout moves.
+   */
   readonly change = {
     leadersPerResource: 0,
     leaderTotals: 0,
@@ -100,19 +106,22 @@ export class Draft implements Places {
     this.#spread = new Spread(cluster);
   }
 
-  /** The copies that a live broker has and may keep. */
+  /** Returns how many copies a live broker has and may keep. */
   copiesOn(b: number): number {
     return this.#copied.total[b]!;
   }
 
-  /** How many more copies are made if the position goes to the broker: -1, 0 or 1. */
+  /** Returns how the number of copies made changes if the position goes to the broker: -1, 0 or 1. */
   copiesAdded(position: number, to: number): number {
     const s = this.shardOf[position]!;
     const today = this.cluster.copies;
     return Number(today.has(s, this.copies.broker[position]!)) - Number(today.has(s, to));
   }
 
-  /** Moves a copy between two live brokers. The caller looks after the leader. */
+  /**
+   * Moves a copy between two live brokers. If that copy is the leader's, the caller must also move the
+   * leadership.
+   */
   move(position: number, to: number): void {
     const { cluster, targets, change } = this;
     const s = this.shardOf[position]!;

@@ -1,5 +1,6 @@
-// The rules that an exchange of copies must keep, whatever it is for.
-// Example: b1 hands b3 one shard. Handing over another of the same stream instead keeps every count and zone.
+// A draft that also knows the rules that every exchange of copies must keep, whatever the exchange is for.
+// Example: b1 hands b3 one shard. Handing over another shard of the same stream instead keeps every count and
+// zone.
 import { LED, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places } from '../input/sets.ts';
 import { Draft } from './draft.ts';
@@ -9,9 +10,9 @@ export class Exchanges extends Draft {
   /** The shards whose copies may be exchanged. */
   readonly freeShards: number[] = [];
   readonly #isFree: Uint8Array;
-  /** By broker: how many more new copies it can take, whichever of its own leave. */
+  /** For each broker, how many more new copies fit without waiting for any of its own copies to leave. */
   readonly #room: Int32Array;
-  /** By broker: the most copies that it may end with. */
+  /** For each broker, the most copies that the broker may have in the end. */
   readonly #most: Int32Array;
 
   constructor(cluster: LayoutInput, targets: Targets, places: Places) {
@@ -41,7 +42,10 @@ export class Exchanges extends Draft {
     if (!this.cluster.copies.has(s, to)) this.#room[to]!--;
   }
 
-  /** Whether the rules of shard and brokers let the copy go there. Counts and zones are checked afterwards. */
+  /**
+   * Whether the rules of the shard and of both brokers allow the copy to move to `to`. Counts and zones are
+   * checked after the move.
+   */
   mayMove(position: number, to: number): boolean {
     const { cluster } = this;
     const s = this.shardOf[position]!;
@@ -63,7 +67,9 @@ export class Exchanges extends Draft {
     return b === cluster.leader[s] || (pool.mayHandOver(cluster.leader[s]!, b) && this.#takesMore(s, b));
   }
 
-  /** Whether copies are as level, and zones as wide, as at the start. */
+  /**
+   * Whether the copies are at least as balanced, and span at least as many zones, as when the draft was made.
+   */
   keepsCopyParts(): boolean {
     const { zoneViolations, copiesPerResource, zonesLost, untradedZonesLost, crowding, copyTotals } =
       this.change;
@@ -72,7 +78,7 @@ export class Exchanges extends Draft {
     );
   }
 
-  /** Whether the broker is within its cap, at the end and on the way. */
+  /** Whether the broker stays within its cap, both in the end and while the moves are under way. */
   fits(b: number): boolean {
     return this.#room[b]! >= 0 && this.copiesOn(b) <= this.#most[b]!;
   }
@@ -82,7 +88,10 @@ export class Exchanges extends Draft {
     return brokers.late[b] === 0 && catchingUp[b] === 0 && failures.times(s, b) === 0 && !failures.shuns(b);
   }
 
-  /** Whether the shard has data and a leader, nothing of it is in flight, and its live copies are in sync. */
+  /**
+   * Whether the shard's copies may be exchanged: the shard has data and a leader, has no move in flight and
+   * no home, and its live copies are in sync.
+   */
   #isSound(s: number): boolean {
     const { cluster, copies } = this;
     const { state, shards, moves, preferredLeaders, behind, copies: today } = cluster;

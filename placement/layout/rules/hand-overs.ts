@@ -1,6 +1,7 @@
-// Chooses the leaders again once the copies are final, so that no hand-over is made that these copies do not need.
-// Example: the search has chosen a copy for b4 of a shard that b1 leads. b1 hands that shard to b4 directly, where
-// the earlier leaders went by way of b2.
+// A stage that chooses the leaders again once the copies are final, so that the layout has no hand-over that
+// these copies do not need.
+// Example: the search has given b4 a copy of a shard that b1 leads. b1 now hands that shard to b4 directly,
+// where the earlier leaders went by way of b2.
 import type { LayoutInput } from '../input/input.ts';
 import type { Places, Sets } from '../input/sets.ts';
 import type { Stage, Staged } from '../stage.ts';
@@ -8,12 +9,12 @@ import { chooseLeaders, NO_PENALTY } from './leaders.ts';
 import { compareObjectives, leaderParts, leadersMoved, objectiveOf } from './objective.ts';
 import type { Targets } from './targets.ts';
 
-/** The most level leaders among the copies, and of those the ones that move least. */
+/** Returns the most balanced leaders among the given copies, with the fewest hand-overs. */
 export function leadersAmong(cluster: LayoutInput, targets: Targets, copies: Sets): Int32Array {
   return chooseLeaders(cluster, targets, NO_PENALTY, { copies, isFixed: true });
 }
 
-/** Gives the copies the leaders that are as level and move least, unless they have them, or the flow finds none as good. */
+/** Replaces the leaders by equally balanced leaders with fewer hand-overs, if the final copies allow that. */
 export const fitLeaders: Stage = (cluster, targets, given) => {
   const { places, proofs } = given;
   const fitted = (own: Places): Staged => ({
@@ -23,7 +24,8 @@ export const fitLeaders: Stage = (cluster, targets, given) => {
   });
   if (proofs.leadersFit || leadersMoved(cluster, places) === proofs.fewestMoves) return fitted(places);
   const next = { leader: leadersAmong(cluster, targets, places.copies), copies: places.copies };
-  // A leader that cannot leave its draining broker has its copy there.
+  // A leader that cannot leave its draining broker needs its copy there. If the copies lack that broker, keep
+  // the earlier leaders.
   if (!next.leader.every((b, s) => b === places.leader[s] || places.copies.has(s, b))) return given;
   const rank = (own: Places): number[] => [
     ...leaderParts(objectiveOf(cluster, targets, own)),

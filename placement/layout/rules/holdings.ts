@@ -1,21 +1,27 @@
 import { Sets } from '../input/sets.ts';
 import type { Draft } from './draft.ts';
 
-/** A prime. Positions this far apart belong to different resources. */
+/**
+ * The step between two sampled positions. It is a large prime, so that consecutive samples hit different
+ * resources.
+ */
 const STRIDE = 1_000_003;
-/** A shard is large at this many times the mean size on its broker. */
+/** A shard counts as large if it exceeds this many times the mean size on its broker. */
 const LARGE = 5;
 
-/** Some positions of each broker, as they were when the lists were made. They are sorted, so those of a resource are together. */
+/**
+ * An index from each broker to its positions among the given shards. The index is not updated by later moves.
+ * Each list is sorted, so the positions of one resource are adjacent.
+ */
 export class Holdings {
   readonly #draft: Draft;
   readonly #lists: Sets;
-  /** Counts the samples, so that each is another. */
+  /** Counts the samples taken, so that each sample starts at another position. */
   #turn = 0;
-  /** By broker: its positions that are far larger than most. */
+  /** For each broker, its positions of large shards, computed on demand. */
   readonly #large: (number[] | undefined)[] = [];
 
-  /** @param shards Ascending. */
+  /** @param shards - in ascending order */
   constructor(draft: Draft, shards: readonly number[]) {
     const { copies, cluster } = draft;
     const counts = cluster.brokers.counts();
@@ -46,7 +52,10 @@ export class Holdings {
     this.#visit(first[b]!, end[b]!, most, visit);
   }
 
-  /** Visits up to `most` of the broker's largest positions. A sample would miss a few large shards among many small ones. */
+  /**
+   * Visits up to `most` of the broker's large positions. A random sample would miss a few large shards among
+   * many small shards.
+   */
   largest(b: number, most: number, visit: (position: number) => void): void {
     const large = (this.#large[b] ??= this.#largeOn(b));
     for (let i = 0; i < most && i < large.length; i++) visit(large[(this.#turn * most + i) % large.length]!);

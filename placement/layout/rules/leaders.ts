@@ -1,5 +1,7 @@
-// Chooses every leader: level in each resource, then level in total, then with the fewest moves.
-// Example: three brokers lead 4, 1 and 1 shards. The first hands one to each other, where possible to a copy that exists.
+// Chooses every leader. The goals are first the balance within each resource, then the balance of the totals,
+// and then the fewest moves.
+// Example: three brokers lead 4, 1 and 1 shards. The first hands one shard to each of the others, where
+// possible a shard of which that broker has a copy.
 import { VACANT, type BrokerTable } from '../input/brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, LED, type LayoutInput } from '../input/input.ts';
 import type { FlowProblem, ShardCosts } from '../flow/problem.ts';
@@ -12,35 +14,65 @@ import type { Targets } from './targets.ts';
 import { classesFor, commonProblem, copyCost, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
 import { Spread } from './zones.ts';
 
-/** The costs of `LeaderCosts` besides those of `Minor`. Each factor is too small to reach the next level. */
+/**
+ * The factors that `LeaderCosts` applies to the costs in `Minor`. Each factor is too small to reach the next
+ * tier.
+ */
 const COST = {
-  /** In moves, as a reward. It limits the chain of hand-overs that may return one leadership to its preferred leader. */
+  /**
+   * The reward for returning a leadership to its home, in hand-overs. It limits the length of the chain of
+   * hand-overs that such a return may cause.
+   */
   preferredLeader: 8,
-  /** In copies, for a copy that is not planned, but may take the place of one that is planned or will be. */
+  /**
+   * The cost, in copies, of a leader's copy that is not planned, but can replace a copy that is planned or
+   * will be.
+   */
   exchangedCopy: 0.5,
-  /** In preferences, for a copy that the shard needs anyway. A new zone is better even after one failed move (1 + 4 < 8). */
+  /**
+   * The cost, in preferences, of a copy that the shard needs anyway. A new zone beats a used zone even after
+   * one failed move (1 + 4 < 8).
+   */
   copyInNewZone: 1,
   copyInUsedZone: 8,
-  /** In preferences, for each failed move of the shard to the broker. It outweighs the ties that count 1. */
+  /**
+   * The cost, in preferences, of each failed move of the shard to the broker. It outweighs the tie-breaks
+   * that count 1.
+   */
   failedMove: 4,
 };
 
-/** New copies are rare if at most this part of the shards gets one. Trying more than that first takes quadratic time. */
+/**
+ * Arcs to new copies count as rare if at most this fraction of the shards gets a new copy. Trying more shards
+ * than that first would take quadratic time.
+ */
 const RARE_PART = 1 / 16;
 
-/** The cost of a leader for its shard's copies, counted in copies; `Infinity` forbids the leader. */
+/**
+ * Returns an extra cost for letting broker `b` lead shard `s`, in units of one copy. `Infinity` forbids that
+ * leader.
+ */
 export type Penalty = (s: number, b: number) => number;
 
 export const NO_PENALTY: Penalty = () => 0;
 
-/** Copies that are chosen before the leaders. A leader outside them costs more than any chain of hand-overs. */
+/**
+ * Copies that were chosen before the leaders. A leader outside these copies costs more than any chain of
+ * hand-overs.
+ */
 export interface Planned {
   readonly copies: Sets;
-  /** Whether such a leader is forbidden. A shard that none of its copies can lead keeps its present leader. */
+  /**
+   * If true, a leader outside the copies is forbidden. A shard that none of its copies can lead then keeps
+   * its current leader.
+   */
   readonly isFixed?: boolean;
 }
 
-/** Returns by shard its leader at the end; NONE if it is idle. Without `planned` the fewest moves come first. */
+/**
+ * Returns the final leader of each shard, or NONE for an idle shard. Without `planned`, saving hand-overs
+ * comes before saving copies.
+ */
 export function chooseLeaders(
   cluster: LayoutInput,
   targets: Targets,
@@ -99,13 +131,19 @@ function arcsTo(
   return { known: copies.union(planned.copies), ...(areRare && { hasRareArc }) };
 }
 
-/** Also forbids every leader but the one that a shard is aimed at, or has. If that cannot be, the leadership stays. */
+/**
+ * Returns a penalty that also forbids every leader except the aimed leader, or the current leader of a shard
+ * without an aim. If the aimed leader is impossible, the leadership stays where it is.
+ */
 function keeping(cluster: LayoutInput, penalty: Penalty): Penalty {
   const kept = cluster.aimedLeaders();
   return (s, b) => (cluster.state[s] !== LED || b === kept[s] ? penalty(s, b) : Infinity);
 }
 
-/** The leaderless shards that stay with a broker that has no share of leaderships, each with its equals. */
+/**
+ * Returns the leaderless shards whose new leader is a last choice, such as a draining broker. Each shard
+ * comes with the successors that are just as good.
+ */
 function lastChoices(
   cluster: LayoutInput,
   leader: Int32Array,
@@ -123,11 +161,15 @@ function lastChoices(
   return choices;
 }
 
-/** The fewest moves from these leaders to balanced ones, if only the rules of the pools were in the way. */
+/**
+ * Returns the fewest hand-overs that take the leaders `start` to balanced leaders, if the rules of the pools
+ * were the only obstacle.
+ */
 export function fewestLeaderMoves(cluster: LayoutInput, targets: Targets, start: Int32Array): number {
   let shard = NONE;
   const minor = minorFor(cluster, start.length);
-  // Only the pool and the rank of a shard's leader matter here, and its class tells both.
+  // Only the pool and the rank of a shard's leader matter in this flow, and the shards of a class agree in
+  // both. So all classes stay valid.
   const classOf = targets.classOf.slice();
   const problem = leaderProblem(cluster, targets, { start, minor, classOf }, () => ({
     select: (s) => (shard = s),
@@ -156,7 +198,8 @@ function leaderProblem(
   const { shards, brokers } = cluster;
   const positions = startingPositions(cluster, start, classOf);
   const common = commonProblem(cluster, targets, targets.leaders, minor);
-  // The leader of a new shard needs a copy too. Among equals, one that is short of copies saves the flow of copies a search.
+  // The leader of a new shard needs a copy too. Among equal brokers, prefer a broker that is short of copies,
+  // which saves the flow of copies a search.
   const lacksCopies = targets.copies.totals.ceiling.map((most, b) =>
     Number(brokers.cap[b]! - cluster.free[b]! < most),
   );
@@ -186,7 +229,10 @@ function cellStep(shares: Shares, b: number, count: number): number {
   return MAJOR.resourceShare * leaderStep(shares, b, count);
 }
 
-/** Says which brokers may lead a shard, and at what cost. A vacant position stays with its draining broker. */
+/**
+ * Says which brokers may lead a shard, and at what cost. A leadership that ends vacant stays with its
+ * draining broker.
+ */
 class LeaderCosts implements ShardCosts {
   readonly #cluster: LayoutInput;
   readonly #targets: Targets;
@@ -199,7 +245,10 @@ class LeaderCosts implements ShardCosts {
   #pool!: BrokerTable;
   #incumbent = NONE;
   #preferred = NONE;
-  /** Whether only a copy that the shard lacks anyway may be made for its leader. */
+  /**
+   * Whether copies for balance are skipped for the selected shard. A new leader then gets a copy only if the
+   * shard lacks a copy anyway.
+   */
   #skipsCopies = false;
   #successors: readonly number[] | undefined;
   /** The cost of moving the leadership. */
@@ -236,7 +285,7 @@ class LeaderCosts implements ShardCosts {
       (skipBalancingCopies === 'returning' && shards.resource(s).durable);
     this.#spread.read(copies, s);
     this.#successors = state[s] === LEADERLESS ? successors.get(s) : undefined;
-    // A leadership that is on its way is the last to move on.
+    // Redirecting a leadership whose move is in flight costs extra, so other leaderships move first.
     const again = moves.size > 0 && moves.get(s)?.role === 'leader' ? this.#minor.redirect : 0;
     this.#move = state[s] === EMPTY ? 0 : this.#minor.leaderMove + again;
   }
@@ -255,7 +304,8 @@ class LeaderCosts implements ShardCosts {
     const { copy, preference, leaderMove } = this.#minor;
     const position = cluster.copies.positionOf(s, b);
     const copying = this.#copyingTo(b, position !== NONE);
-    // Where copies are made, a preferred leader only breaks ties: another shard might pay for it with a copy.
+    // While copies for balance are allowed, a home only breaks ties. A larger bonus could make another shard
+    // pay for the return with a copy.
     const bonus =
       b !== this.#preferred || position === NONE
         ? 0
@@ -290,7 +340,11 @@ class LeaderCosts implements ShardCosts {
     return 0;
   }
 
-  /** The only copy of a new shard pushes no other off a full broker. A broker that is catching up will soon need no copy to lead. */
+  /**
+   * Whether a new copy may be made on the broker so that it can lead the selected shard. The only copy of a
+   * new shard must not push another copy off a full broker. A broker that is catching up gets no copy either,
+   * because it can soon lead its own shards.
+   */
   #mayCopyTo(b: number): boolean {
     const { failures, shards, catchingUp, brokers, leader } = this.#cluster;
     const canWait = catchingUp[b] === 1 && this.#pool.live[leader[this.#s]!] === 1;
@@ -305,7 +359,10 @@ class LeaderCosts implements ShardCosts {
     );
   }
 
-  /** No later move would make up for a copy in a full zone, so that is skipped too while another zone has room. */
+  /**
+   * Whether a leader's copy in this group is skipped during an absence. Even a copy that the shard lacks is
+   * skipped in a full zone while another zone has room, because no later move would correct the zones.
+   */
   #isSkipped(group: number): boolean {
     if (!this.#skipsCopies) return false;
     const { copies, shards } = this.#cluster;
@@ -316,7 +373,7 @@ class LeaderCosts implements ShardCosts {
     return !hasRoom(group) && open.some((b) => hasRoom(groupOf[b]!) && !copies.has(this.#s, b));
   }
 
-  /** The shard's copies on brokers that are live, or may come back. */
+  /** Counts the selected shard's copies on brokers that are live or may come back. */
   #kept(): number {
     const { copies, awaited } = this.#cluster;
     let kept = this.#spread.live;
@@ -326,8 +383,9 @@ class LeaderCosts implements ShardCosts {
   }
 
   /**
-   * What the leader's copy costs. Of two planned copies, one that exists can take over sooner. A large flow ignores that,
-   * because paths over existing copies alone are rare, and each takes a long search.
+   * Returns the cost of the copy that the broker needs to lead the selected shard. Among planned copies, an
+   * existing copy is preferred because it can take over sooner. A large flow ignores that preference: paths
+   * over existing copies alone are rare, and each takes a long search.
    */
   #copyingTo(b: number, exists: boolean): number {
     if (this.#planned?.copies.has(this.#s, b) === true)
@@ -338,7 +396,10 @@ class LeaderCosts implements ShardCosts {
       : COST.exchangedCopy * copyCost(this.#cluster, this.#s, this.#minor);
   }
 
-  /** The cost of a new copy for the leader. It is nearly free if the shard needs one that may be in this zone. */
+  /**
+   * Returns the cost of a new copy for a leader in this group. The copy is nearly free if the shard lacks a
+   * copy anyway, and this zone has room for it.
+   */
   #copying(group: number): number {
     const cluster = this.#cluster;
     const { inGroup, live } = this.#spread;

@@ -9,7 +9,10 @@ import type { Targets } from './targets.ts';
 import { Spread } from './zones.ts';
 
 export interface Measured extends Objective {
-  /** Where some resources trade zones: the part of `zonesLost` that the others lose. Absent if that is 0. */
+  /**
+   * If some resources trade zones, the part of `zonesLost` that belongs to the other resources. It is absent
+   * if that part is 0.
+   */
   readonly untradedZonesLost?: number;
 }
 
@@ -110,7 +113,10 @@ function countResource(
   }
 }
 
-/** How far the counts are outside floors and ceilings. It also adds them to `totals`. */
+/**
+ * Sums how far the brokers' counts are outside their floors and ceilings. As a side effect, it adds each
+ * count to `totals`.
+ */
 function distance(
   shares: Shares,
   counts: Int32Array,
@@ -132,12 +138,15 @@ function distance(
   return sum;
 }
 
-/** The parts that the choice of leaders decides, in order. */
+/** Returns the parts of the objective that depend on the leaders, the most important first. */
 export function leaderParts({ unmet, leadersPerResource, leaderTotals }: Objective): number[] {
   return [unmet, leadersPerResource, leaderTotals];
 }
 
-/** The parts that the choice of copies decides, in the order of the zone policies. */
+/**
+ * Returns the parts of the objective that depend on the copies, the most important first. The order depends
+ * on the zone policies.
+ */
 export function copyParts(
   { keepsZones, tradesZones }: Targets,
   objective: Omit<Measured, 'unmet'>,
@@ -148,14 +157,14 @@ export function copyParts(
   return [zoneViolations, ...perResource, copyTotals];
 }
 
-/** Whether a layout with the first objective is worth moving for. */
+/** Whether the objective `after` is strictly better than `before`, so that a layout is worth its moves. */
 export function improves(targets: Targets, after: Measured, before: Measured): boolean {
   const partsOf = (own: Measured): number[] =>
     targets.tradesZones ? [...leaderParts(own), ...copyParts(targets, own)] : objectiveList(own);
   return compareObjectives(partsOf(after), partsOf(before)) < 0;
 }
 
-/** Whether every leader on a live broker has one of the copies. */
+/** Whether every leader on a live broker has a copy of its shard. */
 export function leadersHaveCopies(cluster: LayoutInput, { leader, copies }: Places): boolean {
   for (let s = 0; s < leader.length; s++) {
     const b = leader[s]!;
@@ -169,7 +178,7 @@ export function compareObjectives(a: readonly number[], b: readonly number[]): n
   return a.reduce((order, part, i) => order || part - b[i]!, 0);
 }
 
-/** The hand-overs. Promotions and placements are none. */
+/** Counts the hand-overs of a layout. Promotions and placements are not hand-overs. */
 export function leadersMoved(cluster: LayoutInput, { leader }: Places): number {
   let moved = 0;
   const today = cluster.leader;
@@ -183,7 +192,7 @@ export function staysWith({ state, leader, successors }: LayoutInput, s: number,
   return b === leader[s] || state[s] === EMPTY || successors.get(s)?.includes(b) === true;
 }
 
-/** The copies of data. New and ephemeral shards have no data to copy. */
+/** Counts the copies of data that a layout makes. New and ephemeral shards have no data to copy. */
 export function copiesMade(cluster: LayoutInput, targets: Targets, places: Places): number {
   return touchedShards(cluster, targets, places).reduce(
     (sum, s) => sum + madeOf(cluster, places.copies, s),
@@ -191,7 +200,7 @@ export function copiesMade(cluster: LayoutInput, targets: Targets, places: Place
   );
 }
 
-/** The known sizes of these copies. */
+/** Returns the sum of the known sizes of the copies that a layout makes. */
 export function bytesCopied(cluster: LayoutInput, { copies }: Places): number {
   return cluster.shards.rows.reduce(
     (sum, row, s) => sum + (row?.sizeBytes ?? 0) * madeOf(cluster, copies, s),

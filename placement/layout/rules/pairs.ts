@@ -1,5 +1,8 @@
-// Spreads the shards of a broker over all others, so that its failure is borne by all. No count, zone or leader changes.
-// Example: new shards on b1+b2, b1+b2, b3+b4 and b3+b4 exchange followers, and end on b1+b2, b1+b4, b3+b2 and b3+b4.
+// Spreads the shards of each broker over all other brokers (declustering). If two brokers share most of their
+// shards, the failure of one puts all its load on the other. Random exchanges of followers undo such ties,
+// and change no count, zone or leader.
+// Example: new shards on b1+b2, b1+b2, b3+b4 and b3+b4 exchange followers, and end on b1+b2, b1+b4, b3+b2 and
+// b3+b4.
 import { scoreOf } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
 import type { Places } from '../input/sets.ts';
@@ -12,7 +15,10 @@ import type { Targets } from './targets.ts';
 import { defersBalance } from './whole-sets.ts';
 import { Spread } from './zones.ts';
 
-/** Exchanges to try. Beyond these limits the counts are large or sparse, and hashing spreads them well enough. */
+/**
+ * Limits on the exchanges that are tried. Beyond these limits the counts of shared shards are large or
+ * sparse, and hashing spreads them well enough.
+ */
 const MOST = {
   triesPerShard: 200,
   tries: 40_000,
@@ -21,12 +27,18 @@ const MOST = {
   shardsPerRound: 4_000,
   partners: 12,
 };
-/** Two brokers are tied if they share this part of the first one's shards, and this many more, above an even spread. */
+/**
+ * Two brokers are *tied* if they share more shards than an even spread gives, by more than the fraction
+ * `part` of the first broker's shards plus `shards`.
+ */
 const TIED = { part: 0.04, shards: 2 };
-/** The search ends with a round that makes less than this part of all its exchanges. */
+/** The search stops when a round makes less than this fraction of all exchanges so far. */
 const LEAST_PART = 0.2;
 
-/** Exchanges followers between new shards of a resource, in `copies`. */
+/**
+ * Exchanges followers between the new shards of a resource, to spread the pairs of brokers. It changes
+ * `places.copies` in place.
+ */
 export function spreadNewShards(cluster: LayoutInput, targets: Targets, places: Places): void {
   const { shards, brokers } = cluster;
   const { leader, copies } = places;
@@ -63,7 +75,10 @@ export function spreadNewShards(cluster: LayoutInput, targets: Targets, places: 
   }
 }
 
-/** Where the copies that a layout makes would tie two brokers, it makes those of other shards, or sends them elsewhere. */
+/**
+ * A stage that keeps the layout's new copies from tying two brokers. It copies other shards instead, or sends
+ * the copies to other brokers.
+ */
 export const evenPairs: Stage = (cluster, targets, given) => {
   const { brokers, copies: today } = cluster;
   if (brokers.nowhere > MOST.brokers || given.places.copies === today || defersBalance(cluster)) return given;
@@ -115,16 +130,22 @@ export const evenPairs: Stage = (cluster, targets, given) => {
   return exchanged === 0 ? given : withOtherCopies(given, { leader, copies });
 };
 
-/** Counts the shards that two brokers share, and those in which one follows the other. */
+/**
+ * Counts, for each pair of brokers, the shards that both have a copy of, and the shards that one leads and
+ * the other follows.
+ */
 class Pairs {
   readonly #cluster: LayoutInput;
   readonly #places: Places;
   readonly #width: number;
-  /** By broker and broker, in both orders. */
+  /** The shards that each pair of brokers shares, as a symmetric matrix. */
   readonly #shared: Int32Array;
-  /** By leader and follower. */
+  /** The shards for each pair of a leader and a follower, as a matrix with a row for each leader. */
   readonly #follows: Int32Array;
-  /** By broker: its copies, and how many shards it would share with another for each copy of that one. */
+  /**
+   * What an even spread would be. Each broker `a` would share `rate[a]` shards with another broker for each
+   * copy that the other broker has.
+   */
   #even: { readonly held: Int32Array; readonly rate: Float64Array } | undefined;
 
   constructor(cluster: LayoutInput, places: Places) {
@@ -147,7 +168,10 @@ class Pairs {
     }
   }
 
-  /** Counts a follower's position for another broker, before it moves. Returns the change in the sum of all squared counts. */
+  /**
+   * Updates the counts for the move of a follower's position to `to`. Call it before the position moves.
+   * Returns the change in the sum of all squared counts.
+   */
   move(s: number, position: number, to: number): number {
     return (
       this.#count(s, position, this.#places.copies.broker[position]!, -1) + this.#count(s, position, to, 1)
@@ -162,7 +186,10 @@ class Pairs {
     return open.some((a) => open.some((b) => isTied(a, b)));
   }
 
-  /** A broker spreads its shards over the brokers of the other zones, in proportion to their copies. */
+  /**
+   * Computes the even spread, in which a broker shares its shards with the brokers of the other zones in
+   * proportion to their copies.
+   */
   #evenSpread(): { held: Int32Array; rate: Float64Array } {
     const { brokers } = this.#cluster;
     const held = this.#places.copies.tally(brokers.counts());

@@ -1,5 +1,7 @@
-// Levels the promotions of brokers that have no share of leaderships, or only stand in, by weight within each rank.
-// Example: four shards lose their leader, and only two draining brokers have them in sync. Each gets two.
+// Spreads promotions over brokers that the flow of leaders does not balance: brokers without a share of the
+// leaderships, and stand-ins. The brokers of each rank divide the promotions by weight.
+// Example: four shards lose their leader, and only two draining brokers have them in sync. Each of the two
+// gets two shards.
 import type { BrokerTable } from '../input/brokers.ts';
 import type { LayoutInput } from '../input/input.ts';
 import { solve } from '../flow/solve.ts';
@@ -7,13 +9,15 @@ import { NONE, Sets } from '../input/sets.ts';
 import { NO_CAP, rounded, squaredStep, type Shares } from '../input/shares.ts';
 import { MAJOR, minorFor, scoreCost } from './costs.ts';
 
-/** The two groups of this flow. Zones play no part in it. */
+/** This flow ignores zones, so it has only two groups: all real brokers, and `nowhere`. */
 const ANY = 0;
 const NOWHERE = 1;
 
 /**
- * @param leader By shard: its leader, or NONE. The shards of `choices` get theirs here.
- * @param choices By shard: the brokers that may take it, all of one rank.
+ * Picks a leader for each shard in `choices`, and writes it to `leader`.
+ *
+ * @param leader - the leader of each shard, or NONE
+ * @param choices - for each shard to decide, the brokers that may take it. They all have the same rank
  */
 export function levelPromotions(
   cluster: LayoutInput,
@@ -80,7 +84,10 @@ export function levelPromotions(
   for (const s of choices.keys()) leader[s] = positions.broker[s]!;
 }
 
-/** The candidates of each rank divide by weight what they lead together. Other brokers may lead any number. */
+/**
+ * Returns shares in which the candidates of each rank divide what they lead together, by weight. Brokers that
+ * are not candidates may lead any number.
+ */
 function sharesWithinRanks(pool: BrokerTable, candidates: readonly number[], leader: Int32Array): Shares {
   const { rank, weight } = pool;
   const led = pool.counts();

@@ -1,15 +1,18 @@
 // Decides whether a layout makes copies to win zones back.
-// Example: in zones of 2, 2 and 1 brokers, balance needs 48 of 120 shards on two zones. If 60 are, 12 get their third zone.
-// A zone that only the rounding of shares allows is worth no copy, because the next new stream would take it away again.
+// Example: in zones of 2, 2 and 1 brokers, balance needs 48 of 120 shards on only two zones. If 60 shards are
+// on two zones, 12 get their third zone back. A zone that only the rounding of shares allows is not worth a
+// copy, because the next new stream would take it away again.
 import { VACANT, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { Sets } from '../input/sets.ts';
 import type { ZoneLimits } from './zones.ts';
 
-/** Above the rounding error of a sum of shares. */
+/** A tolerance for comparing sums of shares, larger than their rounding error. */
 const SLACK = 1e-4;
 
-/** Whether the resources that trade zones have more doubled copies than their exact shares need. */
+/**
+ * Whether the resources that trade zones have more copies that share a zone than their exact shares require.
+ */
 export function wastesZones(cluster: LayoutInput, zones: readonly ZoneLimits[], copies: Sets): boolean {
   const { shards, state, brokers } = cluster;
   let surplus = 0;
@@ -22,7 +25,10 @@ export function wastesZones(cluster: LayoutInput, zones: readonly ZoneLimits[], 
   return surplus > SLACK;
 }
 
-/** A copy on a broker that is leaving counts too: a search that wins no zone back would mostly replace it in its zone. */
+/**
+ * Counts the shard's copies that share a zone with an earlier copy. A copy on a leaving broker counts too,
+ * because a search that wins no zone back would usually replace that copy within its zone.
+ */
 function doubledOf({ first, end, broker }: Sets, s: number, { zone, nowhere }: BrokerTable): number {
   let doubled = 0;
   for (let position = first[s]! + 1; position < end[s]!; position++) {

@@ -1,6 +1,8 @@
-// Joins the two flows. Each is exact for the other's result, so the search alternates between them. It begins with the
-// leaders that move least, replaces copies by hand-overs (`copies-first.ts`), and under caps tries further
-// leaders (`steering.ts`).
+// Combines the flow of leaders and the flow of copies. Leaders and copies depend on each other, so one flow
+// cannot choose both. But each flow is exact once the other's result is fixed, so the search alternates
+// between them (block coordinate descent).
+// The search begins with the balanced leaders that move least. It then replaces copies by hand-overs
+// (`copies-first.ts`), and under caps it tries further leaders (`steering.ts`).
 import type { LayoutInput } from '../input/input.ts';
 import type { Places } from '../input/sets.ts';
 import type { Proofs, Staged } from '../stage.ts';
@@ -14,16 +16,21 @@ import { changeTargets, type Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';
 import { wastesZones } from './regain.ts';
 
-/** Leaders and copies on live brokers, and the input that they start from: new shards may have been placed in it. */
+/**
+ * The result of a search: leaders and copies on live brokers. `cluster` is the input that they start from, in
+ * which the search may have placed new shards.
+ */
 interface Found extends Staged {
   readonly cluster: LayoutInput;
 }
 
 /**
- * A copy that breaks a constraint and has nowhere to go takes capacity, but no position of the flow. If that puts its
- * broker above the cap, the search runs again with a lower cap.
+ * Finds the leaders and copies that balance the counts.
  *
- * @param taken By broker: the capacity that such copies take.
+ * A copy that breaks a constraint and has nowhere to go uses capacity, but has no position in the flow. If
+ * such copies put a broker above its cap, the search runs again with a lower cap.
+ *
+ * @param taken - the capacity that such copies use on each broker
  */
 export function search(input: LayoutInput, targets: Targets, taken = input.brokers.counts()): Found {
   const less = (most: Int32Array): Int32Array => most.map((count, b) => Math.max(0, count - taken[b]!));
@@ -39,12 +46,13 @@ export function search(input: LayoutInput, targets: Targets, taken = input.broke
 }
 
 /**
- * Whether a search that only kept today's zones must run again and win zones back. Otherwise the next layout would. A small
- * cluster that copies anyway has the time to find the very fewest.
+ * Whether a search that only kept the current zones must run again to win zones back, which the next layout
+ * would otherwise do. A small cluster that makes copies anyway always runs again, because it has time to find
+ * the best result.
  */
 export function shouldRegain({ cluster, places }: Found, targets: Targets): boolean {
   if (!targets.tradesZones || targets.regainsZones || defersBalance(cluster)) return false;
-  // A new shard counts every zone that it lacks already.
+  // In a new cluster, every zone that a shard lacks already counts as lost, so there is nothing to win back.
   if (cluster.snapshot.assignments.length === 0) return false;
   const copiesAnyway =
     isSmall(cluster) && !cluster.shards.rows.includes(undefined) && copiesMade(cluster, targets, places) > 0;
@@ -65,7 +73,8 @@ function searchOnce(input: LayoutInput, targets: Targets): Found {
 
 function begin(cluster: LayoutInput, targets: Targets): Attempts {
   const isPlain = !hasCaps(cluster, targets) && !cluster.keepsLeaders && !defersBalance(cluster);
-  // A large cluster has no time to choose copies for the leaders that move least, only to replace them.
+  // A large cluster starts with the copies. It has no time to choose copies for the leaders that move least,
+  // only to replace those copies later.
   if (isPlain && !isSmall(cluster)) return new Attempts(cluster, targets, beginWithCopies);
   const attempts = new Attempts(cluster, targets);
   if (hasCaps(cluster, targets)) completeSets(attempts);

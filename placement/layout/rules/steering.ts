@@ -1,6 +1,7 @@
-// Under caps, tries leaders that move as rarely as the best, but suit the copies better.
-// Example: b1 hands b2 one of two shards, and b2 has a copy of neither. A flow of copies that may ignore leaders shows
-// which of them b2 should get a copy of anyway. Handing that one over saves a copy.
+// Under caps, tries other leaders that need no more hand-overs than the best leaders, but suit the copies
+// better.
+// Example: b1 hands b2 one of two shards, and b2 has a copy of neither. A flow of copies that may ignore the
+// leaders shows which of the two shards b2 should get a copy of anyway. Handing that shard over saves a copy.
 import { hasLevelLeaders } from '../../model/index.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places } from '../input/sets.ts';
@@ -11,9 +12,12 @@ import { copyParts, objectiveOf } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { onlyWaits } from './whole-sets.ts';
 
-/** How often a small cluster tries other leaders for the sake of its copies. */
+/** How many other sets of leaders a small cluster tries: to save copies, and to balance the copies. */
 const TRIES = { toSave: 4, toBalance: 12 };
-/** The most shards of all tries together: a lost leader waits for them. */
+/**
+ * Limits the number of tries times the number of shards, because a shard that has lost its leader waits for
+ * all tries.
+ */
 const MOST_SHARDS = 600;
 
 /** Tries other destinations for the leaderships that move anyway. */
@@ -23,20 +27,24 @@ export function saveCopies(attempts: Attempts): void {
   steer(attempts, attempts.targets, termsOf, TRIES.toSave);
 }
 
-/** If leaders keep the copies from balance, tries to move other leaderships instead. */
+/** If the choice of leaders keeps the copies from being balanced, tries to move other leaderships instead. */
 export function balanceCopies(attempts: Attempts): void {
   const { cluster, targets } = attempts;
   const objective = objectiveOf(cluster, targets, attempts.best);
   if (copyParts(targets, objective).every((part) => part === 0)) return;
   steer(attempts, targets, (leader) => insisting(cluster, leader), TRIES.toBalance);
-  // Leaders that end uneven claim no minimum, so more of them may move.
+  // If the leaders end unbalanced anyway, the layout claims no minimum of hand-overs, so more leaderships may
+  // move.
   if (hasLevelLeaders(objective)) return;
   const ideal = idealOf(attempts, targets, insisting(cluster, attempts.best.leader));
   if (attempts.isBetter(ideal))
     attempts.attempt({ penalty: (s, b) => (ideal.copies.has(s, b) ? 0 : Infinity) });
 }
 
-/** A missing copy is worse than uneven leaders, so a full broker leads only shards that it can afford to have. */
+/**
+ * Tries other leaders until every shard has all its copies. A missing copy is worse than unbalanced leaders,
+ * so a full broker leads only shards that it has room for.
+ */
 export function completeSets(attempts: Attempts): void {
   const { cluster, targets } = attempts;
   if (fitsInTheEnd(cluster, targets, attempts.best) || onlyWaits(cluster, attempts.best.leader)) return;
@@ -52,8 +60,9 @@ export function completeSets(attempts: Attempts): void {
 }
 
 /**
- * Alternates between the two flows. A leader that the copies leave out costs more in each further attempt. One that is
- * chosen even so keeps its copy next time, if something is still to be gained then.
+ * Alternates between the two flows for up to `tries` rounds. A leader that the ideal copies leave out costs
+ * more in each later round. A leader that is chosen despite that cost is guaranteed its copy in the next
+ * round, as long as the result can still improve.
  */
 function steer(
   attempts: Attempts,
@@ -85,7 +94,10 @@ function steer(
   }
 }
 
-/** Terms under which a leader loses its copy only for the objective's sake. One that is on its way keeps it. */
+/**
+ * Returns terms under which a leader goes without a copy only if the objective gains by that. A leader whose
+ * move is in flight always keeps its copy.
+ */
 function insisting(
   { moves }: LayoutInput,
   leader: Int32Array,
@@ -98,7 +110,10 @@ function idealOf(attempts: Attempts, targets: Targets, terms: CopyTerms): Places
   return { leader: terms.leader, copies: attempts.chooseCopies(targets, terms) };
 }
 
-/** Whether the layout was made only to place new shards, and none fits yet. Nobody will walk to it. */
+/**
+ * Whether the layout was made only to place new shards, and none of them fits yet. Such a layout is
+ * discarded, so improving it is wasted work.
+ */
 function placesNothing({ keepsLeaders, shards, state, reserved }: LayoutInput): boolean {
   return (
     keepsLeaders && state.every((own, s) => own === IDLE || reserved.has(s) || shards.rows[s] !== undefined)

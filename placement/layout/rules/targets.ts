@@ -18,7 +18,7 @@ import { wastesZones } from './regain.ts';
 
 /** The shares of leaderships, or of copies. */
 export interface RoleShares {
-  /** By resource. */
+  /** The shares of each resource. */
   readonly shares: readonly Shares[];
   readonly totals: Shares;
 }
@@ -27,19 +27,25 @@ export interface RoleShares {
 export interface Targets extends Classes {
   readonly leaders: RoleShares;
   readonly copies: RoleShares;
-  /** By resource. */
+  /** The zone rule of each resource. */
   readonly zones: readonly ZoneLimits[];
   /** Whether every resource's policy puts `zonesLost` before `copiesPerResource`. */
   readonly keepsZones: boolean;
-  /** Whether some resource trades zones, which puts `zonesLost` after `copyTotals`. */
+  /**
+   * Whether some resource *trades zones*: it gives up zones to balance the totals, which puts `zonesLost`
+   * after `copyTotals`.
+   */
   readonly tradesZones: boolean;
-  /** Whether every zone that a shard of these resources lacks counts as lost, and not only one that it has today. */
+  /**
+   * If true, every zone that a trading shard lacks counts as lost. If false, only a zone that the shard has
+   * now can be lost.
+   */
   readonly regainsZones: boolean;
-  /** By broker: its cap, less the copies of idle shards. */
+  /** The cap of each broker, less the copies of idle shards on that broker. */
   readonly cap: Int32Array;
-  /** By broker: `cap`, or its present copies if they are more. No layout passes it. */
+  /** For each broker, the larger of `cap` and its current number of copies. No layout exceeds this limit. */
   readonly hardCap: Int32Array;
-  /** Whether passing `cap` costs less than breaking a zone rule. */
+  /** If true, a broker may exceed `cap` rather than break a zone rule. */
   readonly capYieldsToZones: boolean;
 }
 
@@ -51,7 +57,10 @@ interface Kind {
   parts: Float64Array;
 }
 
-/** The shards of a resource that take part, and their leaderships and copies that stay on closed brokers. */
+/**
+ * The counts of one resource: the shards that take part, and the leaderships and copies that stay on closed
+ * brokers.
+ */
 export interface Counted {
   shards: number;
   leaders: number;
@@ -118,12 +127,14 @@ function inOneShape(given: Targets): Targets {
   };
 }
 
-/** The same targets, for a layout that wins back every zone that balance does not need. */
+/** Returns the same targets for a layout that wins back every zone that balance does not need to give up. */
 export function regaining(cluster: LayoutInput, targets: Targets): Targets {
   return changeTargets(targets, { regainsZones: true, ...classesOf(cluster, targets.zones, true) });
 }
 
-/** Computes the part of the targets that follows from counts alone. `cap` is by broker. */
+/**
+ * Computes the shares and the zone limits, which follow from counts alone. `cap` has the cap of each broker.
+ */
 export function sharesFor(
   cluster: Sharing,
   counted: readonly Counted[],
@@ -141,7 +152,8 @@ export function sharesFor(
   const totals = fitCaps(brokers, [...new Set(kinds)], cap);
   const leaders = leaderTarget(cluster, counted);
   const copied = copyTarget(cluster, counted, kinds, totals);
-  // Vacant positions are paid for by their shards, not as an imbalance.
+  // `nowhere` has no ceiling, because a vacant position is charged to its shard, and must not also count as
+  // an imbalance.
   for (const target of [leaders, copied])
     for (const { ceiling } of new Set(target.shares).add(target.totals)) ceiling[brokers.nowhere] = NO_CAP;
   const limitsOf = memoized(({ pool, rule, parts }: Kind) =>
@@ -150,12 +162,12 @@ export function sharesFor(
   return { leaders, copies: copied, zones: Array.from(kinds, (kind) => limitsOf(kind)) };
 }
 
-/** The shares of a resource's `count` leaderships, of which cordoned brokers have `held`. */
+/** Returns each broker's share of a resource's `count` leaderships, of which cordoned brokers keep `held`. */
 export function leaderShares(pool: BrokerTable, count: number, held: number): Shares {
   const { rank, leading, liveList } = pool;
   const shares = beside(cordoned(pool), usualLeaders(pool, count), pool.sharesAmong(leading, count - held));
   if (leading.length === liveList.length) return shares;
-  // No step of a squared distance is as large as the penalty of one rank.
+  // The penalty of one rank is larger than any step of a squared distance, so rank comes before balance.
   const lowest = rank[leading[0] ?? pool.nowhere]!;
   return withRankPenalty(
     shares,
@@ -167,7 +179,7 @@ function cordoned({ closed, rank }: BrokerTable): number[] {
   return closed.filter((b) => rank[b] === RANK.cordoned);
 }
 
-/** The shares as they would be without cordons. */
+/** Returns the shares of the leaderships as they would be if no broker were cordoned. */
 function usualLeaders(pool: BrokerTable, count: number): Shares {
   const leading = pool.best([...pool.leading, ...cordoned(pool)], (b) => pool.openRank(b));
   return pool.sharesAmong(leading, count);
@@ -176,7 +188,8 @@ function usualLeaders(pool: BrokerTable, count: number): Shares {
 function leaderTarget({ brokers, pools, pins }: Sharing, counted: readonly Counted[]): RoleShares {
   const sharesOf = memoized((pool: BrokerTable, count: number, held: number): Shares => {
     const shares = leaderShares(pool, count, held);
-    // Pins may put floors and ceilings out of reach. Squared distances then still tell the most level leaders.
+    // Pins may put floors and ceilings out of reach. A `rankPenalty` turns on squared distances, which then
+    // still find the most balanced leaders.
     return pins.length > 0 ? withRankPenalty(shares, shares.rankPenalty ?? brokers.counts()) : shares;
   });
   const byPool = new Map<BrokerTable, [all: number, open: number]>();
@@ -224,10 +237,10 @@ function sumOf({ live }: BrokerTable, all: readonly Shares[]): Float64Array {
 }
 
 /**
- * Divides each cap among the kinds in proportion to what they would put on the broker. Other brokers take the
- * rest, and may become full in turn.
+ * Fits the kinds' parts into the brokers' caps. Each cap is divided among the kinds in proportion to what
+ * they would put on that broker. Other brokers take the rest, and may become full in turn.
  *
- * @returns By broker: its share of all copies.
+ * @returns each broker's share of all copies
  */
 function fitCaps(brokers: BrokerTable, kinds: readonly Kind[], cap: Int32Array): Float64Array {
   const capacities = kinds.map(({ parts }) => parts.map(() => 1));
@@ -244,7 +257,7 @@ function fitCaps(brokers: BrokerTable, kinds: readonly Kind[], cap: Int32Array):
   }
 }
 
-/** Remembers results by the identity of the arguments. */
+/** Wraps a function with a cache of its results. Arguments are compared by identity. */
 export function memoized<Args extends unknown[], Value>(
   compute: (...args: Args) => Value,
 ): (...args: Args) => Value {

@@ -1,17 +1,19 @@
-// The flow knows only live brokers. A copy on another broker stays if nothing replaces it, or if that broker may return.
-// Example: b3 of b1+b2+b3 is down, and the flow chooses b1+b2+b4. The shard keeps b3 until `restoreAfterMs` is over.
-// Until then only the copies that leaders, drains and short sets need are made.
+// Completes the result of the flow, which knows only live brokers. A copy on any other broker stays if
+// nothing replaces it, or if its broker may return.
+// Example: a shard is on b1+b2+b3, b3 is down, and the flow chooses b1+b2+b4. The shard keeps b3 until
+// `restoreAfterMs` is over. Until then, copies are made only for leaders, for drains, and for shards with too
+// few copies.
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { touchedShards } from './classes.ts';
 import type { Places, Sets } from '../input/sets.ts';
 import type { Targets } from './targets.ts';
 
-/** Whether copies that only serve balance wait for a broker that is away. */
+/** Whether copies that only serve balance are deferred, because a broker is away and may come back. */
 export function defersBalance({ awaited, skipBalancingCopies }: LayoutInput): boolean {
   return awaited.includes(1) || skipBalancingCopies === 'resting';
 }
 
-/** Whether a broker is awaited or absent, and no shard must gain or lose a copy until it is back or lost. */
+/** Whether a broker is away, and no shard needs to gain or lose a copy until that broker is back or lost. */
 export function onlyWaits(cluster: LayoutInput, leader: Int32Array): boolean {
   const { brokers, copies, shards, state, awaited } = cluster;
   if (!defersBalance(cluster)) return false;
@@ -41,7 +43,8 @@ export function wholeSets(cluster: LayoutInput, targets: Targets, planned: Place
   const sets = build(false);
   const total = sets.tally(cluster.brokers.counts());
   for (const s of targets.classless) if (cluster.state[s] === IDLE) for (const b of sets.of(s)) total[b]!--;
-  // A full broker needs the optional moves too: they make its capacity free.
+  // If deferring would leave a broker above its cap, make the optional moves too, because they free that
+  // broker's capacity.
   return cluster.brokers.open.every((b) => total[b]! <= targets.cap[b]!) ? sets : build(true);
 }
 
@@ -71,7 +74,8 @@ function wholeSet(
     while (left.length > 0 && set.length < factor)
       set.push(left.sort((a, b) => crowding(a) - crowding(b)).shift()!);
   }
-  // A new leader takes the place of an awaited copy. The shard must not lose that copy's zone meanwhile.
+  // The copy of a new leader displaces an awaited copy. If the shard would lose a zone by that, use the
+  // flow's copies instead.
   const span = (list: number[]): number => new Set(list.map((b) => brokers.zone[b])).size;
   const narrows = !levels && !today.includes(set[0]!) && span(set) < Math.min(span(today), span(wanted));
   return narrows && wanted.length === factor && wanted.includes(set[0]!) ? wanted : set;

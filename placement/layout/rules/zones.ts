@@ -9,7 +9,7 @@ import { EPSILON, waterFill } from '../input/shares.ts';
 /** What a zone policy requires of every shard with a given number of copies. */
 export interface ZoneRule {
   readonly policy: ZonePolicy;
-  /** Copies of a shard. */
+  /** The number of copies of each shard. */
   readonly factor: number;
   /** The most copies of a shard in one zone. */
   readonly most: number;
@@ -20,10 +20,11 @@ export interface ZoneRule {
 }
 
 /**
- * The rule of a policy, with its limit raised if the zones have too few brokers. Ignores caps.
+ * Returns the rule of a zone policy. The limit per zone is raised if the zones have too few brokers for it.
+ * Caps are ignored.
  *
- * @param evenZones - `zone` allows no more copies in a zone than an even spread needs. Without it, `zone` asks only that a shard
- *   spans all zones, so five copies in three zones may lie 3, 1 and 1.
+ * @param evenZones - if true, the policy `zone` allows no more copies in a zone than an even spread needs.
+ * Otherwise it only asks that a shard spans all zones, so five copies in three zones may lie 3, 1 and 1
  */
 export function zoneRule(
   { zones }: BrokerTable,
@@ -49,10 +50,11 @@ function raised(limit: number, factor: number, spaces: readonly number[]): numbe
 }
 
 /**
- * By broker: the part of a resource's shards of which it should have a copy, from 0 to 1. Brokers share by
- * weight, and no zone leaves its bounds. A bound that caps make unreachable gives way.
+ * Returns, for each broker, the fraction of a resource's shards that the broker should have a copy of. The
+ * brokers share by weight, within the bounds of their zones. A bound that the caps make unreachable is
+ * relaxed.
  *
- * @param capacity By broker: the largest part that its cap allows. Default: 1.
+ * @param capacity - the largest fraction that each broker's cap allows. Default: 1
  */
 export function copyParts(brokers: BrokerTable, rule: ZoneRule, capacity?: Float64Array): Float64Array {
   const { zones, live, weight } = brokers;
@@ -64,9 +66,9 @@ export function copyParts(brokers: BrokerTable, rule: ZoneRule, capacity?: Float
   const spaces = zones.map((zone) => zone.reduce((sum, b) => sum + vessels[b]!.most, 0));
   const most = raised(rule.most, rule.factor, spaces);
   const least = rule.policy === 'zone' && zones.length < rule.factor ? 1 : 0;
-  // The zone of the leaders needs a copy of every shard.
+  // The preferred leader zone needs a copy of every shard, so its lower bound is 1.
   const leaderZone = Math.min(brokers.leaderZones.length - 1, ...zones.map(([b]) => brokers.zoneRank(b!)));
-  // A zone's bounds become those of its brokers: what each has when the zone is at the bound.
+  // Turn each zone's bounds into bounds for its brokers: what each broker has when the zone is at that bound.
   for (const zone of zones) {
     const members = zone.map((b) => vessels[b]!);
     const lower = waterFill(brokers.zoneRank(zone[0]!) === leaderZone ? 1 : least, members);
@@ -76,13 +78,16 @@ export function copyParts(brokers: BrokerTable, rule: ZoneRule, capacity?: Float
   return waterFill(rule.factor, vessels);
 }
 
-/** A zone rule for brokers with given parts. */
+/** A zone rule, with limits for each group that follow from the brokers' parts of the copies. */
 export interface ZoneLimits extends ZoneRule {
-  /** By group: the most copies of one shard, which is the zone's part rounded up. */
+  /** For each group, the most copies that one shard may have there. It is the group's `part`, rounded up. */
   readonly limit: readonly number[];
-  /** By group: the copies of one shard that it should have on average. */
+  /** For each group, how many copies of one shard the group should have on average. */
   readonly part: readonly number[];
-  /** Whether balance needs some shards on fewer zones than others, and the totals count too (`balanceTotals`). */
+  /**
+   * Whether the resource gives up zones to balance the brokers' totals. That needs `balanceTotals`, and zones
+   * so uneven that some shards must span fewer zones than others.
+   */
   readonly tradesZones: boolean;
 }
 
@@ -101,17 +106,20 @@ export function zoneLimits(
   return { policy, factor, most, wanted, span, limit, part, tradesZones };
 }
 
-/** What one more copy adds to `Spread.crowding`, in a zone that has this many. */
+/** Returns what one more copy adds to `Spread.crowding`, in a zone that has `count` copies of the shard. */
 export function crowdingStep(count: number): number {
   return Math.max(0, count - 1);
 }
 
-/** How the copies of one shard on live brokers lie in zones. One object serves shard after shard. */
+/**
+ * Describes how one shard's copies on live brokers are spread over the zones. One object is reused for shard
+ * after shard, through `read`.
+ */
 export class Spread {
-  /** By group. It stays 0 for SOLO, whose brokers share no zone. */
+  /** The shard's copies in each group. The entry of SOLO stays 0, because its brokers share no zone. */
   readonly inGroup: Int32Array;
   live = 0;
-  /** Copies that are not the first in their zone. */
+  /** The number of copies that are not the first copy in their zone. */
   doubled = 0;
   readonly #cluster: LayoutInput;
 
@@ -132,7 +140,10 @@ export class Spread {
     return this;
   }
 
-  /** Counts a zone's third copy once, its fourth twice, and so on. The loss of such a zone takes most of a shard's copies. */
+  /**
+   * A penalty for crowded zones: 1 for a zone's third copy, 2 for its fourth, and so on. The loss of such a
+   * zone takes most of a shard's copies.
+   */
   get crowding(): number {
     let sum = 0;
     for (let group = VACANT + 1; this.doubled > 1 && group < this.inGroup.length; group++)
@@ -140,17 +151,26 @@ export class Spread {
     return sum;
   }
 
-  /** `zoneViolations` of the objective: copies over their zone's limit, and zones missing. */
+  /**
+   * Returns the shard's part of the objective's `zoneViolations`: the copies above their zone's limit, plus
+   * the required zones that are missing.
+   */
   violations(rule: ZoneLimits): number {
     return this.doubled === 0 ? 0 : this.#missingZones(rule) + this.#overLimits(rule);
   }
 
-  /** `zonesLost` of the objective, for a shard of which `mayDouble` copies may share a zone with another. */
+  /**
+   * Returns the shard's part of the objective's `zonesLost`, given that `mayDouble` of its copies may share a
+   * zone with another copy.
+   */
   zonesLost({ factor }: ZoneLimits, mayDouble: number): number {
     return Math.max(0, Math.min(this.live, factor) - (this.live - this.doubled) - mayDouble);
   }
 
-  /** The fewest copies that must leave to end all violations. One copy may end two. */
+  /**
+   * Returns the fewest copies that must move to end all violations of the rule. Moving one copy may end two
+   * violations.
+   */
   tooMany(rule: ZoneLimits): number {
     return this.doubled === 0 ? 0 : Math.max(this.#missingZones(rule), this.#overLimits(rule));
   }
@@ -167,7 +187,7 @@ export class Spread {
   }
 }
 
-/** The zones that a shard's copies span, whether their brokers are live or not. */
+/** Counts the zones that a shard's copies span, whether their brokers are live or not. */
 export function spanOf({ zone }: BrokerTable, sets: Sets, s: number): number {
   let span = 0;
   for (let position = sets.first[s]!; position < sets.end[s]!; position++) {

@@ -44,18 +44,24 @@ export const brokerSettings = {
 
 export interface BrokerSettings extends RowOf<typeof brokerSettings> {}
 
-/** Picks the broker settings that are set from an object with more options. */
+/**
+ * Picks the broker settings out of an object that also has other options. Settings that are not set are left
+ * out.
+ */
 export const settingsOf: (options: Partial<BrokerSettings>) => Partial<BrokerSettings> = inOrder(
   patchOf(brokerSettings),
 );
 
-/** The states that limit for a time what a broker is given. */
+/** The modes: temporary states that limit what a broker is given. */
 export const MODES = ['maintenance', 'cordon', 'damping'] as const;
 
 /** The name of a mode. */
 export type Mode = (typeof MODES)[number];
 
-/** A mode of a broker. It holds while the row has it: the Raft leader removes it once its time is over. */
+/**
+ * The fields of a broker's mode. A mode is in force as long as the row has it, because the Raft leader
+ * removes a mode whose time is over.
+ */
 const modeFields = {
   untilMs: { type: 'counter', meaning: 'when it ends' },
   reason: { type: 'text', default: '', meaning: 'why it was switched on, for people' },
@@ -173,7 +179,7 @@ export function isLive(broker: Broker | undefined): boolean {
   return broker?.lifecycle === 'live' && !broker.drain;
 }
 
-/** A key for the zone of a broker. A broker without a zone is a zone of its own. */
+/** Returns a key for the zone of a broker. A broker without a zone is a zone of its own. */
 export function zoneOf(id: string, brokers: ReadonlyMap<string, Broker>): string {
   return brokers.get(id)?.zone ?? `/${id}`;
 }

@@ -1,43 +1,52 @@
-// This runs while entries are applied, so its numbers and texts are stored format. New commands carry their durations.
+// Damping keeps leaderships away from a broker that goes down often. This code runs while log entries are
+// applied, so its numbers and texts are part of the stored format, and must not change. A new command that
+// needs another duration carries that duration itself.
 import { brokerFields, type Broker } from './broker.ts';
 import { lostAtMs } from './eligibility.ts';
 import { policyInForce, type Policy } from '../policy.ts';
 
 const MOST_DOUBLINGS = 5;
-/** How long a worker must stay up after one crash before it gets shards that others can take, ms. */
+/** How long a worker must stay up after one crash before it gets shards that other workers can take, ms. */
 const PROBATION_MS = 10_000;
 const HANDLERS_FAIL = 'its handlers failed';
 
 type Damping = Pick<Broker, 'damping' | 'downsAtMs'>;
 
-/** Returns the fields that count a broker's silence since `atMs` (cluster time). In maintenance it is expected. */
+/**
+ * Returns the broker's `downsAtMs` after it has fallen silent at `atMs` (cluster time). A silence during
+ * maintenance is expected, and does not count.
+ */
 export function countDown(broker: Broker, atMs: number, policy: Policy): Pick<Broker, 'downsAtMs'> {
   const { dampWindowMs, dampForMs } = policyInForce(policy);
   if (dampForMs === 0 || broker.maintenance !== undefined) return {};
-  // A quiet time may be longer than the window. A broker that fails in it must not start from zero.
+  // Damping may last longer than the window. While a broker is damped its old downs keep counting, so that a
+  // new failure does not start from zero.
   const counts = (ms: number): boolean => broker.damping !== undefined || atMs - ms < dampWindowMs;
   return { downsAtMs: [...(broker.downsAtMs ?? []).filter(counts), atMs].slice(-brokerFields.downsAtMs.max) };
 }
 
 /**
- * Returns the damping of a broker that registers at `nowMs` (cluster time), if it returns from one down too many.
+ * Returns the damping of a broker that registers again at `nowMs` (cluster time). The result is empty unless
+ * the broker has gone down too often.
  *
- * @param before Its row before the registration.
+ * @param before The broker's row before the registration.
  */
 export function dampingOnReturn(before: Broker, nowMs: number, policy: Policy): Pick<Broker, 'damping'> {
   const { dampAfterDowns, dampForMs } = policyInForce(policy);
   const { downsAtMs = [], downSinceMs } = before;
   const downs = downsAtMs.length;
   if (dampForMs === 0 || downs <= dampAfterDowns || downsAtMs.at(-1) !== downSinceMs) return {};
-  // One long absence is not a flap. Damped, the broker would get copies now and others for its leaderships later.
+  // One long absence is not flapping. If the broker were damped, it would get copies now, and other copies
+  // for its leaderships later.
   if (downs === 1 && lostAtMs(before, policy) <= nowMs) return {};
   const quietMs = dampForMs * 2 ** Math.min(downs - dampAfterDowns - 1, MOST_DOUBLINGS);
   return { damping: { untilMs: nowMs + quietMs, reason: '' } };
 }
 
 /**
- * Returns the damping of a worker that registers at `nowMs` (cluster time) in the place of one that has crashed. Each
- * further crash doubles it, up to `dampForMs`, so a process that never stays up that long gets no shard.
+ * Returns the damping of a worker that registers at `nowMs` (cluster time) in place of a crashed worker. Each
+ * further crash doubles the duration, up to `dampForMs`. A process that never stays up that long therefore
+ * gets no shard.
  */
 export function dampingAfterCrash(crashed: Broker, nowMs: number, policy: Policy): Damping {
   const isCounted = crashed.downSinceMs !== null && crashed.downsAtMs?.at(-1) === crashed.downSinceMs;
@@ -47,7 +56,10 @@ export function dampingAfterCrash(crashed: Broker, nowMs: number, policy: Policy
   return { downsAtMs, damping: { untilMs: nowMs + quietMs, reason: '' } };
 }
 
-/** Returns the damping of a worker on which a shard fails at `nowMs` (cluster time). Each relapse doubles it. */
+/**
+ * Returns the damping of a worker on which a shard fails at `nowMs` (cluster time). Each further failure
+ * doubles the duration.
+ */
 export function dampingAfterFailure(
   worker: Broker,
   nowMs: number,

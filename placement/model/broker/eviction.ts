@@ -6,10 +6,13 @@ import { withoutCondition } from './shutdown.ts';
 
 /** How long a broker that was evicted as unresponsive may not register, ms. */
 export const UNRESPONSIVE_EVICTION_MS = 600_000;
-/** The most shards that the cost of an eviction names, of each kind. */
+/** The text of an eviction's cost names at most this many shards for each kind of harm. */
 const MOST_NAMED = 10;
 
-/** Returns the row of an evicted broker. Its last lease began before `nowMs`, cluster time. */
+/**
+ * Returns the row of a broker after its eviction at `nowMs` (cluster time). The broker's last lease began
+ * before that time.
+ */
 export function evicted<Row extends Broker>(
   broker: Row,
   why: NonNullable<Broker['evicted']>,
@@ -24,13 +27,19 @@ export function readmitted<Row extends Broker>({ evicted: _why, ...broker }: Row
   return broker as Row;
 }
 
-/** The cluster time (ms) from which the broker may register. Only an operator ends an operator's eviction. */
+/**
+ * Returns the cluster time (ms) from which the broker may register again. An eviction by an operator lasts
+ * until an operator ends it.
+ */
 export function admittedFromMs({ evicted: why, downSinceMs }: Broker): number {
   if (why === undefined) return 0;
   return why === 'operator' ? Infinity : (downSinceMs ?? 0) + UNRESPONSIVE_EVICTION_MS;
 }
 
-/** Why the cluster evicts no broker by itself now, or `null`. It takes one at a time, so that a shared fault cannot take all. */
+/**
+ * Returns why the cluster must not evict another broker by itself now, or `null`. The cluster evicts one
+ * broker at a time, so that a fault that all brokers share cannot evict them all.
+ */
 export function evictionUnderWay(
   brokers: Iterable<Broker>,
   hasCopies: (id: string) => boolean,
@@ -49,7 +58,10 @@ export class EvictionCost {
   readonly #lastCopies: string[] = [];
   readonly #belowMinimum: string[] = [];
 
-  /** @param unheard Brokers that missed their lease. Nobody relies on them, nor on one that stops or whose disk failed. */
+  /**
+   * @param unheard The brokers that have missed their lease. Their copies do not count as available, and
+   * neither do the copies on a broker that is stopping or whose disk has failed.
+   */
   constructor(
     broker: string,
     brokers: ReadonlyMap<string, Broker>,
@@ -72,12 +84,12 @@ export class EvictionCost {
     else if (minInSync > 1 && others < minInSync) this.#belowMinimum.push(shard);
   }
 
-  /** Why the eviction is refused unless it is forced; `null` if it costs nothing. */
+  /** Why the eviction is refused unless it is forced, or `null` if the eviction endangers no shard. */
   get refusal(): string | null {
     return this.text && `${this.text}. Drain it instead, or evict it and give "force"`;
   }
 
-  /** What the cluster loses with the broker, for people; `null` if nothing. */
+  /** A sentence about the shards that the eviction endangers, or `null` if there are none. */
   get text(): string | null {
     const lines = [
       [

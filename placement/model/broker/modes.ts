@@ -9,7 +9,7 @@ const DAY_MS = 24 * HOUR_MS;
 /** How long a mode lasts if the operator gives no time, ms. */
 export const DEFAULT_MODE_MS = { maintenance: HOUR_MS, cordon: 7 * DAY_MS } as const;
 
-/** Each mode as it follows "b2 is". */
+/** The words for each mode that complete a sentence such as "b2 is …". */
 export const MODE_WORDS = { maintenance: 'in maintenance', cordon: 'cordoned', damping: 'damped' } as const;
 
 /** The verb that ends each mode. */
@@ -19,16 +19,19 @@ export const MODE_ENDS = { maintenance: 'endMaintenance', cordon: 'uncordon', da
 export const modeChangeFields = {
   broker: { type: 'id' },
   mode: { type: 'oneOf', of: MODES },
-  /** Counts from now; `null` ends the mode. */
+  /** How long the mode lasts from now, ms. `null` ends the mode. */
   forMs: { type: 'integer', min: 1, max: 365 * DAY_MS, nullable: true },
-  /** An empty one keeps the reason of a mode that is prolonged. */
+  /** Why the mode is switched on. When a mode is prolonged, an empty text keeps the old reason. */
   reason: { type: 'text' },
 } as const satisfies FieldTable;
 
 /** A request to begin, prolong or end a mode. */
 export interface ModeChange extends RowOf<typeof modeChangeFields> {}
 
-/** Returns why a mode may not begin, or `null`: one broker must remain that takes leaderships and copies. */
+/**
+ * Returns why a mode may not begin, or `null`. At least one other broker must remain that takes leaderships
+ * and copies.
+ */
 export function modeRefusal(
   brokers: ReadonlyMap<string, Broker>,
   { broker, mode, forMs }: ModeChange,
@@ -40,7 +43,10 @@ export function modeRefusal(
   return `with ${broker} ${MODE_WORDS[mode]}, no broker could take a shard: first start a broker, or end the maintenance, cordon or drain of another`;
 }
 
-/** Returns the broker after the change at `nowMs` (cluster time); the same row if it ends a mode that is off. */
+/**
+ * Returns the broker's row after the change at `nowMs` (cluster time). Ending a mode that is not on returns
+ * the same row.
+ */
 export function withMode<Row extends Broker>(
   broker: Row,
   { mode, forMs, reason }: ModeChange,
@@ -50,7 +56,10 @@ export function withMode<Row extends Broker>(
   return { ...broker, [mode]: { untilMs: nowMs + forMs, reason: reason || (broker[mode]?.reason ?? '') } };
 }
 
-/** Returns the brokers that have a mode that is over at `nowMs` (cluster time), without it and sorted by id. */
+/**
+ * Finds the brokers with a mode that is over at `nowMs` (cluster time), and returns their rows without that
+ * mode, sorted by id.
+ */
 export function afterEndedModes<Row extends Broker>(brokers: Iterable<Row>, nowMs: number): Row[] {
   const changed = [...brokers].flatMap((broker) => {
     const ended = MODES.filter((mode) => (broker[mode]?.untilMs ?? Infinity) <= nowMs);
@@ -68,7 +77,10 @@ export function nextModeEndMs(brokers: Iterable<Broker>, modes: readonly Mode[] 
   return endMs;
 }
 
-/** Returns the broker's modes and downs, which outlast its process. `at` converts their times, ms. */
+/**
+ * Returns the broker's modes and recent downs, which carry over to its next process. `at` converts each time,
+ * ms.
+ */
 export function modesOf(broker: Broker, at = (ms: number): number => ms): Pick<Broker, Mode | 'downsAtMs'> {
   const modes: { [M in Mode]?: NonNullable<Broker[M]> } = {};
   for (const name of MODES) {

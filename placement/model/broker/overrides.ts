@@ -27,7 +27,10 @@ export interface Override extends RowOf<typeof overrideFields> {}
 
 type Settings = RowOf<typeof overridableFields>;
 
-/** Returns the broker with the operator's values in force, and its own kept in `registered`. */
+/**
+ * Returns the broker's row with the operator's values in force. The values that the broker registered with
+ * are kept in `registered`.
+ */
 export function withOverride<Row extends Broker>(
   broker: Row,
   { unset = [], labels, ...given }: Override,

@@ -7,10 +7,16 @@ import type { Resource } from '../resource/resource.ts';
 
 type Brokers = ReadonlyMap<string, Broker>;
 
-/** The longest time for which a broker may be `stopping`, ms. After that it gets leaderships again. */
+/**
+ * The longest time for which a broker may be `stopping`, ms. After that time the broker gets leaderships
+ * again.
+ */
 export const MAX_STOPPING_MS = 300_000;
 
-/** Returns the broker with what its process says about itself. A key that is absent changes nothing. */
+/**
+ * Returns the broker's row with what its process reports: whether it is stopping, and the health of its disk.
+ * An absent key keeps the old value.
+ */
 export function withCondition<Row extends Broker>(
   broker: Row,
   {
@@ -22,32 +28,38 @@ export function withCondition<Row extends Broker>(
   return { ...rest, ...(stopping && { shutdown: 'stopping' }), ...(disk !== 'ok' && { disk }) } as Row;
 }
 
-/** Returns the broker without what its last process said about itself. */
+/** Returns the broker's row without the `shutdown` and `disk` that its last process reported. */
 export function withoutCondition<Row extends Broker>(broker: Row): Row {
   return withCondition(broker, { stopping: false, disk: 'ok' });
 }
 
-/** Whether the broker has stopped, left or was evicted. Its process may still copy records, but no leader counts them. */
+/**
+ * Whether the broker has stopped, has left or was evicted. Its process may still copy records, but no leader
+ * counts those copies.
+ */
 export function hasDeparted({ lifecycle, shutdown }: Broker): boolean {
   return lifecycle === 'left' || shutdown === 'stopped';
 }
 
-/** Whether this is a worker that was declared down for its silence, so that its process may go on as the same incarnation. */
+/**
+ * Whether this is a worker that was declared down only for its silence. If that process is heard again, it
+ * may go on as the same incarnation.
+ */
 export function mayRevive(row: Broker & { readonly imported?: boolean }): boolean {
   const isSilent = row.lifecycle === 'down' && !hasDeparted(row) && row.evicted === undefined;
   return isSilent && hasWorkerLabel(row.labels) && row.imported !== true;
 }
 
 /**
- * The brokers to which a stopping leader can hand a shard. A shard has one move at a time, so there is none while a copy
- * is being made: such a shard fails over when the lease ends. A worker has no records, so any other worker of the
- * resource will do.
+ * Returns the brokers to which a stopping leader can hand the shard. A shard has one move at a time, so the
+ * list is empty while a copy is being made; such a shard fails over when the lease ends. A worker has no
+ * records, so any other worker of the resource can take over.
  */
 export function successorsOf(row: Assignment & { readonly name?: string }, brokers: Brokers): string[] {
   return [...successors(row, brokers)];
 }
 
-/** Like `successorsOf`, but it looks no further than its caller does. */
+/** A lazy form of `successorsOf`, for a caller that needs only the first successor. */
 function* successors(row: Assignment & { readonly name?: string }, brokers: Brokers): Generator<string> {
   const isForWorkers = worksOn(brokers.get(row.leader)?.labels, splitShard(row.name ?? row.shard).resource);
   for (const id of isForWorkers ? brokers.keys() : row.inSync) if (isSuccessor(row, id, brokers)) yield id;
@@ -69,8 +81,9 @@ export function isSuccessor(
 }
 
 /**
- * Whether a stopping broker should stay for this shard: its leadership is still to be handed over, or it would take no
- * appends without this copy while another one is catching up.
+ * Whether a stopping broker should keep running for this shard. It should if the shard's leadership is still
+ * to be handed over. It also should if the shard would refuse appends without this copy, while another copy
+ * is catching up.
  */
 export function delaysShutdown(
   row: Assignment & Pick<Resource, 'minInSync'>,

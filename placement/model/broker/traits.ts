@@ -1,7 +1,10 @@
 import type { Broker } from './broker.ts';
 import type { Policy } from '../policy.ts';
 
-/** A worker states these in labels, as it does its resources. So a node that does not know one ignores it. */
+/**
+ * The labels in which a worker states its traits. A node of an older release simply ignores a label that it
+ * does not know.
+ */
 const LABELS = {
   release: 'evenkeel/release',
   handOverMs: 'evenkeel/hand-over-ms',
@@ -10,16 +13,16 @@ const LABELS = {
 
 /** The longest time that a worker may take to prepare, to finish its requests, or to save, ms. */
 export const MAX_TRAIT_MS = 60_000;
-/** How much longer than its `handOverMs` a fence waits for a worker's report, ms. */
+/** A fence waits for a worker's `handOverMs` plus this time, so that the worker's report can arrive, ms. */
 const REPORT_MS = 2_000;
 
 /** What a worker says about its software. */
 export interface Traits {
-  /** Which version it runs. Only equality counts. */
+  /** The version of the service that the worker runs. Versions are only compared for equality. */
   readonly release?: string | undefined;
-  /** How long it may take to give a shard up, with its save, ms. */
+  /** How long the worker may take to give up a shard, including saving its state, ms. */
   readonly handOverMs?: number | undefined;
-  /** How long it may take to prepare for a shard while the old owner still serves, ms. */
+  /** How long the worker may take to prepare for a shard while the old owner still serves, ms. */
   readonly prepareMs?: number | undefined;
 }
 
@@ -33,7 +36,7 @@ export function traitLabels(traits: Traits): Record<string, string> {
   );
 }
 
-/** Workers that name no release count as having the same one. */
+/** Returns the release that a worker runs. All workers that name no release share the empty release. */
 export function releaseOf(worker: Labelled): string {
   return worker?.labels?.[LABELS.release] ?? '';
 }

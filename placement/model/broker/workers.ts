@@ -1,18 +1,22 @@
 /**
- * A worker is a broker that keeps no records, and gets shards only of the resources that it names. It names each in a
- * label, `evenkeel/worker/stream:jobs=64`, which the constraints of that resource require. The value is the number of
- * shards, so all workers of a resource map a key to the same shard.
+ * A worker is a broker that keeps no records, and gets shards only of the resources that it names. A worker
+ * names each resource in a label with this prefix, such as `evenkeel/worker/stream:jobs=64`, and the
+ * constraints of the resource require that label. The label's value is the number of shards, so all workers
+ * of a resource map a key to the same shard.
  */
 const PREFIX = 'evenkeel/worker/';
 
 type Labels = Readonly<Record<string, string>>;
 
-/** Returns the label that joins a resource, such as `stream:jobs`, and its workers. */
+/** Returns the label that marks the workers of a resource, such as `stream:jobs`. */
 export function workerLabel(resource: string, shards: number): Labels {
   return { [PREFIX + resource]: String(shards) };
 }
 
-/** Whether a broker with these labels is a worker, or a resource that requires them is for workers. */
+/**
+ * Whether the labels include a worker label. On a broker, such a label makes it a worker. In a resource's
+ * constraints, it reserves the resource for workers.
+ */
 export function hasWorkerLabel(labels: Labels | undefined): boolean {
   for (const key in labels) if (key.startsWith(PREFIX)) return true;
   return false;

@@ -4,7 +4,10 @@ import type { FieldTable, RowOf, Shape } from './field.ts';
 type Row = Readonly<Record<string, unknown>>;
 type Strip = (value: never) => unknown;
 
-/** Returns a function that leaves out the fields of a row that came after a cluster version. A row without any is returned itself. */
+/**
+ * Returns a function that removes from a row the fields that were added after `clusterVersion`. A row without
+ * such fields is returned as it is.
+ */
 export function asOf<T extends FieldTable>(clusterVersion: number, table: T): (row: RowOf<T>) => RowOf<T> {
   const strip = recordStrip(clusterVersion, table);
   return (row) => (strip === null ? row : (strip(row as never) as RowOf<T>));

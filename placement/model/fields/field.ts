@@ -1,6 +1,7 @@
 /**
- * A table describes the fields of one noun as plain data. The TypeScript type of a row, schemas, readers,
- * limits and documentation all come from it. Rows are printed, hashed and stored in the order of its entries.
+ * Describes the fields of one kind of row as plain data. The row's TypeScript type, schemas, readers, limits
+ * and documentation are all derived from the table. Rows are printed, hashed and stored in the order of the
+ * table's entries.
  */
 export type FieldTable = Readonly<Record<string, Field>>;
 
@@ -15,7 +16,10 @@ export type Field = Shape & {
   readonly derived?: string;
   /** A row may lack the field. The key is then absent, never `undefined`. */
   readonly optional?: true;
-  /** The cluster version that brought this optional field. Below it, a command that has the field is refused. */
+  /**
+   * The cluster version that added this optional field. A cluster with a lower version refuses a command that
+   * has the field.
+   */
   readonly since?: number;
 };
 
@@ -28,9 +32,15 @@ export type Shape =
   | { readonly type: 'number'; readonly min: number; readonly max: number }
   /** A count or a cluster time in ms: a whole number from 0 to `MAX_COUNTER`. */
   | { readonly type: 'counter' }
-  /** The id of a broker or zone, `orders`, `stream:orders/3`, any text. */
+  /**
+   * Text: the id of a broker or zone, a resource name such as `orders`, a shard key such as
+   * `stream:orders/3`, or any text.
+   */
   | { readonly type: 'id' | 'resourceName' | 'shard' | 'text' }
-  /** `added` has the cluster version that brought a value, like `since`. */
+  /**
+   * One of a fixed set of words. `added` gives the cluster version that added a word, as `since` does for a
+   * field.
+   */
   | {
       readonly type: 'oneOf';
       readonly of: readonly string[];
@@ -83,7 +93,7 @@ export function patchOf<T extends FieldTable>(table: T): PatchTable<T> {
   return Object.fromEntries(fields) as PatchTable<T>;
 }
 
-/** Returns a row with the default of every field that has one. */
+/** Returns a row in which every field that has a default is set to that default. */
 export function defaultsOf<
   T extends Readonly<Record<string, Field & ({ readonly default: unknown } | { readonly optional: true })>>,
 >(table: T): RowOf<T> {

@@ -14,7 +14,7 @@ function finish(hash: number): number {
   return h ^ (h >>> 16);
 }
 
-/** The hash of a text, an int32: FNV-1a by UTF-16 unit, then the finalizer. */
+/** Hashes a text to an int32: FNV-1a over its UTF-16 units, followed by the finalizer. */
 export function hashText(text: string): number {
   let h = FNV_OFFSET | 0;
   for (let i = 0; i < text.length; i++) h = Math.imul(h ^ text.charCodeAt(i), FNV_PRIME);

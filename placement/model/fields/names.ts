@@ -1,4 +1,4 @@
-/** What a resource may be. */
+/** The kinds of resource. */
 export const KINDS = ['stream', 'cache'] as const;
 /** The kind of a resource. It is part of the key: `cache:kv`. */
 export type ResourceKind = (typeof KINDS)[number];

@@ -16,8 +16,8 @@ export function compareShards(a: string, b: string): number {
 type Copy = (value: never) => unknown;
 
 /**
- * Returns a function that copies a row with only the table's fields, in the table's order. It runs for every
- * change to hash the row, so it shares values that have only one order instead of copying them.
+ * Returns a function that copies a row with only the table's fields, in the table's order. The function runs
+ * whenever a row is hashed, so it shares the values that have no keys to order, instead of copying them.
  */
 export function inOrder<T extends FieldTable>(table: T): (row: RowOf<T>) => RowOf<T> {
   const keys = Object.keys(table);
@@ -36,7 +36,10 @@ export function inOrder<T extends FieldTable>(table: T): (row: RowOf<T>) => RowO
   };
 }
 
-/** Returns what `inOrder` does to a value of this field; `undefined` if the value has only one order. */
+/**
+ * Returns the function that orders the keys within a value of this field, or `undefined` if such a value has
+ * no keys to order.
+ */
 export function orderingOf(field: Field | Shape): Copy | undefined {
   if (field.type === 'record') return inOrder(field.of);
   if (field.type === 'map') return (map) => sortedMap(map, (value) => value);
@@ -45,7 +48,7 @@ export function orderingOf(field: Field | Shape): Copy | undefined {
   return copy === undefined ? undefined : (list: readonly never[]) => list.map(copy);
 }
 
-/** Returns a copy of a map with sorted keys, in which `to` has made each value. */
+/** Returns a copy of a map with sorted keys, and with each value passed through `to`. */
 export function sortedMap<From, To>(
   map: Readonly<Record<string, From>>,
   to: (value: From) => To,

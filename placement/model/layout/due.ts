@@ -7,7 +7,7 @@ import { compareStrings } from '../fields/order.ts';
 import type { Resource } from '../resource/resource.ts';
 import type { PlacementSnapshot } from '../snapshot.ts';
 
-/** What the clock alone brings about. The codes are stable. */
+/** The events that the passing of time alone causes. The codes are stable. */
 export const DUE_EVENTS = [
   'restore',
   'maintenance_ends',
@@ -16,13 +16,13 @@ export const DUE_EVENTS = [
   'pause_ends',
 ] as const;
 
-/** A change that follows at a set time if nobody acts. No layout has its moves yet. */
+/** A change that will happen at a set time unless somebody acts. No layout includes its moves yet. */
 export interface DueRow {
   readonly event: (typeof DUE_EVENTS)[number];
   /** The id of a broker, or the key of a paused resource. */
   readonly name: string;
   readonly inMs: number;
-  /** The most copies that re-replication makes; 0 for other events. */
+  /** For a re-replication, the most copies that it will make. It is 0 for other events. */
   readonly copies: number;
   readonly detail: string;
 }
@@ -33,18 +33,27 @@ const AFTER_MODE = {
   damping: 'it may get leaderships back',
 } as const;
 
-/** Collects what is due later. The caller adds the assignments, so that it can do so in slices. */
+/**
+ * Collects the changes that are due later. The caller adds the assignments one by one, so that it can spread
+ * that work over several turns of the event loop.
+ */
 export class DueLater {
   readonly #rows: Pick<PlacementSnapshot, 'brokers' | 'policy' | 'stops' | 'nowMs'>;
   readonly #brokers: ReadonlyMap<string, Broker>;
   readonly #resources: ReadonlyMap<string, Resource>;
   /** The brokers that could take a copy. */
   readonly #open: readonly Broker[];
-  /** By broker whose re-replication lies ahead: its copies, and those of them that have a source and a destination. */
+  /**
+   * For each broker whose copies are still to be replaced: the number of its copies, and how many of those
+   * have both a source and a destination.
+   */
   readonly #awaited = new Map<string, { copies: number; replaceable: number }>();
-  /** By broker with a cap: how many more copies fit. */
+  /** For each broker with a cap, how many more copies fit. */
   readonly #free = new Map<string, number>();
-  /** Brokers that could take one of these copies. It may lack some once it has one without a cap. */
+  /**
+   * The brokers that could take one of the replacement copies. The set may be incomplete once it has a broker
+   * without a cap, because capacity is then unlimited.
+   */
   readonly #destinations = new Set<string>();
 
   constructor(rows: Pick<PlacementSnapshot, 'brokers' | 'resources' | 'policy' | 'stops' | 'nowMs'>) {
@@ -60,7 +69,7 @@ export class DueLater {
     }
   }
 
-  /** Only re-replication depends on the assignments. */
+  /** Whether the caller must add the assignments. They are needed only if a re-replication lies ahead. */
   get needsAssignments(): boolean {
     return this.#awaited.size > 0;
   }
@@ -92,7 +101,7 @@ export class DueLater {
     }
   }
 
-  /** The earliest first. */
+  /** Returns the changes that are due, the earliest first. */
   list(): DueRow[] {
     const { nowMs } = this.#rows;
     return [...this.#restores(), ...this.#endings()]

@@ -10,8 +10,12 @@ import { resourceRow, type Resource } from '../resource/resource.ts';
 import type { StepName } from '../shard/step.ts';
 
 /**
- * Everything that asks for a layout. An event that `settles` is answered after `settleMs` without another, any
- * other at once. One that `replaces` ends the layout that stands; any other only if it changes what can be reached.
+ * The events that ask for a new layout.
+ *
+ * - `settles`: the layout is made once no further event has come for `settleMs`. Otherwise it is made at
+ *   once.
+ * - `replaces`: the new layout always replaces the standing layout. Otherwise it does so only if it reaches a
+ *   different result.
  */
 export const EVENTS = {
   broker_joined: { settles: true, replaces: true },
@@ -56,7 +60,7 @@ export const EVENTS = {
 
 const EVENT_NAMES = Object.keys(EVENTS) as (keyof typeof EVENTS)[];
 
-/** An event, and what it happened to. */
+/** The fields of a cause: an event, and the broker, resource or shard that the event happened to. */
 export const causeFields = {
   event: {
     type: 'oneOf',
@@ -84,13 +88,16 @@ const MOST_OF_A_KIND = 3;
 /** Events that keep coming delay their layout by at most this many times `settleMs`. */
 const MOST_SETTLES = 10;
 
-/** Adds an event. Of each kind the list keeps the first two and the last, so its length is bounded. */
+/**
+ * Returns the list with one more event. Of each kind of event the list keeps only the first two and the last,
+ * so its length is bounded.
+ */
 export function withEvent(events: readonly PendingEvent[], next: PendingEvent): readonly PendingEvent[] {
   const replaced = events.filter(({ cause }) => cause.event === next.cause.event)[MOST_OF_A_KIND - 1];
   return [...events.filter((event) => event !== replaced), next];
 }
 
-/** Whether these events end the layout that stands. */
+/** Whether one of these events replaces the standing layout. */
 export function isOutdated(events: readonly PendingEvent[]): boolean {
   return events.some(({ cause }) => EVENTS[cause.event].replaces);
 }
@@ -104,7 +111,10 @@ export function dueAtMs(events: readonly PendingEvent[], { settleMs }: Policy): 
   return Math.min(last.atMs + settleMs, first.atMs + MOST_SETTLES * settleMs);
 }
 
-/** The event in a change of a broker's row, if placement depends on the change. */
+/**
+ * Returns the event that a change of a broker's row causes, or `null` if placement does not depend on the
+ * change.
+ */
 export function brokerEvent(before: Broker | undefined, after: Broker): Cause | null {
   const broker = after.id;
   if (before === undefined) return { event: 'broker_joined', broker };
@@ -142,7 +152,7 @@ function departureEvent(before: Broker, after: Broker): Cause['event'] | null {
 
 const PLACED_BY = ['shards', 'replicationFactor', 'zonePolicy', 'constraints', 'leaderZones'] as const;
 
-/** The event in a change of a resource. Labels do not count. */
+/** Returns the event that a change of a resource causes, or `null`. A change of labels causes no event. */
 export function resourceEvent(before: Resource | undefined, after: Resource): Cause | null {
   const resource = resourceKey(after);
   if (before === undefined) return { event: 'resource_created', resource };
@@ -153,7 +163,10 @@ export function resourceEvent(before: Resource | undefined, after: Resource): Ca
   return counts ? { event: 'resource_changed', resource } : null;
 }
 
-/** The event in a change of the policy. Slots, time-outs and a pause concern only the walk, and keep an approval. */
+/**
+ * Returns the event that a change of the policy causes, or `null`. Slots, time-outs and a pause concern only
+ * the walk, so changing them keeps the layout and its approval.
+ */
 export function policyEvent(before: Policy, after: Policy): Cause | null {
   const counts = differs(before, after, [
     'zonePolicy',
@@ -170,17 +183,20 @@ export function policyEvent(before: Policy, after: Policy): Cause | null {
   return counts ? { event: 'policy_changed' } : null;
 }
 
-/** The event in new loads of some shards. */
+/** Returns the event that new loads cause, or `null` if the policy ignores load. */
 export function loadEvent({ loadTolerance = null }: Policy): Cause | null {
   return loadTolerance === null ? null : { event: 'load_changed' };
 }
 
-/** The event in new sizes of some shards. */
+/** Returns the event that new sizes cause, or `null` if the policy has no `sizeTolerance`. */
 export function sizeEvent({ sizeTolerance = null }: Policy): Cause | null {
   return sizeTolerance === null ? null : { event: 'size_changed' };
 }
 
-/** The event in a leader's report of the in-sync set. The destination of a move is expected to change. */
+/**
+ * Returns the event that a leader's report of the in-sync set causes, or `null`. A change for the destination
+ * of a move is expected, and causes no event.
+ */
 export function inSyncEvent(row: Assignment, inSync: readonly string[]): Cause | null {
   const { shard, aim, move } = row;
   const changed = row.replicas.filter(
@@ -193,7 +209,10 @@ export function inSyncEvent(row: Assignment, inSync: readonly string[]): Cause |
   return { event: losesSuccessor ? 'aim_missed' : 'in_sync_changed', shard };
 }
 
-/** The event in a written step: the row has not gone the way that the layout counted on. */
+/**
+ * Returns the event that a written step causes, or `null`. A step causes an event if the row has not gone the
+ * way that the layout expected.
+ */
 export function stepEvent(
   before: Assignment | undefined,
   after: Assignment,
@@ -212,9 +231,11 @@ export function stepEvent(
     if (times < MOST_TRIES && canRepeat) return { event: 'move_failed', shard };
   }
   const dropped = after.move?.drops ?? before.replicas.find((id) => !after.replicas.includes(id)) ?? null;
-  // A stale surplus copy goes whatever zones and balance say. Its broker may be the best place for a new one.
+  // A surplus copy that is out of sync is dropped whatever zones and balance say. Its broker may now be the
+  // best place for a new copy, so plan again.
   if (step === 'drop' && !before.inSync.includes(dropped ?? '')) return { event: 'in_sync_changed', shard };
-  // A leadership that is away, or should be, goes only to copies that exist. This one may suit it better.
+  // During an absence, a leadership moves only to existing copies. The copy that has just been seated may be
+  // a better leader, so plan again.
   if (step === 'seat' && (before.home !== undefined || isRestricted(leader)))
     return { event: 'in_sync_changed', shard };
   const isOther = (step === 'fence' || step === 'cutOver') && dropped !== before.move?.drops;

@@ -10,7 +10,9 @@ const unknown = { type: 'counter', nullable: true, default: null } as const;
 const objective = { type: 'list', of: { type: 'counter' }, min: 7, max: 7 } as const;
 const ratio = { type: 'number', min: 0, max: MAX_COUNTER } as const;
 
-/** What the state keeps about the layout that stands. The rest of it is in the rows, as `aim`. */
+/**
+ * The fields of the standing layout's header. The rest of the layout is stored in the rows, as their `aim`.
+ */
 export const layoutFields = {
   id: { type: 'counter', meaning: 'counts the layouts of the cluster' },
   revision: { ...count, meaning: 'the revision at which it became visible; 0 outside a running cluster' },
@@ -117,14 +119,20 @@ export interface LayoutHeader extends RowOf<typeof layoutFields> {}
 /** Returns the header with its fields in the order of the cluster file. */
 export const layoutRow: (layout: LayoutHeader) => LayoutHeader = inOrder(layoutFields);
 
-/** The aim of one shard, and its home if it is to have one. */
+/** The aim of one shard, with the shard's home if it is to have one. */
 export interface AimRow extends Aim, Pick<Assignment, 'home'> {
   readonly shard: string;
 }
 
-/** The planner's answer to events. It is written before the steps of its pass. */
+/**
+ * The layout that the planner has decided in answer to events. It is written before the steps of the same
+ * pass.
+ */
 export interface DecidedLayout {
-  /** If it has the id of the layout that stands, that one stays, and only takes this `expiresAtMs`. */
+  /**
+   * The new header. If its id is that of the standing layout, the standing layout stays, and only takes the
+   * new `expiresAtMs`.
+   */
   readonly header: LayoutHeader;
   readonly aims: readonly AimRow[];
   /** The `serial` of the last event that the planner had seen. */

@@ -14,7 +14,7 @@ export const OBJECTIVE_PARTS = [
 /** What a layout minimises. Each part is 0 at best. */
 export type Objective = Readonly<Record<(typeof OBJECTIVE_PARTS)[number], number>>;
 
-/** The parts in order, as a layout's header stores them. */
+/** Returns the parts of the objective as a list, in the order in which a layout's header stores them. */
 export function objectiveList(objective: Objective): number[] {
   return OBJECTIVE_PARTS.map((name) => objective[name]);
 }
@@ -24,7 +24,7 @@ export function namedObjective(list: readonly number[]): Objective {
   return Object.fromEntries(OBJECTIVE_PARTS.map((name, i) => [name, list[i]])) as Objective;
 }
 
-/** A layout's objective with the names of its parts; `null` without a layout. */
+/** Returns a layout's objective with the names of its parts, or `null` without a layout. */
 export function objectivePartsOf(layout: LayoutHeader | null): Record<'before' | 'after', Objective> | null {
   return (
     layout && {
@@ -39,5 +39,8 @@ export function hasLevelLeaders({ leadersPerResource, leaderTotals }: Objective)
   return leadersPerResource + leaderTotals === 0;
 }
 
-/** The parts that describe the rows alone. `zonesLost` compares them with the start of a layout, so the next one resets it. */
+/**
+ * The parts of the objective that depend on the rows alone, and so can be compared between layouts.
+ * `zonesLost` is relative to the start of a layout, so the next layout resets it.
+ */
 export const LASTING_PARTS = OBJECTIVE_PARTS.filter((name) => name !== 'zonesLost');

@@ -1,17 +1,17 @@
 /** The two brokers that have the most shards in common. If both fail, these shards lose two copies at once. */
 export interface WorstPair<Id = string> {
   readonly brokers: readonly [Id, Id];
-  /** The shards of which both have a copy. */
+  /** The number of shards of which both brokers have a copy. */
   readonly shared: number;
-  /** The copies of the one that has fewer. */
+  /** The number of copies on whichever of the two brokers has fewer. */
   readonly of: number;
 }
 
-/** Counts the shards that each two brokers have in common. */
+/** Counts the shards that each pair of brokers has in common. */
 export class SharedShards<Id> {
   readonly #ids: readonly Id[];
   readonly #copies: Int32Array;
-  /** By broker, and then by each broker before it. */
+  /** `#shared[a][b]` counts the shards that brokers `a` and `b` share, for `b < a`. */
   readonly #shared: (Int32Array | undefined)[];
 
   constructor(ids: readonly Id[]) {
@@ -20,7 +20,11 @@ export class SharedShards<Id> {
     this.#shared = ids.map(() => undefined);
   }
 
-  /** @param brokers Those with a copy of one shard, as indices of `ids`. */
+  /**
+   * Counts one shard.
+   *
+   * @param brokers The brokers that have a copy of the shard, as indices of `ids`.
+   */
   add(brokers: readonly number[]): void {
     for (const a of brokers) {
       this.#copies[a]!++;
@@ -28,7 +32,10 @@ export class SharedShards<Id> {
     }
   }
 
-  /** The first among equals. `null` if no shard has two copies. */
+  /**
+   * Returns the pair that shares the most shards, and the first such pair among equals. Returns `null` if no
+   * shard has two copies.
+   */
   worst(): WorstPair<Id> | null {
     let [first, second, most] = [0, 0, 0];
     this.#shared.forEach((row, a) =>

@@ -28,7 +28,7 @@ export const WAITS = {
 } as const;
 /** What one move waits for. */
 export type WaitReason = keyof typeof WAITS;
-/** What all optional moves wait for. */
+/** A reason for which all optional moves wait. */
 export type Hold = 'paused' | 'settling' | 'awaits_approval';
 
 /** A move between a row and its aim. `drops` names the copy that leaves when it finishes. */
@@ -36,9 +36,9 @@ export interface PlannedMove extends Pick<
   Step,
   'shard' | 'role' | 'from' | 'to' | 'drops' | 'reason' | 'copies' | 'why'
 > {
-  /** The size of the copy that it makes, if that is known. */
+  /** The size of the copy that the move makes, if that is known. */
   readonly sizeBytes?: number;
-  /** `starts`: the next pass starts it. */
+  /** Whether the move is in flight, `starts` with the next pass, or waits, and for what. */
   readonly state: 'in_flight' | 'starts' | WaitReason;
 }
 
@@ -55,7 +55,7 @@ export interface UnspreadRow extends WaitingRow {
   readonly possible: number;
 }
 
-/** Two goals that exclude each other, and the price. */
+/** Two goals that exclude each other, with what the conflict costs. */
 export type ConflictRow = ZoneConflict | RuleConflict;
 
 /** The rules that can cost balance or copies. The codes are stable. */
@@ -69,7 +69,7 @@ export const CONFLICT_RULES = [
   'size',
 ] as const;
 
-/** What a rule of one resource, broker or shard costs. */
+/** What a rule of one resource, broker or shard costs in balance or copies. */
 export interface RuleConflict {
   readonly rule: (typeof CONFLICT_RULES)[number];
   readonly resource?: string;
@@ -88,7 +88,7 @@ export interface ZoneConflict {
   readonly detail: string;
 }
 
-/** Most minus fewest, among some brokers. */
+/** The spreads among some brokers. A spread is the highest count on a broker minus the lowest. */
 export interface Spreads {
   readonly maxLeaderSpreadPerResource: number;
   readonly leaderSpreadTotal: number;
@@ -99,15 +99,19 @@ export interface Spreads {
 /** A broker that should have no share of some resources. */
 export interface LeftOut {
   readonly broker: string;
-  /** Its lifecycle, `drained`, its mode or condition, `constraints` or `leader_zones`. */
+  /**
+   * Why the broker is left out: its lifecycle, `drained`, its mode or condition, `constraints` or
+   * `leader_zones`.
+   */
   readonly reason: string;
-  /** For how many resources. */
+  /** The number of resources for which the broker is left out for this reason. */
   readonly resources: number;
 }
 
 /**
- * Leaders and copies by broker, and the differences between brokers. Resources are named by key,
- * `stream:orders`. Its own spreads compare the brokers that should have a share of the same resources.
+ * The leaders and copies on each broker, and the spreads between brokers. Resources are named by key, such as
+ * `stream:orders`. The spreads at the top level compare only brokers that should have a share of the same
+ * resources.
  */
 export interface Levels extends Spreads {
   readonly leaders: Readonly<Record<string, Readonly<Record<string, number>>>>;
@@ -115,21 +119,21 @@ export interface Levels extends Spreads {
   readonly copiesTotal: Readonly<Record<string, number>>;
   /** The known sizes of all copies on each broker. Absent if no shard has a size. */
   readonly bytesTotal?: Readonly<Record<string, number>>;
-  /** Only in a plan that has moves: `bytesTotal` once they have finished. */
+  /** `bytesTotal` as it will be once the moves have finished. Only a plan that has moves sets it. */
   readonly bytesAfterMoves?: Readonly<Record<string, number>>;
   /** The spreads among all brokers that are not `down`, `left` or `drained`. */
   readonly actual: Spreads;
   readonly leftOut: readonly LeftOut[];
   readonly minZonesPerShard: number;
-  /** Absent if no shard has two copies. */
+  /** The two brokers that share the most shards. It is absent if no shard has two copies. */
   readonly worstPair?: WorstPair;
   /** What the loss of each zone would cost the durable shards. Absent if none has a copy in a zone. */
   readonly zoneLosses?: readonly ZoneLoss[];
-  /** Absent unless uneven zones cost balance or zones. */
+  /** What the zone policy costs. It is absent unless uneven zones cost balance or zones. */
   readonly zoneTrade?: ZoneTrade;
 }
 
-/** What the layout cannot reach. */
+/** The goals that the layout cannot reach, and the reasons. */
 export interface Findings {
   readonly waiting: readonly WaitingRow[];
   readonly unplaceable: readonly WaitingRow[];
@@ -141,31 +145,46 @@ export interface Findings {
 export interface PassResult {
   /** The layout to write before the steps; `null` if nothing has asked for one. */
   readonly decided: DecidedLayout | null;
-  /** In the order in which to write them. Empty: the cluster has converged, or waits. */
+  /**
+   * The steps, in the order in which to write them. The list is empty if the cluster has converged or is
+   * waiting.
+   */
   readonly steps: readonly Step[];
   /** Shards that wait on their way, for example for a lease. */
   readonly waiting: readonly WaitingRow[];
-  /** The same object until a layout is computed again. */
+  /** What the layout cannot reach. Passes return the same object until a layout is computed again. */
   readonly findings: Findings;
-  /** Leaderships and copies include those in flight. `optional` and `needed` count moves that have not started. */
+  /**
+   * The moves that are left. `leaderMoves` and `copies` include the moves in flight. `optional` and `needed`
+   * count only moves that have not started.
+   */
   readonly left: Readonly<Record<'leaderMoves' | 'copies' | 'optional' | 'needed', number>>;
   /** The sum of the known sizes of `left.copies`. Absent if it is 0. */
   readonly bytesLeft?: number;
   readonly hold: Hold | null;
   /** Each pause and cancellation with the moves that wait for it. Absent if there is none. */
   readonly stops?: readonly StoppedMoves[];
-  /** The events that wait for a layout, and the cluster time (ms) at which they get it; `null` if none does. */
+  /**
+   * The events that wait for a layout, and the cluster time (ms) at which that layout is due. It is `null` if
+   * no event waits.
+   */
   readonly pending: { readonly because: readonly Cause[]; readonly atMs: number } | null;
   /** The proven minimum of the leadership moves that are left; `null` if it cannot be proven. */
   readonly minimumLeaderMoves: number | null;
-  /** The cluster time (ms) at which a pass may want something although nothing else changes; `null`: never. */
+  /**
+   * The cluster time (ms) at which to run the next pass even if nothing changes, or `null` if time alone
+   * changes nothing.
+   */
   readonly nextDeadlineMs: number | null;
 }
 
 /** Everything that placement intends, for people. */
 export interface Plan
   extends Findings, Pick<PassResult, 'steps' | 'pending' | 'minimumLeaderMoves' | 'nextDeadlineMs'> {
-  /** While events are `pending`, this and `moves` show the layout that would answer them now. */
+  /**
+   * The header of the layout. While events are `pending`, this field and `moves` show the layout that would
+   * answer those events now.
+   */
   readonly layout: LayoutHeader | null;
   /** The moves in flight, then all those to come, in the order of the walk. */
   readonly moves: readonly PlannedMove[];

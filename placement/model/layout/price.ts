@@ -1,7 +1,10 @@
 import { MAX_COUNTER, type FieldTable, type RowOf } from '../fields/field.ts';
 import type { Reason } from '../shard/assignment.ts';
 
-/** Why a copy is made. The first two are needed, and the others optional. The codes are stable. */
+/**
+ * The causes for which a copy is made. Copies for `drain` and `repair` are needed, and the others are
+ * optional. The codes are stable.
+ */
 export const COPY_CAUSES = ['drain', 'repair', 'zones', 'levelling'] as const;
 /** Why a copy is made. */
 export type CopyCause = (typeof COPY_CAUSES)[number];
@@ -11,7 +14,7 @@ export const costFields = {
   bytes: { type: 'counter', meaning: 'the sum of their known sizes' },
 } as const satisfies FieldTable;
 
-/** Some copies and their bytes. */
+/** A number of copies, and their total size in bytes. */
 export interface Cost extends RowOf<typeof costFields> {}
 
 const cost = { type: 'record', of: costFields } as const;
@@ -38,7 +41,7 @@ const evennessFields = {
   fullestBytes: { type: 'counter', meaning: 'the known bytes on the fullest broker' },
 } as const satisfies FieldTable;
 
-/** How level a cluster is, in the figures that people compare. */
+/** How balanced a cluster is, in the figures that people compare. */
 export interface Evenness extends RowOf<typeof evennessFields> {}
 
 export const gainFields = {
@@ -46,10 +49,10 @@ export const gainFields = {
   with: { type: 'record', of: evennessFields, meaning: 'the cluster after all moves' },
 } as const satisfies FieldTable;
 
-/** What the optional moves of a layout buy. */
+/** The balance of the cluster without and with the optional moves of a layout. */
 export interface Gain extends RowOf<typeof gainFields> {}
 
-/** Returns a price of nothing, to add to. */
+/** Returns a price with zero copies for every cause, for the caller to add to. */
 export function emptyPrice(): Record<CopyCause, { copies: number; bytes: number }> {
   const none = { copies: 0, bytes: 0 };
   return { drain: { ...none }, repair: { ...none }, zones: { ...none }, levelling: { ...none } };
@@ -62,7 +65,7 @@ export function copyCauseOf(reason: Reason): CopyCause {
   return reason === 'zone' ? 'zones' : 'levelling';
 }
 
-/** A sum of sizes may be larger than the log can store. */
+/** Clamps a sum of sizes to the largest number that the log can store. */
 export function storedBytes(bytes: number): number {
   return Math.min(bytes, MAX_COUNTER);
 }

@@ -4,7 +4,7 @@ import type { Policy } from '../policy.ts';
 /** The part of a move that decides which slots it takes. */
 export type SlotUse = Pick<Move, 'copied' | 'from' | 'to'> & Partial<Pick<Move, 'reason'>>;
 
-/** How many hand-overs may be in flight when a stopping broker starts another, whatever the policy says. */
+/** A stopping broker may start hand-overs until this many are in flight, even if the policy allows fewer. */
 export const SHUTDOWN_HANDOVERS = 500;
 
 /**
@@ -24,7 +24,7 @@ export class MoveSlots {
     return this.#handovers;
   }
 
-  /** Copies in progress into or out of one broker. */
+  /** Returns the number of copies in progress into or out of one broker. */
   at(broker: string): number {
     return this.#perBroker.get(broker) ?? 0;
   }
@@ -39,7 +39,7 @@ export class MoveSlots {
     this.#count(move, -1);
   }
 
-  /** Returns the slots as they are once a move has ended. */
+  /** Returns a copy of the slots in which the given move has ended. */
   without(move: SlotUse): MoveSlots {
     const slots = new MoveSlots();
     slots.#copies = this.#copies;

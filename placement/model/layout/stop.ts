@@ -3,12 +3,15 @@ import type { FieldTable, RowOf } from '../fields/field.ts';
 import { splitShard } from '../fields/names.ts';
 import { inOrder } from '../fields/order.ts';
 
-/** The most pauses and cancellations at once. Cancelling everything always fits. */
+/**
+ * The most pauses and cancellations that a cluster can have at once. A cancellation of all moves does not
+ * count, so it always fits.
+ */
 export const MAX_STOPS = 1_000;
 /** How long a pause lasts if the operator gives no time, ms. */
 export const DEFAULT_PAUSE_MS = 24 * 3_600_000;
 
-/** The moves that an operator means. */
+/** The fields that select the moves that a pause or a cancellation applies to. */
 export const scopeFields = {
   scope: {
     type: 'oneOf',
@@ -22,7 +25,10 @@ export const scopeFields = {
 /** All moves, or those of a broker, resource or shard. */
 export interface Scope extends RowOf<typeof scopeFields> {}
 
-/** A pause or a cancellation. The layout does not know of it: its moves only do not start. */
+/**
+ * The fields of a *stop*, which is a pause or a cancellation. A stop does not change the layout: the moves
+ * that it covers merely do not start.
+ */
 export const stopFields = {
   kind: {
     type: 'oneOf',
@@ -45,7 +51,10 @@ export interface Stop extends RowOf<typeof stopFields> {}
 /** Returns the stop with its fields in the order of the cluster file. */
 export const stopRow: (stop: Stop) => Stop = inOrder(stopFields);
 
-/** A stop, and how many moves wait for its end. Drains and re-replications are `needed`. */
+/**
+ * A pause or cancellation, with the number of moves that wait for it to end. Drains and re-replications count
+ * as `needed`.
+ */
 export interface StoppedMoves extends Stop {
   readonly needed: number;
   readonly optional: number;
@@ -55,9 +64,9 @@ export interface StoppedMoves extends Stop {
 export const pauseFields = {
   scope: { type: 'oneOf', of: ['broker', 'resource'] },
   name: scopeFields.name,
-  /** Counts from now; `null` ends the pause. */
+  /** How long the pause lasts from now, ms. `null` ends the pause. */
   forMs: { type: 'integer', min: 1, max: 365 * DEFAULT_PAUSE_MS, nullable: true },
-  /** An empty one keeps the reason of a pause that is prolonged. */
+  /** Why the moves are paused. When a pause is prolonged, an empty text keeps the old reason. */
   reason: stopFields.reason,
 } as const satisfies FieldTable;
 
@@ -66,7 +75,10 @@ export interface PauseChange extends RowOf<typeof pauseFields> {}
 
 type Stops = readonly Stop[];
 
-/** Returns the stops after a request at `nowMs` (cluster time). Like those below, it returns the same list if nothing changes. */
+/**
+ * Returns the stops after a request to begin, prolong or end a pause at `nowMs` (cluster time). Like the
+ * other functions here, it returns the same list if nothing changes.
+ */
 export function withPause(stops: Stops, { scope, name, forMs, reason }: PauseChange, nowMs: number): Stops {
   const old = stops.find((stop) => stop.kind === 'paused' && stop.scope === scope && stop.name === name);
   const others = without(stops, (stop) => stop === old);
@@ -77,7 +89,10 @@ export function withPause(stops: Stops, { scope, name, forMs, reason }: PauseCha
   ];
 }
 
-/** Returns the stops with one more cancellation. That of all moves stands for all others. */
+/**
+ * Returns the stops with one more cancellation. A cancellation of all moves replaces every other
+ * cancellation.
+ */
 export function withCancellation(stops: Stops, { scope, name }: Scope): Stops {
   const covers = (stop: Stop): boolean =>
     stop.scope === 'all' || (stop.scope === scope && stop.name === name);
@@ -92,7 +107,10 @@ export function tooManyStops(stops: Stops): string | null {
   return `a cluster has at most ${MAX_STOPS} pauses and cancellations: end some, or use \`evenkeel placement pause\` or \`evenkeel move cancel --all\``;
 }
 
-/** Events that end no cancellation. Most come with moving shards: a cancellation would end itself by them. */
+/**
+ * The events that do not end a cancellation. Most of them occur whenever shards move, so a cancellation would
+ * otherwise end itself.
+ */
 const ROUTINE: ReadonlySet<Cause['event']> = new Set([
   'move_requested',
   'move_cancelled',
@@ -107,14 +125,20 @@ const ROUTINE: ReadonlySet<Cause['event']> = new Set([
   'resource_renamed',
 ]);
 
-/** Returns the stops that outlast an event. A pause goes with its broker or resource. */
+/**
+ * Returns the stops that remain after an event. A pause ends when its broker is removed or its resource is
+ * deleted.
+ */
 export function stopsAfter(stops: Stops, { event, broker, resource }: Cause): Stops {
   if (ROUTINE.has(event)) return stops;
   const gone = event === 'broker_removed' || event === 'resource_deleted' ? (broker ?? resource) : undefined;
   return without(stops, ({ kind, name }) => kind === 'cancelled' || name === gone);
 }
 
-/** Returns the stops that outlast a new layout. Only a layout tells that a broker is lost, and its re-replication must start. */
+/**
+ * Returns the stops that remain after a new layout. The loss of a broker is only known from a layout's
+ * causes, and ends the cancellations, because re-replication must start.
+ */
 export function stopsAfterLayout(stops: Stops, because: readonly Cause[]): Stops {
   return because.filter(({ event }) => event === 'broker_lost').reduce(stopsAfter, stops);
 }
@@ -144,7 +168,10 @@ function without(stops: Stops, ends: (stop: Stop) => boolean): Stops {
 /** The brokers that take part in a move. */
 type Ends = Readonly<Record<'from' | 'to' | 'drops', string | null>>;
 
-/** Returns a function that finds one of these scopes that covers a move. Its cost does not grow with their number. */
+/**
+ * Returns a function that finds a scope that covers a given move. A look-up takes constant time, however many
+ * scopes there are.
+ */
 export function scopeFinder<S extends Scope>(
   scopes: readonly S[],
 ): (shard: string, move: Ends) => S | undefined {

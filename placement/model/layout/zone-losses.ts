@@ -3,50 +3,61 @@ import type { ZonePolicy } from '../policy.ts';
 
 /** What the loss of one zone would cost. Only copies that are in sync count. */
 export interface ZoneLoss {
-  /** Its name. */
+  /** The name of the zone. */
   readonly zone: string;
-  /** The shards that have a copy in it. */
+  /** The number of shards that have a copy in the zone. */
   readonly shards: number;
-  /** Those of them that would be left with one copy. */
+  /** How many of those shards would be left with one copy. */
   readonly withOneCopy: number;
-  /** Those that would have fewer copies than an append needs. They include `withoutCopy`. */
+  /**
+   * How many of those shards would have fewer copies than an append needs. The number includes `withoutCopy`.
+   */
   readonly withoutAppends: number;
-  /** Those that would have no copy. */
+  /** How many of those shards would have no copy left. */
   readonly withoutCopy: number;
 }
 
 /** A broker that has more copies than it would have without zones. */
 export interface AboveShare {
-  /** Its id. */
+  /** The id of the broker. */
   readonly broker: string;
-  /** What it has. */
+  /** The number of copies that the broker has. */
   readonly copies: number;
-  /** Its share by weight, rounded up. */
+  /** The broker's share of the copies by weight, rounded up. */
   readonly share: number;
 }
 
-/** Another setting, and an estimate of its result. The estimate ignores caps. */
+/** Another setting of the zone policy, and an estimate of its result. The estimate ignores caps. */
 export interface ZoneAlternative {
-  /** Present if the zone policy must change. */
+  /** The zone policy to change to. It is absent if the policy can stay. */
   readonly zonePolicy?: ZonePolicy;
-  /** Present if resources have a zone policy of their own that must change. */
+  /** The resources whose own zone policy must change too, if there are any. */
   readonly alter?: {
-    /** How many. */
+    /** The number of such resources. */
     readonly resources: number;
-    /** The key of one. */
+    /** The key of the first such resource. */
     readonly first: string;
   };
   /** Present if `balanceTotals` must be turned on. */
   readonly balanceTotals?: true;
   /** The copies on the fullest broker. */
   readonly mostCopies: number;
-  /** The shards on fewer zones than they could be on. */
+  /** The number of shards that would span fewer zones than they could. */
   readonly onFewerZones: number;
-  /** The shards with more copies in one zone than an even spread needs, among those with more copies than zones. Absent if 0. */
+  /**
+   * The number of shards that would have more copies in one zone than an even spread needs. Only shards with
+   * more copies than zones count. It is absent if 0.
+   */
   readonly crowded?: number;
-  /** Present if the loss of this zone would stop more shards, although that of the worst would not. Both `withoutAppends` are then about it. */
+  /**
+   * A zone whose loss would stop more shards than now, although the worst zone would not get worse. If it is
+   * set, `withoutAppends` here and in `ZoneTrade` refer to this zone.
+   */
   readonly zone?: string;
-  /** The shards whose appends the loss of the worst zone would stop. Present if that differs from today. */
+  /**
+   * The number of shards whose appends the loss of the worst zone would stop. It is present only if it
+   * differs from the current number.
+   */
   readonly withoutAppends?: number;
 }
 
@@ -54,25 +65,28 @@ export interface ZoneAlternative {
 export interface ZoneTrade {
   /** The policy that has this cost. */
   readonly zonePolicy: ZonePolicy;
-  /** The brokers that it keeps above their share, the furthest first. */
+  /** The brokers that the policy keeps above their share, the furthest above first. */
   readonly aboveShare: readonly AboveShare[];
-  /** The shards on fewer zones than they could be on. */
+  /** The number of shards that span fewer zones than they could. */
   readonly onFewerZones: number;
   /** An estimate of `ZoneAlternative.crowded` under this policy. Absent if 0. */
   readonly crowded?: number;
-  /** The shards whose appends the loss of the worst zone would stop today. Present if `other` has this figure too. */
+  /**
+   * The number of shards whose appends the loss of the worst zone would stop now. It is present only if
+   * `other` has this figure too.
+   */
   readonly withoutAppends?: number;
-  /** `null` if every policy has the same cost. */
+  /** The setting that would avoid the cost, or `null` if every policy has the same cost. */
   readonly other: ZoneAlternative | null;
 }
 
 /** A zone whose loss would stop the appends of more shards after a change. */
 export interface ZoneRisk {
-  /** Its name. */
+  /** The name of the zone. */
   readonly zone: string;
-  /** The shards that its loss would stop before the change. */
+  /** The number of shards that the zone's loss would stop before the change. */
   readonly before: number;
-  /** The same after the change. */
+  /** The number of shards that the zone's loss would stop after the change. */
   readonly after: number;
 }
 
@@ -101,7 +115,9 @@ export class ZoneLosses {
   readonly #losses = new Map<string, { -readonly [Key in keyof ZoneLoss]: ZoneLoss[Key] }>();
 
   /**
-   * @param zones The zone of each copy that is in sync; `null` for a broker without one.
+   * Adds one shard.
+   *
+   * @param zones The zone of each copy that is in sync; `null` for a broker without a zone.
    * @param minInSync The copies that an append needs.
    */
   add(zones: readonly (string | null)[], minInSync = 1): void {
@@ -122,7 +138,7 @@ export class ZoneLosses {
     }
   }
 
-  /** The zones that have a copy, by name. */
+  /** Returns the loss of each zone that has a copy, sorted by the zone's name. */
   list(): ZoneLoss[] {
     return [...this.#losses.values()].sort((a, b) => compareStrings(a.zone, b.zone));
   }

@@ -6,7 +6,7 @@ import type { PlacementSnapshot } from '../snapshot.ts';
 import type { PlannedMove } from './plan.ts';
 import { raisedLosses, ZoneLosses, type ZoneLoss, type ZoneRisk } from './zone-losses.ts';
 
-/** How many zones a sentence names beside the worst. */
+/** A warning names the worst zone, and at most this many further zones. */
 const MOST_FURTHER_ZONES = 3;
 
 type Rows = Pick<PlacementSnapshot, 'brokers' | 'resources' | 'assignments'>;
@@ -34,7 +34,8 @@ export function zoneRisksOf(today: Rows, planned: Rows, moves: readonly Move[]):
       lossesOf(after, afterMoves),
     );
   if (today === planned) {
-    // The shards that stay add the same to both sides, so they need counting only if the others raise a figure.
+    // Shards that do not move add the same numbers before and after. So count all shards only if the moving
+    // shards alone raise a figure.
     const moved = { ...today, assignments: today.assignments.filter(({ shard }) => movesOf.has(shard)) };
     if (compare(moved, moved).length === 0) return [];
   }

@@ -15,7 +15,7 @@ export const constraintFields = {
 
 export interface Constraints extends RowOf<typeof constraintFields> {}
 
-/** Returns the constraints with their keys in one order. */
+/** Returns the constraints with their keys in a fixed order, so that equal constraints have equal JSON. */
 export const constraintsRow: (row: Constraints) => Constraints = inOrder(constraintFields);
 
 interface Labelled {
@@ -23,7 +23,7 @@ interface Labelled {
   readonly labels?: Readonly<Record<string, string>>;
 }
 
-/** What a resource says about its brokers. */
+/** The rules of a resource that select its brokers. */
 export interface Ruled {
   readonly constraints?: Constraints | null;
   readonly leaderZones?: readonly string[] | null;
@@ -55,7 +55,10 @@ export function mayHold(broker: Labelled, resource: Ruled): boolean {
   return brokenConstraint(broker, resource) === null;
 }
 
-/** Changes a resource or the policy. `null` removes `constraints` or `leaderZones`; any other value replaces them. */
+/**
+ * Returns a resource or the policy with a patch applied. In the patch, `null` removes `constraints` or
+ * `leaderZones`, and any other value replaces them.
+ */
 export function patched<Row extends Ruled>(row: Row, patch: Partial<Row>): Row {
   const { constraints, leaderZones, ...rest } = { ...row, ...patch };
   return { ...rest, ...(constraints && { constraints }), ...(leaderZones && { leaderZones }) } as Row;

@@ -2,13 +2,19 @@ import { hasFeature, type Versioned } from '../features.ts';
 import { policyInForce, type Policy } from '../policy.ts';
 import type { Resource } from './resource.ts';
 
-/** How fast the shards of an ephemeral resource move. No data moves with them, so no disk needs protection. */
+/**
+ * How fast the shards of an ephemeral resource move. Such shards can move faster than durable shards, because
+ * no data is copied.
+ */
 export interface Pace {
   readonly settleMs: number;
   readonly movesPerBroker: number;
 }
 
-/** Whether a resource has a pace of its own. */
+/**
+ * Whether a resource moves at its own `Pace` instead of using the policy's slots. Ephemeral resources do,
+ * once the cluster version allows it.
+ */
 export function hasOwnPace(resource: Pick<Resource, 'durable'> | undefined, cluster: Versioned): boolean {
   return resource?.durable === false && hasFeature(cluster, 'ownPace');
 }

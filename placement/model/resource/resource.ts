@@ -133,7 +133,10 @@ export function minInSyncProblem({ name, minInSync = 1, replicationFactor }: Res
   return `resource ${name}: minInSync ${minInSync} must be 1 to its replicationFactor ${replicationFactor}`;
 }
 
-/** The key by which brokers know a resource: as a rule the key that it was created with. No rename changes it. */
+/**
+ * Returns the key by which brokers know a resource, which is usually the key that the resource was created
+ * with. A rename does not change this id.
+ */
 export function resourceId(resource: Resource): string {
   return resource.id ?? resourceKey(resource);
 }
@@ -156,7 +159,10 @@ function withId<Row extends Resource>(resource: Row, id: string): Row {
   return id === resourceKey(resource) ? (plain as Row) : { ...resource, id };
 }
 
-/** Says what the leader of a durable shard that is not exclusive may still do after an operator has given it up. */
+/**
+ * Returns a warning for an operator who gives up a durable shard that is not exclusive: its leader may still
+ * be acknowledging appends.
+ */
 export function cutOffText(leader: string): string {
   return `If ${leader} is only cut off from the nodes, it may go on acknowledging appends, and keeps those aside when it returns`;
 }

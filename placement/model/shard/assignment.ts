@@ -4,8 +4,8 @@ import { inOrder } from '../fields/order.ts';
 import { measureFields } from './measures.ts';
 
 /**
- * The leader of an `assigning` shard has not confirmed yet. The leader of a `draining` shard is fenced and
- * accepts no writes.
+ * The states of an assignment. The leader of an `assigning` shard has not confirmed the shard yet. The leader
+ * of a `draining` shard is fenced, and accepts no writes.
  */
 export const ASSIGNMENT_STATES = ['assigning', 'active', 'draining'] as const;
 /** Whether the leader opens the shard, serves it, or is fenced. */
@@ -19,7 +19,7 @@ export const MOVE_STEPS = ['staged', 'fenced', 'joining'] as const;
 /** How far a move has come. */
 export type MoveStep = (typeof MOVE_STEPS)[number];
 
-/** Why a step was decided. The codes are stable. */
+/** The reasons for which a step is decided. The codes are stable. */
 export const REASONS = [
   'new',
   'failover',
@@ -37,7 +37,7 @@ export const REASONS = [
 /** Why a write was made. */
 export type Reason = (typeof REASONS)[number];
 
-/** The type of a field that has a reason. */
+/** The shape of a field whose value is a `Reason`. */
 export const reasonShape = { type: 'oneOf', of: REASONS, added: { load: versionOf('measures') } } as const;
 
 const id = { type: 'id' } as const;
@@ -76,7 +76,10 @@ export const moveFields = {
 
 export interface Move extends RowOf<typeof moveFields> {}
 
-/** The most destinations with failures that a row keeps. A new one replaces the oldest. */
+/**
+ * A row remembers failed moves to at most this many destinations. A failure at a new destination replaces the
+ * oldest.
+ */
 export const MAX_FAILURES = 4;
 
 /** Failed moves of a shard to one destination since the last success there. */
@@ -88,7 +91,7 @@ export const failureFields = {
 
 export interface Failure extends RowOf<typeof failureFields> {}
 
-/** A shard whose handler has failed on this many workers in a row stays where it is. */
+/** A shard whose handler has failed on this many workers in a row is not moved again. */
 export const MOST_FAILED_OWNERS = 3;
 
 /** The workers on which the handler of a shard has failed since it last worked. */
@@ -97,10 +100,10 @@ export const failedFields = {
   epoch: { type: 'counter', meaning: 'the epoch at which it failed last' },
 } as const satisfies FieldTable;
 
-/** The most crashed workers that a parked shard names. */
+/** A parked shard names at most this many of the workers that crashed while they had it. */
 export const MOST_NAMED_CRASHES = 8;
 
-/** Why a shard has no owner. */
+/** The fields that say why a shard is parked, and so has no owner. */
 export const parkedFields = {
   atMs: { type: 'counter', meaning: 'when it was parked' },
   untilMs: {

@@ -1,11 +1,12 @@
-// The one answer to "is this shard served?". Nodes, routers and the console only word it (docs/reference/conditions.md).
+// The single answer to the question "is this shard served?". Nodes, routers and the console all use this
+// file, and only choose the wording (docs/reference/conditions.md).
 import { isServing, type Broker } from '../broker/broker.ts';
 import { hasDeparted } from '../broker/shutdown.ts';
 import { hasWorkerLabel, namedResources } from '../broker/workers.ts';
 import type { Assignment } from './assignment.ts';
 import { isFailing } from './failing.ts';
 
-/** What a client of a shard sees. */
+/** The conditions in which a client can find a shard. */
 export const CONDITIONS = [
   'served',
   'starting',
@@ -52,33 +53,41 @@ export const SHARD_CAUSES = {
 export type ShardCause = keyof typeof SHARD_CAUSES;
 export const SHARD_CAUSE_CODES = Object.keys(SHARD_CAUSES) as [ShardCause, ...ShardCause[]];
 
-/** What only the owner of a shard can know, and tells with its heartbeats. */
+/** The causes that only the owner of a shard can know. The owner reports them with its heartbeats. */
 export const REPORTED_CAUSES = ['activating', 'handler_fails', 'appends_stall'] as const;
 export type ReportedCause = (typeof REPORTED_CAUSES)[number];
 
 /** The broker or worker that a row names as its leader. */
 export interface ShardOwner {
   /**
-   * - `disconnected`: its connection has closed, and its lease has not ended
-   * - `silent`: its lease has ended, and it is not declared down yet
-   * - `stopped`: it has said that it serves nothing, or was evicted
+   * Whether the owner is there.
+   *
+   * - `disconnected`: the owner's connection has closed, but its lease has not ended
+   * - `silent`: the owner's lease has ended, but it is not declared down yet
+   * - `stopped`: the owner has said that it serves nothing, or was evicted
    */
   readonly presence: 'up' | 'disconnected' | 'silent' | 'down' | 'stopped';
   /** The resources of a worker; `null` for a broker. */
   readonly resources: ReadonlySet<string> | null;
 }
 
-/** What is known about one shard. A caller that lacks an optional fact gets the answer that the others allow. */
+/**
+ * What is known about one shard. A caller may leave out an optional fact, and then gets the best answer that
+ * the other facts allow.
+ */
 export interface ShardFacts {
   readonly resource: string;
   readonly isExclusive: boolean;
-  /** What `rowCause` says of its row. */
+  /** The result of `rowCause` for the shard's row. */
   readonly ofRow: ShardCause | null;
   readonly owner: ShardOwner | null;
-  /** Present for a resource of workers of which none runs: whether the last ones crashed or stopped. */
+  /**
+   * Set only if the resource is for workers and no worker is running: whether the last workers crashed or
+   * stopped cleanly.
+   */
   readonly lastWorkers?: 'crashed' | 'stopped' | undefined;
   readonly reported?: ReportedCause | 'unreported' | undefined;
-  /** Whether it has been starting or handing over for longer than that may take. */
+  /** Whether the shard has been starting or handing over for longer than that should take. */
   readonly isOverdue?: boolean;
   /** Whether the other facts may be out of date. */
   readonly isStale?: boolean;
@@ -105,13 +114,16 @@ export function conditionFor(cause: ShardCause | null): Condition {
   return cause === null ? 'served' : SHARD_CAUSES[cause].condition;
 }
 
-/** Whether a request should go to the shard's owner. One that may still serve is the best guess. */
+/**
+ * Whether a router should send a request to the shard's owner. If the condition is unknown, an owner that may
+ * still serve is the best guess.
+ */
 export function isWorthTrying(cause: ShardCause | null): boolean {
   const condition = conditionFor(cause);
   return condition === 'served' || condition === 'unknown' || condition === 'refusing_appends';
 }
 
-/** Returns what a row alone says against its shard. */
+/** Returns why the shard is not simply served, judging by its row alone, or `null`. */
 export function rowCause(
   row: Pick<Assignment, 'leader' | 'inSync' | 'state' | 'epoch' | 'failed' | 'parked'> | undefined,
   minInSync = 1,
@@ -124,7 +136,7 @@ export function rowCause(
   return row.inSync.length < minInSync ? 'too_few_in_sync' : null;
 }
 
-/** Returns an owner as far as its row tells. */
+/** Returns what a broker's row tells about that broker as the owner of a shard. */
 export function shardOwnerOf(broker: Broker): ShardOwner {
   const { labels } = broker;
   return {

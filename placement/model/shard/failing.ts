@@ -6,9 +6,11 @@ export function isFailing({ failed, epoch }: Pick<Assignment, 'failed' | 'epoch'
 }
 
 /**
- * Whether the fault probably lies with the shard, so that it stays where it is.
+ * Whether the shard's handler has failed on several workers. The fault then probably lies with the shard, so
+ * the shard is not moved again.
  *
- * @param isUp whether a worker still runs; the failures of the others say nothing about those that replaced them
+ * @param isUp - whether a worker still runs. Failures on workers that are gone do not count, because they say
+ * nothing about the replacements
  */
 export function failsEverywhere({ failed }: Assignment, isUp: (worker: string) => boolean): boolean {
   return (failed?.on.filter(isUp).length ?? 0) >= MOST_FAILED_OWNERS;

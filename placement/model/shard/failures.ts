@@ -1,14 +1,17 @@
 import { MAX_FAILURES, type Failure } from './assignment.ts';
 import type { Broker } from '../broker/broker.ts';
 
-/** After this many failed moves to one destination, the shard is not sent there while they count. */
+/**
+ * After this many failed moves of a shard to one destination, the shard is not sent there until the failures
+ * expire.
+ */
 export const MOST_TRIES = 2;
-/** A broker at which moves of this many shards failed is given no copies. */
+/** A broker gets no new copies once moves of this many shards to it have failed. */
 const SHUNNED_AFTER = 3;
 /** How long a failure counts, ms. */
 export const COUNTS_FOR_MS = 3_600_000;
 
-/** Returns the failures of a shard with `count` more, latest last. */
+/** Returns a shard's failures with `count` more for the destination `to`. The latest failure is last. */
 export function withFailure(
   failures: readonly Failure[],
   to: string,
@@ -33,7 +36,8 @@ export function failureCounts(
 export type FailedMove = Readonly<Record<'from' | 'to', string>>;
 
 /**
- * Tells which end of failed moves is at fault: the one that failed with more different brokers, else the destination.
+ * Decides which end of each failed move is at fault. The leader is at fault if it has failed with more
+ * different brokers than the destination has. Otherwise the destination is.
  *
  * @returns The leaders at fault, and the destinations that get no copies for now.
  */

@@ -3,12 +3,15 @@ import type { Broker } from '../broker/broker.ts';
 import { hasWorkerLabel } from '../broker/workers.ts';
 import { afterMove } from './route.ts';
 
-/** Whether a mode or its disk keeps the broker from leaderships for a while. */
+/** Whether maintenance, damping or a bad disk keeps the broker from leading for a while. */
 export function isRestricted(broker: Broker | undefined): boolean {
   return (broker?.maintenance ?? broker?.disk ?? broker?.damping) !== undefined && broker?.drain === false;
 }
 
-/** Whether the broker gives its leaderships away only for a while, and remains their `home`. A damped worker keeps its own. */
+/**
+ * Whether the broker gives its leaderships away only for a while, and remains their `home`. A damped worker
+ * does not count, because it keeps its shards.
+ */
 export function isTemporarilyAbsent(broker: Broker | undefined): boolean {
   return (
     isRestricted(broker) &&
@@ -17,8 +20,8 @@ export function isTemporarilyAbsent(broker: Broker | undefined): boolean {
 }
 
 /**
- * The home of a row that has got its aim from a new layout. It lapses if the broker could lead again, and the layout
- * wants another leader.
+ * Returns the home of a row that has just got its aim from a new layout. A home lapses if that broker could
+ * lead again, but the layout wants another leader.
  *
  * @param absent The brokers that the layout waits for.
  */
@@ -35,7 +38,10 @@ export function homeOf(
   return isAbsent || absent.includes(home) || !row.inSync.includes(home) ? home : undefined;
 }
 
-/** Returns the row with this home, or without any if there is none or the broker has no copy. */
+/**
+ * Returns the row with the given home. The row gets no home if `home` is undefined, or if that broker has no
+ * copy.
+ */
 export function withHome<Row extends Assignment>(row: Row, home: string | undefined): Row {
   if (home !== undefined && row.replicas.includes(home)) return home === row.home ? row : { ...row, home };
   if (row.home === undefined) return row;

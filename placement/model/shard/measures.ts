@@ -28,7 +28,10 @@ export const measureFields = {
 
 export interface Measures extends RowOf<typeof measureFields> {}
 
-/** Returns the row with the measures that `from` has. It keeps its others. */
+/**
+ * Returns the row with the load and the size that `from` has. A measure that `from` lacks keeps the row's
+ * value.
+ */
 export function withMeasures<Row extends object>(row: Row, from: Measures | undefined): Row & Measures {
   const { load, sizeBytes } = from ?? {};
   if (load === undefined && sizeBytes === undefined) return row;

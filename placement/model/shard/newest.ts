@@ -9,20 +9,22 @@ export interface LogPosition {
 }
 
 /**
- * Whether a log that ends at `a` may have records that one ending at `b` lacks. Each leader began with every acknowledged
- * record, so the log with the latest epoch, and then the longest, has them all (Raft paper, section 5.4.1).
+ * Whether a log that ends at `a` may have records that a log ending at `b` lacks. Each leader began with
+ * every acknowledged record. So the log with the latest epoch, and among those the longest log, has all
+ * acknowledged records (Raft paper, section 5.4.1).
  */
 export function isAhead(a: LogPosition, b: LogPosition): boolean {
   return newestFirst(a, b) < 0;
 }
 
 /**
- * Chooses the copies with which a shard goes on when only the disks can say which is the newest.
+ * Chooses the copies with which a shard goes on when only the disks can say which copy is the newest.
  *
- * @param options.count the most copies to keep
- * @param options.leader leads again if no copy is ahead of its own
- * @returns `null` without a copy. The best is the first of the replicas, and the only one in sync: a log of another history can
- *   end at the same position, so the others must first compare their records with it
+ * @param options.count - the most copies to keep
+ * @param options.leader - this broker leads again if no copy is ahead of its own
+ * @returns `null` without a copy. Otherwise the best copy is the first of the replicas, and the only copy in
+ * sync. A log of another history can end at the same position, so the other copies must first compare their
+ * records with the best copy
  */
 export function chooseNewest<Copy extends LogPosition & { readonly broker: string }>(
   copies: readonly Copy[],

@@ -1,6 +1,9 @@
 import type { ReportedCause } from './condition.ts';
 
-/** What only the Raft leader knows about the conditions of shards. Each pair is a shard, and for how many ms. */
+/**
+ * What only the Raft leader knows about the conditions of shards. Each `[string, number]` pair is a shard
+ * key, and how long the shard has been in that condition in ms.
+ */
 export interface Observations {
   /** Cluster time, ms. */
   readonly nowMs: number;
@@ -10,7 +13,7 @@ export interface Observations {
     readonly presence: 'disconnected' | 'silent';
     readonly forMs: number;
   }[];
-  /** What owners have said in their last heartbeat. */
+  /** What each owner has reported in its last heartbeat. */
   readonly reports: readonly {
     readonly broker: string;
     readonly unserved: readonly {
@@ -18,17 +21,23 @@ export interface Observations {
       readonly error?: string;
       readonly shards: readonly (readonly [string, number])[];
     }[];
-    /** It has more such shards. */
+    /** Whether the owner has more unserved shards than it could list. */
     readonly isPartial: boolean;
     readonly lastError: string | null;
   }[];
   /** The shards whose rows say that they are not served, the oldest first. */
   readonly waits: readonly (readonly [string, number])[];
-  /** Absent if the Raft leader counts no requests, or was asked about one shard. */
+  /**
+   * How each worker's requests have fared. It is absent if the Raft leader counts no requests, or was asked
+   * about a single shard.
+   */
   readonly traffic?: readonly WorkerTraffic[];
-  /** Of the resources in which some load has failed. */
+  /** How each worker's loads of keys have fared, for the resources in which some load has failed. */
   readonly keyLoads?: readonly WorkerLoads[];
-  /** The workers that keep shards because they cannot save their keys. `shard` is one of those. */
+  /**
+   * The workers that keep shards because they cannot save their keys. `shard` names one such shard as an
+   * example.
+   */
   readonly stuckSaves?: readonly {
     readonly broker: string;
     readonly shards: number;
@@ -42,18 +51,23 @@ export interface Observations {
 export interface WorkerLoads {
   readonly broker: string;
   readonly resource: string;
-  /** When its latest successful loads ended, the oldest first. Empty if it has never loaded a key. */
+  /**
+   * When the worker's latest successful loads ended, the oldest first. The list is empty if the worker has
+   * never loaded a key.
+   */
   readonly loadedAtMs: readonly number[];
-  /** How long the last of them took. */
+  /** How long the last successful load took, ms. */
   readonly tookMs: number;
   /** The last load that has failed, or is overdue. */
   readonly failed?: {
     /** When that load began. */
     readonly atMs: number;
-    /** The number of its shard. */
+    /** The number of the shard that the failed key belongs to. */
     readonly shard: number;
     readonly error: string;
-    /** How many keys have failed since the last success, and when the first of their loads began. */
+    /**
+     * How many keys have failed since the last success. `firstAtMs` is when the first of those loads began.
+     */
     readonly keys: number;
     readonly firstAtMs: number;
   };
@@ -64,6 +78,6 @@ export interface WorkerTraffic {
   readonly broker: string;
   readonly requests: number;
   readonly failed: number;
-  /** Its peers pass requests to it, and none arrives. */
+  /** Whether other workers pass requests to this worker, and none of those requests arrives. */
   readonly isUnreachable: boolean;
 }

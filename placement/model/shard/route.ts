@@ -6,9 +6,9 @@ import { whyLeadsNothing } from '../broker/eligibility.ts';
 /** One of the moves that lie between a row and its aim. */
 export interface Leg {
   readonly role: MoveRole;
-  /** `null`: a copy is added. */
+  /** The broker that gives up the leadership or the copy, or `null` if a copy is only added. */
   readonly from: string | null;
-  /** `null`: a surplus copy is removed. */
+  /** The destination, or `null` if a surplus copy is only removed. */
   readonly to: string | null;
   /** The copy that leaves when the move finishes. */
   readonly drops: string | null;
@@ -24,7 +24,10 @@ export function isOptional(reason: Reason): boolean {
   return reason === 'balance' || reason === 'zone' || reason === 'level' || reason === 'load';
 }
 
-/** Returns the row with this aim, or without any if there is none or the row has arrived. */
+/**
+ * Returns the row with the given aim. The row gets no aim if `aim` is undefined, or if the shard is already
+ * there.
+ */
 export function withAim<Row extends Assignment>(row: Row, aim: Aim | undefined): Row {
   // A spread that adds a field takes V8 several times as long, and a layout may aim a million rows.
   if (aim !== undefined && (row.move !== null || !isAt(row, aim))) return Object.assign({}, row, { aim });
@@ -47,13 +50,19 @@ export function afterMove({ leader, replicas, move }: Assignment): Omit<Aim, 're
   };
 }
 
-/** The order in which a shard gives up copies: 0 lost, 1 on a broker that it must leave, 2 out of sync, 3 fit. */
+/**
+ * Ranks a copy by how readily its shard gives it up: 0 for a lost copy, 1 for a copy on a broker that it must
+ * leave, 2 for a copy out of sync, and 3 for a healthy copy.
+ */
 export function conditionOf(row: Assignment, id: string, brokers: BrokerTable, rules: Ruled): number {
   if (whyLeaves(brokers.get(id), rules) !== null) return isServing(brokers.get(id)) ? 1 : 0;
   return row.inSync.includes(id) ? 3 : 2;
 }
 
-/** Returns the moves that take a row to its aim after the move in flight. Each new copy is made once. */
+/**
+ * Plans the moves that take a row to its aim, starting after the move in flight. Each new copy is made only
+ * once.
+ */
 export function routeOf(row: Assignment, brokers: BrokerTable, rules: Ruled): Leg[] {
   const { aim } = row;
   if (aim === undefined) return [];
@@ -72,14 +81,16 @@ export function routeOf(row: Assignment, brokers: BrokerTable, rules: Ruled): Le
   const copy = legs.find(({ to }) => to === aim.leader);
   // A copy that is needed anyway must not wait for the approval of the hand-over.
   if (copy !== undefined && isOptional(reason) && !isOptional(copy.reason)) return [...legs, handOver];
-  // Load makes no copy of its own.
+  // A hand-over for load never makes a copy itself, so the copy stays a separate move.
   if (copy !== undefined && reason === 'load' && aim.replicas.includes(leader)) return [...legs, handOver];
-  // Only the balance of copies may cost a zone, and the move says so.
+  // Only the balance of copies may cost a zone. So a copy that loses a zone keeps its own reason, and is not
+  // merged into the hand-over.
   if (copy !== undefined && isOptional(reason) && costsZone(copy, today.replicas, brokers)) {
     const others = legs.filter((leg) => leg !== copy);
     return copy.drops === leader ? [{ ...copy, role: 'leader' }, ...others] : [copy, handOver, ...others];
   }
-  // The extra copy of a failed attempt replaces another only at the cut-over.
+  // Merge the new leader's copy into the hand-over. A copy left by a failed attempt is merged too, so that it
+  // replaces another copy only at the cut-over.
   const joined = copy ?? legs.find(({ from, to }) => to === null && (from === leader || row.failedMoves > 0));
   const first = { ...handOver, drops: joined?.drops ?? null, adds: copy !== undefined };
   return [first, ...legs.filter((leg) => leg !== joined)];
@@ -105,7 +116,10 @@ function whyLeaves(broker: Broker | undefined, rules: Ruled): Reason | null {
 
 type Exchange = readonly [from: string | null, to: string | null];
 
-/** Pairs leaving copies with new ones, first within a zone, so that the shard keeps its zones on the way. */
+/**
+ * Pairs each leaving copy with a new copy. Pairs within one zone are formed first, so that the shard keeps
+ * its zones while it moves.
+ */
 function exchanges(
   row: Assignment,
   { leader, replicas }: Omit<Aim, 'reason'>,
@@ -116,7 +130,7 @@ function exchanges(
   const leaving = replicas.filter((id) => !aim.replicas.includes(id));
   const joining = aim.replicas.filter((id) => !replicas.includes(id));
   if (leaving.length === 1 && joining.length === 1) return [[leaving[0]!, joining[0]!]];
-  // The fittest come first: those left over are dropped without a successor.
+  // The healthiest copies are paired first. The copies that are left over are dropped without a replacement.
   leaving.sort((a, b) => conditionOf(row, b, brokers, rules) - conditionOf(row, a, brokers, rules));
   const pairs: Exchange[] = [];
   const pair = (fits: (from: string, to: string) => boolean): void => {

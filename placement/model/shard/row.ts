@@ -6,22 +6,22 @@ import type { DecidedStep } from './step.ts';
 
 /**
  * The states of an assignment and every change between them. A live cluster makes these changes as it applies
- * the log (`src/apply/`), a simulated one at once (`placement/what-if/`).
+ * the log (`src/apply/`), and a simulated cluster makes them at once (`placement/what-if/`).
  *
  *     place, promote, cut over ──▶ assigning ──confirm──▶ active ──fence──▶ draining ──cut over──▶ assigning
  *
  * If the leader registers again, the shard is `assigning` at a new epoch, whatever its state was. Each change
- * is one write and raises the generation. It also opens a new epoch if the leader or its right to serve
- * changes.
+ * is one write, and raises the generation. A change also opens a new epoch if the leader, or the leader's
+ * right to serve, changes.
  */
 export type RowChange = Partial<Pick<Assignment, 'inSync' | 'state' | 'move'>>;
 
-/** Returns the generation of a write that opens an epoch, which is also that epoch. */
+/** Returns the generation for a write that opens an epoch. The new epoch has the same number. */
 export function nextEpoch(generation: number, epochFloor = 0): number {
   return Math.max(generation + 1, epochFloor);
 }
 
-/** Returns the row after a change, with its other properties. */
+/** Returns the row after a change, with a higher generation. The row's other properties are kept. */
 export function changed<Row extends Assignment>(
   row: Row,
   change: Partial<Row>,
@@ -32,7 +32,10 @@ export function changed<Row extends Assignment>(
   return Object.assign({ ...row }, change, { generation, epoch: opensEpoch ? generation : row.epoch });
 }
 
-/** Returns the row that a step makes of `current` (`undefined`: a new shard). A row that arrives loses its aim, or home. */
+/**
+ * Returns the row that results from writing a step. `current` is `undefined` for a new shard. A shard that
+ * reaches its aim or its home loses that field.
+ */
 export function writeStep(
   current: Assignment | undefined,
   step: Pick<DecidedStep, 'shard' | 'opensEpoch' | 'next' | 'aim'>,
@@ -41,8 +44,8 @@ export function writeStep(
     epochFloor,
   }: {
     /**
-     * The highest generation that any shard ever had. A new shard starts above it, so that a resource deleted and
-     * created again under its name cannot be confused with the old one.
+     * The highest generation that any shard ever had. A new shard starts above this number, so that a
+     * resource that is deleted and created again cannot be confused with the old resource.
      */
     readonly maxGeneration: number;
     /** The least epoch that the step may open. */
@@ -72,16 +75,16 @@ export function writeStep(
 }
 
 /**
- * The leader has confirmed and serves. Copies on brokers that do not serve leave the in-sync set, because the
- * leader does not wait for them.
+ * Returns the change for a leader that has confirmed the shard, and now serves. Copies on brokers that do not
+ * serve leave the in-sync set, because the leader does not wait for them.
  */
 export function confirmed({ inSync }: Assignment, serves: (broker: string) => boolean): RowChange {
   return { state: 'active', inSync: inSync.filter(serves) };
 }
 
 /**
- * The leader has reported exactly these copies as in sync. Returns `null` if nothing changes. A move makes
- * progress when its destination first comes into sync.
+ * Returns the change for a leader's report that exactly these copies are in sync, or `null` if nothing
+ * changes. A move counts as making progress when its destination first comes into sync.
  */
 export function synced(row: Assignment, copies: ReadonlySet<string>, nowMs: number): RowChange | null {
   const inSync = row.replicas.filter((id) => copies.has(id));
@@ -92,8 +95,9 @@ export function synced(row: Assignment, copies: ReadonlySet<string>, nowMs: numb
 }
 
 /**
- * A broker has fallen silent or left. Its copy leaves the in-sync set once another in-sync copy can
- * acknowledge records without it. Returns `null` if none can: the copy is still complete.
+ * Returns the change for a broker that has fallen silent or left. The broker's copy leaves the in-sync set if
+ * another in-sync copy can acknowledge records without it. Otherwise the result is `null`, because the silent
+ * copy still has every acknowledged record.
  */
 export function silenced(
   row: Assignment,
@@ -109,7 +113,10 @@ export function withoutCopy({ inSync }: Assignment, broker: string): RowChange {
   return { inSync: inSync.filter((id) => id !== broker) };
 }
 
-/** The leader has registered again with its store. It opens the shard at a new epoch, which ends any fence. */
+/**
+ * Returns the change for a leader that has registered again with its data. The leader opens the shard at a
+ * new epoch, which ends any fence.
+ */
 export function reopened({ move }: Assignment): RowChange {
   return { state: 'assigning', move: move?.step === 'fenced' ? { ...move, step: 'staged' } : move };
 }

@@ -16,15 +16,18 @@ export const STEPS = [
 /** The kind of one write. */
 export type StepName = (typeof STEPS)[number];
 
-/** The rule of steps that an operator requests. */
+/** The value of `Why.rule` for steps that an operator requests. */
 export const BY_HAND = 'operator';
-/** The rule of promotions that could not wait for a layout. */
+/** The value of `Why.rule` for promotions that could not wait for a layout. */
 export const WITHOUT_LAYOUT = 'without_layout';
 
 const broker = { type: 'id' } as const;
 const { leader, replicas, inSync, state, failedMoves, failures, move } = assignmentFields;
 
-/** The row that a step writes. Applying it counts `generation` and `epoch`. */
+/**
+ * The fields of the row that a step writes. `generation` and `epoch` are missing, because applying the step
+ * computes them.
+ */
 export const decidedFields = {
   leader,
   replicas,

@@ -1,9 +1,14 @@
 /** The crashes of the workers that had a shard. A worker that is blocked or cut off looks the same. */
 export interface Suspicion {
   readonly crashes: number;
-  /** Those that cannot be the same machine again: another worker, which ran before the last crash. */
+  /**
+   * The number of crashes on a different worker that was already running at the previous crash. One machine
+   * in a crash loop does not add to this count.
+   */
   readonly independent: number;
-  /** The crashes of other workers of its resource in between. */
+  /**
+   * The number of crashes in between that did not involve this shard, but hit other workers of its resource.
+   */
   readonly missed: number;
   /** The workers of the last few crashes, the latest last. */
   readonly on: readonly string[];

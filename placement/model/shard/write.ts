@@ -8,9 +8,12 @@ import type { DecidedAssignment, DecidedStep } from './step.ts';
 export interface WriteContext {
   /** Returns the row of a broker, if there is one. */
   readonly broker: (id: string) => Broker | undefined;
-  /** Copies on a broker. Moves in flight count as finished. */
+  /** Returns the number of copies on a broker. Moves in flight count as finished. */
   readonly copies: (broker: string) => number;
-  /** `null`: the shard's resource has a pace of its own, which only the planner keeps. */
+  /**
+   * The slots of the moves in flight. It is `null` if the shard's resource has a pace of its own, which only
+   * the planner enforces.
+   */
   readonly slots: MoveSlots | null;
   readonly policy: Policy;
   readonly durable: boolean;
@@ -51,7 +54,7 @@ export function refusalOf(
   );
 }
 
-/** Returns the first thing that is wrong with a row in itself, or `null`. */
+/** Returns the first inconsistency within a row, or `null`. */
 export function malformed(row: DecidedAssignment & Pick<Assignment, 'home'>): string | null {
   const copies = new Set(row.replicas);
   if (copies.size !== row.replicas.length) return 'a broker holds two copies';
@@ -69,14 +72,14 @@ export function malformed(row: DecidedAssignment & Pick<Assignment, 'home'>): st
   return malformedMove(row, row.move, copies);
 }
 
-/** Returns what is wrong with an aim in itself, or `null`. */
+/** Returns the first inconsistency within an aim, or `null`. */
 export function malformedAim({ leader, replicas }: Aim): string | null {
   if (hasTwice(replicas)) return 'its aim gives a broker two copies';
   return replicas.includes(leader) ? null : `its aim gives the leader ${leader} no copy`;
 }
 
 function hasTwice(ids: readonly string[]): boolean {
-  // For the usual few, a set costs more than the search.
+  // A shard usually has few copies, and for those a search is faster than building a set.
   if (ids.length > 8) return new Set(ids).size !== ids.length;
   return ids.some((id, i) => ids.indexOf(id) !== i);
 }
@@ -138,13 +141,16 @@ function illegalChange(
   return raised === undefined ? null : `${raised} is declared in sync, which only the leader can report`;
 }
 
-/** Only an operator may put a move to another broker in the place of one in flight. */
+/** Whether the step replaces the move in flight by a move to another broker. Only an operator may do that. */
 function replacesMove({ move }: Assignment, { step, next }: DecidedStep): boolean {
   const starts = step === 'stage' || step === 'join';
   return starts && move !== null && next.move?.reason === 'operator' && next.move.to !== move.to;
 }
 
-/** Every newly named broker needs a condition, and all conditions must still hold. */
+/**
+ * Refuses a step that names a new broker without a condition on that broker, or whose conditions no longer
+ * hold.
+ */
 function unmetRequirement(
   current: Assignment | undefined,
   step: DecidedStep,
@@ -170,8 +176,8 @@ function unmetRequirement(
 }
 
 /**
- * A copy may leave the replicas or the in-sync set only if an in-sync copy remains on a serving broker.
- * Otherwise it may be the last one with some record.
+ * Refuses a step that removes a copy from the replicas or the in-sync set, unless an in-sync copy remains on
+ * a serving broker. Otherwise the removed copy might be the last copy of some record.
  */
 function losesHolder(
   current: Assignment | undefined,
@@ -194,7 +200,10 @@ function newlyNamed(current: Assignment | undefined, next: DecidedAssignment): s
   return named;
 }
 
-/** The destination must be in sync and still be the process that was staged. */
+/**
+ * Refuses to finish a move unless the destination is in sync. For a cut-over, the destination must also still
+ * be the process that the move was staged for.
+ */
 function unfitCutOver(
   current: Assignment | undefined,
   step: DecidedStep,

@@ -5,8 +5,8 @@ import type { ServicePass } from '../service.ts';
 import { isSound } from '../standing.ts';
 
 /**
- * Starts to hand over the shards whose handler keeps failing, each to a worker on which it has not failed. Nobody serves
- * them, so no pause, approval or settle time holds these moves back.
+ * Yields a hand-over for each shard whose handler keeps failing, to a worker on which the shard has not
+ * failed. Nobody serves these shards, so no pause, approval or settle time delays the moves.
  */
 export function* failingMoves(pass: ServicePass): Iterable<ServiceMove> {
   const { cluster, reports, written } = pass;
@@ -17,7 +17,7 @@ export function* failingMoves(pass: ServicePass): Iterable<ServiceMove> {
     if (row.move !== null || written.has(shard) || !pass.isHeard(from)) continue;
     const mayLeave = reports.mayLeave?.has(shard) ?? !failsEverywhere(row, (id) => pass.serves(id));
     const to = mayLeave ? successors.choose(row, undefined) : undefined;
-    // Its failure would count against a release on trial.
+    // The shard does not go to a release on trial, because its failure would count against that release.
     if (to === undefined || failed?.on.includes(to) === true || cluster.brokers.get(to)?.untried === true) {
       const detail = `its handler has failed on ${failed?.on.join(', ')}, and no other worker is likely to do better`;
       pass.wait(row, 'handler_failed', `${detail}, so it stays on ${from}`);
@@ -27,7 +27,10 @@ export function* failingMoves(pass: ServicePass): Iterable<ServiceMove> {
   }
 }
 
-/** Starts to hand over the shards of workers that cannot load keys. Their callers fail, so nothing holds these moves back either. */
+/**
+ * Yields a hand-over for each shard of a worker that cannot load keys. The callers of these shards fail, so
+ * no pause, approval or settle time delays the moves.
+ */
 export function* movesOffFailingLoads(pass: ServicePass): Iterable<ServiceMove> {
   for (const [resource, workers] of pass.reports.cannotLoad ?? []) {
     const successors = new Successors(pass);

@@ -7,10 +7,12 @@ import { isSound } from '../standing.ts';
 import { TIMES } from '../times.ts';
 
 /**
- * Moves shards from workers over their quota to healthy ones under their share, even during a deploy or a settle time.
- * While all workers are ready, the layout decides, and may weigh loads.
+ * Yields hand-overs from workers over their quota to healthy workers under their share, even during a deploy
+ * or a settle time. While all workers are ready this does nothing, because the layout then decides, and may
+ * weigh loads.
  *
- * @param settlingSinceMs the time of the first event that no layout has answered; `Infinity` if there is none
+ * @param settlingSinceMs - the time of the first event that no layout has answered; `Infinity` if there is
+ * none
  */
 export function* reliefMoves(pass: ServicePass, settlingSinceMs: number): Iterable<ServiceMove> {
   const { cluster, policy } = pass;
@@ -18,7 +20,8 @@ export function* reliefMoves(pass: ServicePass, settlingSinceMs: number): Iterab
   for (const [key, workers] of cluster.workersOf) {
     if (!cluster.resources.has(key) || !cluster.hasOwnPace(`${key}/0`)) continue;
     const service = pass.service(key);
-    // If loads count, the standing layout may have left a worker with few shards on purpose.
+    // If the shards have loads, the standing layout may have left a worker with few shards on purpose. Then
+    // only workers that have joined since count as settling.
     const sinceMs =
       cluster.assignments.get(`${key}/0`)?.load === undefined && settlingSinceMs < Infinity
         ? 0
@@ -37,14 +40,15 @@ function* relieve(
 ): Iterable<ServiceMove> {
   const { workers, deploy, quotas } = service;
   if (!workers.some((worker) => quotas.isOver(worker))) return;
-  // They are under their share because shards fail on them. Their damping may not be applied yet.
+  // These workers are under their share only because shards fail on them, so they must not take more. Their
+  // damping may not be applied yet.
   const failing = new Set(
     Array.from(pass.reports.mayLeave ?? [], (shard) => pass.cluster.failing.get(shard)?.leader),
   );
   const takers = workers.filter((worker) => {
     if (!isSound(worker) || failing.has(worker.id) || !quotas.isUnder(worker) || pass.isLate(worker.id))
       return false;
-    // Without this, no row might change until the worker can take part.
+    // No row changes when the worker's grace time ends, so ask for a pass at that time.
     pass.wakeAt(Math.max(worker.registeredAtMs + TIMES.graceMs, pass.nowMs + pass.policy.passIntervalMs));
     return pass.isHeard(worker.id) && pass.nowMs >= worker.registeredAtMs + TIMES.graceMs;
   });

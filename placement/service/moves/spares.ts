@@ -4,7 +4,7 @@ import type { ServicePass } from '../service.ts';
 import { isSpare } from '../spare.ts';
 import { isSound } from '../standing.ts';
 
-/** Hands over the shards of the workers that are about to try a parked shard. */
+/** Yields the hand-overs that empty a spare, which is a worker that is about to try a parked shard. */
 export function* spareMoves(pass: ServicePass): Iterable<ServiceMove> {
   const { workersOf, brokers } = pass.cluster;
   for (const [resource, workers] of workersOf) {

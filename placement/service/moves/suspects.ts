@@ -4,15 +4,18 @@ import type { ServiceMove } from '../pass-view.ts';
 import type { ServicePass } from '../service.ts';
 import { TIMES } from '../times.ts';
 
-/** Until when a move for balance could bring suspects together again, cluster time in ms. */
+/**
+ * Returns until when the shard must not move for balance, cluster time in ms. Such a move could bring the
+ * suspects of a crash together again.
+ */
 export function watchedUntilMs({ reports }: ServicePass, { shard }: Assignment): number {
   const suspicion = reports.suspects?.get(shard);
   return suspicion === undefined ? 0 : suspicion.atMs + TIMES.watchedMs;
 }
 
 /**
- * Deals the shards that have been in several crashes out to as many workers as possible, so that the next crash narrows
- * them down. The last suspect goes where a crash costs least.
+ * Deals the shards that have been in several crashes out to as many workers as possible, so that the next
+ * crash narrows the suspects down. The last suspect goes to the worker whose crash costs least.
  */
 export function* suspectMoves(
   pass: ServicePass,
@@ -22,7 +25,7 @@ export function* suspectMoves(
   const suspects = [...(pass.reports.suspects ?? [])]
     .filter(([shard]) => vacant.has(shard) && !pass.written.has(shard))
     .sort(([a, x], [b, y]) => y.crashes - x.crashes || compareShards(a, b));
-  /** By the number of crashes, and then by worker. */
+  /** Counts the suspects that each worker has got in this pass, separately for each number of crashes. */
   const dealt = new Map<number, Map<string, number>>();
   for (const [at, [shard, suspicion]] of suspects.entries()) {
     const { crashes } = suspicion;

@@ -1,3 +1,11 @@
+/**
+ * Tries a new release on a single shard before the release gets more (a canary). A rollout that trusted a
+ * passing health check would replace every worker, and only then find that the new handlers fail.
+ *
+ * Example: w1 and w2 run v1, and w3 starts with v2. w3 is `untried`, so it gets no share and is not ready.
+ * This file moves one working shard to w3. If the shard works there, the Raft leader ends the trial, and the
+ * rollout goes on. If it fails, w3 is damped, the shard goes back, and the rollout waits.
+ */
 import { isServing, releaseOf, whyNoNewCopies, type Assignment, type Broker } from '../../model/index.ts';
 import type { Service, ServicePass } from '../service.ts';
 import { ownersForTrial, Successors } from '../next-owner.ts';
@@ -7,14 +15,20 @@ import { resourcesOf } from '../services.ts';
 import { bestOf } from '../standing.ts';
 import { suitsTrial } from '../trial.ts';
 
-/** With this many of its workers damped, a release gets no further trial. One could be a bad machine. */
+/**
+ * A release gets no further trial once this many of its workers are damped. A single damped worker could be a
+ * bad machine.
+ */
 const DAMPED_TO_HALT = 2;
-/** A failed trial is not repeated while this many shards fail. In an outage, each would cost a shard that nobody can load again. */
+/**
+ * A failed trial is not repeated while this many shards are failing. During an outage, each trial would move
+ * a shard that no worker can load again.
+ */
 const FAILING_TO_HALT = 2;
 
 /**
- * Gives one shard of each resource to a release that has not served any. A rollout waits for the outcome, so no pause,
- * approval or settle time holds this move back.
+ * Yields the move of one shard of each resource to a release that has not served any shard. A rollout waits
+ * for the outcome, so no pause, approval or settle time delays this move.
  */
 export function* trialMoves(pass: ServicePass): Iterable<ServiceMove> {
   for (const [resource, workers] of pass.cluster.workersOf) {
@@ -48,7 +62,10 @@ function countFailed({ cluster }: ServicePass, resource: string): number {
   ).length;
 }
 
-/** A release on trial gets further shards while no other worker runs. They go back once one does. */
+/**
+ * Takes the extra shards away from a release on trial. Such a release gets more than one shard only while no
+ * other worker runs, and gives them back once another worker does.
+ */
 function* returnSurplus(
   pass: ServicePass,
   service: Service,
@@ -72,8 +89,9 @@ function* returnSurplus(
 }
 
 /**
- * Prefers a shard that would move soon anyway: a rollout tends to stop the oldest worker first. One that fails in the old
- * release is tried only if the whole service does, and only once: a hotfix can then prove itself without a wait.
+ * Chooses the shard for a trial. It prefers a shard that would move soon anyway, and a rollout tends to stop
+ * the oldest worker first. A shard that fails in the old release is chosen only if the whole service fails,
+ * and only once, so that a hotfix can prove itself without waiting.
  */
 function trialShardOf(pass: ServicePass, service: Service, worker: Broker): Assignment | undefined {
   const { brokers } = pass.cluster;
