@@ -1,20 +1,28 @@
 import { besideStanding, causesOf, overlooksLate, replan, type Replanned } from './replan.ts';
 import { layout, PLACED, reasons, type ComputedLayout, type Reasons } from './layout/index.ts';
 import {
+  awaitsColdStart,
+  inputKey,
+  isCurrent,
+  reusablePreview,
+  vacancyKey,
+  type Memo,
+  type Vacancies,
+} from './memo.ts';
+import {
   compareShards,
-  compareStrings,
   EVENTS,
   hasLevelLeaders,
   isLive,
   namedObjective,
-  type Assignment,
+  type AimRow,
+  type Cause,
   type Findings,
   type Hold,
   type LayoutHeader,
   type PassResult,
   type PlacementSnapshot,
   type Reports,
-  type WaitingRow,
 } from './model/index.ts';
 import {
   advanceMove,
@@ -34,51 +42,28 @@ import {
 import { failingMoves, movesOffFailingLoads, reliefMoves, spareMoves, trialMoves } from './service/index.ts';
 
 /**
- * What the planner remembers of the last layout that it computed. This is a cache: without it the planner is
- * slower, but decides the same.
+ * What a pass does with the layout that it has computed.
+ *
+ * - `adopt`: the layout is written, and answers the pending events.
+ * - `preview`: the events wait for further events, so the layout is only shown in plans.
+ * - `discard`: no event is pending, so only the layout's findings are kept.
  */
-interface Memo {
-  readonly findings: Findings;
-  /** The id of the layout that stood after that pass. */
-  readonly layoutId: number | undefined;
-  /** What the shards without a leader were waiting on; empty if some got one. */
-  readonly vacancyKey: readonly unknown[];
-  readonly expiresAtMs: number;
-  /**
-   * Whether every shard without a leader is waiting for the cold start of its workers to end. A further
-   * broker can only delay that end, so its arrival needs no new layout.
-   */
-  readonly awaitsWorkers: boolean;
-  /** The serial of the first event that was left unanswered, to wait for further events. */
-  readonly settling: number | undefined;
-  /**
-   * The layout that was computed for the waiting events, and the key of its inputs. If the key is unchanged
-   * when the events are due, the layout is reused.
-   */
-  readonly previewed: { readonly made: ComputedLayout; readonly inputKey: string } | null;
-}
+type Use = 'adopt' | 'preview' | 'discard';
 
-/**
- * The states in which a pass computes a layout, and what the pass does with that layout in each state. The
- * first state that applies counts.
- */
-const STATES = {
-  /** No layout stands, it has expired, or the events have waited long enough. */
-  due: 'adopt',
-  /** The layout has placed or promoted a shard, so the layout's aims must be written too. */
-  leaderGiven: 'adopt',
-  /** No event waits. Only the findings may have changed. */
-  quiet: 'discard',
-  /** The events cause no move, so they need not wait for further events. */
-  nothingMoves: 'adopt',
-  /** The events wait for further events that may follow, so the layout is only shown in plans. */
-  settling: 'preview',
-} as const;
-
+/** The layout that a pass has adopted or previewed. Both are `null` if the pass did neither. */
 interface Replanning {
   readonly adopted: Replanned | null;
   readonly preview: Replanned | null;
   readonly memo: Memo;
+}
+
+/** A layout for the current pass, and how it came about. */
+interface Candidate {
+  readonly layout: ComputedLayout;
+  /** Whether the layout only places new resources, so that the standing layout can stay. */
+  readonly isBesideStanding: boolean;
+  /** The layout's `inputKey`, or `null` if the layout cannot be reused. */
+  readonly key: string | null;
 }
 
 /**
@@ -122,24 +107,16 @@ export class Planner {
   } {
     const { cluster } = pass;
     const vacant = vacancies(pass);
-    for (const row of cluster.moving) {
-      // Skip a shard that is about to get a new leader, because the promotion ends or keeps the move in its
-      // own write.
-      if (!vacant.has(row.shard) || !row.replicas.some((id) => mayLead(pass, row, id)))
-        advanceMove(pass, row);
-    }
-    const { adopted, preview, memo } = this.#replan(pass, vacant, spreadSuspects(pass, vacant));
+    advanceMovesInFlight(pass, vacant);
+    const promoted = spreadSuspects(pass, vacant);
+    const { adopted, preview, memo } = this.#replan(pass, vacant, promoted);
     this.#memo = memo;
     const header = adopted?.decided.header ?? cluster.facts.layout;
     const queue = adopted?.queue ?? cluster.queue;
     const events = adopted === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
     const { dueAtMs: atMs, isOutdated } = settlingOf(cluster, events, pass.nowMs);
     const hold = holdOn(pass, header, isOutdated);
-    handOverAll(pass, trialMoves(pass));
-    handOverForShutdown(pass, adopted?.decided.aims ?? []);
-    handOverAll(pass, failingMoves(pass));
-    handOverAll(pass, movesOffFailingLoads(pass));
-    handOverAll(pass, spareMoves(pass));
+    startUrgentHandOvers(pass, adopted?.decided.aims ?? []);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     handOverAll(pass, reliefMoves(pass, events[0]?.atMs ?? Infinity));
     for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
@@ -161,65 +138,49 @@ export class Planner {
   }
 
   /**
-   * Computes a layout if something may ask for one, and gives leaders to the shards that lack one.
+   * Computes a layout if one may be needed, gives leaders to the shards that lack one, and decides whether the
+   * layout is adopted.
    *
-   * @param promoted how many shards have got a leader in this pass already
+   * @param promoted - how many shards have already got a leader in this pass
    */
-  #replan(pass: Pass, vacant: ReadonlyMap<string, Assignment>, promoted: number): Replanning {
-    const { cluster } = pass;
-    const { layout: standing, events } = cluster.facts;
-    const vacancyKey = vacancyKeyOf(pass, vacant, this.#memo?.awaitsWorkers === true);
-    if (this.#memo !== null && promoted === 0 && !isDue(pass) && isCurrent(this.#memo, pass, vacancyKey))
-      return { adopted: null, preview: null, memo: this.#memo };
+  #replan(pass: Pass, vacant: Vacancies, promoted: number): Replanning {
+    const last = this.#memo;
+    if (last !== null && promoted === 0 && !isDue(pass) && isCurrent(last, pass, vacant))
+      return { adopted: null, preview: null, memo: last };
+
+    const candidate = this.#findLayout(pass, vacant, promoted);
+    const hasGivenLeaders = promoted + this.#giveLeaders(pass, candidate.layout, vacant) > 0;
+    const because = candidate.isBesideStanding ? [] : causesToRecord(pass, hasGivenLeaders);
+    const next = replan(pass, candidate.layout, because);
+    const use = decideUse(pass, next, hasGivenLeaders);
+    return {
+      adopted: use === 'adopt' ? next : null,
+      preview: use === 'preview' ? next : null,
+      memo: remember(pass, vacant, { candidate, next, use, hasGivenLeaders }),
+    };
+  }
+
+  /** Returns the layout for the rows after this pass's steps so far. It is computed unless a preview fits. */
+  #findLayout(pass: Pass, vacant: Vacancies, promoted: number): Candidate {
     this.#reasons = null;
     const snapshot = afterSteps(pass);
     const beside = promoted > 0 ? null : besideStanding(pass, snapshot);
-    const because = causesOf(pass);
-    // Only free capacity has changed, so the event is the same. Other leaders might undo moves that it has caused.
-    const keepsLeaders = standing !== null && because.length + vacant.size === 0 && cluster.unplaced > 0;
-    const inputKey = beside === null && !keepsLeaders ? inputKeyOf(pass) : null;
-    const made =
-      beside ?? this.#previewed(inputKey, pass.nowMs) ?? layout(snapshot, pass.reports, { keepsLeaders });
-    if (beside === null) this.#reasons = made.reasons;
-    const filled = promoted + this.#fill(pass, made, vacant);
-    if (filled > 0 && standing !== null && !because.some(({ event }) => EVENTS[event].replaces))
-      because.push({ event: 'leader_needed' });
-    const next = replan(pass, made, beside === null ? because : []);
-    const use = STATES[stateOf(pass, next, filled)];
-    const adopted = use === 'adopt' ? next : null;
-    const isOpen = ({ shard }: { shard: string }): boolean =>
-      !cluster.unserved.has(shard) || vacant.has(shard);
-    const { waiting, unplaceable, unspread, conflicts } = made;
-    const awaitsWorkers =
-      waiting.length > 0 &&
-      waiting.filter((row) => awaitsColdStart(pass, row)).length === cluster.unplaced + vacant.size;
-    const memo = {
-      awaitsWorkers,
-      findings: {
-        waiting: waiting.filter(isOpen),
-        unplaceable: unplaceable.filter(isOpen),
-        unspread,
-        conflicts,
-      },
-      layoutId: (adopted?.decided.header ?? standing)?.id,
-      vacancyKey: filled > 0 ? [] : vacancyKeyOf(pass, vacant, awaitsWorkers),
-      expiresAtMs: made.expiresAtMs ?? Infinity,
-      settling: adopted === null ? events[0]?.serial : undefined,
-      previewed: use === 'preview' && inputKey !== null ? { made, inputKey } : null,
-    };
-    return { adopted, preview: use === 'preview' ? next : null, memo };
-  }
+    if (beside !== null) return { layout: beside, isBesideStanding: true, key: null };
 
-  #previewed(inputKey: string | null, nowMs: number): ComputedLayout | undefined {
-    const { previewed = null, expiresAtMs = 0 } = this.#memo ?? {};
-    return previewed?.inputKey === inputKey && nowMs < expiresAtMs ? previewed.made : undefined;
+    // If the pass only tries again to place new shards, other leaders might undo moves of the standing layout.
+    const keepsLeaders = onlyRetriesPlacement(pass, vacant);
+    const key = keepsLeaders ? null : inputKey(pass);
+    const found =
+      reusablePreview(this.#memo, key, pass.nowMs) ?? layout(snapshot, pass.reports, { keepsLeaders });
+    this.#reasons = found.reasons;
+    return { layout: found, isBesideStanding: false, key };
   }
 
   /**
    * Gives leaders to new and vacant shards, as the layout says. Returns the number of steps that this has
    * added to the pass.
    */
-  #fill(pass: Pass, made: ComputedLayout, vacant: ReadonlyMap<string, Assignment>): number {
+  #giveLeaders(pass: Pass, made: ComputedLayout, vacant: Vacancies): number {
     const before = pass.steps.length;
     for (const aim of made.aims) {
       const { shard, promote: to } = aim;
@@ -239,14 +200,86 @@ export class Planner {
   }
 }
 
-function stateOf(pass: Pass, next: Replanned, filled: number): keyof typeof STATES {
-  const { assignments, facts, queue } = pass.cluster;
-  if (isDue(pass)) return 'due';
-  if (filled > 0) return 'leaderGiven';
-  if (assignments.size === 0 || facts.events.length === 0) return 'quiet';
-  return next.queue.isEmpty && queue.isEmpty ? 'nothingMoves' : 'settling';
+function advanceMovesInFlight(pass: Pass, vacant: Vacancies): void {
+  for (const row of pass.cluster.moving) {
+    // A promotion ends or keeps the shard's move in its own write.
+    const awaitsPromotion = vacant.has(row.shard) && row.replicas.some((id) => mayLead(pass, row, id));
+    if (!awaitsPromotion) advanceMove(pass, row);
+  }
 }
 
+/** Starts the hand-overs that no pause, approval or settle time may delay, the most urgent first. */
+function startUrgentHandOvers(pass: Pass, newAims: readonly AimRow[]): void {
+  handOverAll(pass, trialMoves(pass));
+  handOverForShutdown(pass, newAims);
+  handOverAll(pass, failingMoves(pass));
+  handOverAll(pass, movesOffFailingLoads(pass));
+  handOverAll(pass, spareMoves(pass));
+}
+
+/** Whether the only reason for another layout is that new shards may fit by now. */
+function onlyRetriesPlacement(pass: Pass, vacant: Vacancies): boolean {
+  const { facts, unplaced } = pass.cluster;
+  return facts.layout !== null && unplaced > 0 && vacant.size === 0 && causesOf(pass).length === 0;
+}
+
+/** Returns the causes for the new header. A layout that has given leaders must replace the standing layout. */
+function causesToRecord(pass: Pass, hasGivenLeaders: boolean): Cause[] {
+  const causes = causesOf(pass);
+  const hasStanding = pass.cluster.facts.layout !== null;
+  const replacesStanding = causes.some(({ event }) => EVENTS[event].replaces);
+  return hasGivenLeaders && hasStanding && !replacesStanding
+    ? [...causes, { event: 'leader_needed' }]
+    : causes;
+}
+
+function decideUse(pass: Pass, next: Replanned, hasGivenLeaders: boolean): Use {
+  const { assignments, facts, queue } = pass.cluster;
+  // Placements and promotions follow this layout, so its aims must be written with them.
+  if (isDue(pass) || hasGivenLeaders) return 'adopt';
+  if (assignments.size === 0 || facts.events.length === 0) return 'discard';
+  // Events that move nothing need not wait for further events.
+  return next.queue.isEmpty && queue.isEmpty ? 'adopt' : 'preview';
+}
+
+function remember(
+  pass: Pass,
+  vacant: Vacancies,
+  {
+    candidate,
+    next,
+    use,
+    hasGivenLeaders,
+  }: { candidate: Candidate; next: Replanned; use: Use; hasGivenLeaders: boolean },
+): Memo {
+  const { layout: standing, events } = pass.cluster.facts;
+  const { layout: made, key } = candidate;
+  const awaitsWorkers = awaitsColdStart(pass, made, vacant);
+  return {
+    findings: findingsToReport(pass, made, vacant),
+    layoutId: use === 'adopt' ? next.decided.header.id : standing?.id,
+    vacancyKey: hasGivenLeaders ? null : vacancyKey(pass, vacant, awaitsWorkers),
+    expiresAtMs: made.expiresAtMs ?? Infinity,
+    awaitsWorkers,
+    firstUnanswered: use === 'adopt' ? undefined : events[0]?.serial,
+    previewed: use === 'preview' && key !== null ? { layout: made, inputKey: key } : null,
+  };
+}
+
+/** Returns the layout's findings, without the shards whose old leader may not be replaced yet, as during its lease. */
+function findingsToReport({ cluster }: Pass, made: ComputedLayout, vacant: Vacancies): Findings {
+  const { waiting, unplaceable, unspread, conflicts } = made;
+  const isReported = ({ shard }: { shard: string }): boolean =>
+    !cluster.unserved.has(shard) || vacant.has(shard);
+  return {
+    waiting: waiting.filter(isReported),
+    unplaceable: unplaceable.filter(isReported),
+    unspread,
+    conflicts,
+  };
+}
+
+/** Whether a layout must be written now: none stands, the standing layout has expired, or the events have settled. */
 function isDue(pass: Pass): boolean {
   const { layout: standing, events } = pass.cluster.facts;
   const dueMs =
@@ -256,58 +289,21 @@ function isDue(pass: Pass): boolean {
   return pass.cluster.assignments.size > 0 && (pass.nowMs >= dueMs || overlooksLate(pass));
 }
 
-/** Whether another layout would tell nothing new. */
-function isCurrent(memo: Memo, { cluster, nowMs }: Pass, vacancyKey: readonly unknown[]): boolean {
-  const { layout: standing, events } = cluster.facts;
-  if (nowMs >= memo.expiresAtMs || memo.layoutId !== standing?.id) return false;
-  // With no move left, a new event may lead to the state `nothingMoves`.
-  if (cluster.queue.isEmpty && memo.settling !== events[0]?.serial) return false;
-  return memo.vacancyKey.length === vacancyKey.length && memo.vacancyKey.every((x, i) => x === vacancyKey[i]);
-}
-
-/** Stands for all that a layout reads but the time; `null` if it would also read this pass's steps or reports. */
-function inputKeyOf({ cluster, written, reports }: Pass): string | null {
-  const { unheard, unconfirmed, late } = reports;
-  if (written.size + unheard.size + unconfirmed.size + (late?.size ?? 0) > 0) return null;
-  // The direction of a deploy depends on how long a worker has been stopping.
-  if ([...cluster.brokers.values()].some(({ shutdown }) => shutdown === 'stopping')) return null;
-  return JSON.stringify([cluster.version, cluster.writes, cluster.facts]);
-}
-
+/** Returns the cluster as it will be after the steps of this pass so far. */
 function afterSteps({ cluster, nowMs, written }: Pass): PlacementSnapshot {
   const snapshot = cluster.snapshotAt(nowMs);
   if (written.size === 0) return snapshot;
   return { ...snapshot, assignments: snapshot.assignments.map((row) => written.get(row.shard) ?? row) };
 }
 
-function awaitsColdStart({ cluster }: Pass, { shard, reason }: WaitingRow): boolean {
-  return (
-    reason === 'settling' && cluster.hasOwnPace(shard) && cluster.resourceOf(shard).replicationFactor === 1
-  );
-}
-
-/** Values that change whenever a shard without a leader may have got a chance of one. Empty if all have one. */
-function vacancyKeyOf(
-  pass: Pass,
-  vacant: ReadonlyMap<string, Assignment>,
-  awaitsWorkers: boolean,
-): unknown[] {
-  const { cluster, reports, policy } = pass;
-  if (vacant.size === 0 && cluster.unplaced === 0) return [];
-  if (awaitsWorkers) return [vacant.size, cluster.unplaced, policy.settleMs, policy.ephemeralSettleMs];
-  let generations = 0;
-  for (const { generation } of vacant.values()) generations = (generations + generation) % 2 ** 32;
-  const unheard = [...reports.unheard].sort(compareStrings);
-  const { unplaced, version, queue } = cluster;
-  const free = unplaced === 0 ? [] : [...cluster.brokers.keys()].map((id) => pass.freeCapacity(id));
-  return [vacant.size, generations, unplaced, version, queue.isEmpty, policy.settleMs, ...free, ...unheard];
-}
-
-/** The proven minimum of the leadership moves that are left. With level leaders and no move left it needs no proof. */
+/**
+ * Returns the proven minimum of the leadership moves that are left, or `null` if none is proven. If the leaders
+ * are balanced and no move is left, the minimum is 0 without a proof.
+ */
 function minimumLeft({ cluster }: Pass, header: LayoutHeader | null, queue: MoveQueue): number | null {
   if (header === null) return 0;
   if (header.discarded) return null;
-  // A layout of this pass has judged the same rows itself.
+  // The layout is from this pass, so its own proof covers the current rows.
   if (queue !== cluster.queue) return header.minimumLeaderMoves;
   const left = queue.left.leaderMoves;
   if (header.minimumLeaderMoves !== null) return left;
@@ -316,7 +312,10 @@ function minimumLeft({ cluster }: Pass, header: LayoutHeader | null, queue: Move
     : null;
 }
 
-/** The objective counts a broker as level at its cap, but a minimum is claimed only for balance by weight. */
+/**
+ * Whether a cap keeps some broker below its share by weight. The objective counts such a broker as balanced,
+ * but a minimum of moves is claimed only for balance by weight.
+ */
 function capCutsShare({ brokers, assignments, unserved }: Cluster): boolean {
   const live = [...brokers.values()].filter(isLive);
   const weights = live.reduce((sum, { weight }) => sum + weight, 0);

@@ -50,39 +50,62 @@ export function causesOf(pass: Pass): Cause[] {
   return [...noted, broker === undefined ? { event: 'time_passed' } : { event: 'broker_lost', broker }];
 }
 
-/** Turns a layout into a header and aims, or lets the standing one stay if the events have not changed its worth. */
+/** Turns a layout into a header and aims to write. If the standing layout is still as good, that layout stays. */
 export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause[]): Replanned {
-  const { cluster, nowMs, policy, reports } = pass;
+  const { cluster } = pass;
   const { layout: standing, events } = cluster.facts;
   const answers = events.at(-1)?.serial ?? 0;
-  // No event tells when a broker is heard again, or is no longer late. While there is such a broker, the
-  // layout expires soon, so that it is checked again.
-  const isInDoubt = reports.unheard.size + (reports.late?.size ?? 0) > 0;
-  const expiresAtMs = isInDoubt
-    ? Math.min(made.expiresAtMs ?? Infinity, recheckAtMs(pass))
-    : made.expiresAtMs;
+  const expiresAtMs = expiryMs(pass, made);
   const rows = aimedRows(pass, made);
   const queue = new MoveQueue(cluster, rows);
   const aims = aimsOf(pass, made, rows);
-  if (standing !== null && !because.some(({ event }) => EVENTS[event].replaces)) {
-    const isAsProven = (made.minimumLeaderMoves === null) === (standing.minimumLeaderMoves === null);
-    const isOpen = standing.discarded || !cluster.queue.isEmpty;
-    const needsMore = queue.left.needed > cluster.queue.left.needed;
-    if (
-      isAsGood(made, standing) &&
-      (standing.discarded || made.load?.suitsStanding !== false) &&
-      !needsMore &&
-      (standing.discarded || !aims.some((aim) => changesHome(cluster.assignments.get(aim.shard)!, aim))) &&
-      !countsOnLaggard(cluster.queue) &&
-      movesToLate(pass, cluster.queue) <= movesToLate(pass, queue) &&
-      (isOpen || (queue.isEmpty && isAsProven))
-    ) {
-      return { decided: { header: { ...standing, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
-    }
-  }
-  const done = (name: string): number => pass.steps.filter(({ step }) => step === name).length;
+  const mustReplace = because.some(({ event }) => EVENTS[event].replaces);
+  if (standing !== null && !mustReplace && mayStay(pass, standing, { made, queue, aims }))
+    return { decided: { header: { ...standing, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
+  const header = createHeader(pass, made, queue, { because, expiresAtMs });
+  return { decided: { header, aims, answers }, queue };
+}
+
+/** Returns the cluster time (ms) at which the layout must be computed again even without an event, or `null`. */
+function expiryMs(pass: Pass, made: ComputedLayout): number | null {
+  const { unheard, late } = pass.reports;
+  // No event tells when a broker is heard again, or is no longer late. While there is such a broker, the
+  // layout expires soon, so that it is checked again.
+  const isInDoubt = unheard.size + (late?.size ?? 0) > 0;
+  return isInDoubt ? Math.min(made.expiresAtMs ?? Infinity, recheckAtMs(pass)) : made.expiresAtMs;
+}
+
+/** Whether the standing layout can still be finished, and is worth as much as the new layout. */
+function mayStay(
+  pass: Pass,
+  standing: LayoutHeader,
+  { made, queue, aims }: { made: ComputedLayout; queue: MoveQueue; aims: readonly AimRow[] },
+): boolean {
+  const { assignments, queue: standingQueue } = pass.cluster;
+  const lacksNeededMoves = queue.left.needed > standingQueue.left.needed;
+  if (!isAsGood(made, standing) || lacksNeededMoves || countsOnLaggard(standingQueue)) return false;
+  if (movesToLate(pass, standingQueue) > movesToLate(pass, queue)) return false;
+  // An operator has given up the optional moves, so a gain in load or homes must not bring them back.
+  if (standing.discarded) return true;
+  if (made.load?.suitsStanding === false) return false;
+  if (aims.some((aim) => changesHome(assignments.get(aim.shard)!, aim))) return false;
+  if (!standingQueue.isEmpty) return true;
+  // The standing layout is finished. It stays only if the new layout adds neither a move nor a proof.
+  const isAsProven = (made.minimumLeaderMoves === null) === (standing.minimumLeaderMoves === null);
+  return queue.isEmpty && isAsProven;
+}
+
+/** Builds the header of a new layout. Its figures include the copies in flight, and the cut-overs of this pass. */
+function createHeader(
+  { cluster, nowMs, policy, steps }: Pass,
+  made: ComputedLayout,
+  queue: MoveQueue,
+  { because, expiresAtMs }: Pick<LayoutHeader, 'because' | 'expiresAtMs'>,
+): LayoutHeader {
+  const standing = cluster.facts.layout;
+  const cutOvers = steps.filter(({ step }) => step === 'cutOver').length;
   const inFlight = queue.lanes.flying.filter(({ copied }) => copied).length;
-  const header = {
+  return {
     id: (standing?.id ?? 0) + 1,
     revision: 0,
     madeAtMs: nowMs,
@@ -90,9 +113,9 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     because,
     approved: policy.approval === 'none',
     discarded: false,
-    leaderMoves: queue.left.leaderMoves + done('cutOver'),
+    leaderMoves: queue.left.leaderMoves + cutOvers,
     copies: queue.left.copies,
-    minimumLeaderMoves: made.minimumLeaderMoves === null ? null : made.minimumLeaderMoves + done('cutOver'),
+    minimumLeaderMoves: made.minimumLeaderMoves === null ? null : made.minimumLeaderMoves + cutOvers,
     copiesLowerBound: made.copiesLowerBound + inFlight,
     minimumCopies: made.minimumCopies === null ? null : made.minimumCopies + inFlight,
     objective: { before: objectiveList(made.objective.before), after: objectiveList(made.objective.after) },
@@ -102,12 +125,11 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     ...(made.load && { load: { before: rounded(made.load.before), after: rounded(made.load.after) } }),
     ...(hasFeature(cluster.facts, 'prices') && {
       ...(made.minimumLeaderMovesForCopies !== undefined && {
-        minimumLeaderMovesForCopies: made.minimumLeaderMovesForCopies + done('cutOver'),
+        minimumLeaderMovesForCopies: made.minimumLeaderMovesForCopies + cutOvers,
       }),
       ...pricesOf(made, queue),
     }),
   };
-  return { decided: { header, aims, answers }, queue };
 }
 
 /** Returns the header's fields about the cost of a layout's copies, including the copies in flight. */
