@@ -16,11 +16,17 @@ import type { LeaderTerm } from './leader-term.ts';
 
 type Copies = ReadonlyMap<string, ReportedCopy>;
 
-/** Brokers report their copies with each heartbeat. One that has not after this many ticks (four a heartbeat) never will. */
+/**
+ * How many ticks an adoption waits for connected brokers to report their copies. Brokers report with each
+ * heartbeat (four ticks), so a broker that has not reported by then never will.
+ */
 const REPORT_TICKS = 10;
 const NO_RECORDS = { lastEpoch: 0, end: 0 };
 
-/** Makes a copy that is not in sync the leader of a shard that no copy in sync can serve, and says what that loses. */
+/**
+ * Gives a shard that no in-sync copy can serve a leader whose copy is not in sync. The answer says which
+ * records that loses.
+ */
 export async function adopt(
   leaderTerm: LeaderTerm,
   node: ControlNode,
@@ -34,7 +40,7 @@ export async function adopt(
     row = adoptableRow(state, params);
   }
   const { incarnation } = state.brokers.get(from) as BrokerRow;
-  // The last leader must have no lease any more, as for an abandonment.
+  // An adoption has the same condition as an abandonment: the last leader's lease must be over.
   const refused = await leaderTerm.passes.ask('abandon', shard);
   if (refused !== null) throw new EvenkeelError('refused', refused);
   const copies = leaderTerm.reports.recovery.copies(row);
@@ -84,7 +90,10 @@ function lacksReport(leaderTerm: LeaderTerm, state: StateView, row: AssignmentRo
   return row.replicas.some((id) => !copies.has(id) && isConnected(leaderTerm, state, id));
 }
 
-/** Throws if the copy of a connected broker would lose less. A copy whose end is not known counts as empty. */
+/**
+ * Throws if another connected broker has a newer copy, which would lose fewer records. A copy whose end is
+ * unknown counts as empty.
+ */
 function refuseLesserCopy(
   leaderTerm: LeaderTerm,
   state: StateView,

@@ -12,11 +12,14 @@ import type { Clock, Timer } from '../platform/clock.ts';
 import { unawaited } from '../platform/unawaited.ts';
 import { errorOf, type StateView } from '../state/index.ts';
 
-/** The longest that a command waits for the entry before it, ms. So a slow quorum adds little to any deadline. */
+/**
+ * The longest time that a command waits for the entry in flight before it is proposed anyway, ms. The limit
+ * keeps a slow quorum from adding much to any deadline.
+ */
 export const MAX_WAIT_MS = 20;
-/** A batch is closed at this many rows, which take a few milliseconds to apply. */
+/** A batch is proposed once it has this many rows. Applying that many takes a few milliseconds. */
 const ROWS_PER_BATCH = 500;
-/** This many ids in a command take about as much space as a row. */
+/** When the size of a batch is estimated, this many broker ids count as one row. */
 const IDS_PER_ROW = 10;
 
 interface BatcherOptions {
@@ -32,8 +35,8 @@ interface Waiting {
 }
 
 /**
- * Lets the commands for many brokers share entries, as in a group commit. A command is proposed at once if no entry is
- * in flight. Commands that arrive meanwhile share the next entry, in the order of their arrival.
+ * Lets the commands of many brokers share log entries (a group commit). A command is proposed at once if no
+ * entry is in flight. Commands that arrive meanwhile share the next entry, in the order of their arrival.
  */
 export class Batcher {
   readonly #options: BatcherOptions;
@@ -46,7 +49,10 @@ export class Batcher {
     this.#options = options;
   }
 
-  /** Settles as if the command had an entry of its own. */
+  /**
+   * Proposes a command, possibly in a batch. The promise resolves or rejects as if the command had an entry
+   * of its own.
+   */
   propose(command: Batchable): Promise<Proposed> {
     const { clock, state, propose } = this.#options;
     if (!hasFeature(state, 'batches')) return propose(command);
@@ -59,7 +65,7 @@ export class Batcher {
     });
   }
 
-  /** Proposes the commands that wait. */
+  /** Proposes the waiting commands now. */
   flush(): void {
     if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
     this.#timer = null;
@@ -94,7 +100,8 @@ export class Batcher {
         else reject(errorOf({ ok: false, revision, error: result }));
       });
     } catch (error) {
-      // One broker's invalid registration must not fail the others.
+      // One broker's invalid command must not fail the commands of the other brokers, so propose each command
+      // by itself.
       if (isInvalid(error)) return this.#writeEach(waiting);
       for (const { reject } of waiting) reject(error);
     }

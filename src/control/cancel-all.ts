@@ -5,10 +5,16 @@ import type { StateView } from '../state/index.ts';
 import type { LeaderTerm } from './leader-term.ts';
 import { RowBatcher, rowOf } from './placement-rows.ts';
 
-/** A step is refused if its move has just advanced. A move has fewer steps than this. */
+/**
+ * The most rounds of cancelling. A cancellation is refused if its move has just advanced, but a move has
+ * fewer steps than this.
+ */
 const MOST_ROUNDS = 5;
 
-/** Cancels the moves of a scope: first those to come, so that none takes a freed slot, then those in flight. */
+/**
+ * Cancels the moves of a scope. The moves that have not started are cancelled first, so that none of them
+ * takes a slot that a move in flight frees.
+ */
 export async function cancelAll(
   leaderTerm: LeaderTerm,
   state: StateView,
@@ -16,10 +22,10 @@ export async function cancelAll(
 ): Promise<CancelAllAnswer> {
   const before = state.revision;
   const { revision } = await leaderTerm.propose({ type: 'cancelMoves', ...scope }, request ?? undefined, by);
-  // A retry finishes the work of its first try only while that cancellation lasts.
+  // If this is a retry of a request whose cancellation has ended since, cancel nothing more.
   const hasEnded = withCancellation(state.stops, scope) !== state.stops;
   if (revision <= before && hasEnded) return { revision, cancelled: [], refused: [] };
-  // A pass that began before that entry may still start moves.
+  // Wait for a fresh pass, because a pass that began before the cancellation may still start moves.
   await leaderTerm.passes.current();
   const cancelled: string[] = [];
   for (let round = 1; ; round++) {

@@ -16,9 +16,9 @@ import { checkTimings } from './leases/timings.ts';
 import { BrokerUpkeep } from './upkeep/upkeep.ts';
 
 /**
- * Runs the duties of the Raft leader: it tracks brokers, declares silent ones down, plans and writes placements, and
- * serves the requests of brokers and operators. It starts when this node has applied the no-op of its term as leader,
- * and drops all it knows when that term ends.
+ * Runs the duties of the Raft leader: it tracks brokers, declares silent brokers down, plans and writes
+ * placements, and serves the requests of brokers and operators. These duties start when this node has applied
+ * the no-op entry of its term as leader. When that term ends, everything learnt in it is dropped.
  */
 export class Control {
   readonly #options: ControlOptions;
@@ -28,7 +28,7 @@ export class Control {
   #unsubscribe: () => void = () => {};
 
   /**
-   * Registers its services with the node.
+   * Registers the leader's services with the node.
    *
    * @throws Error if the timings contradict each other (`checkTimings`)
    */
@@ -65,7 +65,10 @@ export class Control {
     return this.#leaderTerm?.passes.timeLeftMs ?? null;
   }
 
-  /** Whether this node leads, and takes long to answer heartbeats. A timer has just run late by `lateMs`. */
+  /**
+   * Whether this node leads, and answers heartbeats so slowly that leases are at risk. `lateMs` is how late
+   * one of the caller's timers has just fired.
+   */
   areHeartbeatsSlow(lateMs: number): boolean {
     return this.#leaderTerm?.pace.areHeartbeatsSlow(lateMs) === true;
   }
@@ -94,7 +97,8 @@ export class Control {
     this.#leaderTerm.start();
     this.#upkeep?.start();
     const { passes } = this.#leaderTerm;
-    // A new cluster may have formed in place of a lost one, so its first epochs must come from the clock too.
+    // A new cluster may have formed in place of a lost cluster, so even its first epochs must come from the
+    // clock. Raise the cluster version before the first pass.
     const isNew = node.state.assignments.size === 0 && !hasFeature(node.state, 'clockEpochs');
     if (isNew && tryRaise) unawaited(tryRaise().then(() => passes.start({ isDryRun })));
     else passes.start({ isDryRun });
@@ -108,7 +112,10 @@ export class Control {
     this.#options.planner.stop();
   }
 
-  /** Params are trusted here: the broker's session has checked each field, and members authenticate each other. */
+  /**
+   * Registers the services that brokers call. Their params are trusted here, because the broker's session has
+   * checked each field, and members authenticate each other.
+   */
   #serveBrokers(): void {
     const { node, timings } = this.#options;
     const { state } = node;

@@ -18,10 +18,10 @@ import { Outages } from './outages/outages.ts';
 import { Registrations } from './registration/registrations.ts';
 import { BrokerReports } from './reports/broker-reports.ts';
 
-/** Pause before `proposalsResolved` tries again, ms. */
+/** The pause before `proposalsResolved` tries again, ms. */
 const RESOLVE_RETRY_MS = 1_000;
 
-/** Deadline of an entry that the leader itself proposes, ms. */
+/** The deadline of an entry that the leader itself proposes, ms. */
 export const WRITE_DEADLINE_MS = 10_000;
 
 /** The operator's request behind an entry. */
@@ -31,8 +31,8 @@ interface Caller {
 }
 
 /**
- * One term of this node as leader, from its no-op until the node loses the term. It holds everything that the leader
- * knows and the log does not, so a new leader starts without it.
+ * One term of this node as Raft leader, from its no-op entry until the node loses the term. The object has
+ * everything that the leader knows and the log does not, so a new leader starts without that knowledge.
  */
 export class LeaderTerm {
   readonly term: number;
@@ -79,7 +79,10 @@ export class LeaderTerm {
     return this.#closed || !now.established || now.term !== this.term;
   }
 
-  /** Call this after an `await`: the leadership may have ended meanwhile. */
+  /**
+   * Throws `no_leader` if this term is over. Call it after an `await`, because the leadership may have ended
+   * meanwhile.
+   */
   assertLeading(): void {
     if (this.isOver) throw new EvenkeelError('no_leader', 'this node has just lost its leadership; retry');
   }
@@ -89,7 +92,7 @@ export class LeaderTerm {
     return Math.floor(this.#options.node.clusterTimeMs());
   }
 
-  /** The lease that a heartbeat gets now, and when the next one is due. */
+  /** Returns the lease that a heartbeat gets now, and the time until the next heartbeat is due. */
   lease(): Lease {
     return leaseAt(this.nowMs(), this.#options.timings, this.#options.node.state);
   }
@@ -107,7 +110,10 @@ export class LeaderTerm {
     this.reports.close();
   }
 
-  /** Two clusters with one id do not get their first broker in the same millisecond, so wall time tells them apart. */
+  /**
+   * Returns the lineage for a new cluster, which is the wall time in ms. Two clusters with the same id do not
+   * get their first broker in the same millisecond, so their lineages differ.
+   */
   newLineage(): number {
     return Math.max(1, Math.floor(this.#options.clock.wallNow()));
   }
@@ -116,7 +122,10 @@ export class LeaderTerm {
     return { term: this.term, n: ++this.#sessions };
   }
 
-  /** Proposes a command in this term only: a later leader of the quorum never writes it. */
+  /**
+   * Proposes a command for this term only. If the term ends first, a later Raft leader never writes the
+   * command.
+   */
   propose(
     command: Command,
     request?: { readonly session: number; readonly n: number },
@@ -130,7 +139,10 @@ export class LeaderTerm {
     });
   }
 
-  /** Like `propose`, for what a broker has said or asked. The command may share its entry with those of other brokers. */
+  /**
+   * Like `propose`, for a command on behalf of a broker. The command may share its entry with the commands of
+   * other brokers.
+   */
   proposeShared(command: Batchable): Promise<Proposed> {
     return this.#batcher.propose(command);
   }
@@ -151,8 +163,8 @@ export class LeaderTerm {
   }
 
   /**
-   * Resolves once every earlier proposal of this term is applied or lost, or the term is over. It proposes an empty
-   * entry and waits for it, since entries are applied in order. Never rejects.
+   * Resolves once every earlier proposal of this term is applied or lost, or the term is over. It proposes an
+   * empty entry and waits for that entry, because entries are applied in order. It never rejects.
    */
   async proposalsResolved(): Promise<void> {
     while (!this.isOver) {
@@ -166,11 +178,12 @@ export class LeaderTerm {
   }
 
   /**
-   * Proposes an entry that ends the broker's incarnation. The entry says when the broker's last lease ends, so the
-   * broker gets no new lease until the entry is applied or lost. If the entry is refused, the broker gets leases
-   * again.
+   * Proposes an entry that ends the broker's incarnation. The entry states when the broker's last lease ends,
+   * so the broker gets no new lease until the entry is applied or lost. If the entry is refused, the broker
+   * gets leases again.
    *
-   * @param onUnknown called if the outcome is unknown at the deadline, with a promise that resolves once it is known
+   * @param onUnknown - called if the outcome is unknown at the deadline, with a promise that resolves once
+   * the outcome is known
    */
   async proposeEnding(
     broker: string,
@@ -192,12 +205,18 @@ export class LeaderTerm {
     }
   }
 
-  /** When an incarnation was last heard, or this leader started to listen, cluster time in ms. */
+  /**
+   * Returns when the broker's incarnation was last heard, cluster time in ms. If this leader has never heard
+   * it, the result is when this leader began to listen.
+   */
   silentSinceMs(broker: string, incarnation: number): number {
     return Math.max(0, Math.ceil(this.nowMs() - this.leases.liveness.silentForMs(broker, incarnation)));
   }
 
-  /** Declares an incarnation gone. The entry carries its last sign of life, from which the end of its lease follows. */
+  /**
+   * Declares a broker's incarnation down or left. The entry carries the broker's last sign of life, from
+   * which the end of its lease follows.
+   */
   async declare(
     broker: string,
     incarnation: number,
@@ -224,7 +243,10 @@ export class LeaderTerm {
     await this.proposeEnding(broker, command);
   }
 
-  /** Evicts a broker. It gets no lease from this call on, so its last one began before the time of the entry. */
+  /**
+   * Evicts a broker. The broker gets no lease from this call on, so its last lease began before the time of
+   * the entry.
+   */
   evict(
     eviction: Omit<Extract<Command, { type: 'evictBroker' }>, 'type' | 'unheard'>,
     caller?: Caller,
@@ -233,7 +255,7 @@ export class LeaderTerm {
     return this.proposeEnding(eviction.broker, command, caller);
   }
 
-  /** Returns what the planner needs beyond the state. */
+  /** Gathers what the planner needs to know beyond the replicated state. */
   #reportsAt(nowMs: number): Reports {
     const { brokers, moving } = this.#options.node.state;
     return this.reports.shards.view(moving.values(), brokers, {

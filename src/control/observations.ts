@@ -4,16 +4,28 @@ import { assignmentWithId, type BrokerRow, type StateView } from '../state/index
 import type { Unserved } from './outages/unserved-shards.ts';
 import type { LeaderTerm } from './leader-term.ts';
 
-/** The most waits in an answer. The oldest are among them, so a shard that waits too long is never overlooked. */
+/**
+ * The most waiting shards that an answer lists. The oldest waits are kept, so a shard that waits too long is
+ * never overlooked.
+ */
 const MAX_WAITS = 5_000;
-/** The most shards that an answer passes on from heartbeats. The other shards of those owners are unknown. */
+/**
+ * The most unserved shards that an answer passes on from heartbeats. The condition of further owners' shards
+ * is then unknown.
+ */
 const MAX_REPORTED = 50_000;
-/** An owner with a closed connection has missed a heartbeat after this many intervals. */
+/**
+ * An owner whose connection has closed counts as having missed a heartbeat after this many heartbeat
+ * intervals.
+ */
 const MISSED_BEAT = 1.25;
 
 type Report = Observations['reports'][number];
 
-/** Returns what the Raft leader knows about shards beyond their rows: about all, or about one. */
+/**
+ * Returns what the Raft leader knows about shards beyond their rows: about all shards, or about the given
+ * shard.
+ */
 export function observe(
   leaderTerm: LeaderTerm,
   state: StateView,
@@ -47,7 +59,7 @@ export function observe(
 function troubledKeys({ workers, reports }: LeaderTerm): Pick<Observations, 'keyLoads' | 'stuckSaves'> {
   const all = workers.keyLoads.list();
   const troubled = new Set(all.filter(({ failed }) => failed !== undefined).map(({ resource }) => resource));
-  // Health asks only for the last success.
+  // Only the last success is sent, because health needs no more.
   const keyLoads = all
     .filter(({ resource }) => troubled.has(resource))
     .map((loads) => ({ ...loads, loadedAtMs: loads.loadedAtMs.slice(-1) }));
@@ -55,12 +67,15 @@ function troubledKeys({ workers, reports }: LeaderTerm): Pick<Observations, 'key
   return { ...(keyLoads.length > 0 && { keyLoads }), ...(stuckSaves.length > 0 && { stuckSaves }) };
 }
 
-/** Shards that are opening come first, because their time decides their condition. */
+/**
+ * Lists the unserved shards with the time for which each has waited. Shards that are opening come first,
+ * because their condition depends on that time.
+ */
 function waitsOf(unserved: Iterable<Unserved>, nowMs: number): [string, number][] {
   const opening: [string, number][] = [];
   const others: [string, number][] = [];
   for (const { shard, cause, sinceMs } of unserved) {
-    // The row of the owner says since when it is down.
+    // These shards need no entry, because the owner's row says since when the owner is down.
     if (cause === 'owner_down') continue;
     const list = cause === 'opening' ? opening : others;
     if (list.length < MAX_WAITS) list.push([shard, nowMs - sinceMs]);

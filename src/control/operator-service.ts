@@ -28,7 +28,7 @@ import type { LeaderTerm } from './leader-term.ts';
 import { failoverMsAt, restoreWaitMs } from './leases/long-leases.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './leases/timings.ts';
 
-/** Reasons to wait that do not pass without an operator. */
+/** The reasons to wait that do not go away unless an operator acts. */
 const BLOCKING: ReadonlySet<string> = new Set([
   'no_destination',
   'no_room',
@@ -37,7 +37,10 @@ const BLOCKING: ReadonlySet<string> = new Set([
   'leader_unconfirmed',
 ]);
 
-/** Registers the services that operators call on the leader. The admin RPC has checked their params. */
+/**
+ * Registers the services that operators call on the Raft leader. The admin RPC has already checked their
+ * params.
+ */
 export function serveOperators(
   node: ControlNode,
   timings: BrokerTimings,
@@ -187,7 +190,10 @@ async function cancelMove(
   return { ...written, detail };
 }
 
-/** Writes the planned step. Throws if the planner refused it, or if the state has changed since. */
+/**
+ * Writes the step that the planner has decided for an operator's request. Throws if the planner refused the
+ * request, or if the state has changed since.
+ */
 async function carryOut(
   leaderTerm: LeaderTerm,
   state: StateView,
@@ -201,7 +207,8 @@ async function carryOut(
     throw new EvenkeelError('stale', `${shard} is at generation ${step.expect}, not ${expectedGeneration}`);
   }
   const { step: name, role, from, to, copies, next } = step;
-  // A new move names the copy that its last step removes; the last step names the copy that it removes now.
+  // For a step that starts a move, report the copy that the move will remove at its end. Otherwise report the
+  // copy that the step removes now.
   const drops = next.move?.drops ?? step.drops;
   const summary = { step: name, shard, role, from, to, copies, drops, zonesBefore, zonesAfter };
   if (dryRun) return { revision: state.revision, generation: step.expect, written: false, ...summary };
@@ -214,7 +221,7 @@ async function carryOut(
   );
   const [result] = value as readonly RowResult[];
   if (result?.result !== 'accepted') throw refusal(result);
-  // A step that opens an epoch skips generations.
+  // A step that opens an epoch may skip generations, so read the new generation from the row.
   const generation = step.opensEpoch
     ? (state.assignments.get(shard)?.epoch ?? step.expect + 1)
     : step.expect + 1;
@@ -254,8 +261,8 @@ async function abandon(
 ): Promise<{ revision: number; shard: string }> {
   findShard(state, shard);
   checkUnprotected(state, shard, 'abandon');
-  // The planner judges the shard as it is now. If it changes before the write, the write fails and the caller asks
-  // again.
+  // The planner judges the shard as it is now. If the shard changes before the write, the generation makes
+  // the write fail, and the caller asks again.
   const generation = expectedGeneration ?? state.assignments.get(shard)?.generation ?? null;
   const refused = await leaderTerm.passes.ask('abandon', shard);
   if (refused !== null) throw new EvenkeelError('refused', refused);

@@ -12,11 +12,11 @@ export interface ControlOptions {
   readonly log: ControlLog;
   /** Whether this node has been short of CPU for some seconds. */
   readonly lacksCpu?: () => boolean;
-  /** `false`: it grants no longer leases meanwhile. */
+  /** If `false`, the leader does not grant longer leases while it lacks CPU. */
   readonly longLeases?: boolean;
   /** Raises the cluster version if the members allow it. */
   readonly tryRaise?: () => Promise<void>;
-  /** Plans and answers questions, but starts no move and declares no broker down. */
+  /** If true, the leader plans and answers questions, but starts no move and declares no broker down. */
   readonly isDryRun?: boolean;
 }
 

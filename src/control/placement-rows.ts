@@ -21,7 +21,8 @@ export function placesNewShards(entry: PlanEntry): boolean {
 export function rowOf(step: Step, state: StateView): PlacementRow | null {
   const resource = state.resources.get(splitShard(step.shard).resource);
   if (resource === undefined) return null;
-  // The fields are named, because V8 is several times slower at leaving one out of a copy.
+  // The fields are listed one by one, because copying the step with a rest pattern is several times slower in
+  // V8.
   const row = {
     step: step.step,
     shard: step.shard,
@@ -43,8 +44,8 @@ export function rowOf(step: Step, state: StateView): PlacementRow | null {
 }
 
 /**
- * Returns the entry with the deadlines of its new moves and fences counted from now. A step may be written long after its
- * pass began.
+ * Returns the entry with the deadlines of its new moves and fences counted from now. The planned times may be
+ * too early, because a step can be written long after its pass began.
  */
 export function writtenAt(entry: PlanEntry, nowMs: number): PlanEntry {
   if (entry.type !== 'placement') return entry;
@@ -59,14 +60,15 @@ export function writtenAt(entry: PlanEntry, nowMs: number): PlanEntry {
 }
 
 /**
- * Rows in one entry. The limit is 500, but 100 rows already take about 5 ms of the thread that runs Raft, and it may
- * apply several entries in a row.
+ * The most rows that a pass puts into one entry. The log allows 500, but applying 100 rows already takes
+ * about 5 ms of the thread that runs Raft, and that thread may apply several entries in a row.
  */
 export const ROWS_PER_ENTRY = 100;
 
 /**
- * Yields the entries of a pass. Its layout comes first, so that a next leader never finds steps without it. But a
- * failover does not wait for thousands of aims: its event stays in the state until the layout follows.
+ * Yields the entries of a pass. The layout comes first, so that a next leader never finds steps without their
+ * layout. A failover is the exception: its steps do not wait for thousands of aims, and its event stays in
+ * the state until the layout follows.
  */
 export async function* entriesOf(
   { summary: { decided }, aims, slices }: OpenPlan,
@@ -75,7 +77,8 @@ export async function* entriesOf(
   const steps = stepEntriesOf(slices, state);
   if (decided === null) return yield* steps;
   const isFailover = decided.header.because.some(({ event }) => event === 'broker_down');
-  // A later layout would take away the aims that come with new shards.
+  // If the pass also places new shards, the layout must come first even in a failover. Written afterwards, it
+  // would remove the aims that come with those shards.
   const shards = [...state.resources.values()].reduce((sum, resource) => sum + resource.shards, 0);
   const parts = [layoutEntriesOf(decided, aims), steps];
   for (const part of isFailover && shards === state.assignments.size ? parts.reverse() : parts) yield* part;
@@ -94,7 +97,7 @@ export async function* stepEntriesOf(
     for (const step of slice) {
       if (isOvertaken(step, state)) continue;
       const row = rowOf(step, state);
-      // The resource may have been deleted since the plan was made: skip its steps.
+      // Skip the step if its resource has been deleted since the plan was made.
       const full = row === null ? null : batcher.add(row);
       if (full !== null) yield { type: 'placement', rows: full };
     }
@@ -109,7 +112,7 @@ function isOvertaken({ step, shard, from }: Step, state: StateView): boolean {
   return row?.decision?.rule === WITHOUT_LAYOUT && row.leader !== from;
 }
 
-/** Yields the entries that write a layout. The last has the header. */
+/** Yields the entries that write a layout. The last entry has the header. */
 async function* layoutEntriesOf(
   last: Omit<DecidedLayout, 'aims'>,
   slices: AsyncIterable<readonly AimRow[]>,
@@ -131,7 +134,7 @@ export class RowBatcher<Row extends object> {
   #rows: Row[] = [];
   #bytes = 0;
 
-  /** @param reservedBytes space in each entry for something other than rows */
+  /** @param reservedBytes - the space in each entry that is needed for something other than rows */
   constructor(reservedBytes = 0) {
     this.#mostBytes = MAX_PLACEMENT_ENTRY_BYTES - ENTRY_OVERHEAD_BYTES - reservedBytes;
   }
@@ -155,16 +158,19 @@ export class RowBatcher<Row extends object> {
   }
 }
 
-/** Bytes for the fields of an entry around its rows. */
+/** The bytes that an entry needs for its fields other than the rows. */
 const ENTRY_OVERHEAD_BYTES = 256;
 
 /**
- * An upper bound of the row's size in MessagePack: JSON needs at least as many bytes for each key, string and
- * integer.
+ * Returns an upper bound of the row's size in MessagePack. It measures the JSON, which needs at least as many
+ * bytes for each key, string and integer.
  */
 function encodedBytesAtMost(row: object): number {
   return Buffer.byteLength(JSON.stringify(row)) + NUMBER_SLACK_BYTES;
 }
 
-/** Covers fractions, which may be 3 bytes in JSON and are 9 in MessagePack. A row has at most 6 of them. */
+/**
+ * Extra bytes for each row, because a fraction may take 3 bytes in JSON but takes 9 in MessagePack. A row has
+ * at most 6 fractions.
+ */
 const NUMBER_SLACK_BYTES = 64;

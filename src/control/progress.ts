@@ -5,14 +5,15 @@ import type { StateView } from '../state/index.ts';
 import type { LeaderTerm } from './leader-term.ts';
 import type { PlanSummary } from './planner/plan-summary.ts';
 
-/** Whether the cluster is level, by the last pass. */
+/** Returns the status of placement, including whether the last pass found the cluster balanced. */
 export function statusOf(leaderTerm: LeaderTerm, state: StateView): PlacementStatus {
   const { last, isCurrent } = leaderTerm.passes;
   const movesInFlight = state.moving.size;
   const isQuiet = last !== null && isCurrent && wantsNothing(last.plan);
   let shards = 0;
   for (const resource of state.resources.values()) shards += resource.shards;
-  // Shards that still wait for a first placement are not level, though no pass has a step for them.
+  // While shards wait for their first placement the cluster is not balanced, even though no pass has a step
+  // for them.
   const isPlaced = state.assignments.size === shards;
   const level = isQuiet && isPlaced && movesInFlight === 0 && state.layout?.discarded !== true;
   return {
@@ -28,12 +29,15 @@ function wantsNothing({ steps, decided, pending, left }: PlanSummary): boolean {
   return steps === 0 && decided === null && pending === null && left.optional + left.needed === 0;
 }
 
-/** How far the walk to the layout has come, by a pass that has seen every change before the call. */
+/**
+ * Returns how far the moves to the layout have come, according to a pass that has seen every change before
+ * the call.
+ */
 export async function progressOf(leaderTerm: LeaderTerm, state: StateView): Promise<PlacementProgress> {
   const { plan, layout } = await leaderTerm.passes.current();
   const { paused, level, movesInFlight } = statusOf(leaderTerm, state);
   const { left, pending, bytesLeft = 0 } = plan;
-  // A discarded layout has only its drains and re-replications left to do.
+  // A discarded layout's totals no longer apply, because only its drains and re-replications are left to do.
   const planned = layout?.discarded === true ? null : layout;
   const bytes = partOf(bytesLeft, planned?.copyBytes);
   return {

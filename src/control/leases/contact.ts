@@ -4,10 +4,16 @@ import type { ParamsOf, SessionParams } from '../../node/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import { proofAfterClose } from './proofs-of-death.ts';
 
-/** `error.data` for a connection that a newer one of the same registration has replaced. */
+/**
+ * The `error.data` that a broker gets on a connection that a newer connection of the same registration has
+ * replaced.
+ */
 const REPLACED = { replaced: true } as const;
 
-/** Records that the connection of a session closed, as the node that had it reports. */
+/**
+ * Records that a broker's connection has closed, as reported by the node that had the connection. If that
+ * proves the lease over, the broker is declared down at once.
+ */
 export function disconnected(
   leaderTerm: LeaderTerm,
   state: StateView,
@@ -18,15 +24,15 @@ export function disconnected(
   leaderTerm.leases.liveness.disconnected(broker, incarnation, session, diedOf);
   const row = state.brokers.get(broker);
   const leaseOver = row && proofAfterClose(state, leaderTerm.leases.liveness, row, leaderTerm.nowMs());
-  // If this fails, the next tick tries again.
+  // If this declaration fails, the next tick tries again.
   if (leaseOver) leaderTerm.declare(broker, row.incarnation, 'down', { leaseOver }).catch(() => {});
 }
 
 /**
  * Counts a broker's request as a sign of life.
  *
- * @returns the row of the incarnation that sent it
- * @throws EvenkeelError `broker_connected` if a newer connection has replaced this one
+ * @returns the row of the broker that sent the request
+ * @throws EvenkeelError `broker_connected` if a newer connection has replaced the request's connection
  */
 export function recordContact(leaderTerm: LeaderTerm, state: StateView, params: SessionParams): BrokerRow {
   const row = currentRow(state, params.broker, params.incarnation);
@@ -40,7 +46,9 @@ export function recordContact(leaderTerm: LeaderTerm, state: StateView, params: 
   return row;
 }
 
-/** Returns the broker's row. Throws unless that incarnation is the newest and neither down nor left. */
+/**
+ * Returns the broker's row. Throws unless the given incarnation is the newest, and is neither down nor left.
+ */
 export function currentRow(state: StateView, broker: string, incarnation: number): BrokerRow {
   const row = state.brokers.get(broker);
   // An imported row comes from a cluster file: no process has registered for it yet.

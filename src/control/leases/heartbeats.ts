@@ -7,9 +7,9 @@ import type { BrokerTimings } from './timings.ts';
 import { currentRow, recordContact } from './contact.ts';
 
 /**
- * Records a heartbeat and grants a lease. Before that, it waits for a quorum round that starts after the heartbeat
- * arrived, which proves that this node still leads. It grants no lease while an entry that ends the broker's
- * incarnation is proposed.
+ * Records a heartbeat and grants a lease. Before granting, it waits for a quorum round that starts after the
+ * heartbeat arrived, which proves that this node still leads. No lease is granted while an entry that ends
+ * the broker's incarnation is in flight.
  */
 export async function heartbeat(
   leaderTerm: LeaderTerm,
@@ -23,7 +23,10 @@ export async function heartbeat(
   return grantLease(leaderTerm, state, timings, params);
 }
 
-/** Like `heartbeat` for each session, with one quorum round for all. A refusal is `null`. */
+/**
+ * Like `heartbeat` for several sessions, with one quorum round for all. A session that is refused gets `null`
+ * as its answer.
+ */
 export async function heartbeats(
   leaderTerm: LeaderTerm,
   state: StateView,
@@ -78,7 +81,8 @@ function grantLease(
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
     ...(requests && { halted: leaderTerm.workers.isHalted(row) }),
     ...(requests && leaderTerm.workers.cannotLoad(row) && { cannotLoad: true }),
-    // It may have been revived, and the shards that it lost before that are older than its row.
+    // A worker may have been revived after losing shards. So its lease counts only once it has seen the
+    // revision of its own row, which is newer than those losses.
     ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),
   };
 }

@@ -1,3 +1,20 @@
+/**
+ * Leases keep two brokers from serving one shard at the same time (Gray and Cheriton, 1989).
+ *
+ * The Raft leader cannot tell a dead broker from a broker that is cut off, and cannot order a cut-off broker
+ * to stop. Simply promoting another copy after a timeout could therefore give the shard two owners. So a
+ * broker serves only while it has a lease, and stops by its own clock when the lease runs out. The leader
+ * waits longer than that before it gives the shards to another broker.
+ *
+ * Example, with the default times:
+ *
+ *     0.0 s   b1 sends a heartbeat, and is then cut off. The leader's answer grants 4 s from the sending.
+ *     4.0 s   b1's lease ends, and b1 stops serving.
+ *     6.5 s   The leader has not heard b1 for `expiryMs` + `marginMs`. It declares b1 down, and promotes b2.
+ *
+ * Two rules keep this safe when the Raft leader changes. A lease is granted only after a quorum has confirmed
+ * the leadership (`heartbeats.ts`), and a new leader counts every silence from zero (`liveness.ts`).
+ */
 import type { Reports } from '../../../placement/model/index.ts';
 import type { Change } from '../../state/index.ts';
 import type { ControlOptions } from '../options.ts';
@@ -7,7 +24,10 @@ import { RestartLoops } from './restart-loops.ts';
 import { QuorumRounds } from './rounds.ts';
 import { Stalls } from './stalls.ts';
 
-/** Who may still serve on a lease, as one term knows it. A shard's single owner rests on this, so guesses belong in `outages/`. */
+/**
+ * Knows which brokers may still serve on a lease, during one term of the Raft leader. The guarantee of a
+ * single owner rests on this class, so code that merely guesses belongs in `outages/`.
+ */
 export class Leases {
   readonly liveness: Liveness;
   readonly rounds: QuorumRounds;

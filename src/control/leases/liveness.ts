@@ -12,39 +12,42 @@ export function isOlderSession(a: SessionRef, b: SessionRef): boolean {
 
 interface Contact {
   incarnation: number;
-  /** `null`: this leader has heard no session of this incarnation yet. */
+  /** The broker's newest session, or `null` if this leader has heard no session of this incarnation yet. */
   session: SessionRef | null;
-  /** The node that had its connection reported it closed. */
+  /** Whether the node that had the broker's connection has reported that the connection closed. */
   disconnected: boolean;
-  /** When that was, on the real monotonic clock. */
+  /** When the connection closed, on the real monotonic clock. */
   closedAtMs: number;
-  /** The error of its last message. */
+  /** The error that the broker named in its last message, if it announced its own death. */
   diedOf?: string;
-  /** When it was last heard, on the clock that stops while this process is stalled. */
+  /** When the broker was last heard, on the clock that stops while this process is stalled. */
   heardAwakeMs: number;
-  /** When it was last heard, on the real monotonic clock. */
+  /** When the broker was last heard, on the real monotonic clock. */
   heardAtMs: number;
-  /** Until when an earlier process may serve that relies on its lease being waited for, on that clock too. */
+  /**
+   * Until when an earlier process of this broker may still serve, on the real monotonic clock. Only processes
+   * that do not understand `exclusive: false` count, because they rely on their leases being waited for.
+   */
   readonly earlierLeaseEndsMs: number;
 }
 
 /** How long an imported broker may take to start and register before it counts as silent, ms. */
 const IMPORTED_START_MS = 60_000;
 
-/** A tick that is later than this many intervals means that our own event loop stalled. */
+/** A tick that comes later than this many intervals means that this process's own event loop has stalled. */
 const STALL_TICKS = 2;
 
 /**
- * Tracks when the leader last heard each broker. It lives in the leader's memory, so a new leader counts every
- * silence from zero. Silence is measured on a clock that stops while this process is stalled: otherwise our own stall
- * would look like silent brokers.
+ * Tracks when the Raft leader last heard each broker. The times are only in the leader's memory, so a new
+ * leader counts every silence from zero. Silence is measured on a clock that stops while this process is
+ * stalled, because the leader's own stall would otherwise look like silent brokers.
  */
 export class Liveness {
   readonly tickMs: number;
   readonly #clock: Clock;
   readonly #timings: BrokerTimings;
   readonly #contacts = new Map<string, Contact>();
-  /** By broker: how many proposed entries that end its incarnation are unresolved. */
+  /** For each broker, the number of unresolved proposals that would end its incarnation. */
   readonly #ending = new Map<string, number>();
   #awakeMs = 0;
   #patience = 1;
@@ -57,22 +60,28 @@ export class Liveness {
     this.#tickedAtMs = clock.now();
   }
 
-  /** How many times as long as usual the leader waits for a word from a broker. */
+  /**
+   * The factor by which the leader currently stretches its waits for brokers. It is above 1 while the nodes
+   * are slow.
+   */
   get patience(): number {
     return this.#patience;
   }
 
-  /** The longest time between two heartbeats of a sound broker. */
+  /** The longest time between two heartbeats of a healthy broker, at the current patience. */
   get heartbeatMs(): number {
     return this.#patience * this.#timings.heartbeatMs;
   }
 
-  /** How much later than usual the next heartbeat of a sound broker may come. */
+  /** How much later than usual the next heartbeat of a healthy broker may come. */
   get heartbeatDelayMs(): number {
     return this.heartbeatMs - this.#timings.heartbeatMs;
   }
 
-  /** Call this every `tickMs`. While the nodes are slow, a broker's messages may be in their own queues. */
+  /**
+   * Advances the clock that measures silence. Call it every `tickMs`. While the nodes are slow that clock
+   * runs slower, because a broker's messages may be waiting in the nodes' own queues.
+   */
   tick({ areNodesSlow = false } = {}): void {
     this.#awakeMs = this.#awakeNowMs();
     this.#patience = areNodesSlow ? LONG_LEASE_FACTOR : 1;
@@ -110,14 +119,14 @@ export class Liveness {
   }
 
   /**
-   * Whether a process of this registration may be running: its connection is not known to be closed, and it was heard
-   * within a lease.
+   * Whether a process of this registration may be running: its connection is not known to be closed, and it
+   * was heard within the length of a lease.
    */
   sessionLives(row: BrokerRow): boolean {
     return this.#livesAt(row, this.#awakeNowMs());
   }
 
-  /** Like `sessionLives`, but only if this leader has heard it. */
+  /** Like `sessionLives`, but true only if this leader has actually heard the broker. */
   isConnected(row: BrokerRow): boolean {
     return this.sessionLives(row) && this.#contact(row.id, row.incarnation).session !== null;
   }
@@ -128,7 +137,10 @@ export class Liveness {
     return !contact.disconnected && awakeMs - contact.heardAwakeMs < this.#timings.leaseMs;
   }
 
-  /** Brokers that should serve, according to their rows, but have no live session (`sessionLives`). */
+  /**
+   * Returns the brokers that should be serving according to their rows, but have no live session
+   * (`sessionLives`).
+   */
   unheard(brokers: Iterable<BrokerRow>): string[] {
     const ids: string[] = [];
     const awakeMs = this.#awakeNowMs();
@@ -140,8 +152,9 @@ export class Liveness {
   }
 
   /**
-   * Whether the broker has been silent for expiry and margin while this process was awake. An imported broker gets
-   * time to start. An imported worker gets only the time to return after a restore: its shards can go to any other.
+   * Whether the broker has been silent for `expiryMs` + `marginMs` while this process was awake. An imported
+   * broker gets longer, so that it can start. An imported worker gets only the time to return after a
+   * restore, because its shards can go to any other worker.
    */
   isSilent(row: Pick<BrokerRow, 'id' | 'incarnation' | 'imported'> & Pick<Broker, 'labels'>): boolean {
     const contact = this.#contact(row.id, row.incarnation);
@@ -155,34 +168,40 @@ export class Liveness {
     return this.#awakeNowMs() - contact.heardAwakeMs >= limitMs;
   }
 
-  /** Whether the broker's connection has closed, and its lease has run out, unless that was a long one. */
+  /**
+   * Whether the broker's connection has closed, and a lease of the usual length has run out since. The caller
+   * must check for long leases.
+   */
   hasRunOut({ id, incarnation }: BrokerRow): boolean {
     const contact = this.#contacts.get(id);
     if (contact?.incarnation !== incarnation || !contact.disconnected) return false;
     const awakeMs = this.#awakeNowMs();
-    // An earlier leader may have had another `leaseMs`.
+    // An earlier leader may have granted a longer `leaseMs`, so a new leader first waits for the full time.
     if (awakeMs < silenceUntilFreeMs(this.#timings)) return false;
     return awakeMs - contact.heardAwakeMs >= leaseWithMarginsMs(this.#timings);
   }
 
-  /** Returns the error of the broker's last message, once its connection has closed. */
+  /** Returns the error with which the broker announced its death before its connection closed, if it did. */
   diedOf({ id, incarnation }: BrokerRow): string | undefined {
     const contact = this.#contacts.get(id);
     return contact?.incarnation === incarnation ? contact.diedOf : undefined;
   }
 
-  /** Whether a broker is connected, and was heard after the connection of another had closed. */
+  /**
+   * Whether the broker `row` is connected, and was heard after the connection of the broker `dead` had
+   * closed.
+   */
   hasOutlived(row: BrokerRow, dead: BrokerRow): boolean {
     const { closedAtMs } = this.#contact(dead.id, dead.incarnation);
     return this.isConnected(row) && this.#contact(row.id, row.incarnation).heardAtMs > closedAtMs;
   }
 
-  /** Returns the token of the registered process, if this leader has heard one. */
+  /** Returns the token that identifies the broker's process, if this leader has heard one. */
   processOf({ id, incarnation }: BrokerRow): string | undefined {
     return this.#contact(id, incarnation).session?.process;
   }
 
-  /** On the real monotonic clock. */
+  /** Returns when the broker was last heard, on the real monotonic clock. */
   heardAtMs({ id, incarnation }: BrokerRow): number {
     return this.#contact(id, incarnation).heardAtMs;
   }
@@ -200,13 +219,16 @@ export class Liveness {
     return contact !== undefined && this.#reliedOnUntilMs(contact) <= this.#clock.now();
   }
 
-  /** How long ago the broker was last heard, or this leader started to listen, in real ms. */
+  /**
+   * Returns how long ago the broker was last heard, in real ms. If it was never heard, the time counts from
+   * when this leader began to listen.
+   */
   silentForMs(broker: string, incarnation: number): number {
     return this.#clock.now() - this.#contact(broker, incarnation).heardAtMs;
   }
 
   /**
-   * Stops granting leases to a broker, since an entry that ends its incarnation is about to be proposed.
+   * Stops granting leases to a broker, because an entry that ends its incarnation is about to be proposed.
    *
    * @returns a function to call once that entry is applied or lost
    */
@@ -258,11 +280,12 @@ export class Liveness {
 }
 
 /**
- * Returns until when each broker may still serve on an old lease. For a broker that is down or left, `freeAtMs`
- * counts from its last sign of life; for one that registered again, from that of its earlier process. Replicated times
- * are enough, because the leader grants no lease once it has proposed `down`, `left` or a registration.
+ * Returns until when each broker may still serve on an old lease. For a broker that is down or has left, that
+ * time counts from its last sign of life. For a broker that has registered again, it counts from the last
+ * sign of its earlier process. The replicated times are enough, because the leader grants no lease once it
+ * has proposed `down`, `left` or a registration.
  *
- * @returns cluster time in ms by broker id, without brokers whose time has passed
+ * @returns cluster time in ms by broker id, without the brokers whose time has passed
  */
 export function leasedUntil(
   state: Pick<StateView, 'brokers' | 'longLeasesUntilMs'>,
@@ -277,14 +300,18 @@ export function leasedUntil(
   return until;
 }
 
-/** The time of `leasedUntil` for one broker, even if it has passed. */
+/**
+ * Returns until when one broker may serve on an old lease, as `leasedUntil` does, even if that time has
+ * passed.
+ */
 export function leaseEndMs(
   row: BrokerRow,
   timings: BrokerTimings,
   state: Pick<StateView, 'longLeasesUntilMs'>,
 ): number {
   const gone = row.lifecycle === 'down' || row.lifecycle === 'left';
-  // A process ends only its own lease: the one that it replaced may still have one.
+  // A process that has stopped has ended only its own lease. The process that it replaced may still have a
+  // lease, which the code below checks.
   if (gone && row.shutdown !== 'stopped' && row.leaseOver !== true)
     return freeAtMs(row.downSinceMs ?? row.registeredAtMs, timings, state);
   const { earlierHeardAtMs = row.registeredAtMs } = row;

@@ -1,18 +1,25 @@
-// A Raft leader that lacks CPU answers heartbeats late, so it grants longer leases and asks for fewer heartbeats. The log says
-// first until when such leases may run. So every later leader waits them out, and they end without another entry.
+// A Raft leader that lacks CPU answers heartbeats late, so it grants longer leases and asks for fewer
+// heartbeats. Before it does, it writes to the log until when long leases may run. So every later leader
+// waits them out, and they end without another entry.
 import { hasFeature } from '../../../placement/model/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './timings.ts';
 
-/** How many times as long as usual a lease can be. The leader waits as many times as long for a word from a broker. */
+/**
+ * A long lease is at most this many times the usual length. The leader also waits this many times as long for
+ * a silent broker.
+ */
 export const LONG_LEASE_FACTOR = 3;
-/** An entry lets the leader grant the longest leases for this many usual leases. */
+/** One entry lets the leader grant the longest leases for the duration of this many usual leases. */
 const RENEW_AFTER_LEASES = 2;
 
 type LongLeases = Pick<StateView, 'longLeasesUntilMs'>;
 
-/** Like `silenceUntilFreeMs`, after the longest lease. It must not depend on `leaseMs`, which differs while nodes change it. */
+/**
+ * Like `silenceUntilFreeMs`, but for the longest possible lease. The result must not depend on `leaseMs`,
+ * because that setting differs between nodes while an operator changes it.
+ */
 export function longestSilenceUntilFreeMs(timings: BrokerTimings): number {
   return LONG_LEASE_FACTOR * silenceUntilFreeMs(timings);
 }
@@ -23,12 +30,15 @@ export function freeAtMs(heardAtMs: number, timings: BrokerTimings, state: LongL
   return Math.max(heardAtMs + silenceUntilFreeMs(timings), longMs);
 }
 
-/** Returns how long the shards of a broker wait that falls silent now, at the most, ms. */
+/** Returns the longest time that the shards of a broker would wait if the broker fell silent now, ms. */
 export function failoverMsAt(nowMs: number, timings: BrokerTimings, state: LongLeases): number {
   return nowMs < state.longLeasesUntilMs ? longestSilenceUntilFreeMs(timings) : silenceUntilFreeMs(timings);
 }
 
-/** Returns how much longer a restored cluster lets nobody register, since a lease of the lost cluster can run, ms. */
+/**
+ * Returns how much longer a restored cluster refuses all registrations, ms. It waits because a lease of the
+ * lost cluster may still be running.
+ */
 export function restoreWaitMs(
   nowMs: number,
   timings: BrokerTimings,
@@ -41,7 +51,7 @@ export function restoreWaitMs(
 /** How long a lease lasts, and when the next heartbeat is due. */
 export type Lease = Pick<BrokerTimings, 'leaseMs' | 'heartbeatMs'>;
 
-/** Returns the lease that a heartbeat gets at this cluster time. It ends before `freeAtMs`. */
+/** Returns the lease that a heartbeat gets at this cluster time. The lease always ends before `freeAtMs`. */
 export function leaseAt(nowMs: number, timings: BrokerTimings, state: LongLeases): Lease {
   const factor = Math.min((state.longLeasesUntilMs - nowMs) / silenceUntilFreeMs(timings), LONG_LEASE_FACTOR);
   if (factor <= 1) return timings;
@@ -51,7 +61,10 @@ export function leaseAt(nowMs: number, timings: BrokerTimings, state: LongLeases
   };
 }
 
-/** Returns the entry that a leader without CPU needs to go on granting the longest leases, or `null` if it needs none yet. */
+/**
+ * Returns the entry that a leader without enough CPU must write to go on granting long leases, or `null` if
+ * no entry is needed yet.
+ */
 export function longLeasesEntry(
   nowMs: number,
   timings: BrokerTimings,

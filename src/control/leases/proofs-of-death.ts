@@ -1,4 +1,6 @@
-// The three proofs that a lease is over before its broker counts as silent (docs/internals/crashes.md). Nothing here is a guess.
+// The three proofs that a lease is over before its broker counts as silent: the process has announced its
+// death, its connection has closed and the lease has run out, or its successor has seen it end
+// (docs/internals/crashes.md). None of these is a guess.
 import { hasDeparted, hasFeature, isServing, splitShard } from '../../../placement/model/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { RegisterParams } from '../../node/index.ts';
@@ -7,7 +9,10 @@ import type { Liveness } from './liveness.ts';
 
 export type LeaseOver = NonNullable<CommandOf<'setLifecycle'>['leaseOver']>;
 
-/** Returns the proof for a broker whose connection has closed: its last message, or the time that has passed. */
+/**
+ * Returns a proof that the lease of a broker with a closed connection is over, if there is one. The proof is
+ * the broker's last message, or the time that has passed.
+ */
 export function proofAfterClose(
   state: StateView,
   liveness: Liveness,
@@ -26,13 +31,17 @@ export function proofBySuccessor(
   row: BrokerRow,
   { broker, predecessor }: RegisterParams,
 ): LeaseOver | undefined {
-  // With the same store, the successor goes on as leader, and nothing fails over.
+  // If the successor has the same data directory, it goes on as the leader, so no failover needs a proof.
   if (!needsProof(state, row) || storeOf(row, broker) === 'same') return undefined;
   const isProven = predecessor !== undefined && predecessor === liveness.processOf(row);
   return isProven ? { proof: 'restarted', error: '' } : undefined;
 }
 
-/** A broker that is down leaves the in-sync sets. If another copy has failed with it, it may be the only one to return. */
+/**
+ * Whether every other in-sync copy of the dead broker's shards has been heard since that broker died. The
+ * check is needed because a broker that is down leaves the in-sync sets. If another copy failed at the same
+ * time, the dead broker may be the only copy that returns.
+ */
 function isOutlived(state: StateView, liveness: Liveness, dead: BrokerRow): boolean {
   const isAccountedFor = (id: string): boolean => {
     const row = state.brokers.get(id);
@@ -46,7 +55,10 @@ function isOutlived(state: StateView, liveness: Liveness, dead: BrokerRow): bool
   return true;
 }
 
-/** A broker may be down already, for the sake of its non-exclusive shards, while its other shards wait. */
+/**
+ * Whether a proof of death would speed up a failover. That includes a broker that is already down for the
+ * sake of its non-exclusive shards, while its other shards wait for the lease.
+ */
 function needsProof(state: StateView, row: BrokerRow): boolean {
   if (!hasFeature(state, 'quickFailovers') || row.imported || hasDeparted(row)) return false;
   return isServing(row) || (row.leaseOver !== true && state.copies.has(row.id));

@@ -4,21 +4,22 @@ import { leaseEndMs } from './liveness.ts';
 import type { BrokerTimings } from './timings.ts';
 
 interface Unserved {
-  /** The newest row that was seen. */
+  /** The generation of the newest row that was seen. */
   readonly generation: number;
-  /** Cluster time, ms. */
+  /** The end of the last lease under which the shard could have been served, cluster time in ms. */
   readonly leasedUntilMs: number;
 }
 
 /**
- * Tracks the shards whose leader registers again and again without serving them. Each of its processes gets a lease.
- * But only the lease of the last process that could serve a shard need end before another copy leads it.
+ * Tracks the shards whose leader registers again and again without serving them. Each new process gets a
+ * lease, which would delay a failover for ever. But only the lease of the last process that could serve a
+ * shard needs to end before another copy leads.
  */
 export class RestartLoops {
   readonly #state: Pick<StateView, 'longLeasesUntilMs'>;
   readonly #timings: BrokerTimings;
   readonly #shards = new Map<string, Unserved>();
-  /** The broker row that the entry under way has replaced by a new incarnation. */
+  /** The broker row that the current entry has replaced by a new incarnation, with that entry's revision. */
   #replaced: { readonly row: BrokerRow; readonly revision: number } | null = null;
 
   constructor(state: Pick<StateView, 'longLeasesUntilMs'>, timings: BrokerTimings) {
@@ -26,7 +27,7 @@ export class RestartLoops {
     this.#timings = timings;
   }
 
-  /** Call this for every change, in order. */
+  /** Follows one change of the state. Call it for every change, in order. */
   note(change: Change): void {
     if (change.kind === 'removed') this.#shards.delete(change.shard);
     else if (change.kind === 'assignment') this.#noteRow(change.assignment, change.previous);
@@ -37,7 +38,7 @@ export class RestartLoops {
     }
   }
 
-  /** Call this if changes were missed. */
+  /** Forgets all shards. Call it if changes were missed, because the tracked times may then be wrong. */
   clear(): void {
     this.#shards.clear();
   }
@@ -55,7 +56,10 @@ export class RestartLoops {
     return leases;
   }
 
-  /** Whether a new process came before the shards of the last one were free to go, however that one ended. */
+  /**
+   * Whether a new process registered before the shards of the previous process were free to go, however that
+   * process ended.
+   */
   #isRestart(previous: BrokerRow, broker: BrokerRow): boolean {
     if (previous.imported || previous.incarnation >= broker.incarnation) return false;
     return isServing(previous) || leaseEndMs(previous, this.#timings, this.#state) > broker.registeredAtMs;
@@ -69,7 +73,10 @@ export class RestartLoops {
     else this.#shards.set(shard, { generation, leasedUntilMs });
   }
 
-  /** The lease that the row waited for before its leader registered again; `null` if that did not change the row. */
+  /**
+   * Returns the end of the lease that the shard was waiting for before its leader registered again. Returns
+   * `null` if the row was not changed by that registration.
+   */
   #leaseBefore({ leader, revision }: AssignmentRow): number | null {
     const replaced = this.#replaced;
     if (replaced?.row.id !== leader || replaced.revision !== revision) return null;

@@ -17,13 +17,13 @@ export class QuorumRounds {
   #beganAtMs: number | null = null;
   #lastMs = 0;
 
-  /** `run` starts a round and resolves once a quorum has acknowledged it. */
+  /** @param run - starts a round, and resolves once a quorum has acknowledged it */
   constructor(clock: Clock, run: () => Promise<void>) {
     this.#clock = clock;
     this.#run = run;
   }
 
-  /** How long the last round took, or the running one has taken if that is longer. */
+  /** How long the last round took, or how long the running round has taken so far if that is longer. */
   get latestMs(): number {
     return Math.max(this.#lastMs, this.#beganAtMs === null ? 0 : this.#clock.now() - this.#beganAtMs);
   }

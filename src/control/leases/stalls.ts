@@ -3,10 +3,16 @@ import type { HeartbeatParams } from '../../node/index.ts';
 import type { ControlOptions } from '../options.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
 
-/** If a whole fleet has stalled, its leases come before its history. The node's log names each broker. */
+/**
+ * The most stalls that are being written to the history at once. If a whole fleet has stalled, renewing its
+ * leases matters more than recording each stall. The node's log still names every broker.
+ */
 const MOST_IN_FLIGHT = 16;
 
-/** Records the stalls that have cost a broker its lease. One that ends before the broker is declared down leaves no other trace. */
+/**
+ * Records in the history the stalls that have cost a broker its lease. A stall that ends before the broker is
+ * declared down would otherwise leave no trace.
+ */
 export class Stalls {
   readonly #options: ControlOptions;
   readonly #proposals: UpkeepProposals;

@@ -28,8 +28,9 @@ const MIN_LOAD_WINDOW_MS = 1_000;
 export const MAX_CLOCK_DRIFT = 0.01;
 
 /**
- * Checks at start that leases are safe: a broker's lease must end, on any clock within the drift, before another
- * broker may lead its shards. A broker whose machine slept may notice the end of its lease up to `marginMs` late.
+ * Checks at start that the leases are safe: a broker's lease must end, on any clock within the allowed drift,
+ * before another broker may lead its shards. A broker whose machine has slept may notice the end of its lease
+ * up to `marginMs` late.
  *
  * @throws Error that says which option to change
  */

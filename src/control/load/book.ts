@@ -6,13 +6,16 @@ import { REPORTS_PER_WINDOW, SPANS, Trend, type Span } from './trend.ts';
 /** After this many windows without a report, the earlier reports of a shard are too old to count. */
 const STALE_WINDOWS = 3;
 
-/** By span: the blocks of a shard without traffic. */
+/** For each span, the blocks of a shard without traffic, which are all zero. */
 const IDLE = new Map(SPANS.map((span) => [span, Array.from({ length: span.blocks }, () => 0)]));
 
 interface Reported {
   readonly loads: Trend;
   readonly sizes: SizeTrend;
-  /** A report that comes earlier is ignored, so that a broker cannot shorten the window by reporting more often. */
+  /**
+   * A report that comes before this time is ignored, so that a broker cannot shorten the window by reporting
+   * more often.
+   */
   notBeforeMs: number;
 }
 
@@ -22,14 +25,17 @@ export function reportIntervalMs(windowMs: number): number {
 }
 
 /**
- * The loads and sizes that shard leaders have reported to this Raft leader. The reports of a shard continue across a
- * hand-over. A new Raft leader starts without any, so the rows keep their values.
+ * The loads and sizes that shard leaders have reported to this Raft leader. A shard's reports continue across
+ * a hand-over. A new Raft leader starts without reports, and the rows keep their stored values meanwhile.
  */
 export class LoadBook {
   readonly #shards = new ShardMap<Reported>();
   readonly #intervalMs: number;
   readonly #staleMs: number;
-  /** The time of the first report. Ticks count from there, so the blocks of all shards cover the same time. */
+  /**
+   * The time of the first report. Ticks count from this time, so that the blocks of all shards cover the same
+   * periods.
+   */
   #originMs: number | undefined;
   #suspected = new Set<Span>();
 
@@ -38,11 +44,11 @@ export class LoadBook {
     this.#staleMs = STALE_WINDOWS * windowMs;
   }
 
-  /** Takes a report by the row's leader. Returns whether the row may need a new value. */
+  /** Takes a report from the shard's leader. Returns whether the row may need a new load or size. */
   note(row: AssignmentRow, { load, sizeBytes }: Measures, nowMs: number): boolean {
     let known = this.#fresh(row, nowMs);
     if (known === undefined) {
-      // A shard that has never had traffic or records takes no memory.
+      // A shard that has never had traffic or records is not tracked, to save memory.
       if (!load && !sizeBytes && !row.load && !row.sizeBytes) return false;
       const loads = new Trend(this.#tick(nowMs), !row.load);
       known = { loads, sizes: new SizeTrend(), notBeforeMs: nowMs - this.#intervalMs / 2 };
@@ -65,14 +71,17 @@ export class LoadBook {
     return spans;
   }
 
-  /** The means of a span's blocks, or `null` if they are not known. A shard without reports and without a load is idle. */
+  /**
+   * Returns the mean load in each block of a span, or `null` if those are not known. A shard without reports
+   * and without a stored load counts as idle.
+   */
   blocks(row: AssignmentRow, span: Span, nowMs: number): readonly number[] | null {
     const known = this.#fresh(row, nowMs);
     if (known !== undefined) return known.loads.blocks(span);
     return row.load ? null : IDLE.get(span)!;
   }
 
-  /** Whether the span is long enough to believe that the shard has this new load. */
+  /** Whether the span is long enough to show that the shard really has this new load. */
   believes(row: AssignmentRow, span: Span, load: number): boolean {
     return this.#shards.get(row.shard)?.loads.believes(span, row.load ?? 0, load) ?? true;
   }
@@ -81,7 +90,11 @@ export class LoadBook {
     return this.#fresh(row, nowMs)?.sizes.newSizeBytes(row.sizeBytes);
   }
 
-  /** @param row The row as it was before it got the load. */
+  /**
+   * Notes that a new load has been written for the shard.
+   *
+   * @param row The row as it was before the write.
+   */
   noteWrite(row: AssignmentRow, load: number, span: Span, nowMs: number): void {
     this.#shards
       .get(row.shard)

@@ -1,16 +1,24 @@
-// Tells changes of load from the noise of their measurement. Shards whose loads have changed alike, as far as the noise
-// lets one tell, form a *cohort*. A cohort's loads are all multiplied by one factor, so its shares stay as they were.
-// Examples: 64 shards without a load have seen between 0 and 5 requests each. That is chance, so all get the same load.
-// Later all become three times as busy, and one of them thirty times. That shard is a cohort of its own.
+// Tells real changes of load from the noise of measurement. Shards whose loads have changed alike, within the
+// noise, form a *cohort*. All loads of a cohort are multiplied by one factor, so their proportions stay as
+// they were.
+// Example: 64 shards without a load have each seen between 0 and 5 requests. That is chance, so all get the
+// same load. Later all become three times as busy, and one shard thirty times. That shard is a cohort of its
+// own.
 import { isBeyond, sum, type Span } from './trend.ts';
 
-/** A difference counts from this many standard errors on. Chance gives one in about a million tries. */
+/**
+ * A difference is significant from this many standard errors on. Chance produces such a difference about once
+ * in a million tries.
+ */
 const SIGNIFICANT = 5;
-/** No measurement counts as more exact than this part of its value. */
+/** The least error that any measurement is assumed to have, as a fraction of its value. */
 const MIN_ERROR = 0.004;
-/** A burst or a pause among the blocks takes the result no further from the other blocks than this factor. */
+/**
+ * A new total is at most this factor above its lowest block, or below its highest block. The limit keeps one
+ * burst or pause from deciding the result.
+ */
 const MOST_FROM_BLOCK = 1.5;
-/** Shards looked at between two pauses: a few milliseconds. */
+/** How many shards are examined between two pauses. That takes a few milliseconds. */
 const SHARDS_PER_STEP = 20_000;
 
 /** The mean of a span's blocks, and the square of its standard error. */
@@ -20,7 +28,10 @@ export interface Estimate {
   readonly variance: number;
 }
 
-/** A shard's estimate, and what the shard counts for among the others: its stored load, or 1 if none of them has one. */
+/**
+ * A shard's estimate, with the shard's weight in its cohort. The weight is the stored load, or 1 if the
+ * shards have no stored load.
+ */
 export interface Sample extends Estimate {
   readonly weight: number;
 }
@@ -31,19 +42,25 @@ export function estimateOf(blocks: readonly number[]): Estimate {
   return { blocks, mean, variance: squares / (blocks.length - 1) / blocks.length };
 }
 
-/** Student's t that is as rare as `SIGNIFICANT`, for a variance with these degrees of freedom (Fisher's expansion). */
+/**
+ * Returns the value of Student's t that is as rare as `SIGNIFICANT` standard errors, for these degrees of
+ * freedom (Fisher's expansion).
+ */
 function significantFor(freedom: number): number {
   return SIGNIFICANT + (SIGNIFICANT ** 3 + SIGNIFICANT) / (4 * Math.max(1, freedom));
 }
 
-/** The noise in the samples of shards that share a unit of load. */
+/** Estimates the noise in the samples of a set of shards, whose loads must be in the same unit. */
 export class Noise {
   /**
-   * The variance for each unit of load, in the median shard with traffic. A shard's own few blocks may agree by chance:
-   * a quiet shard often reports nothing but zeros.
+   * The variance per unit of load, taken from the median shard with traffic. A shard's own few blocks may
+   * agree by chance: a quiet shard often reports nothing but zeros.
    */
   readonly #dispersion: number;
-  /** The standard errors from which one shard differs from the others. Few shards tell little about the noise, so they need more. */
+  /**
+   * The number of standard errors by which a shard must differ to leave its cohort. It is higher if there are
+   * few shards, because they tell little about the noise.
+   */
   readonly #apart: number;
 
   constructor(samples: readonly Sample[]) {
@@ -53,7 +70,10 @@ export class Noise {
     this.#apart = significantFor(sum(active.map(({ blocks }) => blocks.length - 1)));
   }
 
-  /** Divides the samples into cohorts. It pauses now and then. */
+  /**
+   * Divides the samples into cohorts. The generator yields now and then, so that the caller can let other
+   * work run.
+   */
   *cohorts<Each extends Sample>(samples: readonly Each[]): Generator<void, (readonly Each[])[], void> {
     const cohorts = [];
     const open = [samples];
@@ -75,7 +95,10 @@ export class Noise {
     return cohorts;
   }
 
-  /** Returns a cohort's total load, if it differs from the stored total in every block by the factor, and by more than noise. */
+  /**
+   * Returns a cohort's new total load, or `undefined` if it has not changed. The total must differ from the
+   * stored total by the span's factor in every block, and by more than the noise.
+   */
   newTotal(cohort: readonly Sample[], stored: number, { blocks, factor }: Span): number | undefined {
     const totals = Array.from({ length: blocks }, (_, i) => sum(cohort.map((sample) => sample.blocks[i]!)));
     const total = estimateOf(totals);
@@ -86,7 +109,10 @@ export class Noise {
       : Math.max(total.mean, Math.max(...totals) / MOST_FROM_BLOCK);
   }
 
-  /** Returns a test for the samples that do not belong with the others. Hot ones go first, because they distort the mean. */
+  /**
+   * Returns a test that is true for the samples that do not belong in the cohort. Hot shards are split off
+   * first, because they distort the mean.
+   */
   #outliers(cohort: readonly Sample[]): (sample: Sample) => boolean {
     const factor = sum(cohort.map(({ mean }) => mean)) / sum(cohort.map(({ weight }) => weight));
     const errors = (sample: Sample): number => this.#errors(sample, factor * sample.weight);
@@ -103,10 +129,14 @@ export class Noise {
     return (sample) => isMixed && errors(sample) > 0;
   }
 
-  /** By how many standard errors an estimate is above the expected load. */
+  /**
+   * Returns by how many standard errors an estimate is above the expected load. The result is negative if it
+   * is below.
+   */
   #errors({ mean, variance }: Estimate, expected: number): number {
     if (mean === expected) return 0;
-    // With few requests, the variance grows with the load.
+    // With few requests the variance grows with the load, so scale the variance to the higher of the two
+    // loads.
     const load = Math.max(mean, expected);
     const own = mean === 0 ? 0 : (variance * load) / mean;
     return (mean - expected) / Math.sqrt(Math.max(own, this.#dispersion * expected, (MIN_ERROR * load) ** 2));

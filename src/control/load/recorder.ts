@@ -16,7 +16,7 @@ import type { Span } from './trend.ts';
 export const ENTRY_PAUSE_MS = 100;
 
 interface LoadRecorderOptions extends Omit<ControlOptions, 'planner'> {
-  /** Proposes in this leader's term only. */
+  /** Proposes a command for this leader's term only. */
   readonly propose: (command: Command) => Promise<unknown>;
   /** Called after each round that has proposed something. */
   readonly onWritten: () => void;
@@ -29,16 +29,17 @@ interface Change {
 }
 
 /**
- * Takes the reports of load and size, and writes the lasting changes to the log in rounds. When a report suggests a change,
- * a round checks whether one is due. It writes half a window later, so that it has every shard of the same shift, and asks
- * for one layout. Writes are at least a window apart.
+ * Takes the reports of load and size, and writes lasting changes to the log in rounds. When a report suggests
+ * a change, a round checks whether a write is due. The round writes half a window later, so that it includes
+ * every shard of the same shift in traffic and causes only one layout. Two writes are at least a window
+ * apart.
  */
 export class LoadRecorder {
   readonly #options: LoadRecorderOptions;
   readonly #windowMs: number;
   readonly #book: LoadBook;
   #isInRound = false;
-  /** Set while a round waits. */
+  /** The timer of a round that is waiting to write, if there is one. */
   #timer: Timer | null = null;
   #notBeforeMs = -Infinity;
   #isClosed = false;
@@ -55,7 +56,7 @@ export class LoadRecorder {
     return !hasFeature(node.state, 'measures') ? undefined : reportIntervalMs(this.#windowMs);
   }
 
-  /** Takes a broker's report. It ignores the shards that the broker does not lead. */
+  /** Takes a broker's report of loads and sizes. Shards that the broker does not lead are ignored. */
   note(broker: string, loads: readonly LoadReportMessage[]): void {
     if (this.reportMs === undefined) return;
     const { node, clock } = this.#options;
@@ -90,14 +91,14 @@ export class LoadRecorder {
       log.info({ shards: changes.length }, 'loads and sizes written');
       this.#notBeforeMs = clock.now() + this.#windowMs;
     } catch (error) {
-      // The next report makes the rest due again.
+      // No retry is needed, because the next report makes the unwritten changes due again.
       if (!this.#isClosed) log.warn({ error: String(error) }, 'could not write loads and sizes');
     } finally {
       this.#isInRound = false;
     }
   }
 
-  /** Never resolves once the recorder is closed. */
+  /** Resolves at the given time. If the recorder is closed, it never resolves, which ends the round. */
   #waitUntil(atMs: number): Promise<void> {
     const { clock } = this.#options;
     return new Promise((resolve) => {
@@ -105,7 +106,7 @@ export class LoadRecorder {
     });
   }
 
-  /** The shortest span in which a new load is due. */
+  /** Returns the shortest span in which some shard is due a new load, or `null`. */
   async #dueSpan(): Promise<Span | null> {
     for (const span of this.#book.takeSuspectedSpans())
       if ((await this.#survey(span)).length > 0) return span;
@@ -118,8 +119,8 @@ export class LoadRecorder {
   }
 
   /**
-   * Returns the loads that are due last. So the last entry asks for a layout, and a round that is cut short leaves a load
-   * that makes the next round due.
+   * Returns the changes to write, with the loads that are due at the end. The last entry then asks for a
+   * layout, and a round that is cut short leaves a due load that starts the next round.
    */
   async #changes(span: Span | null): Promise<Change[]> {
     const { node, clock } = this.#options;

@@ -1,14 +1,20 @@
 import { REPORTS_PER_WINDOW } from './trend.ts';
 
-/** A size changes by this factor and by at least this many bytes, for this many reports, before it is written again. */
+/**
+ * A size is written again only once it has changed by this factor and by `MIN_GROWTH_BYTES`, for
+ * `LASTING_REPORTS` reports in a row.
+ */
 const GROWTH = 1.25;
 const MIN_GROWTH_BYTES = 64 * 1024;
 const LASTING_REPORTS = REPORTS_PER_WINDOW + 2;
 
-/** The reports of one shard's size. It says when they differ materially and lastingly from the stored size. */
+/**
+ * Follows the reports of one shard's size, and says when the size differs from the stored size both
+ * materially and lastingly.
+ */
 export class SizeTrend {
   #sizeBytes = 0;
-  /** How many reports in a row had a size that is far from the stored one. */
+  /** How many reports in a row had a size that is far from the stored size. */
   #otherSizes = 0;
 
   add(sizeBytes: number, stored: number | undefined): void {

@@ -1,4 +1,4 @@
-// Looks at all shards over the same span, and decides which of them get a new load.
+// Compares all shards over the same span, and decides which shards get a new load.
 import { MAX_LOAD, splitShard } from '../../../placement/model/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { inSlices, inTurns, nextTurn } from '../../platform/slices.ts';
@@ -7,13 +7,16 @@ import type { LoadBook } from './book.ts';
 import { estimateOf, Noise, type Sample } from './noise.ts';
 import { sum, type Span } from './trend.ts';
 
-/** A change by this factor is written along with a larger one elsewhere, so that it causes no layout of its own later. */
+/**
+ * A load that has changed by this small factor is written along with a larger change elsewhere, so that it
+ * causes no layout of its own later.
+ */
 const ALONG = 1.1;
-/** A measurement is precise if its standard error is at most this part of it. */
+/** A measurement counts as precise if its standard error is at most this fraction of its value. */
 const PRECISE = 0.07;
 /** No more shards than this are compared at once, so that the Raft leader is never busy for long. */
 const MOST_COMPARED = 20_000;
-/** Cohorts that are judged between two pauses. */
+/** How many cohorts are judged before other work gets a turn. */
 const COHORTS_PER_SLICE = 500;
 
 /** The load that a shard is to get. */
@@ -34,7 +37,7 @@ interface Sources {
   readonly clock: Clock;
 }
 
-/** Returns the new loads, or none unless one of them is due. */
+/** Returns the new loads. The list is empty unless at least one change is large enough to be due. */
 export async function survey(span: Span, sources: Sources): Promise<NewLoad[]> {
   const { book, clock } = sources;
   const found: NewLoad[] = [];
@@ -58,8 +61,9 @@ export async function survey(span: Span, sources: Sources): Promise<NewLoad[]> {
 }
 
 /**
- * Sorts the shards into sets that can be compared. Resources with other constraints may have another unit of load, and
- * shards without a stored load have no shares to keep.
+ * Sorts the shards into sets that can be compared with each other. Resources with different constraints are
+ * kept apart, because they may use different units of load. Shards without a stored load are kept apart too,
+ * because they have no proportions to keep.
  */
 async function comparableSamples(span: Span, { state, book, clock }: Sources): Promise<ShardSample[][]> {
   const constraints = new Map(
@@ -81,8 +85,8 @@ async function comparableSamples(span: Span, { state, book, clock }: Sources): P
 }
 
 /**
- * Divides a cohort's new total among its shards. Stored loads keep their shares. First loads are equal, unless shards are
- * known to differ and were measured precisely.
+ * Divides a cohort's new total among its shards. Shards with stored loads keep their proportions. Shards that
+ * get their first load get equal parts, unless they are known to differ and were measured precisely.
  */
 function divide(
   total: number,
@@ -94,7 +98,7 @@ function divide(
     sum(cohort.map(({ variance }) => variance)) <= sum(cohort.map(({ mean }) => (PRECISE * mean) ** 2));
   const weightOf = ({ mean, weight }: Sample): number => (isFirst && isPrecise && !isAlone ? mean : weight);
   const factor = total / sum(cohort.map(weightOf));
-  // With three digits, rounding would change the shares.
+  // A cohort with stored loads needs six digits, because rounding to three would change its proportions.
   const digits = isFirst || cohort.length === 1 ? 3 : 6;
   return cohort.map((sample) => ({
     row: sample.row,

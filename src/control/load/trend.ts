@@ -2,10 +2,13 @@
 // Example: a shard has 10 a second, and 1,000 more for 30 s in every 5 minutes. Its last eight reports are 10 or 1,010,
 // and say nothing. Its last five blocks of 32 reports are all near 110, so 110 is its load.
 
-/** Brokers report this many times in a window. The time between two reports is a *tick*. */
+/** Brokers report this many times in a window. The time between two reports is called a *tick*. */
 export const REPORTS_PER_WINDOW = 6;
 
-/** The latest `blocks` means of `ticks` reports each. A change counts if all of them differ from the stored load by `factor`. */
+/**
+ * A stretch of recent reports: the latest `blocks` means, each over `ticks` reports. A change counts if all
+ * these means differ from the stored load by `factor`.
+ */
 export interface Span {
   readonly ticks: number;
   readonly blocks: number;
@@ -13,18 +16,22 @@ export interface Span {
 }
 
 /**
- * A burst that is shorter than a window touches at most seven reports, so never all of these. The factor is the ratio
- * between the two ends of noise of ±20 %.
+ * The span of the last eight single reports. A burst that is shorter than a window touches at most seven
+ * reports, so it cannot change all eight. The factor is the ratio between the two extremes of a noise of ±20
+ * %.
  */
 const LATEST: Span = { ticks: 1, blocks: REPORTS_PER_WINDOW + 2, factor: 1.5 };
-/** About 11 windows. */
+/** A span of about 11 windows. */
 const RECENT: Span = { ticks: 8, blocks: 8, factor: 1.25 };
-/** From 27 windows to 7 hours by default. They measure batches and rare requests. */
+/** The long spans, from 27 windows up to 7 hours by default. They measure batch jobs and rare requests. */
 const LONG = [32, 64, 128, 256, 512].map((ticks): Span => ({ ticks, blocks: 5, factor: 1.25 }));
-/** The shortest first. */
+/** All spans, the shortest first. */
 export const SPANS = [LATEST, RECENT, ...LONG];
 
-/** Each span has a ring of slots in one array: its blocks, and the block that is being filled. */
+/**
+ * The number of slots that each span has in a trend's array. The slots form a ring: the span's finished
+ * blocks, and the block that is being filled.
+ */
 const SLOTS = SPANS.map(({ blocks }) => blocks + 1);
 const FIRST_SLOTS = SPANS.map((_, i) => sum(SLOTS.slice(0, i)));
 
@@ -50,30 +57,42 @@ export interface Write {
   readonly span: Span;
 }
 
-/** The reports of one shard, and what its past says about which changes to believe. */
+/** The reports of one shard's load, and what the shard's past says about which changes to believe. */
 export class Trend {
   readonly #slots: number[] = Array.from({ length: sum(SLOTS) }, () => 0);
   #reports: number;
-  /** The tick of the next report, and the first tick that counts. Reports from before a write would argue for the old load. */
+  /**
+   * The tick of the next report. `#sinceTick` is the first tick that counts, because reports from before the
+   * last write would argue for the old load.
+   */
   #tick: number;
   #sinceTick: number;
   /** How many reports in a row were near the stored load. */
   #steadyReports = 0;
-  /** The shortest span that is believed about a fall. Until the shard has shown a steady load, a fall may be a pause. */
+  /**
+   * The shortest span that is trusted to show a fall in load. Until the shard has had a steady load, a fall
+   * may be only a pause.
+   */
   #trusted = LONG[0]!;
   /** The last two writes, the latest first. */
   #writes: readonly Write[] = [];
-  /** Set while the load swings between two levels: the ticks of one swing, and the higher level. */
+  /**
+   * Set while the load swings between a low and a high value: the length of one swing in ticks, and the high
+   * value.
+   */
   #cycle: { readonly ticks: number; readonly peak: number } | null = null;
 
-  /** @param wasIdle Whether the shard counts as idle until now, rather than unknown. */
+  /** @param wasIdle Whether the shard's load until now counts as zero, rather than as unknown. */
   constructor(tick: number, wasIdle: boolean) {
     this.#tick = tick;
     this.#sinceTick = wasIdle ? 0 : tick;
     this.#reports = wasIdle ? LATEST.blocks : 0;
   }
 
-  /** Takes a report. It also stands for the ticks that have passed without one, as during a hand-over. */
+  /**
+   * Takes a report. Its load also fills in for the ticks that have passed without a report, as during a
+   * hand-over.
+   */
   add(load: number, tick: number, stored: number): void {
     this.#slots[slotOf(LATEST, this.#reports++)] = load;
     for (const end = Math.max(this.#tick, tick); this.#tick <= end; this.#tick++) {
@@ -89,7 +108,7 @@ export class Trend {
     this.#cycle = null;
   }
 
-  /** The means of the span's blocks, or `null` while it lacks some. */
+  /** Returns the mean load in each block of the span, or `null` while some blocks are still missing. */
   blocks(span: Span): number[] | null {
     const end = span === LATEST ? this.#reports : Math.floor(this.#tick / span.ticks);
     const first = end - span.blocks;
@@ -99,7 +118,10 @@ export class Trend {
     return blocks;
   }
 
-  /** The spans in which the shard alone seems to have changed. The long ones are looked at only when a block is full. */
+  /**
+   * Returns the spans in which this shard, taken alone, seems to have changed. The long spans are checked
+   * only when a block has just filled.
+   */
   changedSpans(stored: number): Span[] {
     return (this.#tick % RECENT.ticks === 0 ? SPANS : [LATEST]).filter((span) => {
       const blocks = this.blocks(span);
@@ -109,7 +131,10 @@ export class Trend {
     });
   }
 
-  /** Whether a span is long enough to tell this change from a pause between batches, or from the next batch. */
+  /**
+   * Whether a span is long enough to tell this change of load from a pause between batch jobs, or from the
+   * next batch.
+   */
   believes(span: Span, stored: number, load: number): boolean {
     return (
       span.ticks >= this.#trusted.ticks || load > Math.max(stored, (this.#cycle?.peak ?? 0) * LATEST.factor)
@@ -120,7 +145,8 @@ export class Trend {
     const [last, before] = this.#writes;
     const { from, to, tick, span } = write;
     const ticks = tick - (before?.tick ?? -Infinity);
-    // Up, down and up again are long batches. Following each would move shards back and forth.
+    // A load that goes up, down and up again comes from long batch jobs. Following each swing would move
+    // shards back and forth.
     const repeats = last && before && !isNear(from, to) && isNear(to, last.from) && isNear(from, before.from);
     if (repeats && ticks <= LONG.at(-1)!.ticks) this.#cycle = { ticks, peak: Math.max(from, to) };
     const least = Math.max(span.ticks, RECENT.ticks, this.#cycle?.ticks ?? 0);

@@ -1,14 +1,19 @@
 import { TIMES } from '../../../placement/service/index.ts';
 import { rowsWithCopyOn, type Change, type StateView } from '../../state/index.ts';
 
-/** Delays the quick failover of a shard whose last owner died a moment ago too. It may be what ends them. */
+/**
+ * Delays the quick failover of a shard whose previous owner also died a moment ago, because the shard may be
+ * what kills its owners.
+ */
 export class CrashWaits {
   readonly #state: StateView;
   readonly #waitMs: number;
-  /** By shard whose owner has died: from when it may have another; cluster time in ms. */
+  /**
+   * For each shard whose owner has died, the cluster time (ms) from which the shard may get another owner.
+   */
   readonly #freeAtMs = new Map<string, number>();
 
-  /** @param expiryMs no shard waits longer than it would for a silent owner */
+  /** @param expiryMs - limits the wait, so that no shard waits longer than it would for a silent owner */
   constructor(state: StateView, expiryMs: number) {
     this.#state = state;
     this.#waitMs = Math.min(TIMES.firstBackOffMs, expiryMs);
@@ -24,7 +29,7 @@ export class CrashWaits {
     }
   }
 
-  /** Returns the shards that wait, each with the end of its wait. */
+  /** Returns the shards that are still waiting, each with the end of its wait. */
   at(nowMs: number): Map<string, number> {
     const waits = new Map<string, number>();
     for (const [shard, freeAtMs] of this.#freeAtMs) {

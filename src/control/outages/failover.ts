@@ -9,13 +9,16 @@ import { countRows } from '../passes/stats.ts';
 import { ROWS_PER_ENTRY, stepEntriesOf } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
 
-/** How long a shard that could serve again waits for the planner, ms. */
+/**
+ * How long a shard that could serve again waits for the planner before it fails over without a layout, ms.
+ */
 export const LAYOUT_PATIENCE_MS = 2_000;
 
 /**
- * Ends the outages that the planner leaves for too long, because it is slow, busy or failing. A layout chooses better
- * leaders, so it has the first turn. This runs on the main thread, in slices, and needs nothing of the planner's
- * thread. If both decide a step for a shard, the second is refused as stale.
+ * Ends the outages that the planner leaves for too long, because it is slow, busy or failing. A layout
+ * chooses better leaders, so the planner has the first turn. This class runs on the main thread, in slices,
+ * and does not depend on the planner's thread. If both decide a step for the same shard, the second step is
+ * refused as stale.
  */
 export class Failover {
   readonly #options: Omit<PassesOptions, 'host'>;
@@ -33,9 +36,9 @@ export class Failover {
   }
 
   /**
-   * Writes the steps that are overdue. Never rejects: the next tick tries again.
+   * Writes the steps that are overdue. It never rejects, because the next tick tries again.
    *
-   * @param unconfirmed the shards whose leader has not confirmed in time
+   * @param unconfirmed - the shards whose leader has not confirmed in time
    */
   async tick(unconfirmed: ReadonlyMap<string, unknown>): Promise<void> {
     const { log } = this.#options;

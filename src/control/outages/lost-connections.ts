@@ -5,13 +5,22 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
 import type { Liveness } from '../leases/liveness.ts';
 
-/** How long a broker has to come back through any node, ms. Its first attempt comes after 50 ms at most. */
+/**
+ * How long a broker whose connection has closed has to reconnect through any node, ms. A running broker makes
+ * its first attempt within 50 ms.
+ */
 export const RETURN_MS = 250;
-/** Connections that close within this time may have one cause, ms. */
+/** Connections that close within this time of each other may have a common cause, ms. */
 const TOGETHER_MS = 1_000;
-/** If the connections of this part of the brokers close together, and at least two, the cause is not the brokers. */
+/**
+ * If this fraction of the brokers, and at least two, lose their connections together, the cause is probably
+ * not the brokers. None of them is then declared down early.
+ */
 const MANY = 0.1;
-/** A timer that is this late shows that this process did not run, so the broker's return may still be unread, ms. */
+/**
+ * A timer that fires this late shows that this process was stalled, so a broker's reconnection may still be
+ * unread, ms.
+ */
 const LATE_MS = 50;
 
 interface Close extends SessionParams {
@@ -19,8 +28,9 @@ interface Close extends SessionParams {
 }
 
 /**
- * Finds the brokers that are probably gone, so that the shards of non-exclusive resources need not wait for a timeout
- * (docs/internals/exclusive.md). A wrong guess is safe: exclusive shards still wait until the broker's lease has ended.
+ * Finds the brokers that are probably gone, so that the shards of non-exclusive resources need not wait for a
+ * timeout (docs/internals/exclusive.md). A wrong guess is safe, because exclusive shards still wait until the
+ * broker's lease has ended.
  */
 export class LostConnections {
   readonly #state: StateView;
@@ -28,9 +38,15 @@ export class LostConnections {
   readonly #clock: Clock;
   readonly #onGone: (broker: string, incarnation: number) => void;
   readonly #timer: ResettableTimer;
-  /** By broker: when its connection last closed, for `TOGETHER_MS` after that close was judged. The oldest first. */
+  /**
+   * When each broker's connection last closed, the oldest first. An entry is kept until `TOGETHER_MS` after
+   * its close was judged.
+   */
   readonly #recent = new Map<string, number>();
-  /** The closes that are not judged yet, the oldest first. The timer is set exactly while there are any. */
+  /**
+   * The closed connections that are not judged yet, the oldest first. The timer is set whenever this list is
+   * not empty.
+   */
   readonly #open: Close[] = [];
 
   constructor(
@@ -48,10 +64,10 @@ export class LostConnections {
     this.#timer = new ResettableTimer(clock);
   }
 
-  /** The broker's end of this connection has closed. */
+  /** Notes that a connection was closed from the broker's end. */
   note(session: SessionParams): void {
     const row = this.#state.brokers.get(session.broker);
-    // A broker that has said goodbye closes its connection too.
+    // Ignore a broker that has already said goodbye, because it closes its connection too.
     if (row?.incarnation !== session.incarnation || !isServing(row)) return;
     const atMs = this.#clock.now();
     for (const [broker, closedAtMs] of this.#recent) {
@@ -92,7 +108,7 @@ export class LostConnections {
     const { brokers, resources } = this.#state;
     const row = brokers.get(broker);
     if (row?.incarnation !== incarnation || !isServing(row) || row.damping !== undefined) return false;
-    // A registration of its next process is under way.
+    // The broker is not gone if it has reconnected, or if the registration of its next process is under way.
     if (this.#liveness.sessionLives(row) || !this.#liveness.mayLease(broker)) return false;
     return rowsWithCopyOn(this.#state, broker).some(
       ({ shard }) => resources.get(splitShard(shard).resource)?.exclusive === false,

@@ -18,7 +18,10 @@ interface Term {
   declare(broker: string, incarnation: number, lifecycle: 'down'): Promise<void>;
 }
 
-/** The shards that nobody serves, and one term's guesses about their brokers. A wrong guess costs time, but never shortens a lease. */
+/**
+ * Tracks the shards that nobody serves, and this term's guesses about their brokers. A wrong guess costs
+ * time, but never shortens a lease.
+ */
 export class Outages {
   readonly unserved: UnservedShards;
   readonly unresponsive: Unresponsive;
@@ -39,7 +42,7 @@ export class Outages {
     this.#crashWaits = new CrashWaits(state, timings.expiryMs);
     this.lostConnections = new LostConnections({ state, liveness, clock }, (broker, incarnation) => {
       log.info({ broker, incarnation }, 'declaring a broker down whose connection has closed');
-      // If this fails, the broker's silence ends its incarnation later.
+      // If this declaration fails, the broker is declared down later for its silence.
       term.declare(broker, incarnation, 'down').catch(() => {});
     });
   }
@@ -53,7 +56,7 @@ export class Outages {
     this.unserved.note(row, { restarted: this.#term.leases.restartLoops.has(row.shard) });
   }
 
-  /** Shards whose leader has not confirmed in time. The next pass names another leader. */
+  /** Returns the shards whose leader has not confirmed in time. The next pass gives them another leader. */
   overdue(): Map<string, Served> {
     return this.unserved.unconfirmed(this.#term.leases.liveness.patience * this.#state.policy.fenceTimeoutMs);
   }

@@ -3,14 +3,21 @@ import type { BrokerRow, StateView } from '../../state/index.ts';
 import { TIMES } from '../../../placement/service/index.ts';
 
 /**
- * Workers that fell silent together had probably lost the way to the nodes. When the first is back, the others get a moment
- * to follow before their shards go to it.
+ * Gives workers that fell silent together the time to return. Such workers had probably only lost the way to
+ * the nodes. When the first worker is back, the others get a moment to follow before their shards go to that
+ * worker.
  */
 export class Returns {
-  /** By worker: the absence that is waited for, and until when, cluster time in ms. Each absence is waited for once. */
+  /**
+   * For each awaited worker, when its absence began and until when its shards wait, cluster time in ms. Each
+   * absence is waited for only once.
+   */
   readonly #awaited = new Map<string, { readonly downSinceMs: number; readonly untilMs: number }>();
 
-  /** Call this before the entry that revives the worker is proposed. */
+  /**
+   * Begins to wait for the workers that fell silent together with `returned`. Call it before the entry that
+   * revives that worker is proposed.
+   */
   note(state: StateView, returned: BrokerRow, heartbeatMs: number, nowMs: number): void {
     for (const row of state.brokers.values()) {
       const { id, downSinceMs } = row;
@@ -21,7 +28,7 @@ export class Returns {
     }
   }
 
-  /** Returns the workers whose shards wait for them, each with the end of that wait. */
+  /** Returns the workers whose shards are waiting for them, each with the end of that wait. */
   awaited({ brokers }: StateView, nowMs: number): [string, number][] {
     const waits: [string, number][] = [];
     for (const [id, { downSinceMs, untilMs }] of this.#awaited) {

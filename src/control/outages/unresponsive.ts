@@ -4,29 +4,39 @@ import type { Liveness } from '../leases/liveness.ts';
 import type { ReportBook } from '../reports/report-book.ts';
 import type { BrokerTimings } from '../leases/timings.ts';
 
-/** A broker is unresponsive after this many missed deadlines, or after one if it says that its disk has failed. */
+/**
+ * A broker counts as unresponsive after this many missed deadlines. One miss is enough if the broker says
+ * that its disk has failed.
+ */
 const MOST_MISSES = 3;
-/** Misses are forgotten after this many periods without another. */
+/** A broker's misses are forgotten after this many periods without another miss. */
 const FORGET_AFTER_PERIODS = 60;
-/** A broker counts as late for this many periods after a miss. Then balance tries it again. */
+/**
+ * A broker counts as late for this many periods after a miss. After that, balance gives the broker shards
+ * again.
+ */
 const LATE_FOR_PERIODS = 12;
 
 type Duty = 'confirm' | 'drain';
 
-/** A broker that has missed deadlines, with their number for each duty since it last did that duty. */
+/**
+ * A broker that has missed deadlines. `confirm` and `drain` count its misses since it last performed that
+ * duty.
+ */
 export interface Suspect extends Record<Duty, number> {
   readonly broker: string;
   readonly incarnation: number;
   lastAtMs: number;
-  /** Whether `takeDue` has seen the last miss. */
+  /** Whether `takeDue` has already judged the broker since its last miss. */
   isJudged: boolean;
-  /** Why it was not evicted, although it is unresponsive. */
+  /** Why the broker was not evicted although it is unresponsive, or `null`. */
   spared: string | null;
 }
 
 /**
- * Finds leaders that send heartbeats but do not confirm or drain their shards. A broker misses at most one deadline in a
- * period of `fenceTimeoutMs`, however many shards wait, so one short stall never evicts it. Times are cluster time, ms.
+ * Finds leaders that send heartbeats, but do not confirm or drain their shards. A broker is charged at most
+ * one miss in each period of `fenceTimeoutMs`, however many shards wait, so one short stall never evicts it.
+ * Times are cluster time, ms.
  */
 export class Unresponsive {
   readonly #state: StateView;
@@ -49,7 +59,10 @@ export class Unresponsive {
     );
   }
 
-  /** The broker has done a duty for some shard, even if too late: it is slow at worst. */
+  /**
+   * Clears a broker's misses of one duty, because the broker has now performed that duty for some shard. Even
+   * if that was too late, the broker is slow at worst.
+   */
   responded(broker: string, duty: Duty): void {
     const suspect = this.#suspects.get(broker);
     if (suspect === undefined) return;
@@ -57,7 +70,7 @@ export class Unresponsive {
     if (suspect.confirm + suspect.drain === 0) this.#suspects.delete(broker);
   }
 
-  /** Counts a miss if this write gives up waiting for the shard's leader. */
+  /** Counts a miss if this write gives up waiting for the shard's leader to confirm or drain. */
   changed(before: AssignmentRow, after: Assignment, nowMs: number): void {
     if (after.failedMoves <= before.failedMoves || after.epoch === before.epoch) return;
     if (before.state === 'assigning') this.#miss(before, 'confirm', nowMs);
@@ -66,9 +79,9 @@ export class Unresponsive {
   }
 
   /**
-   * Returns the brokers to evict now, each once for each miss.
+   * Returns the brokers to evict now. A broker is returned at most once after each miss.
    *
-   * @param overdue the shards that have waited too long for their confirmation
+   * @param overdue - the shards that have waited too long for their confirmation
    */
   takeDue(overdue: Iterable<string>, nowMs: number): Suspect[] {
     const { brokers } = this.#state;
@@ -82,9 +95,9 @@ export class Unresponsive {
   }
 
   /**
-   * Returns `Reports.late`.
+   * Returns the brokers that have recently missed a deadline to confirm, for `Reports.late`.
    *
-   * @param overdue the shards that have waited too long for their confirmation
+   * @param overdue - the shards that have waited too long for their confirmation
    */
   late(overdue: Iterable<string>, nowMs: number): Set<string> {
     this.#countOverdue(overdue, nowMs);
@@ -142,10 +155,13 @@ export class Unresponsive {
     this.#suspects.set(broker, suspect);
   }
 
-  /** A fenced leader is not to blame if it has reported since the fence, and a copy was behind or silent. */
+  /**
+   * Whether a fenced leader could not drain because it was waiting for a copy that was behind or silent. Such
+   * a leader is not to blame, provided that it has reported since the fence.
+   */
   #waitedForCopy(fenced: Assignment): boolean {
     if (this.#reports.destinationFellBehind(fenced)) return true;
-    // A leader with a failed disk cannot read the records that a copy lacks.
+    // A leader with a failed disk is to blame anyway, because it cannot read the records that the copy lacks.
     if (this.#state.brokers.get(fenced.leader)?.disk === 'failed') return false;
     const { shard, epoch, leader, inSync, move } = fenced;
     const report = this.#reports.offsets(shard);

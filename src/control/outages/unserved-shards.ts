@@ -11,7 +11,7 @@ import {
 
 /** The most shards that `unconfirmed` returns. */
 const MAX_UNCONFIRMED = 1_000;
-/** Rows to read before other work gets a turn. */
+/** How many rows are read before other work gets a turn. */
 const ROWS_PER_SLICE = 5_000;
 
 /** A shard whose row says that it is not served. Times are cluster time in ms. */
@@ -19,30 +19,43 @@ export interface Unserved {
   readonly shard: string;
   readonly leader: string;
   readonly epoch: number;
-  /** A fence and the opening after it count as one wait, `opening`. */
+  /**
+   * Why the shard is not served. A fence and the opening after it count as one wait, with the cause
+   * `opening`.
+   */
   readonly cause: ShardCause;
   readonly sinceMs: number;
-  /** Whether its row waits to become `active`. Meanwhile `sinceMs` stays, whatever the causes are. */
+  /**
+   * Whether the shard's row is waiting to become `active`. During that wait `sinceMs` is kept, even if the
+   * cause changes.
+   */
   readonly isOpening: boolean;
-  /** When a failover stops waiting for the planner; `null` while no step is possible. */
+  /** When a failover stops waiting for the planner, or `null` while no failover is possible. */
   failoverAtMs: number | null;
 }
 
 /**
- * Remembers since when each shard is not served, which rows do not store. Times count from when this Raft leader first saw
- * a shard so. Conditions, missed confirmations and failovers all read this table.
+ * Remembers since when each shard has not been served, which the rows do not store. The times count from when
+ * this Raft leader first saw the shard unserved. Conditions, missed confirmations and failovers all read this
+ * table.
  */
 export class UnservedShards {
   readonly #state: StateView;
   readonly #clock: Clock;
   readonly #nowMs: () => number;
-  /** By shard, the oldest first. */
+  /** All unserved shards by key, the oldest first. */
   readonly #all = new Map<string, Unserved>();
-  /** By shard, the oldest first: since when its present leader is asked to confirm. */
+  /**
+   * For each shard that awaits confirmation, since when its current leader has been asked to confirm. The
+   * oldest is first.
+   */
   readonly #askedAtMs = new Map<string, number>();
-  /** Those that another copy could serve. */
+  /** The unserved shards that another copy could serve. */
   readonly #vacant = new ShardMap<Unserved>();
-  /** The brokers that had copies and did not serve at the last scan; `null` asks for a scan. */
+  /**
+   * The ids of the brokers that had copies but did not serve at the last scan, joined into one string. `null`
+   * forces the next scan.
+   */
   #absent: string | null = null;
 
   constructor(state: StateView, clock: Clock, nowMs: () => number) {
@@ -55,7 +68,7 @@ export class UnservedShards {
     return this.#all.get(shard);
   }
 
-  /** The oldest first. */
+  /** Returns the unserved shards, the oldest first. */
   list(): Iterable<Unserved> {
     return this.#all.values();
   }
@@ -65,9 +78,9 @@ export class UnservedShards {
   }
 
   /**
-   * Call this for every row that changes.
+   * Updates the table for a row. Call it for every row that changes.
    *
-   * @param restarted only the leader's process is new, so its time to confirm goes on
+   * @param restarted - whether only the leader's process is new. The time to confirm then keeps running
    */
   note(row: AssignmentRow, { restarted } = { restarted: false }): void {
     const { shard, leader, epoch, state } = row;
@@ -78,11 +91,11 @@ export class UnservedShards {
     if (!isAsked || (known?.epoch !== epoch && !restarted)) this.#askedAtMs.delete(shard);
     if (isAsked && !this.#askedAtMs.has(shard)) this.#askedAtMs.set(shard, this.#nowMs());
     const same = known?.cause === cause ? known : undefined;
-    // Each restart of a leader opens an epoch, but the outage is still the same.
+    // Each restart of a leader opens a new epoch, but counts as the same outage.
     const isSameOutage = same?.epoch === epoch || (same?.leader === leader && isAsked);
     const failoverAtMs = (isSameOutage ? same?.failoverAtMs : null) ?? null;
     const isOpening = state !== 'active' && cause !== 'parked';
-    // An owner that crashes again and again gets no more time to confirm.
+    // The wait keeps its start, so that an owner that crashes again and again gets no more time to confirm.
     const sinceMs = (isOpening && known?.isOpening === true ? known : same)?.sinceMs ?? this.#nowMs();
     const entry = { shard, leader, epoch, cause, sinceMs, isOpening, failoverAtMs };
     if (sinceMs !== known?.sinceMs) this.#all.delete(shard);
@@ -97,12 +110,15 @@ export class UnservedShards {
     this.#vacant.delete(shard);
   }
 
-  /** Call this if changes were missed. */
+  /** Makes the next `scan` read all rows. Call it if changes were missed. */
   rescan(): void {
     this.#absent = null;
   }
 
-  /** Reads all rows if a broker has gone or returned, which need not change the rows that name it. */
+  /**
+   * Reads all rows again if a broker has gone or returned since the last scan. Such a change need not touch
+   * the rows that name the broker.
+   */
   async scan(): Promise<void> {
     const { brokers, copies, assignments } = this.#state;
     const absent = [...copies.keys()].filter((id) => !isServing(brokers.get(id))).join();
@@ -115,7 +131,10 @@ export class UnservedShards {
     await inSlices(assignments.list(), this.#clock, note, ROWS_PER_SLICE);
   }
 
-  /** Returns the shards that have waited this long for their leader to confirm, and whether each was ever served. */
+  /**
+   * Returns the shards that have waited at least `limitMs` for their leader to confirm, each with whether it
+   * was ever served.
+   */
   unconfirmed(limitMs: number): Map<string, Served> {
     const found = new Map<string, Served>();
     const latestMs = this.#nowMs() - limitMs;

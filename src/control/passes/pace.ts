@@ -5,13 +5,18 @@ import type { ControlOptions } from '../options.ts';
 
 /** How many entries of a pass may be proposed and not yet applied. */
 const ENTRIES_IN_FLIGHT = 4;
-/** A heartbeat's whole way is about three quorum rounds. If a round takes this part of a lease, leases are at risk. */
+/**
+ * Leases are at risk if a quorum round takes more than this fraction of a lease. A heartbeat's whole way
+ * takes about three such rounds.
+ */
 const SLOW_ROUND = 1 / 12;
 
 type PaceOptions = Pick<ControlOptions, 'clock' | 'timings' | 'lacksCpu'>;
 type Rounds = Pick<QuorumRounds, 'latestMs'>;
 
-/** Decides how fast the leader writes a plan. While it lacks CPU, leases come first. */
+/**
+ * Decides how fast the Raft leader writes a plan. While the leader lacks CPU, granting leases comes first.
+ */
 export class Pace {
   readonly #options: PaceOptions;
   readonly #rounds: Rounds;
@@ -21,17 +26,26 @@ export class Pace {
     this.#rounds = rounds;
   }
 
-  /** Without CPU it is one, so that no turn applies several. */
+  /**
+   * How many entries may be in flight. While the leader lacks CPU it is one, so that no turn of the event
+   * loop applies several entries.
+   */
   get entriesInFlight(): number {
     return this.#lacksCpu ? 1 : ENTRIES_IN_FLIGHT;
   }
 
-  /** Whether heartbeats take so long that leases are at risk: in quorum rounds, or in waiting `lateMs` for this thread. */
+  /**
+   * Whether heartbeats are answered so slowly that leases are at risk. The delay may be in the quorum rounds,
+   * or in this thread, whose timers run `lateMs` late.
+   */
   areHeartbeatsSlow(lateMs = 0): boolean {
     return Math.max(lateMs, this.#rounds.latestMs) > SLOW_ROUND * this.#options.timings.leaseMs;
   }
 
-  /** Call this between two entries. While heartbeats are slow it waits, for a lease at most. */
+  /**
+   * Lets other work run between two entries. While heartbeats are slow it also waits, for the length of a
+   * lease at most.
+   */
   async giveWay(): Promise<void> {
     const { clock, timings } = this.#options;
     const slowMs = SLOW_ROUND * timings.leaseMs;

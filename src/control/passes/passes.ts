@@ -13,12 +13,18 @@ import { countLayout } from './stats.ts';
 import { TimeLeft } from './time-left.ts';
 import { writePlan, type WriteOptions } from './write.ts';
 
-/** Writing more steps than this takes too long for a caller to wait for the next pass. */
+/**
+ * Writing a pass with more steps than this takes long, so `current` returns that pass instead of waiting for
+ * the next.
+ */
 const LONG_PASS_STEPS = 5_000;
-/** A planner that takes longer for one plan counts as stuck, ms. */
+/** A planner that takes longer than this for one plan counts as stuck, ms. */
 const STUCK_AFTER_MS = 60_000;
 
-/** A first placement that takes longer than this, and than its plan took, is planned again if brokers have come or gone, ms. */
+/**
+ * Writing a first placement is broken off and planned again if brokers have come or gone. That happens only
+ * after this time, or after as long as the planning took if that is longer, ms.
+ */
 const REPLAN_AFTER_MS = 3_000;
 
 export interface PassesOptions extends WriteOptions {
@@ -26,10 +32,10 @@ export interface PassesOptions extends WriteOptions {
   readonly reports: (nowMs: number) => Reports;
 }
 
-/** The summary of a plan, and the revision of the state that it was made from. */
+/** The summary of a plan, and the revision of the state that the plan was made from. */
 export interface LastPlan {
   readonly plan: PlanSummary;
-  /** The layout that the pass walked to. */
+  /** The layout that the pass was moving the shards towards. */
   readonly layout: LayoutHeader | null;
   readonly revision: number;
 }
@@ -51,13 +57,19 @@ export class Passes {
   #timer: Timer | null = null;
   #notBeforeMs = 0;
   #last: LastPlan | null = null;
-  /** Since when the passes fail, and when the plan in hand was asked for; ms on this node's clock. */
+  /**
+   * Since when the passes have been failing, and with what error. `#askedAtMs` is when the current plan was
+   * requested. Both times are on this node's clock, ms.
+   */
   #failing: { readonly sinceMs: number; readonly error: string } | null = null;
   #askedAtMs = Infinity;
   readonly #timeLeft = new TimeLeft();
   /** Callers of `current` that wait for the next plan. */
   readonly #waiters: (() => void)[] = [];
-  /** The plan that `planNow` waits for. It is current until the state changes after the planner has read it. */
+  /**
+   * The plan that callers of `planNow` are waiting for. It stays current until the state changes after the
+   * planner has read it.
+   */
   #fullPlan: { readonly plan: Promise<FullPlan>; readonly isCurrent: () => boolean } | null = null;
 
   constructor(options: PassesOptions) {
@@ -74,7 +86,7 @@ export class Passes {
     return this.#last !== null && this.#last.revision >= this.#wokenAtRevision;
   }
 
-  /** Why no pass is being written; `undefined` if the planner works. */
+  /** Why no pass is being written, or `undefined` if the planner works. */
   get trouble(): Concerns['planner'] {
     const nowMs = this.#options.clock.now();
     if (this.#failing !== null) return { forMs: nowMs - this.#failing.sinceMs, error: this.#failing.error };
@@ -87,7 +99,10 @@ export class Passes {
     return this.#timeLeft.ms(this.#options.nowMs());
   }
 
-  /** Resolves with a plan that has seen every change before the call, or with a first placement that is being written. */
+  /**
+   * Resolves with a plan that has seen every change before the call. While a large first placement is being
+   * written, it resolves with that plan instead.
+   */
   async current(): Promise<LastPlan> {
     const { stats } = this.#options;
     const revision = this.#wokenAtRevision;
@@ -106,13 +121,13 @@ export class Passes {
     throw new EvenkeelError('no_leader', 'this node has just lost its leadership; retry');
   }
 
-  /** In a dry run, passes plan but write nothing. */
+  /** Starts the passes. In a dry run, passes plan but write nothing. */
   start({ isDryRun = false } = {}): void {
     this.#isDryRun = isDryRun;
     this.#arm(0);
   }
 
-  /** Call this when something has changed that a step may wait for. */
+  /** Asks for another pass. Call it when something has changed that a step may be waiting for. */
   wake(): void {
     this.#wokenAtRevision = this.#options.state.revision;
     if (this.#changed || this.#closed) return;
@@ -121,8 +136,9 @@ export class Passes {
   }
 
   /**
-   * Returns the plan that the next pass would write, and the revision of the state it was made from. Writes nothing.
-   * Callers share a plan that is being made, unless it lacks a change from before their call.
+   * Returns the plan that the next pass would write, with the revision of the state that the plan was made
+   * from. It writes nothing. Callers share a plan that is being made, unless that plan lacks a change from
+   * before their call.
    */
   async planNow(): Promise<FullPlan> {
     const { state, host } = this.#options;
@@ -139,7 +155,7 @@ export class Passes {
     try {
       return await plan;
     } finally {
-      // Time and reports change a plan too, so none is kept.
+      // A finished plan is not cached, because time and reports change a plan too.
       if (this.#fullPlan?.plan === plan) this.#fullPlan = null;
     }
   }
@@ -184,8 +200,8 @@ export class Passes {
         this.#failing = null;
         stats.passes++;
         stats.lastPassMs = clock.now() - beganAtMs;
-        // If every row was refused, wait one interval for the state to change, unless a broker has come or gone.
-        // Else rest as long as planning took.
+        // If every row was refused, wait one interval for the state to change, unless a broker has come or
+        // gone. If there was nothing to write, rest for as long as the pass took.
         const isStuck = planned > 0 && accepted === 0 && idsOfBrokersUp(state).length === brokersUp;
         const restMs = isStuck ? state.policy.passIntervalMs : stats.lastPassMs;
         this.#notBeforeMs = accepted > 0 ? 0 : clock.now() + restMs;
@@ -231,11 +247,12 @@ export class Passes {
     const header = summary.decided?.header;
     this.#note({ plan: summary, revision, layout: header ?? layout });
     if (this.#isDryRun || (planned === 0 && header === undefined)) return { planned, accepted: 0 };
-    // Else the rest would go to the first brokers too, only to be moved again; and a failover would wait for all of it.
+    // Stop placing new shards if the set of brokers has changed. The remaining shards would go to the first
+    // brokers only to be moved again, and a failover would wait for all of them.
     let replanAtMs: number | undefined;
     const isOutdated = (entry: PlanEntry): boolean => {
       if (!placesNewShards(entry)) return false;
-      // From the first such entry on, so that every pass places something.
+      // The time counts from the first entry with placements, so that every pass places some shards.
       replanAtMs ??= clock.now() + placingMs;
       if (clock.now() < replanAtMs) return false;
       const now = idsOfBrokersUp(state);
@@ -268,7 +285,10 @@ export class Passes {
     return { nowMs, reports: this.#options.reports(nowMs) };
   };
 
-  /** Use this after an `await`: `close` may have been called meanwhile, which the type checker does not see. */
+  /**
+   * Returns `#closed`. Use it after an `await`: `close` may have been called meanwhile, which the type
+   * checker does not see.
+   */
   #isClosed(): boolean {
     return this.#closed;
   }

@@ -8,11 +8,11 @@ export interface PassStats {
   passes: number;
   lastPassMs: number;
   failedPasses: number;
-  /** By `<step>/<reason>`. */
+  /** The accepted steps, counted by `<step>/<reason>`. */
   readonly accepted: Map<string, number>;
-  /** New layouts, by the first event that each answers. */
+  /** The new layouts, counted by the first event that each layout answers. */
   readonly layouts: Map<string, number>;
-  /** By refusal code. */
+  /** The refused steps, counted by the code of the refusal. */
   readonly refused: Map<string, number>;
 }
 
@@ -31,13 +31,16 @@ export function countLayout(stats: PassStats, { because }: LayoutHeader): void {
   increment(stats.layouts, because[0]?.event ?? 'leader_needed');
 }
 
-/** The rows of one write, by their result. */
+/** How many rows of one write were accepted, and how many refused. */
 export interface Totals {
   accepted: number;
   refused: number;
 }
 
-/** Adds the results of an entry to the metrics and to `totals`, and logs the first refusal: there may be thousands. */
+/**
+ * Adds the results of an entry to the metrics and to `totals`. Only the first refusal is logged, because
+ * there may be thousands.
+ */
 export function countRows(
   { stats, log }: { readonly stats: PassStats; readonly log: ControlLog },
   command: PlacementCommand,

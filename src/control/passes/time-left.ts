@@ -3,7 +3,7 @@ import { FinishEstimate } from './finish-estimate.ts';
 
 /** The circumstances in which a plan was made. */
 interface Moment {
-  /** The layout that the plan walks to. */
+  /** The id of the layout that the plan moves the shards towards. */
   readonly layoutId: number | undefined;
   /** The number of moves in flight. */
   readonly inFlight: number;
@@ -11,7 +11,7 @@ interface Moment {
   readonly atMs: number;
 }
 
-/** Estimates when the layout will be reached, from the pace at which the plans get shorter. */
+/** Estimates when the layout will be reached, from the pace at which the remaining moves decrease. */
 export class TimeLeft {
   readonly #leaderMoves = new FinishEstimate();
   readonly #copies = new FinishEstimate();
@@ -19,7 +19,7 @@ export class TimeLeft {
   #plan: PlanSummary | null = null;
   #layoutId: number | undefined;
 
-  /** Call this with the plan of every pass. */
+  /** Updates the estimate. Call it with the plan of every pass. */
   note(plan: PlanSummary, { layoutId, inFlight, atMs }: Moment): void {
     const { bytesLeft = 0, left } = plan;
     const wasBusy = inFlight > 0 || (this.#plan?.steps ?? 0) > 0;
@@ -32,7 +32,10 @@ export class TimeLeft {
     this.#layoutId = layoutId;
   }
 
-  /** Returns the time left, ms; `null` if moves are deferred or none has finished yet. */
+  /**
+   * Returns the time left, ms. Returns `null` if moves are being kept from starting, or if no move has
+   * finished yet.
+   */
   ms(nowMs: number): number | null {
     const plan = this.#plan;
     const isHeld = plan?.hold !== null && plan?.left.optional !== 0;
@@ -40,7 +43,8 @@ export class TimeLeft {
     if (plan?.pending !== null || isHeld || isStopped) return null;
     const leadersMs = this.#leaderMoves.leftMs(nowMs);
     const copiesMs = (plan.bytesLeft === undefined ? this.#copies : this.#bytes).leftMs(nowMs);
-    // Hand-overs run beside the copies, and some wait for them.
+    // Hand-overs run beside the copies, and some hand-overs wait for a copy. So while copies are left, their
+    // estimate alone will do.
     if (copiesMs === null || (leadersMs === null && copiesMs === 0)) return null;
     return Math.max(leadersMs ?? 0, copiesMs);
   }

@@ -11,7 +11,7 @@ export interface WriteOptions {
   readonly clock: Clock;
   readonly state: StateView;
   readonly log: ControlLog;
-  /** Proposes in this leader's term only; resolves with the value of the applied entry. */
+  /** Proposes an entry for this leader's term only, and resolves with the value of the applied entry. */
   readonly propose: (command: PlanEntry) => Promise<unknown>;
   /** Cluster time, whole ms. */
   readonly nowMs: () => number;
@@ -46,7 +46,7 @@ export async function writePlan(
       await send(writtenAt(entry, options.nowMs()));
     }
   } catch (error) {
-    // The planner has ended: the rest of its steps cannot be read.
+    // The planner has ended, so the rest of its steps cannot be read.
     failures.push(error);
   }
   await Promise.all(inFlight);

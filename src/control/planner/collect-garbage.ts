@@ -5,8 +5,9 @@ import { runInNewContext } from 'node:vm';
 const RETURN_GIB_MS = 400;
 
 /**
- * Collects this thread's garbage, and blocks the thread while V8 returns the memory to the kernel. While hundreds of
- * MiB are being returned, any other thread of the process that allocates memory may wait for tens of milliseconds.
+ * Collects this thread's garbage, and then blocks the thread while V8 returns the memory to the kernel. The
+ * wait is needed because any other thread that allocates memory during that time may stall for tens of
+ * milliseconds.
  */
 export function collectGarbage(): void {
   setFlagsFromString('--expose-gc');

@@ -7,7 +7,7 @@ import { answerQuestion, questionOf, type PlannerAnswers, type PlannerSubjects }
 import { STEPS_PER_MESSAGE, type PlanInput } from './messages.ts';
 import { inWriteOrder } from './write-order.ts';
 
-/** A plan whose steps are read in slices: it may have a million. */
+/** A plan whose steps are read in slices, because there may be a million steps. */
 export interface OpenPlan {
   readonly summary: PlanSummary;
   /**
@@ -15,13 +15,16 @@ export interface OpenPlan {
    * plan before all are read.
    */
   readonly slices: AsyncIterable<readonly Step[]>;
-  /** The aims of `summary.decided`, in the same way. */
+  /** The aims of `summary.decided`, in slices like the steps. */
   readonly aims: AsyncIterable<readonly AimRow[]>;
 }
 
-/** Makes plans, on this thread (`InlinePlanner`), in a worker thread (`WorkerPlanner`) or in two (`SplitPlanner`). */
+/**
+ * Makes plans: on this thread (`InlinePlanner`), in one worker thread (`WorkerPlanner`), or in two worker
+ * threads (`SplitPlanner`).
+ */
 export interface PlannerHost {
-  /** Call this when a leader term starts. From then on the host follows the state. */
+  /** Makes the host follow the state. Call it when a leader term starts. */
   start(): void;
   /**
    * Makes a plan from the state and the input, both read at the same moment after the call. Only one plan is made at
@@ -36,9 +39,9 @@ export interface PlannerHost {
     subject: PlannerSubjects[K],
     input: () => PlanInput,
   ): Promise<PlannerAnswers[K]>;
-  /** Call this when the leader term ends. */
+  /** Stops following the state, and rejects the open calls. Call it when the leader term ends. */
   stop(): void;
-  /** Call this when the node stops. */
+  /** Stops the host, and waits for its threads to end. Call it when the node stops. */
   close(): Promise<void>;
 }
 

@@ -5,9 +5,9 @@ import type { FromPlanner, PlannerCall, PlannerCalls, StatePart, ToPlanner } fro
 import { packAssignments } from './packed.ts';
 
 export interface PlannerLinkEvents {
-  /** The thread has answered a call. */
+  /** Called whenever the thread has answered a call. */
   readonly onAnswer: () => void;
-  /** The thread has died. Not called after `end`. */
+  /** Called if the thread dies. It is not called after `end`. */
   readonly onLost: (error: Error) => void;
 }
 
@@ -19,7 +19,7 @@ export class PlannerLink {
 
   constructor(worker: Worker, { onAnswer, onLost }: PlannerLinkEvents) {
     this.#worker = worker;
-    // This thread must not keep the process alive.
+    // The planner's thread must not keep the process alive.
     worker.unref();
     worker.on('message', (message: FromPlanner) => {
       onAnswer();

@@ -3,13 +3,19 @@ import type { Facts } from '../../../placement/walk/index.ts';
 import type { PlannerQuestion } from './questions.ts';
 import type { PlanSummary } from './plan-summary.ts';
 
-/** Rows in one message. A message of 100,000 rows would block the sender for 80 ms. */
+/**
+ * The most rows of the state in one message to the planner's thread. A message of 100,000 rows would block
+ * the sender for 80 ms.
+ */
 export const ROWS_PER_MESSAGE = 1_000;
-/** Rows of a plan's list in one message from the planner. They are larger than rows of the state. */
+/**
+ * The most items of a plan's list in one message from the planner's thread. The limit is lower than
+ * `ROWS_PER_MESSAGE`, because these items are larger.
+ */
 export const STEPS_PER_MESSAGE = 250;
 /**
- * Numbers of the leaders table in one message. A resource has one for each broker, and a message has at least one
- * resource.
+ * The most counts of `Levels.leaders` in one message. Each resource has a count for every broker, and a
+ * message always has at least one resource.
  */
 export const COUNTS_PER_MESSAGE = 5_000;
 
@@ -20,7 +26,7 @@ export interface PlanInput {
   readonly reports: Reports;
 }
 
-/** The lists of a plan, which grow with the cluster. Each is read once, in slices, from its start. */
+/** The lists of a plan that grow with the cluster. Each list is read once, in slices, from its start. */
 export interface PlanLists extends Pick<
   Plan,
   'moves' | 'steps' | 'waiting' | 'unplaceable' | 'unspread' | 'conflicts'
@@ -30,7 +36,7 @@ export interface PlanLists extends Pick<
   readonly leaders: readonly (readonly [resource: string, byBroker: Readonly<Record<string, number>>])[];
 }
 
-/** The parts of a plan of fixed size. */
+/** The parts of a plan that do not grow with the number of shards. */
 export interface PlanRest extends Pick<Plan, 'layout' | 'pending' | 'minimumLeaderMoves' | 'nextDeadlineMs'> {
   readonly levels: Omit<Plan['levels'], 'leaders'>;
 }
@@ -47,7 +53,7 @@ export interface StatePart {
   };
 }
 
-/** A part on its way to the thread, with `packAssignments`. */
+/** A `StatePart` on its way to the thread, with its assignments packed by `packAssignments`. */
 export type PackedPart = Omit<StatePart, 'assignments'> & { readonly assignments: string };
 
 /** The planner's input besides the rows. */
@@ -57,14 +63,17 @@ export interface PlannerFacts {
 }
 
 /**
- * The calls of the planner's thread, with their params and answers. The thread keeps the lists of a plan under the
- * plan's number until they are read, or until the next plan of the same kind.
+ * The calls that the planner's thread serves, with their params and answers. The thread keeps the lists of a
+ * plan under the plan's number, until they are read or until the next plan of the same kind.
  */
 export interface PlannerCalls {
   plan: { params: PlannerFacts; answer: { readonly plan: number; readonly summary: PlanSummary } };
   fullPlan: { params: PlannerFacts; answer: { readonly plan: number; readonly rest: PlanRest } };
   question: { params: PlannerFacts & { readonly question: PlannerQuestion }; answer: unknown };
-  /** Takes the next rows of a list. `left` is how many remain after them. Steps come as `PackedSteps`. */
+  /**
+   * Takes the next rows of a plan's list. `left` is the number of rows that remain. Steps are sent as
+   * `PackedSteps`.
+   */
   rows: {
     params: { readonly plan: number; readonly list: keyof PlanLists };
     answer: { readonly rows: unknown; readonly left: number };

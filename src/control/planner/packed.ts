@@ -1,5 +1,5 @@
-// There may be a million assignments and steps. Between threads they travel as short lists in JSON, which is several times
-// faster than a structured clone of the objects.
+// Packs assignments and steps for the way between threads. There may be a million of them, and short lists in
+// JSON are several times faster to pass than a structured clone of the objects.
 import {
   assignmentFields,
   type Assignment,
@@ -13,7 +13,7 @@ type PackedAssignment = readonly [
   shard: string,
   leader: string,
   replicas: string[],
-  /** `null` if it is the same list as `replicas`. */
+  /** The in-sync set, or `null` if it is the same list as `replicas`. */
   inSync: string[] | null,
   generation: number,
   epoch: number,
@@ -45,7 +45,11 @@ function restOf(row: Assignment): Partial<Assignment> | null {
   return rest;
 }
 
-/** @param share returns one string for all equal broker ids, to save memory */
+/**
+ * Reverses `packAssignments`.
+ *
+ * @param share - returns one shared string for all equal broker ids, to save memory
+ */
 export function unpackAssignments(text: string, share: (id: string) => string): Assignment[] {
   return (JSON.parse(text) as PackedAssignment[]).map((packed) => {
     const [shard, leader, copies, inSync, generation, epoch, state, failedMoves, rest] = packed;
@@ -68,17 +72,20 @@ export function unpackAssignments(text: string, share: (id: string) => string): 
 type Need = Step['requires'][number];
 type Placed = readonly [shard: string, replicas: readonly string[]];
 
-/** Steps that place new shards for the same reason. */
+/** The packed form of steps that all place new shards, with the same explanation. */
 interface Placements {
   readonly why: Why;
   readonly needs: ReadonlyMap<string, Need>;
-  /** A list of `Placed`. */
+  /** The JSON of a list of `Placed`. */
   readonly placed: string;
 }
 
 export type PackedSteps = Placements | readonly Step[];
 
-/** Packs steps of one pass, which requires the same of a broker for every new shard. */
+/**
+ * Packs the steps if they are all plain placements, and otherwise returns them as they are. The steps must be
+ * from one pass, so that all have the same condition on each broker.
+ */
 export function packSteps(steps: readonly Step[]): PackedSteps {
   const why = steps[0]?.why;
   const isPlain = (step: Step): boolean =>

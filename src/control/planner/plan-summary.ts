@@ -1,6 +1,9 @@
 import type { DecidedLayout, PassResult, WaitingRow } from '../../../placement/model/index.ts';
 
-/** The rows of a list, grouped by reason code in order of first occurrence. */
+/**
+ * The number of waiting shards and the first of them, for each reason code. The reasons are in the order of
+ * their first occurrence.
+ */
 export type RowsByReason = ReadonlyMap<string, { readonly count: number; readonly first: WaitingRow }>;
 
 /** The summary of a pass. Its size does not grow with the cluster. */
@@ -14,7 +17,9 @@ export interface PlanSummary extends Omit<PassResult, 'decided' | 'steps' | 'wai
   readonly unspread: RowsByReason;
 }
 
-/** The findings of a layout may be long, and every pass returns the same ones. */
+/**
+ * Caches the grouping of a layout's findings. The lists may be long, and every pass returns the same lists.
+ */
 const grouped = new WeakMap<readonly WaitingRow[], RowsByReason>();
 
 export function summaryOf({ decided, steps, waiting, findings, ...rest }: PassResult): PlanSummary {

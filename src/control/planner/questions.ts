@@ -31,7 +31,7 @@ export interface PlannerAnswers {
   preview: Preview;
 }
 
-/** The subject of each question: a requested move, or a shard. */
+/** The subject of each kind of question, such as a requested move or a shard key. */
 export interface PlannerSubjects {
   move: MoveRequest;
   cancel: string;
@@ -75,7 +75,7 @@ export function questionOf<K extends keyof PlannerSubjects>(
   return { kind, subject } as PlannerQuestion;
 }
 
-/** Lays the cluster out as it would be after changes that are not written. */
+/** Computes the layout that the cluster would get after some changes, without writing them. */
 export function previewOf(snapshot: PlacementSnapshot, reports: Reports, intent: Intent): Preview {
   const { changes = [], policy = snapshot.policy, broker } = intent;
   const resources = new Map(snapshot.resources.map((row) => [resourceKey(row), row]));
@@ -90,7 +90,8 @@ export function previewOf(snapshot: PlacementSnapshot, reports: Reports, intent:
       .filter(({ shard }) => resources.has(splitShard(shard).resource))
       .map((row) => withAim(row, undefined)),
   };
-  // A new cluster would otherwise wait for more brokers, and say nothing about new shards.
+  // `settleMs` is 0, because a new cluster would otherwise wait for more brokers, and the preview would say
+  // nothing about new shards.
   const facts = { policy: { ...policy, settleMs: 0 }, layout: null, events: [] };
   const made = plan({ ...snapshot, ...rows, ...facts }, reports);
   const unplaceable = new Map<string, Preview['unplaceable'][number]>();

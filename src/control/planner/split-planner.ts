@@ -7,15 +7,19 @@ import type { PlanInput } from './messages.ts';
 import type { PlannerAnswers, PlannerSubjects } from './questions.ts';
 import { WorkerPlanner, type WorkerPlannerOptions } from './worker-planner.ts';
 
-/** The questions that lead to no write. Each takes a whole layout. */
+/** The questions that only read. Each of them needs a whole layout. */
 const READS: ReadonlySet<keyof PlannerSubjects> = new Set(['explain', 'preview']);
-/** The thread for reads ends after this long without one. An open console reads the plan once a minute, or more often. */
+/**
+ * The thread for reads ends after this long without a read. An open console reads the plan at least once a
+ * minute, so it keeps the thread alive.
+ */
 const IDLE_MS = 120_000;
 
 /**
- * Plans in two threads, because a layout takes seconds in a large cluster and cannot be interrupted. One thread makes
- * the passes and decides operators' writes. The other answers reads, so that no reader delays a pass or a failover. It
- * needs its own copy of the state, and therefore runs only while somebody reads.
+ * Plans in two threads, because a layout takes seconds in a large cluster and cannot be interrupted. One
+ * thread makes the passes and decides operators' writes. The other thread answers reads, so that no reader
+ * delays a pass or a failover. That thread needs its own copy of the state, and therefore runs only while
+ * somebody reads.
  */
 export class SplitPlanner implements PlannerHost {
   readonly #writes: WorkerPlanner;

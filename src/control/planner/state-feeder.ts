@@ -4,8 +4,9 @@ import { affectsPlan } from './affects-plan.ts';
 import { ROWS_PER_MESSAGE, type StatePart } from './messages.ts';
 
 /**
- * Sends the state, and then its changes, in parts of at most 1,000 rows. It remembers only the ids of rows to send,
- * and reads the rows when it makes a part. A reader that has taken every part therefore has the state of that moment.
+ * Produces the state, and then its changes, in parts of at most 1,000 rows. The feeder remembers only the ids
+ * of the rows to send, and reads each row when it makes the part. So a reader that has taken every part has
+ * the state of that moment.
  */
 export class StateFeeder {
   readonly #state: StateView;
@@ -15,8 +16,8 @@ export class StateFeeder {
   readonly #resources = new Set<string>();
   readonly #assignments = new ShardQueue();
   /**
-   * Rows from the start that are not sent yet. It iterates over a list, since a live iterator would skip the rows
-   * that a half-applied entry has already removed.
+   * The rows of the initial state that are not sent yet. This iterates over a copied list, because a live
+   * iterator would skip the rows that a half-applied entry has already removed.
    */
   #rest: Iterator<AssignmentRow> | null = null;
   #unsubscribe: () => void = () => {};
@@ -29,8 +30,8 @@ export class StateFeeder {
   }
 
   /**
-   * Starts with the whole state. It does so again, after a call of `onReset`, when the feed no longer has the missed
-   * changes.
+   * Starts by sending the whole state. If the feed later loses changes that the feeder has missed, it calls
+   * `onReset` and starts again.
    */
   start(onReset: () => void): void {
     this.#unsubscribe();
@@ -43,7 +44,7 @@ export class StateFeeder {
       this.#state.revision,
       (set) => {
         for (const change of set.changes) this.#note(change);
-        // Other rows go with the next part.
+        // Changes that do not affect the plan are not sent at once, but go with the next part.
         if (affectsPlan(set)) this.#onChange();
       },
       () => this.start(onReset),
@@ -154,7 +155,7 @@ function take(from: Set<string>, atMost: number, each: (key: string) => void): v
   }
 }
 
-/** A queue of up to a million shards, each in it at most once. */
+/** A queue of up to a million shard keys, in which each shard occurs at most once. */
 export class ShardQueue {
   readonly #waiting = new ShardMap<true>();
   #shards: string[] = [];
@@ -171,7 +172,8 @@ export class ShardQueue {
     const taken = this.#shards.slice(this.#next, this.#next + atMost);
     for (const shard of taken) this.#waiting.delete(shard);
     this.#next += taken.length;
-    // Cut the taken half off, so that a queue that never empties does not grow. Amortized O(1).
+    // Once half of the array has been taken, cut that half off, so that a queue that never empties does not
+    // grow. The cost is amortized O(1).
     if (this.#next * 2 >= this.#shards.length) {
       this.#shards = this.#shards.slice(this.#next);
       this.#next = 0;

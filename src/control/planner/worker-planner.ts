@@ -23,7 +23,10 @@ export interface WorkerPlannerOptions {
   readonly log: ControlLog;
   /** Starts the thread. Default: `spawnPlanner`. */
   readonly spawn?: () => Worker;
-  /** Takes the calls once too many threads have died; its owner starts and stops it. Default: the main thread. */
+  /**
+   * The host that takes over once too many threads have died. The caller starts and stops that host. Default:
+   * planning on the main thread.
+   */
   readonly fallback?: PlannerHost;
 }
 
@@ -33,9 +36,9 @@ interface Job {
 }
 
 /**
- * Makes plans in a worker thread, so that no pass blocks the thread that runs Raft. The worker keeps a copy of the
- * state: changes are sent to it in small parts. A plan stays in the worker and is read in slices. Between two
- * messages, this thread does other work.
+ * Makes plans in a worker thread, so that no pass blocks the thread that runs Raft. The worker keeps a copy
+ * of the state, and gets the changes in small parts. A finished plan stays in the worker, and is read in
+ * slices. Between two messages, the main thread does other work.
  */
 export class WorkerPlanner implements PlannerHost {
   readonly #state: StateView;
@@ -47,7 +50,7 @@ export class WorkerPlanner implements PlannerHost {
   /** The link to the thread of this leader term. */
   #link: PlannerLink | null = null;
   #lostThreads = 0;
-  /** Makes the plans once too many threads have died. */
+  /** The host that has taken over because too many threads have died, or `null`. */
   #successor: PlannerHost | null = null;
   #pumping = false;
   readonly #jobs: Job[] = [];
@@ -83,7 +86,8 @@ export class WorkerPlanner implements PlannerHost {
       const { plan: id, summary } = await link.ask('plan', facts);
       return { summary, slices: this.#read(link, id, 'steps'), aims: this.#read(link, id, 'aims') };
     };
-    // A failover needs a pass, and each question that waits may visit every shard.
+    // A pass goes ahead of the waiting questions, because a failover may need the pass, and each question may
+    // visit every shard.
     return this.#queue(input, work, { isFirst: true });
   }
 
@@ -149,7 +153,10 @@ export class WorkerPlanner implements PlannerHost {
     });
   }
 
-  /** Sends one part of the state, then lets other work run. Once the copy is current, runs the next job. */
+  /**
+   * Sends one part of the state to the thread, and then lets other work run. Once the thread's copy is
+   * current, it runs the next job.
+   */
   #pump(): void {
     if (this.#pumping || this.#link === null) return;
     this.#pumping = true;
@@ -206,7 +213,7 @@ export class WorkerPlanner implements PlannerHost {
     list: K,
   ): AsyncGenerator<PlanLists[K], void> {
     const fetch = async (): Promise<PlannerCalls['rows']['answer']> => {
-      // Between two messages, this thread does other work.
+      // Let the main thread do other work between two messages.
       await nextTurn(this.#clock);
       return link.ask('rows', { plan, list });
     };
@@ -215,7 +222,7 @@ export class WorkerPlanner implements PlannerHost {
       const { rows, left } = await next;
       if (left > 0) {
         next = fetch();
-        // The `await` above reports the error, if the caller reads on.
+        // Prevent an unhandled rejection. If the caller reads on, the `await` above reports the error.
         next.catch(() => {});
       }
       yield (list === 'steps' ? unpackSteps(rows as PackedSteps) : rows) as PlanLists[K];
@@ -223,7 +230,10 @@ export class WorkerPlanner implements PlannerHost {
     }
   }
 
-  /** Handles the death of the thread: starts a new one, or after too many deaths hands its work on. */
+  /**
+   * Handles the death of the planner's thread. It starts a new thread, or after too many deaths hands the
+   * work to the fallback.
+   */
   #lose(error: Error): void {
     this.#link = null;
     this.#rejectJobs(error);

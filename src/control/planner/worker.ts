@@ -20,8 +20,8 @@ import { collectGarbage } from './collect-garbage.ts';
 import { inWriteOrder } from './write-order.ts';
 
 /**
- * Making a plan of this size leaves hundreds of MiB of garbage. It is collected before the main thread reads the
- * steps.
+ * A plan with this many steps leaves hundreds of MiB of garbage, which is collected before the main thread
+ * reads the steps.
  */
 const COLLECT_FROM_STEPS = 100_000;
 
@@ -32,7 +32,7 @@ interface OpenPlan {
 }
 
 interface OpenList {
-  /** In reverse order, so that taking the next rows shortens the array. */
+  /** The unread rows in reverse order, so that taking the next rows shortens the array. */
   readonly rows: unknown[];
   readonly rowsPerMessage: number;
 }
@@ -44,7 +44,10 @@ class PlannerThread {
   /** One shared string for each broker id, since every message brings new strings. */
   readonly #ids = new Map<string, string>();
   #lastId = 0;
-  /** The steps of the last pass. They share no rows with the copy of the state, which changes while they are read. */
+  /**
+   * The unread steps and aims of the last pass. They share no rows with the copy of the state, because that
+   * copy changes while they are read.
+   */
   #pass: OpenPlan | null = null;
   #full: OpenPlan | null = null;
 

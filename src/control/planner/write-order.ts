@@ -1,12 +1,12 @@
 import { compareStrings, splitShard, type Step } from '../../../placement/model/index.ts';
 
-/** A plan with no more steps keeps its order, since they fit into one entry. */
+/** A plan with at most this many steps is not reordered, because the steps fit into one entry. */
 const FEW_STEPS = 100;
 
 /**
- * Returns the steps with the new shards of each resource ordered by their brokers. An entry then concerns few brokers,
- * and each of them gets and confirms many shards in one message. Other steps keep their places: a step may need the slot
- * or the capacity that an earlier one frees.
+ * Reorders the steps so that the new shards of each resource are grouped by their brokers. Each entry then
+ * concerns few brokers, and each broker gets and confirms many shards in one message. Other steps keep their
+ * places, because a step may need the slot or the capacity that an earlier step frees.
  */
 export function inWriteOrder(steps: readonly Step[]): readonly Step[] {
   if (steps.length <= FEW_STEPS) return steps;
@@ -28,7 +28,10 @@ export function inWriteOrder(steps: readonly Step[]): readonly Step[] {
   return promotionsFirst(steps.map((step) => (step.step === 'place' ? (placed.next().value ?? step) : step)));
 }
 
-/** Lets a failover pass the new shards right before it. Those free nothing that it could need. */
+/**
+ * Moves each promotion ahead of the placements right before it, so that a failover is written sooner. That is
+ * safe, because a placement frees nothing that a promotion could need.
+ */
 function promotionsFirst(steps: readonly Step[]): Step[] {
   const ordered: Step[] = [];
   let passed: Step[] = [];

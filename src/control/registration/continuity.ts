@@ -3,22 +3,28 @@ import type { RegisterParams } from '../../node/index.ts';
 import type { HistoryPosition } from '../../protocol/index.ts';
 import { discontinuity, strandedOf, type StateView } from '../../state/index.ts';
 
-/** Why a broker must not get the rows of this cluster. */
+/**
+ * A break between a broker's history and this cluster's, because of which the broker must not get this
+ * cluster's rows.
+ */
 export interface Break {
   /**
+   * The kind of break.
+   *
    * - `went_back`: the cluster has lost a part of the history that the broker has seen
    * - `other_lineage`: the broker belongs to another cluster with this id
    * - `unknown_store`: the broker names no lineage, and the cluster does not know its store
    * - `restored`: the cluster was restored, and needs the broker's inventory first
    */
   readonly reason: 'went_back' | 'other_lineage' | 'unknown_store' | 'restored';
-  /** Completes a sentence that begins with the broker. */
+  /** The explanation, as the rest of a sentence that begins with the broker's name. */
   readonly why: string;
 }
 
 /**
- * Returns why the cluster's history does not continue the broker's, or `null` if it does. A broker drops the records
- * that its rows do not name, so it must not get the rows of a cluster that does not know them.
+ * Returns why the cluster's history does not continue the broker's history, or `null` if it does. A broker
+ * drops the records that its rows do not name, so it must not get the rows of a cluster that does not know
+ * those records.
  */
 export function breakOf(state: StateView, params: RegisterParams): Break | null {
   const { broker, lineage, seen, incarnation } = params;
@@ -43,8 +49,9 @@ export function breakOf(state: StateView, params: RegisterParams): Break | null 
 }
 
 /**
- * Whether a store may be of the cluster that a restore has replaced. One of another lineage counts if the cluster knows the
- * store, or has heard of the broker from others: an earlier restore from the same backup may have had it.
+ * Whether a broker's store may belong to the cluster that a restore has replaced. A store of another lineage
+ * counts too if the cluster knows the store, or has heard of the broker from other brokers. An earlier
+ * restore from the same backup may have used that store.
  */
 export function predatesRestore(
   { origin, brokers }: StateView,
@@ -57,10 +64,12 @@ export function predatesRestore(
   if (origin.restore === undefined || lineage === origin.lineage) return false;
   const row = brokers.get(id);
   if (lineage === null) return row?.imported !== false || row.storeId !== storeId;
-  // A backup that knew no disk cannot tell one lineage from another.
+  // Accept a store of the backup's lineage. A backup that has no lineage, or knew no disks, cannot tell
+  // lineages apart, so it accepts every store.
   const { restore } = origin;
   if (lineage === restore.lineage || restore.lineage === 0 || restore.knownUpTo === 0) return true;
-  // The backup is of a cluster that had formed by accident, and had refused this store of the one before it.
+  // Also accept the store if the backup is of a cluster that had formed by accident, and had refused this
+  // store as belonging to the cluster before it.
   const wasRefused = strandedOf({ origin }).some(
     ({ broker, refusal, revision, ...each }) =>
       broker === id &&
@@ -73,8 +82,9 @@ export function predatesRestore(
 }
 
 /**
- * Compares what a broker has seen with the backup of a restored cluster. The broker is behind only on evidence: it belonged to
- * the cluster that made the backup, and the backup's history has its last position.
+ * Decides whether a broker is behind the backup from which the cluster was restored. That needs evidence: the
+ * broker belonged to the cluster that made the backup, and the backup's history contains the broker's last
+ * position.
  */
 export function standingOf(
   { origin: { restore }, history }: StateView,
@@ -85,14 +95,16 @@ export function standingOf(
     return { isBehind: false, seenRevision: seen?.revision ?? 0 };
   const { revision = 0 } = restore;
   const isBehind = discontinuity({ revision, origin: { lineage }, history }, seen) === null;
-  // Nodes that went back in time have used revisions twice. The broker's side of that is the newer one.
+  // Nodes that went back in time have used some revisions twice. A broker that is not behind has seen the
+  // newer history, so it ranks above the backup.
   return { isBehind, seenRevision: isBehind ? seen.revision : Math.max(seen.revision, revision + 1) };
 }
 
 /**
- * If the broker does not say, assumes that a used store has the copies that the export of a running cluster gave it. In a
- * file that was written by hand, no broker has an incarnation. An import with `--stores` or `--discard-records` has
- * accounted for all stores.
+ * Whether the registering broker may have records. If the broker does not say, a used store is assumed to
+ * have the copies that an export of a running cluster gave it. That does not apply to a file written by hand,
+ * in which no broker has an incarnation. Nor does it apply after an import with `--stores` or
+ * `--discard-records`, which has accounted for all stores.
  */
 function mayHaveRecords(state: StateView, { broker, hasRecords }: RegisterParams): boolean {
   if (hasRecords !== undefined) return hasRecords;

@@ -7,13 +7,16 @@ import type { ControlLog } from '../options.ts';
 import { firstOf } from '../../platform/text/lists.ts';
 import { recordContact } from '../leases/contact.ts';
 
-/** How long a `leave` waits for its hand-overs, ms: half the time after which the calling node gives up. */
+/**
+ * How long a `leave` waits for the broker's hand-overs, ms. It is half of the time after which the calling
+ * node gives up.
+ */
 const HAND_OVER_MS = 5_000;
 const LOOK_MS = 50;
 
 /**
- * Lets a broker leave: once its leaderships are handed over, or, with `drain`, once no assignment names it. A repeated
- * call returns how far the broker is.
+ * Lets a broker leave once its leaderships are handed over, or with `drain`, once no assignment names the
+ * broker. A repeated call returns how far the broker has come.
  */
 export async function leave(
   leaderTerm: LeaderTerm,
@@ -36,7 +39,10 @@ export async function leave(
   return { lifecycle: state.brokers.get(broker)?.lifecycle ?? 'left' };
 }
 
-/** Takes the first step of a shutdown for a broker that has not, and waits while it is connected and may drain. */
+/**
+ * Marks the broker as stopping, and waits until its leaderships are handed over. The wait ends early if the
+ * broker disconnects, and after `HAND_OVER_MS` at the latest.
+ */
 async function handOver(
   leaderTerm: LeaderTerm,
   state: StateView,

@@ -5,15 +5,15 @@ import { storeOf } from '../../state/index.ts';
 /** A registration whose entry may or may not be applied. */
 export interface PendingRegistration {
   readonly broker: BrokerRegistration;
-  /** The incarnation that it replaces; 0 if there was none. */
+  /** The incarnation that the registration replaces, or 0 if there was none. */
   readonly before: number;
-  /** Resolves once its entry is applied or lost. */
+  /** Resolves once the registration's entry is applied or lost. */
   readonly resolved: Promise<void>;
 }
 
 /**
- * Registrations whose proposal timed out. A retry adopts the pending entry instead of proposing another: otherwise a
- * slow quorum would get more entries the slower it becomes.
+ * The registrations whose proposal has timed out. A broker's retry adopts the pending entry instead of
+ * proposing another entry. Otherwise a slow quorum would get more entries the slower it becomes.
  */
 export class PendingRegistrations {
   readonly #byBroker = new Map<string, PendingRegistration>();
@@ -23,10 +23,11 @@ export class PendingRegistrations {
   }
 
   /**
-   * Removes and returns the pending registration that this one repeats. Only the store proves that it is the same
-   * broker, since one process at a time locks a data directory. `starts` is ignored: the broker counts each attempt.
+   * Removes and returns the pending registration that the given registration repeats. Only the store proves
+   * that it is the same broker, because one process at a time locks a data directory. `starts` is ignored,
+   * because the broker raises it for each attempt.
    *
-   * @returns `null` if there is none, or if the pending one differs
+   * @returns `null` if no registration is pending, or if the pending registration differs
    */
   take(broker: BrokerRegistration): PendingRegistration | null {
     const found = this.#byBroker.get(broker.id);

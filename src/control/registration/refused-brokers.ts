@@ -10,7 +10,7 @@ import type { RefusedBroker, RegisterParams } from '../../node/index.ts';
 import { strandedOf, type StateView } from '../../state/index.ts';
 import type { Break } from './continuity.ts';
 
-/** How long a refusal that has no entry is listed after the broker's last attempt, ms. */
+/** How long a refusal that is not written to the log stays listed after the broker's last attempt, ms. */
 const REFUSAL_LISTED_MS = 600_000;
 
 type Entry = CommandOf<'noteRefusal'>;
@@ -18,13 +18,19 @@ type Entry = CommandOf<'noteRefusal'>;
 interface Refusal {
   readonly refused: RefusedBroker;
   readonly atMs: number;
-  /** `null` if nothing is at stake for long: the process has no store, or need only send its inventory. */
+  /**
+   * The entry that stores the refusal. It is `null` if no records are at stake for long: the process has no
+   * store, or only needs to send its inventory.
+   */
   readonly entry: Entry | null;
 }
 
-/** The refusals that the state does not have: not yet, because of the cluster's version or its limit, or never. */
+/**
+ * Remembers the refused brokers that the replicated state does not list. Some refusals are never stored, and
+ * others cannot be stored yet because of the cluster's version or the limit on their number.
+ */
 export class RefusedBrokers {
-  /** The oldest attempt first. */
+  /** The refusals by broker id, the oldest attempt first. */
   readonly #refusals = new Map<string, Refusal>();
   readonly #state: StateView;
   readonly #nowMs: () => number;
@@ -34,7 +40,7 @@ export class RefusedBrokers {
     this.#nowMs = nowMs;
   }
 
-  /** Returns the entry that stores this refusal, if one is due. */
+  /** Notes a refusal. Returns the entry that stores it, or `null` if none should be written now. */
   add(params: RegisterParams, found: Break): Entry | null {
     const broker = params.broker.id;
     if (idProblem('broker id', broker) !== null) return null;
@@ -51,7 +57,10 @@ export class RefusedBrokers {
     this.#refusals.delete(broker);
   }
 
-  /** Returns the entry of a refusal that can be stored now, and forgets those that are stored. */
+  /**
+   * Returns the entry of one refusal that can be stored now, or `null`. Refusals that are already stored are
+   * forgotten on the way.
+   */
   due(): Entry | null {
     for (const [broker, { entry }] of this.#refusals) {
       if (entry === null) continue;
@@ -72,7 +81,7 @@ export class RefusedBrokers {
     return hasFeature(this.#state, 'strandedStores') && strandedOf(this.#state).length < MAX_STRANDED_STORES;
   }
 
-  /** A refusal by the cluster that a restore has replaced does not count. */
+  /** Whether the state already lists this refusal. A refusal from before a restore does not count. */
   #isStored({ broker, storeId }: Entry): boolean {
     const floor = this.#state.origin.restore?.floor ?? 0;
     return strandedOf(this.#state).some(
@@ -83,7 +92,7 @@ export class RefusedBrokers {
 
 function entryOf({ broker, incarnation, lineage }: RegisterParams, { reason, why }: Break): Entry | null {
   const { id, storeId } = broker;
-  // A broker that resumes its registration does not name its store.
+  // A broker that resumes its registration does not name its store, but may have one unless it is a worker.
   const mayHaveStore = storeId !== null || (incarnation !== null && !hasWorkerLabel(broker.labels));
   if (!mayHaveStore || reason === 'restored') return null;
   const refusal = { reason, why, ...(lineage !== undefined && { lineage }) };

@@ -13,8 +13,8 @@ import { shareAddress } from '../../protocol/index.ts';
 import { currentRow } from '../leases/contact.ts';
 
 /**
- * How long a retry waits for the pending entry, ms. It is shorter than the deadline of the calling node, which else
- * times out first.
+ * How long a retried registration waits for its pending entry, ms. The time is shorter than the deadline of
+ * the calling node, which would otherwise time out first.
  */
 const ADOPT_MS = WRITE_DEADLINE_MS - 1_000;
 
@@ -32,7 +32,8 @@ export async function register(
 ): Promise<RegisterAnswer> {
   const { broker } = params;
   const { restore } = state.origin;
-  // Nobody is registered, so nobody gets a lease or a shard while a lease of the replaced cluster can run.
+  // After a restore nobody may register yet, so that nobody gets a lease or a shard while a lease of the
+  // replaced cluster can still run.
   if (restoreWaitMs(leaderTerm.nowMs(), timings, state) > 0)
     throw new EvenkeelError(
       'unavailable',
@@ -52,7 +53,8 @@ export async function register(
   if (pending !== null) return openSession(leaderTerm, { row: pending, params }, timings, state);
   await endDeadPredecessor(leaderTerm, state, params);
   const known = state.brokers.get(broker.id);
-  // An evicted broker keeps trying, and its tries must not fill the log.
+  // Refuse an evicted broker before anything is proposed. Such a broker keeps trying, and its attempts must
+  // not fill the log.
   const barred = evictionProblem(known, leaderTerm.nowMs());
   if (barred !== null) throw new EvenkeelError(barred.code, barred.message);
   if (known !== undefined && leaderTerm.leases.liveness.sessionLives(known)) {
@@ -92,7 +94,8 @@ export async function register(
   const row = state.brokers.get(broker.id);
   if (row === undefined)
     throw new EvenkeelError('unavailable', `broker ${broker.id} was just removed; retry`);
-  // One entry can carry the registrations of two processes with this id. They must not share an incarnation.
+  // One entry can carry the registrations of two processes with this id. Only the later process may go on,
+  // because the two must not share an incarnation.
   if (row.incarnation !== (value as { incarnation: number }).incarnation)
     throw new EvenkeelError('unavailable', `another process has just registered as ${broker.id}; retry`);
   leaderTerm.registrations.leaving.delete(broker.id);
@@ -107,11 +110,14 @@ async function endDeadPredecessor(
 ): Promise<void> {
   const row = state.brokers.get(params.broker.id);
   const leaseOver = row && proofBySuccessor(state, leaderTerm.leases.liveness, row, params);
-  // If this fails, the shards wait for the lease.
+  // If this declaration fails, the shards simply wait for the lease to end.
   if (leaseOver) await leaderTerm.declare(row.id, row.incarnation, 'down', { leaseOver }).catch(() => {});
 }
 
-/** This refuses nobody: the cluster cannot know whether anything calls that address. */
+/**
+ * Names a connected broker that has the same address, so that the new broker can warn. The registration is
+ * not refused, because the cluster cannot know whether anything uses that address.
+ */
 function addressConflict(
   { leases: { liveness } }: LeaderTerm,
   state: StateView,
@@ -135,7 +141,7 @@ async function revive(leaderTerm: LeaderTerm, state: StateView, params: Register
   const { id: broker, incarnation } = row;
   const nowMs = leaderTerm.nowMs();
   leaderTerm.outages.returns.note(state, row, leaderTerm.leases.liveness.heartbeatMs, nowMs);
-  // Else the next tick would find it silent.
+  // Count this as a sign of life first, or the next tick would declare the worker silent again.
   leaderTerm.leases.liveness.heard(broker, incarnation, leaderTerm.nextSession());
   await leaderTerm.proposeShared({
     type: 'setLifecycle',
@@ -147,7 +153,10 @@ async function revive(leaderTerm: LeaderTerm, state: StateView, params: Register
   leaderTerm.assertLeading();
 }
 
-/** What only the leader knows about the process whose place a registration takes. */
+/**
+ * Returns what only the Raft leader knows about the process that this registration replaces: when it was last
+ * heard, and whether it crashed.
+ */
 function predecessorOf(
   leaderTerm: LeaderTerm,
   state: StateView,
@@ -162,9 +171,9 @@ function predecessorOf(
 }
 
 /**
- * Takes one part of what a broker has from before a restore.
+ * Takes one part of a broker's inventory, which lists what the broker has from before a restore.
  *
- * @throws EvenkeelError `wrong_cluster` unless its store is from before a restore of this cluster
+ * @throws EvenkeelError `wrong_cluster` unless the broker's store is from before a restore of this cluster
  */
 export async function inventory(
   leaderTerm: LeaderTerm,
@@ -191,7 +200,10 @@ export async function inventory(
   return value as { readonly keep: readonly string[] };
 }
 
-/** Throws unless the cluster continues the broker's history. A leader may lag, so it first applies all that is committed. */
+/**
+ * Throws unless the cluster continues the broker's history. The leader's state may lag behind the log, so it
+ * first applies all committed entries.
+ */
 async function refuseUnknown(
   leaderTerm: LeaderTerm,
   state: StateView,
@@ -201,7 +213,8 @@ async function refuseUnknown(
   leaderTerm.assertLeading();
   const found = breakOf(state, params);
   if (found === null) return;
-  // The broker may exit at the answer. If this write fails, the next tick tries again.
+  // Store the refusal before answering, because the broker may exit when it gets the answer. If the write
+  // fails, the next tick tries again.
   const entry = params.isLimited ? null : leaderTerm.registrations.refused.add(params, found);
   if (entry !== null) await leaderTerm.propose(entry).catch(() => {});
   if (
@@ -217,8 +230,8 @@ async function refuseUnknown(
 }
 
 /**
- * Waits for the pending registration that this one repeats, and returns its row. Returns `null` if there is none, or
- * if its entry did not take effect.
+ * If this registration repeats a pending registration, waits for the pending entry and returns the broker's
+ * row. Returns `null` if no registration is pending, or if its entry did not take effect.
  */
 async function adoptPending(
   leaderTerm: LeaderTerm,

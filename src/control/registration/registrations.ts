@@ -2,11 +2,13 @@ import type { Change, StateView } from '../../state/index.ts';
 import { PendingRegistrations } from './pending-registrations.ts';
 import { RefusedBrokers } from './refused-brokers.ts';
 
-/** The brokers that are on their way in or out, as one term knows them. */
+/** The brokers that are in the middle of registering or leaving, as far as this term knows. */
 export class Registrations {
   readonly pending = new PendingRegistrations();
   readonly refused: RefusedBrokers;
-  /** Brokers that leave once no assignment names them, with the incarnation that asked to leave. */
+  /**
+   * The brokers that will leave once no assignment names them, each with the incarnation that asked to leave.
+   */
   readonly leaving = new Map<string, number>();
 
   constructor(state: StateView, nowMs: () => number) {

@@ -19,7 +19,7 @@ interface Term {
   proposeShared(command: Batchable): Promise<Proposed>;
 }
 
-/** What brokers have reported in one term. */
+/** Everything that brokers have reported to the Raft leader in one term. */
 export class BrokerReports {
   readonly shards: ReportBook;
   readonly owners = new OwnerReports();
@@ -28,7 +28,7 @@ export class BrokerReports {
   readonly unsaved: UnsavedShards;
   readonly loads: LoadRecorder;
   readonly recovery: Recovery;
-  /** `null` in a dry run, which takes no step of a move. */
+  /** Writes quick cut-overs. It is `null` in a dry run, which takes no step of a move. */
   readonly cutOvers: CutOvers | null;
 
   constructor(term: Term, options: ControlOptions, writing: PassesOptions) {

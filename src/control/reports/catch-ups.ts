@@ -5,11 +5,15 @@ import type { StateView } from '../../state/index.ts';
 import { CopyGain } from './copy-gain.ts';
 import { CopyPace } from './copy-pace.ts';
 
-/** Figures are not shown once their last report is this old, ms. */
+/** A copy's figures are no longer shown once its last report is this old, ms. */
 const STALE_MS = 15_000;
-/** A copy loses ground once its lag has grown for this long, ms. */
+/** A copy counts as losing ground once its lag has grown for this long, ms. */
 const LOSING_MS = 20_000;
-/** Any growth counts after this long without a gain: a copy of a trimmed log skips ahead whenever it has fallen too far behind, ms. */
+/**
+ * After this long without a gain, any growth of the lag counts as losing ground, ms. The rule is for a copy
+ * of a trimmed log, whose lag never grows for long because the copy skips ahead whenever it has fallen too
+ * far behind.
+ */
 const NO_GAIN_MS = 60_000;
 /** The most copies that `losing` names. */
 const MAX_NAMED = 20;
@@ -20,9 +24,11 @@ interface Tracked {
   readonly gain: CopyGain;
 }
 
-/** Follows every copy that is out of sync, from the first report that has its offset. */
+/**
+ * Tracks the progress of every copy that is out of sync, from the first report that has the copy's offset.
+ */
 export class CatchUps {
-  /** By shard, then by broker. */
+  /** The tracked copies, by shard and then by broker. */
   readonly #shards = new Map<string, Map<string, Tracked>>();
 
   note(
@@ -47,7 +53,7 @@ export class CatchUps {
     }
   }
 
-  /** Forgets the copies that are in sync or dropped, or that have another leader now. */
+  /** Forgets the shard's copies that are now in sync or dropped, or that follow another leader. */
   changed({ shard, leader, replicas, inSync }: Assignment): void {
     const copies = this.#shards.get(shard);
     if (copies === undefined) return;
@@ -68,7 +74,10 @@ export class CatchUps {
     return this.#shards.get(shard)?.get(broker)?.gain;
   }
 
-  /** Returns the figures by shard, for those that have any. */
+  /**
+   * Returns the progress of the copies that are catching up, by shard. Shards without such a copy are left
+   * out.
+   */
   of(shards: Iterable<string>, nowMs: number): Record<string, CatchUp[]> {
     const found: Record<string, CatchUp[]> = {};
     for (const shard of shards) {
@@ -78,7 +87,7 @@ export class CatchUps {
     return found;
   }
 
-  /** Returns the copies on running brokers that lose ground, or `null` if none does. */
+  /** Returns the copies on running brokers that are falling further behind, or `null` if there are none. */
   losing({ brokers }: StateView, nowMs: number): LosingCopies | null {
     const found = [...this.#shards.keys()].flatMap((shard) =>
       this.#current(shard, nowMs).flatMap(([broker, { leader, pace, gain }]) => {

@@ -1,21 +1,28 @@
 import { lagOf, type Sample } from './copy-pace.ts';
 
-/** Two periods in a row are compared, so a fall shows within a quarter of `moveTimeoutMs`. */
+/**
+ * `moveTimeoutMs` is divided into this many periods. Two periods in a row are compared, so a falling lag
+ * shows within a quarter of the timeout.
+ */
 const PERIODS_PER_TIMEOUT = 8;
-/** A fall by less than this part of the lag is noise. */
+/** A lag that falls by less than this fraction counts as unchanged. */
 const CLEAR_FALL = 0.01;
-/** A copy that is cut back or outrun more often without a new low goes in circles, and must not keep its slot that way. */
+/**
+ * How often a copy may be cut back or outrun, and still have its recovery count as a gain. A copy that goes
+ * in such circles without a new low must not keep its slot for ever.
+ */
 const MAX_SETBACKS = 3;
 
 /**
- * When a copy last gained on its leader: its lag reached a new low, or fell clearly, as after a burst of appends. A fall
- * is judged by the lows of whole periods, so that the ups and downs of a growing lag do not count.
+ * Tracks when a copy last gained on its leader. A gain is a new low of the lag, or a clear fall, as after a
+ * burst of appends. A fall is judged by the lows of whole periods, so that the ups and downs of a growing lag
+ * do not count.
  */
 export class CopyGain {
   #gain: Sample;
   #last: Sample;
   #lowestEver: number;
-  /** Since the last setback. */
+  /** The lowest lag since the last setback. */
   #lowest: number;
   #period: { readonly fromMs: number; readonly lowestBefore: number; lowest: number };
   #setbacks = 0;
@@ -28,12 +35,15 @@ export class CopyGain {
     this.#period = { fromMs: first.atMs, lowestBefore: this.#lowest, lowest: this.#lowest };
   }
 
-  /** Cluster time. */
+  /** The cluster time (ms) of the last gain. */
   get atMs(): number {
     return this.#gain.atMs;
   }
 
-  /** Whether the copy has received records since its last gain, so that it is the appends that keep it behind. */
+  /**
+   * Whether the copy has received records since its last gain. If so, the copy is not stalled, but the
+   * appends keep it behind.
+   */
   get isOutrun(): boolean {
     return this.#last.offset > this.#gain.offset && this.#last.leaderOffset > this.#gain.leaderOffset;
   }

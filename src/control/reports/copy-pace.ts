@@ -1,15 +1,17 @@
 import type { CatchUp } from '../../node/index.ts';
 
-/** Rates are measured over at least this time, once there are reports for it, ms. */
+/** A rate is measured over at least this time, once the reports cover that much, ms. */
 const WINDOW_MS = 8_000;
-/** A shorter time gives no rate, ms. */
+/** No rate is given until the reports cover at least this time, ms. */
 const MIN_WINDOW_MS = 2_000;
-/** Limits the samples of a leader that reports very often, ms. */
+/**
+ * The least time between two stored samples, ms. It bounds the memory for a leader that reports very often.
+ */
 const SAMPLE_EVERY_MS = 1_000;
 
 /** One report about one copy. */
 export interface Sample {
-  /** Cluster time. */
+  /** When the report arrived, cluster time in ms. */
   readonly atMs: number;
   readonly leaderOffset: number;
   readonly offset: number;
@@ -21,7 +23,7 @@ export function lagOf({ leaderOffset, offset }: Sample): number {
 
 /** How fast a copy and its leader have advanced in the last seconds. */
 export class CopyPace {
-  /** The oldest first; never empty. */
+  /** The recent samples, the oldest first. The list is never empty. */
   #window: Sample[];
   #last: Sample;
   #keptUpAtMs: number;
@@ -36,7 +38,7 @@ export class CopyPace {
     return this.#last.atMs;
   }
 
-  /** For how long the lag has grown in every window, ms. */
+  /** For how long the lag has been growing without a break, ms. */
   get losingForMs(): number {
     return this.#last.atMs - this.#keptUpAtMs;
   }
@@ -56,7 +58,7 @@ export class CopyPace {
     const ms = last.atMs - first.atMs;
     if (ms < MIN_WINDOW_MS)
       return { recordsLeft, copiedPerSecond: null, appendedPerSecond: null, timeLeftMs: null };
-    // Rounded up, so that 0 means none.
+    // The rate is rounded up, so that 0 means no records at all.
     const perSecond = (records: number): number => Math.ceil((records * 1_000) / ms);
     const gained = lagOf(first) - recordsLeft;
     return {
@@ -69,7 +71,10 @@ export class CopyPace {
   }
 }
 
-/** Whether a step says nothing about a rate: a log was cut, or an empty copy may have skipped trimmed records. */
+/**
+ * Whether the change between two samples says nothing about a rate, because a log was cut, or an empty copy
+ * may have skipped trimmed records.
+ */
 function isJump(from: Sample, to: Sample): boolean {
   return (
     to.offset < from.offset || to.leaderOffset < from.leaderOffset || (from.offset === 0 && to.offset > 0)

@@ -16,9 +16,9 @@ interface CutOversOptions extends Pick<PassesOptions, 'state' | 'nowMs' | 'stats
 }
 
 /**
- * Cuts an ephemeral shard over as soon as its fenced owner reports that it has drained. The cut-over takes the place of
- * the entry for that report, and does not wait for the planner, which may be busy with a layout. Its step names the
- * generation that the owner has drained, so it is refused if anything has happened to the shard since.
+ * Cuts an ephemeral shard over as soon as its fenced owner reports that it has drained. The cut-over is
+ * written instead of that report, and does not wait for the planner, which may be busy with a layout. The
+ * step names the generation that the owner has drained, so it is refused if the shard has changed since.
  */
 export class CutOvers {
   readonly #options: CutOversOptions;
@@ -27,7 +27,10 @@ export class CutOvers {
     this.#options = options;
   }
 
-  /** Whether `write` may be given this row. */
+  /**
+   * Whether the row is simple enough for `write`: an ephemeral shard that is fenced, with only the old and
+   * the new owner as copies.
+   */
   suits({ shard, state, replicas, drained }: AssignmentRow): boolean {
     const cluster = this.#options.state;
     const isPlain = state === 'draining' && !drained && replicas.length === 2;
@@ -35,9 +38,10 @@ export class CutOvers {
   }
 
   /**
-   * Call this with the current rows of shards whose owner has just reported them as drained.
+   * Cuts over the shards whose owner has just reported them as drained. The rows must be current.
    *
-   * @returns the shards that were cut over. A pass decides about the others, once their report is written.
+   * @returns the shards that were cut over. A pass decides about the other shards, once their report is
+   * written
    */
   async write(drained: readonly AssignmentRow[]): Promise<Set<string>> {
     const done = new Set<string>();

@@ -13,7 +13,10 @@ import type { LeaderTerm } from '../leader-term.ts';
 
 const RESUMING_RULES: readonly string[] = [ADOPTED, 'newest_copy'];
 
-/** Returns the shards whose copies their broker must keep aside. The broker may know rows that this leader has not applied yet. */
+/**
+ * Returns the shards whose copies the broker must keep aside instead of discarding them. It first applies all
+ * committed entries, because the broker may know rows that this leader has not applied yet.
+ */
 export async function displacedAmong(
   leaderTerm: LeaderTerm,
   state: StateView,
@@ -23,7 +26,10 @@ export async function displacedAmong(
   return discards.filter((copy) => isDisplaced(state, copy)).map(({ shard }) => shard);
 }
 
-/** Returns the copies that a replaced process must keep aside, and writes them down for health: the process is about to exit. */
+/**
+ * Returns the copies that a replaced process must keep aside. It also writes them to the state, so that
+ * health can name them after the process has exited.
+ */
 export async function noteReplaced(
   leaderTerm: LeaderTerm,
   state: StateView,
@@ -59,30 +65,35 @@ export async function noteKept(
 }
 
 /**
- * Whether a copy that its broker is about to cut or drop may have acknowledged records that its shard lacks. The broker then
- * keeps it aside until an operator deletes it. This is the only place that decides so for a registered broker.
+ * Whether a copy that its broker is about to cut or drop may have acknowledged records that its shard lacks.
+ * If so, the broker keeps the copy aside until an operator deletes it. For a registered broker, this function
+ * alone makes that decision.
  *
- * A leader normally begins with every acknowledged record, so a copy has nothing else of worth. That chain breaks only where
- * a shard has `resumed`: after an adoption, an abandonment, a restore or a rebuild from an export.
+ * A leader normally begins with every acknowledged record, so a discarded copy has nothing of worth. That
+ * chain breaks only where a shard has `resumed`: after an adoption, an abandonment, a restore or a rebuild
+ * from an export.
  */
 function isDisplaced(state: StateView, copy: DiscardMessage): boolean {
   const { shard, resourceRevision, lastEpoch, end } = copy;
   const resource = resourceWithId(state, splitShard(shard).resource);
-  // A leader that was cut off may have acknowledged records after the deletion, which therefore did not give them up.
+  // A leader that served without a lease may have acknowledged records after the resource was deleted. The
+  // deletion did not give up those records, so keep the copy.
   if (copy.unleased === true && resource?.createdRevision !== resourceRevision) return true;
   if (resource === undefined) return false;
-  // Only a resource that this cluster has created itself proves that an operator has deleted the one before it.
+  // The copy belongs to an earlier resource of this name. It may be discarded only if this cluster has
+  // created the current resource itself, which proves that an operator deleted the earlier resource.
   if (resource.createdRevision !== resourceRevision)
     return resource.createdRevision < (state.origin.restore?.floor ?? 0);
   if (!resource.durable) return false;
   const row = assignmentWithId(state, shard);
-  // The shard was abandoned, and is not placed again yet.
+  // A shard without a row was abandoned, and is not placed again yet.
   if (row === undefined) return true;
   const { resumed } = row;
-  // Below cluster version 4, only the row's last decision tells of an adoption or a restore.
+  // Below cluster version 4 rows have no `resumed`, so only the row's last decision reveals an adoption or a
+  // restore.
   if (resumed === undefined)
     return copy.cut === true && RESUMING_RULES.includes(row.decision?.rule ?? '') && lastEpoch < row.epoch;
-  // A copy that has taken a record since then was compared with the new log before that.
+  // A copy that has taken a record since the shard resumed was already compared with the new log.
   if (lastEpoch >= resumed.epoch) return false;
   return copy.cut === true || lastEpoch !== resumed.lastEpoch || end > resumed.end;
 }

@@ -6,12 +6,18 @@ import type { AssignmentRow, BrokerRow } from '../../state/index.ts';
 interface Reported {
   readonly incarnation: number;
   readonly freeBytes: number | undefined;
-  /** The bytes of the copies that have ended since the heartbeat, and between it and the one before. */
+  /**
+   * The bytes of the copies to this broker that have ended since its last heartbeat. `copiedBefore` has those
+   * that ended in the interval before.
+   */
   copiedSince: number;
   readonly copiedBefore: number;
 }
 
-/** The disk space of brokers. A heartbeat's figure may be one heartbeat old, so the copies since then are taken off. */
+/**
+ * Tracks the free disk space of brokers. The figure in a heartbeat may be one heartbeat old, so the copies
+ * that have ended since then are subtracted.
+ */
 export class FreeSpace {
   readonly #reported = new Map<string, Reported>();
 

@@ -8,13 +8,19 @@ export interface OwnerReport {
   readonly atMs: number;
   readonly unserved: readonly UnservedMessage[];
   readonly moreUnserved: boolean;
-  /** The last error of a handler that this Raft leader has heard of. It stays when its shard has left. */
+  /**
+   * The worker's last error of a handler that this Raft leader has heard of. It is kept after the failing
+   * shard has left.
+   */
   readonly lastError: string | undefined;
 }
 
-/** What each owner has last said about the shards that it leads and does not serve. Every heartbeat replaces it. */
+/**
+ * What each owner has last reported about the shards that it leads but does not serve. Every heartbeat
+ * replaces the owner's report.
+ */
 export class OwnerReports {
-  /** Only of brokers that have had something to say. */
+  /** The reports by broker id. Brokers with nothing to report have no entry. */
   readonly #reports = new Map<string, OwnerReport>();
 
   note({ broker, incarnation, unserved = [], moreUnserved }: HeartbeatParams, atMs: number): void {

@@ -20,19 +20,23 @@ type Resumed = CommandOf<'resumeShards'>['shards'][number];
 /** A copy as its own broker has reported it. */
 export interface ReportedCopy extends LogPosition {
   readonly broker: string;
-  /** The copy is empty, but the broker has set an earlier one aside. */
+  /** Whether the copy is empty, but the broker has set an earlier copy of the shard aside. */
   readonly isSetAside: boolean;
 }
 
-/** The reports about one shard. Any change of its row makes them void, and the brokers report again. */
+/**
+ * The reported copies of one shard. They are valid only for this generation of the row; after a change, the
+ * brokers report again.
+ */
 interface Reported {
   readonly generation: number;
   readonly copies: Map<string, ReportedCopy>;
 }
 
 /**
- * Knows the copies of the shards that no copy in sync serves, and chooses the leaders of those that wait for the disks after a
- * restore. Any broker may have taken any shard over since the backup, so nothing is chosen while one is awaited.
+ * Collects the reported copies of shards that no in-sync copy serves. After a restore, it also chooses the
+ * leaders of the shards that wait for the brokers' disks. Any broker may have taken over any shard since the
+ * backup, so no leader is chosen while a broker is still awaited.
  */
 export class Recovery {
   readonly #state: StateView;
@@ -50,7 +54,7 @@ export class Recovery {
     this.#reported.set(row.shard, reported);
   }
 
-  /** Returns the copies by broker, as far as they were reported for this row. */
+  /** Returns the copies that were reported for this generation of the row, by broker. */
   copies({ shard, generation }: AssignmentRow): ReadonlyMap<string, ReportedCopy> {
     const known = this.#reported.get(shard);
     return known?.generation === generation ? known.copies : new Map();
@@ -74,7 +78,10 @@ export class Recovery {
   }
 }
 
-/** The brokers whose records will not return: they came back on an empty disk, or an operator has evicted them. */
+/**
+ * Returns the brokers whose records will not return, because they came back on an empty disk or an operator
+ * has evicted them.
+ */
 function lostBrokers({ origin, brokers }: StateView): Set<string> {
   const evicted = [...brokers.values()].filter(
     (row) => row.imported && row.evicted !== undefined && keepsRecords(row),
@@ -82,7 +89,10 @@ function lostBrokers({ origin, brokers }: StateView): Set<string> {
   return new Set([...(origin.restore?.lost ?? []), ...evicted.map(({ id }) => id)]);
 }
 
-/** Returns `null` while a report is missing, and if only an operator can say that the shard is to be empty. */
+/**
+ * Chooses the copies with which a shard resumes. Returns `null` while a broker's report is missing, and also
+ * if all copies are empty but records may have been lost. Only an operator may accept that loss.
+ */
 function choose(
   state: StateView,
   row: AssignmentRow,
@@ -114,7 +124,10 @@ function choose(
   };
 }
 
-/** A broker that has left after its return still counts: its copy may be the newest. */
+/**
+ * Whether the cluster no longer waits for this broker's copy. A broker that has returned and then left by
+ * itself is still waited for, because its copy may be the newest.
+ */
 function isGivenUp(broker: BrokerRow | undefined): boolean {
   return broker?.lifecycle === 'left' && (broker.imported || broker.evicted !== undefined);
 }

@@ -21,14 +21,17 @@ interface ShardOffsets {
   generation: number;
   leaderOffset: number;
   followers: Readonly<Record<string, number>>;
-  /** Cluster time. A leader reports only while a shard moves or lacks a copy, so this can be long ago. */
+  /**
+   * When the report arrived, cluster time in ms. That can be long ago, because a leader reports only while a
+   * shard moves or lacks a copy.
+   */
   reportedAtMs: number;
   /** The move whose progress is tracked, as `broker#incarnation@startedAtMs`; `null` without a move. */
   destination: string | null;
   destinationOffset: number;
   progressAtMs: number;
   rate: Rate;
-  /** The epoch of the last fence during which the destination was in sync; `null` if there was none. */
+  /** The epoch of the last fence during which the destination was in sync, or `null` if there was none. */
   inSyncAtFence: number | null;
 }
 
@@ -39,7 +42,7 @@ interface ShardOffsets {
 export class ReportBook {
   readonly catchUps = new CatchUps();
   readonly #shards = new Map<string, ShardOffsets>();
-  /** By shard: the last move whose destination has reported that it has prepared. */
+  /** For each shard, the last move whose destination has reported that it is prepared. */
   readonly #prepared = new Map<string, Move>();
   readonly #beganAtMs: number;
 
@@ -51,8 +54,8 @@ export class ReportBook {
   /**
    * Stores a report that names the row's current generation.
    *
-   * @returns whether it may change the plan: the move's destination has become near enough for the fence, or no
-   *   longer is
+   * @returns whether the report may change the plan: the move's destination has become near enough for the
+   * fence, or has ceased to be
    */
   note(
     report: OffsetReport,
@@ -76,7 +79,8 @@ export class ReportBook {
     const now: ShardOffsets = {
       generation: report.generation,
       leaderOffset: report.leaderOffset,
-      // Only those of its copies: a hostile broker could otherwise keep a megabyte here for each shard.
+      // Keep only the offsets of the shard's own replicas. A hostile broker could otherwise store a megabyte
+      // here for each shard.
       followers: Object.fromEntries(
         Object.entries(report.followers).filter(([id]) => row.replicas.includes(id)),
       ),
@@ -97,7 +101,10 @@ export class ReportBook {
     this.#prepared.set(shard, move);
   }
 
-  /** A renamed shard keeps its offsets: without them its move would count as stalled. */
+  /**
+   * Forgets a shard that was removed or renamed. A renamed shard keeps its offsets under the new key, because
+   * its move would otherwise count as stalled.
+   */
   forget(shard: string, renamedTo?: string): void {
     const known = this.#shards.get(shard);
     if (known !== undefined && renamedTo !== undefined) this.#shards.set(renamedTo, known);
@@ -119,7 +126,7 @@ export class ReportBook {
     return { shards, ...silence };
   }
 
-  /** Returns the last reported offsets of a shard, to show; `null` if this leader has had no report. */
+  /** Returns the last reported offsets of a shard for display, or `null` if this leader has had no report. */
   offsets(shard: string): Omit<ShardOffsets, 'rate' | 'inSyncAtFence'> | null {
     const known = this.#shards.get(shard);
     if (known === undefined) return null;
@@ -145,7 +152,8 @@ export class ReportBook {
         current === null || reported === undefined ? null : Math.max(0, current.leaderOffset - reported),
       copiedPerSecond: known?.destination?.startsWith(`${to}#`) === true ? known.rate.perSecond : null,
       drained: row.drained,
-      // The move was staged for one incarnation of the destination. It must not make a newer one leader.
+      // The move was staged for one incarnation of the destination, and must not make a newer incarnation the
+      // leader.
       destinationRenewed: destination !== undefined && destination.incarnation !== row.stagedIncarnation,
       destinationFellBehind: this.destinationFellBehind(row),
       ...(prepared?.to === to &&
@@ -154,7 +162,8 @@ export class ReportBook {
         this.#beganAtMs,
         known?.destination?.startsWith(`${to}#`) === true ? known.progressAtMs : 0,
       ),
-      // The row has the time at which the destination last got in sync.
+      // `move.progressAtMs` counts as a gain, because it is the time at which the destination last came into
+      // sync.
       gainedAtMs: Math.max(this.#beganAtMs, row.move?.progressAtMs ?? 0, gain?.atMs ?? 0),
       ...(gain?.isOutrun === true && { destinationOutrun: true }),
     };

@@ -19,13 +19,13 @@ const SHARD_RESULTS: readonly ShardResult[] = ['accepted', 'stale', 'not_leader'
 /** The most shards in one entry. */
 const SHARDS_PER_ENTRY = 500;
 
-/** A shard of a report that must go through the log. */
+/** One shard of a report whose change must go through the log. */
 interface ReportedChange {
-  /** Its position in the report. */
+  /** The index of the shard in the report. */
   readonly at: number;
   readonly shard: ShardReportParams;
   readonly row: AssignmentRow;
-  /** Whether the report says nothing new but that the shard has drained. */
+  /** Whether the only news in the report is that the shard has drained. */
   readonly onlyDrains: boolean;
 }
 
@@ -69,7 +69,7 @@ export async function report(
     const isAboutHandler =
       failing !== undefined && hasOwnPace(state.resources.get(splitShard(checked.shard).resource), state);
     if (reported.release && !isAboutHandler) released.push(checked);
-    // Brokers report by id, and the log knows shards by key.
+    // Brokers name a shard by its id, but the log names it by its key, which differs after a rename.
     const shard = { ...facts, shard: checked.shard, ...(isAboutHandler && { failing }) };
     const options = {
       destination: checked.move === null ? undefined : state.brokers.get(checked.move.to),
@@ -89,7 +89,9 @@ export async function report(
   return { ...inOrder(params.shards, results), ...(keep && { keep }) };
 }
 
-/** Returns whether some hand-over has waited for this report. */
+/**
+ * Records the shards for which the broker has prepared. Returns whether some hand-over was waiting for that.
+ */
 function notePrepared(
   leaderTerm: LeaderTerm,
   state: StateView,
@@ -105,7 +107,7 @@ function notePrepared(
   return isAwaited;
 }
 
-/** Returns the result of each change by its position. */
+/** Writes the reported changes to the log. Returns the result of each change, by its index in the report. */
 async function writeChanges(
   leaderTerm: LeaderTerm,
   { broker, incarnation }: ReportParams,
@@ -138,7 +140,7 @@ async function writeChanges(
 }
 
 /**
- * Takes a broker's message that it now serves the shards that it was named leader of.
+ * Takes a broker's confirmation that it now serves the shards that it was named leader of.
  *
  * @returns a result for each shard, in the order of the params
  */
@@ -168,8 +170,9 @@ export async function confirm(
 }
 
 /**
- * Whether a broker may know rows that this leader has committed but not applied yet: it watches through any member, and
- * a follower can be faster. Told `stale`, the broker would wait for a newer row that never comes.
+ * Whether the broker names a generation that this leader has not applied yet. That can happen because a
+ * broker watches through any member, and a follower can apply faster. If such a broker were told `stale`, it
+ * would wait for a newer row that never comes.
  */
 function isAhead(state: StateView, shards: ConfirmParams['shards']): boolean {
   return shards.some(
@@ -177,7 +180,10 @@ function isAhead(state: StateView, shards: ConfirmParams['shards']): boolean {
   );
 }
 
-/** Refuses a shard early where the current state already shows the reason. Applying the entry checks again. */
+/**
+ * Returns the shard's row, or the reason for refusing the report if the current state already shows one.
+ * Applying the entry checks again.
+ */
 function check(
   state: StateView,
   broker: string,

@@ -4,14 +4,17 @@ import type { HeartbeatParams } from '../../node/index.ts';
 import type { UnsavedMessage } from '../../protocol/index.ts';
 import { assignmentWithId, type StateView } from '../../state/index.ts';
 
-/** The shards whose workers have said in their last heartbeat that keys are still to be saved. */
+/** Tracks the shards that still have keys to save, according to the last heartbeat of their workers. */
 export class UnsavedShards {
   readonly #state: StateView;
   readonly #onChange: () => void;
-  /** By worker. */
+  /** The last report of each worker. */
   readonly #reports = new Map<string, UnsavedMessage & { readonly incarnation: number }>();
 
-  /** @param onChange - a hand-over may have to be called off, or may begin */
+  /**
+   * @param onChange - called when the set of stuck shards changes, because a hand-over may then have to be
+   * called off, or may begin
+   */
   constructor(state: StateView, onChange: () => void) {
     this.#state = state;
     this.#onChange = onChange;
@@ -35,7 +38,8 @@ export class UnsavedShards {
       saving: new Set(reports.flatMap(({ saving }) => saving)),
       stuckSaves: new Map(
         reports.flatMap(({ broker, stuck, error }) => {
-          // The error may be that of another resource, and limited credentials can read a shard's history.
+          // Hide the error if the worker serves several resources. The error may concern another resource,
+          // and a caller with limited credentials can read a shard's history.
           const isShared = resourcesOf(this.#state.brokers.get(broker)).length > 1;
           return stuck.map((shard) => [shard, isShared ? 'its log has the error' : error] as const);
         }),
@@ -43,7 +47,10 @@ export class UnsavedShards {
     };
   }
 
-  /** Returns an entry for each worker and resource. Its `keys` and `error` are those of the whole worker. */
+  /**
+   * Lists the stuck saves, with an entry for each worker and resource. An entry's `keys` and `error` are
+   * those of the whole worker.
+   */
   listStuck(): NonNullable<Observations['stuckSaves']> {
     return this.#current().flatMap(({ broker, stuck, keys, error }) =>
       [...new Set(stuck.map((shard) => splitShard(shard).resource))].map((resource) => {
@@ -53,7 +60,7 @@ export class UnsavedShards {
     );
   }
 
-  /** Returns the reports of the workers that run, with the keys of the shards that each still leads. */
+  /** Returns the reports of the running workers, with only the shards that each worker still leads. */
   #current(): { broker: string; saving: string[]; stuck: string[]; keys: number; error: string }[] {
     const state = this.#state;
     return [...this.#reports].flatMap(([broker, { incarnation, saving, stuck, stuckKeys: keys, error }]) => {

@@ -6,7 +6,8 @@ export class Vitals {
   readonly #reported = new Map<string, BrokerVitals & { readonly incarnation: number }>();
 
   note({ broker, incarnation, freeBytes, diskSpace, certificate }: HeartbeatParams): void {
-    // Workers report none of these, and a fleet has thousands.
+    // Store nothing for a broker that reports no figure. Workers never report any, and a fleet has thousands
+    // of workers.
     if ((freeBytes ?? diskSpace ?? certificate) === undefined) return this.forget(broker);
     this.#reported.set(broker, {
       broker,
@@ -21,7 +22,10 @@ export class Vitals {
     this.#reported.delete(broker);
   }
 
-  /** Returns the reports of the brokers' present processes. Those of brokers that are down stay, since they may show the cause. */
+  /**
+   * Returns the reports of the brokers' current processes. The report of a broker that is down is included,
+   * because it may show the cause.
+   */
   list(brokers: ReadonlyMap<string, BrokerRow>): BrokerVitals[] {
     return [...this.#reported.values()].flatMap(({ incarnation, ...vitals }) => {
       const row = brokers.get(vitals.broker);

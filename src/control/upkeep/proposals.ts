@@ -1,13 +1,16 @@
 import type { Command } from '../../command/index.ts';
 import type { ControlLog } from '../options.ts';
 
-/** A term of the Raft leader, as far as proposals need it. */
+/** The part of a `LeaderTerm` that is needed to propose commands. */
 export interface Proposer {
   readonly isOver: boolean;
   propose(command: Command): Promise<unknown>;
 }
 
-/** The leader's own proposals of one kind that are in flight. After a failure the next tick tries again. Of a series of failures, the first is logged. */
+/**
+ * Tracks the leader's own proposals of one kind while they are in flight. A failed proposal is not retried
+ * here, because the next tick tries again. Only the first of a series of failures is logged.
+ */
 export class UpkeepProposals {
   readonly #keys = new Set<string>();
   readonly #leaderTerm: Proposer;
@@ -15,7 +18,7 @@ export class UpkeepProposals {
   readonly #failure: string;
   #isFailing = false;
 
-  /** @param failure the message to log if one fails */
+  /** @param failure - the message to log if a proposal fails */
   constructor(leaderTerm: Proposer, log: ControlLog, failure: string) {
     this.#leaderTerm = leaderTerm;
     this.#log = log;
@@ -34,7 +37,12 @@ export class UpkeepProposals {
     return this.#keys.has(key);
   }
 
-  /** @param subject the broker or shard that it is about. It is the key for `has`, and a field of the log line */
+  /**
+   * Proposes a command without waiting for it.
+   *
+   * @param subject - the broker or shard that the command is about. It is the key for `has`, and a field of
+   * the log line
+   */
   propose(command: Command, subject: { readonly broker?: string; readonly shard?: string } = {}): void {
     const key = subject.broker ?? subject.shard ?? '';
     this.#keys.add(key);

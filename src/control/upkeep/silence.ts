@@ -13,7 +13,7 @@ export class SilenceWatch {
   readonly #leaderTerm: LeaderTerm;
   readonly #options: ControlOptions;
   readonly #abandoning: UpkeepProposals;
-  /** The unheard brokers and unconfirmed shards of the last tick. */
+  /** The unheard brokers and the unconfirmed shards at the last tick, as JSON, to detect a change. */
   #silence = '';
 
   constructor(leaderTerm: LeaderTerm, options: ControlOptions) {
@@ -29,7 +29,8 @@ export class SilenceWatch {
     const nowMs = this.#leaderTerm.nowMs();
     const overdue = this.#leaderTerm.outages.overdue();
     const silence = JSON.stringify([liveness.unheard(state.brokers.values()), [...overdue.keys()]]);
-    // No log entry says that a broker falls silent or is heard again, or that a confirmation is overdue.
+    // Wake the planner here, because no log entry says that a broker has fallen silent or is heard again, or
+    // that a confirmation is overdue.
     if (silence !== this.#silence) {
       this.#silence = silence;
       passes.wake();
@@ -52,7 +53,10 @@ export class SilenceWatch {
     );
   }
 
-  /** A shard that no broker ever served has no records. If none of its copies is up, it is placed like a new one. */
+  /**
+   * Abandons the shards that no broker ever served and that have no copy on a running broker. Such a shard
+   * has no records, so it can be placed like a new shard.
+   */
   #placeAgain(shards: readonly string[]): void {
     const { node, log } = this.#options;
     const { assignments, brokers } = node.state;

@@ -15,15 +15,16 @@ import { UpkeepProposals } from './proposals.ts';
 import { SilenceWatch } from './silence.ts';
 
 /**
- * While a mode is on or a broker with copies is gone, the log gets an entry at least this often, ms. If all nodes restart,
- * cluster time continues from the last entry, so these long waits would otherwise lose all the quiet time before that.
+ * While a mode is on, or a broker with copies is gone, the leader writes an entry at least this often, ms. If
+ * all nodes restart, cluster time continues from the last entry. Without these entries, such long waits would
+ * lose all the time since that entry.
  */
 const KEEP_TIME_MS = 10_000;
 
 /**
- * Proposes the leader's own entries about brokers. At every tick it declares silent brokers down, lets brokers leave
- * that asked to, forgets brokers that no assignment names, and ends modes and shutdowns that have run out. If an entry
- * fails, the next tick tries again.
+ * Proposes the Raft leader's own entries about brokers. At every tick it declares silent brokers down, lets
+ * brokers leave that have asked to, forgets brokers that no assignment names, and ends modes and shutdowns
+ * that have run out. If an entry fails, the next tick tries again.
  */
 export class BrokerUpkeep {
   readonly #leaderTerm: LeaderTerm;
@@ -37,10 +38,15 @@ export class BrokerUpkeep {
   readonly #storingDefault: UpkeepProposals;
   readonly #storingRefusal: UpkeepProposals;
   readonly #lengthening: UpkeepProposals;
-  /** By `broker#incarnation`: since when it has been stopping, cluster time in ms. */
+  /**
+   * Since when each stopping broker has been stopping, cluster time in ms. The key is `broker#incarnation`.
+   */
   #stoppingSinceMs = new Map<string, number>();
   readonly #ticker: ResettableTimer;
-  /** Whether the last declaration has failed. Of a series of failures, the first is logged. */
+  /**
+   * Whether the last attempt to declare a broker gone has failed. Only the first of a series of failures is
+   * logged.
+   */
   #failsToDeclare = false;
 
   constructor(leaderTerm: LeaderTerm, options: ControlOptions) {
@@ -124,7 +130,10 @@ export class BrokerUpkeep {
     if (entry !== null && !this.#lengthening.isBusy) this.#lengthening.propose(entry);
   }
 
-  /** See `policyOfLog`. */
+  /**
+   * Writes the default of `dampAfterDowns` into the policy before a down can count. `policyOfLog` explains
+   * why that is needed.
+   */
   #storeDampingDefault(): void {
     const { policy, policyRevision } = this.#options.node.state;
     if (this.#storingDefault.isBusy || policy.dampAfterDowns !== undefined) return;
@@ -154,7 +163,10 @@ export class BrokerUpkeep {
     this.#resuming.propose({ type: 'resumeShards', shards });
   }
 
-  /** A new cluster refuses brokers even before its version has risen. */
+  /**
+   * Stores a refusal that could not be stored when it happened. A new cluster refuses brokers even before its
+   * version allows storing that.
+   */
   #storeRefusal(): void {
     const entry = this.#storingRefusal.isBusy ? null : this.#leaderTerm.registrations.refused.due();
     if (entry !== null) this.#storingRefusal.propose(entry, { broker: entry.broker });
@@ -170,7 +182,9 @@ export class BrokerUpkeep {
     }
   }
 
-  /** Takes from the history when shutdowns began under earlier leaders. */
+  /**
+   * Reads from the history when each shutdown began, because it may have begun under an earlier Raft leader.
+   */
   #recallShutdowns(): void {
     const { brokers, history } = this.#options.node.state;
     for (const { brokers: ids, timeMs } of history
@@ -180,7 +194,10 @@ export class BrokerUpkeep {
     }
   }
 
-  /** Gives leaderships again to a broker that has announced its shutdown and then goes on running. */
+  /**
+   * Ends the shutdown of a broker that has announced a shutdown but goes on running, so that the broker gets
+   * leaderships again.
+   */
   #endLongShutdowns(): void {
     const nowMs = this.#leaderTerm.nowMs();
     const known = this.#stoppingSinceMs;

@@ -19,7 +19,10 @@ import { KeyLoads } from './key-loads.ts';
 import { Traffic } from './traffic.ts';
 import { haltsAtElection, isHalted } from './rules/halted-rollouts.ts';
 
-/** A tick reads every shard that is not served, so the next one waits this long for each of them, ms. */
+/**
+ * After a tick, the next tick waits this long for each unserved shard, ms. A tick reads all those shards, so
+ * the pause bounds its share of the CPU.
+ */
 const PAUSE_PER_SHARD_MS = 0.05;
 
 interface Term extends Proposer {
@@ -30,7 +33,10 @@ interface Term extends Proposer {
   nowMs(): number;
 }
 
-/** Keeps the failures of workers from spreading. It keeps the incidents of one term, asks `judge`, and proposes its commands. */
+/**
+ * Keeps the failures of workers from spreading. The class keeps the incidents of one term, passes them to
+ * `judge`, and proposes the commands that `judge` returns.
+ */
 export class Containment {
   readonly traffic: Traffic;
   readonly keyLoads: KeyLoads;
@@ -39,7 +45,10 @@ export class Containment {
   readonly #proposals: UpkeepProposals;
   readonly #suspects = new Map<string, Suspect>();
   #incidents: readonly Incident[];
-  /** Those of the incidents that every heartbeat asks for. */
+  /**
+   * The halted releases. They are also among the incidents, but are kept apart because every heartbeat asks
+   * for them.
+   */
   #halts: readonly ServiceRelease[];
   #mayLeave: ReadonlySet<string> = new Set();
   #loads: NonNullable<Judgement['loads']> = { cannotLoad: [], halted: [] };
@@ -54,7 +63,10 @@ export class Containment {
     this.#incidents = this.#halts = haltsAtElection(state, term.nowMs());
   }
 
-  /** The shards of a single crash are not yet suspects for the planner, and fail over as usual. */
+  /**
+   * Returns the planner's reports about failing workers. A shard counts as a suspect only from its second
+   * crash; after one crash it fails over as usual.
+   */
   forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad'> {
     if (!this.#isOn) return {};
     const repeated = [...this.#suspects.values()].filter(({ crashes }) => crashes > 1);
@@ -72,13 +84,18 @@ export class Containment {
     return this.#isOn && isHalted(worker, this.#halts);
   }
 
-  /** Whether the worker backs off because its loads fail, or its release is halted for that reason. */
+  /**
+   * Whether the worker is backing off because it cannot load keys, or its release is halted for that reason.
+   */
   cannotLoad(worker: Broker): boolean {
     const { cannotLoad, halted } = this.#loads;
     return isHalted(worker, halted) || cannotLoad.some(({ broker }) => broker === worker.id);
   }
 
-  /** Returns the crashed worker whose place this registration takes, or `null`. Each crash has one successor. */
+  /**
+   * Returns the id of the crashed worker that this registration replaces, or `null`. A crashed worker is
+   * matched with only one successor.
+   */
   takeCrashedPredecessor(registration: BrokerRegistration): string | null {
     const found = crashedPredecessorOf(
       this.#facts(),
@@ -90,7 +107,10 @@ export class Containment {
     return found?.id ?? null;
   }
 
-  /** Call this for every change, before the planner hears of it. A shard is then parked before it can get its next owner. */
+  /**
+   * Follows one change of the state. Call it before the planner hears of the change, so that a shard is
+   * parked before it can get its next owner.
+   */
   note(change: Change): void {
     if (change.kind === 'brokerRemoved')
       for (const each of [this.traffic, this.keyLoads]) each.forget(change.id);

@@ -8,33 +8,39 @@ import {
   type StateView,
 } from '../../state/index.ts';
 
-/** What is true at the moment of a judgement. */
+/** What is known about the cluster at the moment of a judgement. */
 export interface Facts {
   readonly state: StateView;
   /** Cluster time, ms. */
   readonly nowMs: number;
   /** How much later than usual a heartbeat may come. */
   readonly heartbeatDelayMs: number;
-  /** Including those that are gone. */
+  /** Returns the workers of a resource, including the workers that are gone. */
   readonly workersOf: (resource: string) => readonly BrokerRow[];
   readonly isHeard: (worker: BrokerRow) => boolean;
-  /** What its last heartbeat has said. */
+  /** Returns the shards that the worker listed as unserved in its last heartbeat. */
   readonly unservedBy: (worker: BrokerRow) => readonly UnservedMessage[];
 }
 
-/** How a shard fares on its owner. A heartbeat tells of the first failure, and the row only of the third. */
+/**
+ * Returns how a shard fares on its owner. It checks both the heartbeat and the row, because a heartbeat
+ * reports the first failure of a handler, and the row only the third.
+ */
 export function outcomeOf(facts: Facts, row: AssignmentRow, owner: BrokerRow): 'works' | 'fails' | 'pending' {
   const cause = facts.unservedBy(owner).find(({ shards }) => shardIdOf(row) in shards)?.cause;
   if (isFailing(row) || cause === 'handler_fails') return 'fails';
   return row.state === 'active' && cause === undefined ? 'works' : 'pending';
 }
 
-/** A parked shard still names its last worker, but has no owner. */
+/**
+ * Returns the shards that the worker owns. Parked shards are left out: a parked shard still names its last
+ * worker, but has no owner.
+ */
 export function ownedBy(state: StateView, { id }: BrokerRow): AssignmentRow[] {
   return rowsWithCopyOn(state, id).filter(({ leader, parked }) => leader === id && parked === undefined);
 }
 
-/** Whether some placed shard of the resource fits. */
+/** Whether any placed shard of the resource passes the test `fits`. */
 export function hasShard(state: StateView, resource: string, fits: (row: AssignmentRow) => boolean): boolean {
   const { shards = 0 } = state.resources.get(resource) ?? {};
   for (let number = 0; number < shards; number++) {

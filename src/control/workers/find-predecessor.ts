@@ -11,9 +11,10 @@ import type { Facts } from './facts.ts';
 import { ofKind, type Incident } from './incidents.ts';
 
 /**
- * Returns the worker that has crashed and whose place a registration takes, and the incidents with that replacement. It is the last
- * process of the same id, or else a worker of the same resource: a service that restarts often picks a new id each time. Another
- * release starts with a clean record.
+ * Finds the crashed worker that a registration replaces, and returns its id with the updated incidents. The
+ * predecessor is the last process with the same id, or else a worker of the same resource, because a service
+ * that restarts often picks a new id each time. A worker of another release has no predecessor, and starts
+ * with a clean record.
  */
 export function crashedPredecessorOf(
   { state, nowMs }: Facts,

@@ -6,8 +6,9 @@ import type { LeaderTerm } from '../leader-term.ts';
 import { startMove } from '../operator-service.ts';
 
 /**
- * Moves an ephemeral shard away from a worker that cannot serve it, and does not report `failing`, or does so to a cluster
- * below version 4. If no move can start now, nothing happens, and the worker asks again.
+ * Moves an ephemeral shard away from a worker that has given it up. This is the way for a worker that does
+ * not report `failing`, and for clusters below version 4. If no move can start now, nothing happens, and the
+ * worker asks again.
  */
 export async function release(leaderTerm: LeaderTerm, state: StateView, row: AssignmentRow): Promise<void> {
   const { shard, leader, generation } = row;

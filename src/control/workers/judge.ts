@@ -20,20 +20,29 @@ interface Tick {
   readonly isProposing: boolean;
 }
 
-/** Why the judge is asked. A crash has the row from before it, and the time of the worker's last sign of life. */
+/**
+ * The reason for which the judge is called. For a crash, `worker` is the row from before the crash, and
+ * `atMs` is the worker's last sign of life.
+ */
 export type Occasion =
   | Tick
   | { readonly kind: 'crash'; readonly worker: BrokerRow; readonly atMs: number | null }
   | { readonly kind: 'resumption'; readonly shard: string; readonly parked: Parked };
 
 export interface Judgement extends Ruling {
-  /** After a tick: the failing shards that should go to another worker. */
+  /** The failing shards that should go to another worker. Only a tick sets this field. */
   readonly mayLeave?: ReadonlySet<string>;
-  /** After a tick: what follows from the loads of keys. */
+  /**
+   * The workers that cannot load keys, and the releases that are halted for that. Only a tick sets this
+   * field.
+   */
   readonly loads?: Pick<LoadRuling, 'cannotLoad' | 'halted'>;
 }
 
-/** Returns the commands that follow from the incidents, and the next list of incidents. It changes nothing, and reads no clock. */
+/**
+ * Returns the commands that follow from the incidents, and the next list of incidents. The function is pure:
+ * it changes nothing, and reads no clock.
+ */
 export function judge(facts: Facts, memory: Memory, occasion: Occasion): Judgement {
   switch (occasion.kind) {
     case 'tick':
@@ -45,7 +54,7 @@ export function judge(facts: Facts, memory: Memory, occasion: Occasion): Judgeme
   }
 }
 
-/** Returns `null` for a change that can wait for the next tick. */
+/** Returns the occasion to judge a change at once, or `null` if the change can wait for the next tick. */
 export function occasionOf(change: Change): Occasion | null {
   if (change.kind === 'assignment' && change.previous?.parked && !change.assignment.parked)
     return { kind: 'resumption', shard: change.assignment.shard, parked: change.previous.parked };
@@ -65,7 +74,8 @@ function judgeTick(
   const trials = judgeTrials(facts, ofKind(incidents, 'idleTrial'));
   const dampings = [...rollouts.commands, ...handlers.commands, ...loads.commands];
   const parked = unserved.filter(({ cause }) => cause === 'parked').map(({ shard }) => shard);
-  // The state does not show a step that is in flight, so it could be taken on a second worker.
+  // Try no parked shard while a command is in flight. The state does not show that command yet, so the same
+  // step could be taken on a second worker.
   const retries = isProposing || dampings.length > 0 ? [] : retriesOf(facts, parked);
   return {
     commands: [...dampings, ...retries, ...trials.commands],

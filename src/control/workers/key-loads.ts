@@ -4,15 +4,23 @@ import type { HeartbeatParams } from '../../node/index.ts';
 import type { KeyLoadsMessage } from '../../protocol/index.ts';
 import type { StateView } from '../../state/index.ts';
 
-/** How many times of successful loads are kept for each worker and resource. They must reach back beyond an overdue load. */
+/**
+ * How many successful loads are remembered for each worker and resource. The list must reach back to before
+ * an overdue load began.
+ */
 const KEPT_SUCCESSES = 32;
-/** Two heartbeats date one load a little differently. Times that are closer than this are those of one load, ms. */
+/**
+ * Two times that are closer than this belong to the same load, ms. Two heartbeats give slightly different
+ * times for one load.
+ */
 const SAME_LOAD_MS = 400;
 
-/** What workers have said in their heartbeats about the loads of their keys, in cluster time. */
+/**
+ * What workers have reported in their heartbeats about the loads of their keys, converted to cluster time.
+ */
 export class KeyLoads {
   readonly #state: StateView;
-  /** By worker. */
+  /** The last report of each worker. */
   readonly #reports = new Map<string, { readonly incarnation: number; readonly loads: WorkerLoads[] }>();
 
   constructor(state: StateView) {
@@ -33,7 +41,7 @@ export class KeyLoads {
     this.#reports.set(broker, { incarnation, loads });
   }
 
-  /** Returns those of the workers that run. */
+  /** Returns the reports of the running workers. */
   list(): WorkerLoads[] {
     return [...this.#reports].flatMap(([broker, { incarnation, loads }]) => {
       const row = this.#state.brokers.get(broker);
@@ -46,7 +54,11 @@ export class KeyLoads {
   }
 }
 
-/** @param earlier - the times of the successes in earlier heartbeats */
+/**
+ * Converts a worker's report from ages to cluster time.
+ *
+ * @param earlier - the times of the successful loads from earlier heartbeats
+ */
 function inClusterTime(
   { resource, loaded, failed }: KeyLoadsMessage,
   earlier: readonly number[],

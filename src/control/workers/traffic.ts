@@ -5,22 +5,25 @@ import { resourcesOf, TIMES } from '../../../placement/service/index.ts';
 
 /** A worker is judged by about this many of its last requests. */
 const RECENT_REQUESTS = 100;
-/** An owner is unreachable once this many hops have failed, and none has arrived. */
+/**
+ * An owner counts as unreachable once this many hops to it have failed, and none has arrived. A hop is a
+ * request that one worker passes to another.
+ */
 const UNREACHABLE_HOPS = 5;
 
-/** Times are cluster time, ms. */
+/** The counts of one worker. Times are cluster time, ms. */
 interface Tally {
   readonly incarnation: number;
   heardAtMs: number;
   requests: { ended: number; failed: number; atMs: number } | null;
-  /** Those that have failed since one last arrived. */
+  /** The hops to this worker that have failed since a hop last arrived. */
   hops: { failed: number; sinceMs: number; atMs: number } | null;
 }
 
-/** Adds up the requests and hops that workers count in their heartbeats. */
+/** Adds up the requests and hops that workers report in their heartbeats. */
 export class Traffic {
   readonly #state: StateView;
-  /** By worker; only of those that count. */
+  /** The counts by worker id. Only workers that report counts have an entry. */
   readonly #tallies = new Map<string, Tally>();
 
   constructor(state: StateView) {
@@ -50,7 +53,8 @@ export class Traffic {
       if (row?.incarnation !== tally.incarnation || !isServing(row) || row.shutdown !== undefined) return [];
       const { ended = 0, failed = 0 } = recent(tally.requests, nowMs) ?? {};
       const hops = recent(tally.hops, nowMs);
-      // Hops to a dead worker fail too, but it sends no heartbeat meanwhile.
+      // The worker must also have sent heartbeats during the failures. Hops to a dead worker fail too, but
+      // that is a crash, and not a fault of the release.
       const isUnreachable =
         hops !== null &&
         hops.failed >= UNREACHABLE_HOPS &&
@@ -64,7 +68,10 @@ export class Traffic {
     this.#tallies.delete(broker);
   }
 
-  /** Only a worker of the same service is believed. */
+  /**
+   * Counts failed hops against the worker `to`. The report is believed only from a worker of the same
+   * resource.
+   */
   #hopsFailed(from: BrokerRow, to: string, count: number, nowMs: number): void {
     const owner = this.#state.brokers.get(to);
     const tally = owner && this.#tallyOf(owner);

@@ -5,7 +5,10 @@ import type { IncidentOf } from '../incidents.ts';
 
 type Experiment = IncidentOf<'experiment'>;
 
-/** Returns those that go on, and those whose shard works elsewhere. The others have failed there too, or have not moved. */
+/**
+ * Returns the experiments that go on (`open`), and those whose shard now works on another worker (`proofs`).
+ * The rest are dropped, because the shard has failed on the new worker too, or has not moved.
+ */
 export function concludeExperiments(
   facts: Facts,
   experiments: readonly Experiment[],

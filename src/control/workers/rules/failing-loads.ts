@@ -1,4 +1,5 @@
-// A worker that cannot load keys backs off like one whose handlers fail, and its shards leave.
+// Judges workers that cannot load keys. Such a worker backs off like a worker whose handlers fail, and its
+// shards leave.
 import { hasFailingHandlers, type WorkerLoads } from '../../../../placement/model/index.ts';
 import {
   hasJustFailed,
@@ -13,16 +14,22 @@ import type { Facts } from '../facts.ts';
 import type { Verdict } from '../incidents.ts';
 import { backOff, damps } from './handler-failures.ts';
 
-/** What a try of such a worker costs the callers of its keys at worst, ms. The first back-off is twice as long. */
+/**
+ * The longest time that callers lose when such a worker is tried again, ms. The first back-off is twice as
+ * long.
+ */
 const TRY_MS = 10_000;
 
 export interface LoadRuling {
   readonly commands: readonly Verdict[];
-  /** The loads whose worker backs off already, so that its shards should leave. */
+  /** The loads of the workers that are already backing off, and whose shards should therefore leave. */
   readonly cannotLoad: readonly WorkerLoads[];
   /** The releases whose rollout halts. */
   readonly halted: readonly ServiceRelease[];
-  /** The workers that have only failed. They get shards again after each back-off, since nothing else could clear their release. */
+  /**
+   * The workers that have never loaded a key. They get shards again after each back-off, because nothing else
+   * could clear their release.
+   */
   readonly retried: ReadonlySet<string>;
 }
 
@@ -30,7 +37,8 @@ export function judgeLoads(facts: Facts, all: readonly WorkerLoads[]): LoadRulin
   const { state, nowMs } = facts;
   const workerOf = ({ broker }: WorkerLoads): BrokerRow => state.brokers.get(broker)!;
   const atFault = damps(state) ? loadsAtFault(all, state.brokers, nowMs) : [];
-  // The halt must begin together with the first back-off, or the worker's shards would go to others of its release.
+  // Count a worker as failed even before its first back-off is applied. The halt must begin at the same time,
+  // or the worker's shards would go to other workers of its release.
   const failed = all.filter(
     (loads) => hasOnlyFailed(loads, workerOf(loads)) || (!hasLoaded(loads) && atFault.includes(loads)),
   );

@@ -1,4 +1,5 @@
-// The new workers of a halted rollout do not become ready, and other releases are preferred to them.
+// Halts the rollout of a failing release. The release's new workers do not become ready, and workers of other
+// releases are preferred.
 import {
   isServing,
   policyInForce,
@@ -18,7 +19,10 @@ import type { Facts } from '../facts.ts';
 import type { IncidentOf, Ruling, Verdict } from '../incidents.ts';
 import type { LoadRuling } from './failing-loads.ts';
 
-/** The damping is renewed while the halt lasts, and ends with it. Its reason is stored format. */
+/**
+ * The damping that the workers of a halted release get. It is renewed while the halt lasts, and ends with the
+ * halt. The text of its reason is part of the stored format.
+ */
 const DAMPING = {
   mode: 'damping',
   forMs: 3_600_000,
@@ -27,7 +31,10 @@ const DAMPING = {
 
 type Halt = IncidentOf<'halt'>;
 
-/** A new Raft leader holds the rollouts under way until it has counted their requests. */
+/**
+ * Returns a temporary halt for each rollout that is under way. A new Raft leader has no counts of requests
+ * yet, so it halts the rollouts until it has counted some.
+ */
 export function haltsAtElection(state: StateView, nowMs: number): Halt[] {
   return newerReleases(state.brokers.values()).map((each) => haltOf(each, nowMs + TIMES.countingMs));
 }
@@ -38,7 +45,9 @@ export function isHalted(worker: Broker, halts: readonly ServiceRelease[]): bool
   );
 }
 
-/** Begins and ends the damping of halted workers. */
+/**
+ * Decides which releases are halted, and returns the commands that begin or end the damping of their workers.
+ */
 export function judgeRollouts(
   { state, nowMs }: Facts,
   earlier: readonly Halt[],
@@ -57,7 +66,8 @@ export function judgeRollouts(
     if (damping?.reason === DAMPING.reason && !isHeld && !isHalted(worker, unproven))
       commands.push({ type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' });
     if (damping !== undefined || !isServing(worker) || !isHeld) continue;
-    // The requests of a single shard may fail in every release. Further shards will tell.
+    // A worker with a single shard is not damped yet. That shard's requests may fail in every release, and
+    // further shards will tell.
     if (copies.get(broker) !== 1 && policyInForce(policy).dampForMs > 0)
       commands.push({ type: 'setMode', broker, ...DAMPING });
   }

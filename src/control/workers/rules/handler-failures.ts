@@ -24,7 +24,10 @@ import { ofKind, type Incident, type IncidentOf, type Ruling, type Verdict } fro
 import { concludeExperiments } from './experiments.ts';
 
 type Waiting = Pick<Unserved, 'shard' | 'cause' | 'sinceMs'>;
-/** The running workers of one resource, by how they fare with its shards. */
+/**
+ * The running workers of one resource: those that own shards, those that serve at least one shard, and those
+ * that could take a failing shard.
+ */
 type Evidence = Record<'owners' | 'serving' | 'healthy', Set<string>>;
 
 export function judgeHandlers(
@@ -39,7 +42,10 @@ export function judgeHandlers(
   const activations = timedActivations(facts, ofKind(incidents, 'activation'), unserved);
   const failures = recentFailures(facts, ofKind(incidents, 'failure'), failing);
   const { open, proofs } = concludeExperiments(facts, ofKind(incidents, 'experiment'));
-  /** Both by worker. */
+  /**
+   * The open experiments by worker id. `atFault` has the workers that an experiment has proved to be at
+   * fault.
+   */
   const experiments = new Map(open.map((each) => [each.worker.id, each]));
   const atFault = new Map(proofs.map((each) => [each.worker.id, each]));
   const evidence = new Map<string, Evidence>();
@@ -75,7 +81,8 @@ function blameOf(state: StateView, row: AssignmentRow, evidence: Evidence, isPro
   return blameFor({
     kind: 'handler',
     isUntried: owner.untried === true && suitsTrial(row, state.brokers),
-    // Without damping, nothing would record the outcome of an experiment.
+    // If damping is off, the owner always counts as at fault, because nothing would record the outcome of an
+    // experiment.
     isOwnerAtFault: isProven || hasFailingHandlers(owner) || !damps(state),
     failedOn: failedOn.length,
     hasHealthyWorker: hasOthers(evidence.healthy, failedOn),
@@ -83,7 +90,10 @@ function blameOf(state: StateView, row: AssignmentRow, evidence: Evidence, isPro
   });
 }
 
-/** A try that hangs costs much more than one that throws, so the pause after it is at least twice as long as the try. */
+/**
+ * Returns the command that makes a worker back off. An attempt that hangs costs callers much more than an
+ * attempt that throws, so the back-off is at least twice as long as the attempt took.
+ */
 export function backOff(
   { state, nowMs }: Facts,
   { worker, activationMs }: Pick<IncidentOf<'experiment'>, 'worker' | 'activationMs'>,
@@ -100,7 +110,7 @@ export function backOff(
   };
 }
 
-/** Returns them by shard. */
+/** Returns how long the activation of each unserved shard has taken, by shard key. */
 function timedActivations(
   { nowMs }: Facts,
   earlier: readonly IncidentOf<'activation'>[],
@@ -115,7 +125,7 @@ function timedActivations(
   return timed;
 }
 
-/** Returns the last one of each worker and resource. */
+/** Returns the recent failures, with only the last failure of each worker and resource. */
 function recentFailures(
   { nowMs }: Facts,
   earlier: readonly IncidentOf<'failure'>[],

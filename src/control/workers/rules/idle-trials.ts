@@ -1,17 +1,20 @@
-// As a rule, a worker reports that its release has passed. This ends the trials that no worker can end.
+// Ends the trials that no worker can end. Normally a worker itself reports that its release has passed.
 import { isServing, releaseOf, splitShard } from '../../../../placement/model/index.ts';
 import { resourcesOf, suitsTrial, TIMES } from '../../../../placement/service/index.ts';
 import { rowsWithCopyOn, type BrokerRow, type StateView } from '../../../state/index.ts';
 import { hasShard, outcomeOf, ownedBy, type Facts } from '../facts.ts';
 import type { Incident, IncidentOf, Ruling, Verdict } from '../incidents.ts';
 
-/** Why a trial ends without the worker's report, and how long that must have been true. */
+/**
+ * The reasons for which a trial ends without a worker's report, each with the time for which the reason must
+ * have applied.
+ */
 const WAIT_MS = {
-  /** No shard works in the old release. */
+  /** No shard works in the old release, so there is nothing to try. */
   nothingToTry: TIMES.nothingToTryMs,
-  /** It serves every resource that the old release serves. */
+  /** The new release serves every resource that the old release serves. */
   servesTheRest: TIMES.verdictMs,
-  /** It gets no shard. */
+  /** The new release gets no shard. */
   stalled: TIMES.stalledTrialMs,
 } as const;
 
@@ -31,7 +34,10 @@ export function judgeTrials(facts: Facts, earlier: readonly IncidentOf<'idleTria
   return { commands, incidents };
 }
 
-/** The workers on trial, by service and release. Two services may give their releases the same name. */
+/**
+ * Returns the workers on trial, grouped by release and resources. The release alone is not enough, because
+ * two services may give their releases the same name.
+ */
 function trialsIn({ brokers }: StateView): Map<string, BrokerRow[]> {
   const trials = new Map<string, BrokerRow[]>();
   for (const worker of brokers.values()) {
@@ -48,7 +54,7 @@ function reasonToEnd(facts: Facts, workers: readonly BrokerRow[]): keyof typeof 
   const toTry = resources.filter((resource) =>
     hasShard(state, resource, (row) => suitsTrial(row, state.brokers)),
   );
-  // An outage must not let in a release that has failed its trial.
+  // A release that has already failed its trial must not pass merely because an outage leaves nothing to try.
   const hasFailed = workers.some(({ downsAtMs }) => downsAtMs !== undefined);
   if (toTry.length === 0) return hasFailed ? null : 'nothingToTry';
   const served = new Set(workers.flatMap((worker) => servedBy(facts, worker)));

@@ -1,4 +1,5 @@
-// When and where a parked shard is tried again. Each step follows from the state alone.
+// Decides when and where a parked shard is tried again. Each step follows from the replicated state alone, so
+// a new Raft leader carries on.
 import {
   isLive,
   isServing,
@@ -22,7 +23,10 @@ import type { Facts } from '../facts.ts';
 
 type Step = CommandOf<'setMode' | 'unparkShard'>;
 
-/** Returns the next step for each service that has a shard to try. It tries one at a time, so that a crash names its shard. */
+/**
+ * Returns the next step for each service that has a parked shard to try. A service tries one shard at a time,
+ * so that a crash can be blamed on that shard.
+ */
 export function retriesOf(facts: Facts, parked: readonly string[]): Step[] {
   const { state, nowMs } = facts;
   const rows = parked
@@ -39,7 +43,7 @@ export function retriesOf(facts: Facts, parked: readonly string[]): Step[] {
   });
 }
 
-/** Returns the workers whose release has passed its trial, and did not run when the shard was parked. */
+/** Returns the workers whose release has passed its trial, and was not running when the shard was parked. */
 export function ofNewReleases(workers: readonly BrokerRow[], { atMs, on }: Parked): BrokerRow[] {
   const ranThen = (worker: BrokerRow): boolean =>
     worker.registeredAtMs <= atMs
@@ -59,7 +63,8 @@ function nextSteps(facts: Facts, row: AssignmentRow, workers: readonly BrokerRow
   const emptying = running.find((worker) => isSpare(worker, 'emptying'));
   const spare = emptying ?? chooseSpare(facts, row.parked!, workers);
   if (spare === undefined) return [resume];
-  // A deploy needs its new workers soon. Otherwise the shard has the spare for twice as long as it was parked.
+  // A spare of a new release is freed soon, because a deploy needs its new workers. Otherwise the shard has
+  // the spare to itself for twice as long as the shard was parked.
   const tryingMs = ofNewReleases(workers, row.parked!).includes(spare)
     ? TIMES.verdictMs
     : Math.min(Math.max(2 * (nowMs - row.parked!.atMs), TIMES.watchedMs), TIMES.suspectedMs);
@@ -68,7 +73,10 @@ function nextSteps(facts: Facts, row: AssignmentRow, workers: readonly BrokerRow
   return emptying === undefined ? [enter(spare, 'emptying', 2 * TIMES.emptyingMs)] : [];
 }
 
-/** A worker can be spared if others can take all its shards, and no operator holds moves back. */
+/**
+ * Chooses the worker on which to try a parked shard. Returns `undefined` unless other workers can take all
+ * its shards, and no operator keeps those moves from starting.
+ */
 function chooseSpare(
   { state, workersOf }: Facts,
   parked: Parked,

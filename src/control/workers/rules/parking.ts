@@ -21,10 +21,13 @@ import { hasShard, ownedBy, type Facts } from '../facts.ts';
 import { ofKind, type Incident, type Memory, type Ruling, type Suspect, type Verdict } from '../incidents.ts';
 import { ofNewReleases } from './parked-retries.ts';
 
-/** If more than this part of a resource would be parked, the cause is hardly in the shards. One may always be. */
+/**
+ * At most this fraction of a resource's shards is parked, because if more crash their workers, the cause is
+ * hardly in the shards. One shard may always be parked.
+ */
 const MOST_PARKED_PART = 0.25;
 
-/** Returns the shards that have been in no crash lately. */
+/** Returns the suspects that have not been in a crash lately, and can be forgotten. */
 export function expiredSuspects({ nowMs }: Facts, { suspects }: Memory): string[] {
   const expired: string[] = [];
   for (const { shard, atMs } of suspects.values()) {
@@ -34,7 +37,10 @@ export function expiredSuspects({ nowMs }: Facts, { suspects }: Memory): string[
   return expired;
 }
 
-/** One more crash parks a resumed shard again. A new release begins with the first back-off. */
+/**
+ * Makes a shard that is no longer parked a suspect at once, so that one more crash parks it again. If a new
+ * release is running, the back-off starts again from its first length.
+ */
 export function judgeResumption(facts: Facts, { incidents }: Memory, shard: string, parked: Parked): Ruling {
   const { crashes, on, atMs, untilMs } = parked;
   if (untilMs === null) return { commands: [], incidents, cleared: [shard] };
@@ -53,14 +59,19 @@ export function judgeResumption(facts: Facts, { incidents }: Memory, shard: stri
   return { commands: [], incidents, suspected: [suspect] };
 }
 
-/** @param atMs when it was last heard: its successor may have registered before the crash is noticed */
+/**
+ * Counts a worker's crash against the worker's shards, and parks a shard if the evidence is enough.
+ *
+ * @param atMs - when the worker was last heard. Its successor may have registered before the crash is noticed
+ */
 export function judgeCrash(facts: Facts, memory: Memory, worker: BrokerRow, atMs: number): Ruling {
   const { state } = facts;
   if (policyInForce(state.policy).dampForMs === 0) return { commands: [], incidents: memory.incidents };
   const incidents = worker.untried === true ? memory.incidents : withCrashOf(worker, memory.incidents);
   const counts = crashCounts(incidents);
   const involved = ownedBy(state, worker)
-    // A shard that waits since the crash of an earlier process has not run in this one.
+    // Skip a shard that has been waiting since the crash of an earlier process, because it never ran in this
+    // process.
     .filter(
       ({ inSync }) =>
         inSync.includes(worker.id) || state.brokers.get(worker.id)?.incarnation !== worker.incarnation,
@@ -75,7 +86,8 @@ export function judgeCrash(facts: Facts, memory: Memory, worker: BrokerRow, atMs
     .sort((a, b) => b.suspicion.crashes - a.suspicion.crashes);
   const [first, ...others] = involved;
   if (first === undefined) return { commands: [], incidents };
-  // A lead of one crash may be a coincidence, unless the other shard has sat the last crash out.
+  // The top suspect must be clearly ahead of every other shard. A lead of one crash may be a coincidence,
+  // unless the other shard was not in the previous crash.
   const isAlone = others.every(
     ({ suspicion, lastAtMs }) =>
       first.suspicion.crashes - suspicion.crashes > Number(lastAtMs === first.lastAtMs),
@@ -138,7 +150,10 @@ function mayPark(state: StateView, shard: string, worker: BrokerRow): boolean {
   return protectsOthers && (parked === 0 || parked + 1 <= MOST_PARKED_PART * shards);
 }
 
-/** The crashes are explained now. They count neither against the other shards, nor against the workers. */
+/**
+ * Parks a shard. That explains the crashes, so the other suspects of those crashes are cleared, and the
+ * workers' damping ends.
+ */
 function park(
   facts: Facts,
   { incidents, suspects }: Memory,
