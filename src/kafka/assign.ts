@@ -20,41 +20,53 @@ import { place } from './plan/planner.ts';
 import { rackLossesOf, rackLossNotes, rackTradeOf, type RackFigures, type RackOptions } from './racks.ts';
 import { brokersText, invalid } from './words.ts';
 
-/** Stands for a topic without a name. No topic has this one. */
+/**
+ * The placeholder for a new topic that has no name yet. Kafka allows no parentheses, so no real topic has
+ * this name.
+ */
 const UNNAMED = '(new)';
-/** Kafka finds groups and transactions by the number of these topics' partitions. */
+/**
+ * Topics that must not grow. Kafka locates groups and transactions by hashing over the partition count of
+ * these topics.
+ */
 const INTERNAL_TOPICS = ['__consumer_offsets', '__transaction_state', '__share_group_state'];
 
 export interface AssignOptions extends BrokerOptions, RackOptions {
-  /** If the listing has this topic, it grows. */
+  /** The topic's name. If the listing already has this topic, partitions are added to it. */
   readonly topic?: string | undefined;
-  /** In all, with those that the topic has. */
+  /** The total number of partitions, including those that the topic already has. */
   readonly partitions: number;
-  /** A topic that grows keeps its own. */
+  /** The number of replicas for a new topic. An existing topic keeps its replication factor. */
   readonly replicationFactor?: number | undefined;
   /** Default: `zone`. */
   readonly zonePolicy?: RackPolicy | undefined;
-  /** They decide nothing. A note names the partitions that they lack. */
+  /**
+   * The sizes of partitions. They do not affect the placement, and serve only for a note on partitions
+   * without a size.
+   */
   readonly sizes?: Sizes | undefined;
 }
 
-/** What a broker has afterwards. */
+/** The leaders and copies of one broker once the new partitions exist. */
 export interface AssignedBroker {
   readonly id: number;
   readonly rack: string | null;
-  /** Of the topic. */
+  /** `leaders` and `copies` count the partitions of this topic only. */
   readonly leaders: number;
   readonly copies: number;
-  /** Of all topics. */
+  /** `allLeaders` and `allCopies` count the partitions of all topics. */
   readonly allLeaders: number;
   readonly allCopies: number;
 }
 
-/** The places of a topic's partitions. `rackLosses` is about this topic, and `rackTrade` about all. */
+/**
+ * Where the partitions of a new or grown topic go. `rackLosses` describes this topic, and `rackTrade` the
+ * whole cluster.
+ */
 export interface NewTopic extends RackFigures {
   /** The value of `kafka-topics --replica-assignment`: `1:2:3,2:3:1`. It includes the partitions that exist. */
   readonly replicaAssignment: string;
-  /** The same, by partition. */
+  /** The same assignment as `replicaAssignment`, with one list of replicas for each partition. */
   readonly replicas: readonly Replicas[];
   /** How many of the partitions exist already. */
   readonly existing: number;
@@ -63,8 +75,8 @@ export interface NewTopic extends RackFigures {
 }
 
 /**
- * Places new partitions so that their topic is level by itself. What does not divide evenly goes to the brokers that have
- * least. No partition that exists moves.
+ * Places new partitions so that their topic is balanced on its own. The remainder goes to the brokers with
+ * the fewest partitions. No existing partition moves.
  * @throws EvenkeelError `invalid_argument` or `limit_exceeded`
  */
 export function assignTopic(listing: Listing, options: AssignOptions): NewTopic {
@@ -116,7 +128,8 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
     notes: [
       ...listing.notes.filter(({ code }) => code === 'in_flight'),
       ...inputNotes({ ...cluster, sizes: options.sizes }),
-      // A topic without a spare replica stops with any broker, wherever its replicas are.
+      // A topic without a spare replica stops when any of its brokers fails, so a note on racks would not
+      // help.
       ...(factor > minimum ? rackLossNotes(rackLossesOf(old, cluster).rackLosses, rackLosses) : []),
       ...belowMinimumNotes(factor, minimum),
       ...(existing.length === 0 ? [] : unevenNotes(levels, topic, brokers, zonePolicy)),
@@ -163,7 +176,10 @@ function checkFactor(factor: number, { targets, broken, down }: Brokers): void {
   );
 }
 
-/** A `min.insync.replicas` of the brokers shows in every topic, so the most frequent one is likely theirs. */
+/**
+ * Guesses the brokers' default `min.insync.replicas`. That default shows in every topic, so the most frequent
+ * value is likely it.
+ */
 function commonMinimum({ topics }: Listing): number | undefined {
   const groups = groupBy(topics, ({ minInSync }) => minInSync);
   return groups.has(null)
@@ -183,7 +199,10 @@ function brokersAfter({ topics, brokers }: Levels, topic: string): AssignedBroke
   }));
 }
 
-/** Copies are compared within each rack, unless the policy balances them across racks too. */
+/**
+ * Returns a note if the brokers stay unbalanced after the new partitions. Copies are compared within each
+ * rack, unless the policy balances them across racks too.
+ */
 function unevenNotes(levels: Levels, topic: string, { targets, racks }: Brokers, policy: RackPolicy): Note[] {
   const rows = brokersAfter(levels, topic).filter(({ id }) => targets.includes(id));
   const isAcross = policy === 'broker' && levels.rackViolations?.length !== 0;

@@ -16,20 +16,34 @@ export interface BrokerOptions {
 
 /** The brokers of a cluster, before and after a plan. */
 export interface Brokers {
-  /** Those that run, or will before the plan does. */
+  /** The brokers that are running, and those of `--add`, which will be running before the plan starts. */
   readonly live: ReadonlySet<number>;
   readonly removed: ReadonlySet<number>;
-  /** The brokers that have replicas or are listed as fenced, are not live, and that the operator has not given up, ascending. */
+  /**
+   * The brokers that are down and not removed, in ascending order. They are known from their replicas, or
+   * from being listed as fenced.
+   */
   readonly down: readonly number[];
-  /** They keep their replicas, and are to lead nothing. */
+  /** The brokers that keep their replicas, but must lead no partition after the plan. */
   readonly demoted: ReadonlySet<number>;
-  /** The live brokers that are neither removed nor demoted, ascending. They share the leaders and the copies. */
+  /**
+   * The live brokers that are neither removed nor demoted, in ascending order. The plan balances leaders and
+   * copies over these.
+   */
   readonly targets: readonly number[];
-  /** The targets that the input shows as broken, each with the sign of that. They get no new copy or leadership. */
+  /**
+   * The targets that the input shows as broken, each with the symptom. A plan gives them no new copy or
+   * leadership.
+   */
   readonly broken: ReadonlyMap<number, string>;
-  /** Empty if there are no racks. Otherwise every target has one. */
+  /**
+   * The rack of each broker. The map is empty if the cluster has no racks, and otherwise has every target.
+   */
   readonly racks: ReadonlyMap<number, string>;
-  /** What shows that the other brokers are not live, such as `not live in brokers.txt`. */
+  /**
+   * The evidence that a broker outside `live` is down, as a phrase for messages, such as
+   * `not live in brokers.txt`.
+   */
   readonly whyNotLive: string;
   readonly notes: readonly Note[];
 }
@@ -42,7 +56,8 @@ interface Seen {
 }
 
 /**
- * Like `brokersOf`, but does not guess that there are no racks.
+ * Returns the brokers for a plan. Unlike `resolveBrokers`, it refuses input that does not say whether the
+ * cluster has racks.
  * @throws EvenkeelError `invalid_argument`
  */
 export function brokersToPlanOn(listing: Listing, options: BrokerOptions): Brokers {
@@ -140,7 +155,10 @@ function brokenAmong(
   );
 }
 
-/** A mistyped rack would put two replicas on one real rack, and count as no violation. */
+/**
+ * Returns the racks that only added brokers are on. Such a rack may be a typing mistake, which would put two
+ * replicas on one real rack unnoticed.
+ */
 function newRacks(racks: ReadonlyMap<number, string>, add: Racks): string[] {
   const known = new Set([...racks].filter(([id]) => !add.has(id)).map(([, rack]) => rack));
   return known.size === 0 ? [] : [...new Set(racks.values())].filter((rack) => !known.has(rack)).sort();
@@ -154,7 +172,8 @@ function seenIn({ topics }: Listing): Seen {
       // Kafka starts a copy only on a live broker, which may have no other replica yet.
       for (const id of adding) active.add(id);
       for (const id of replicas) withReplicas.add(id);
-      // The Isr of an offline partition keeps the broker that went down last.
+      // The Isr of an offline partition still names the broker that went down last, so it does not show that
+      // a broker is live.
       if (state?.leader === null) continue;
       for (const id of state?.isr ?? replicas) active.add(id);
       if (state !== null) active.add(state.leader);

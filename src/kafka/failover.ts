@@ -3,7 +3,10 @@ import { add, type Replicas } from './model.ts';
 /** What the brokers lead after one of them fails. Kafka then elects the next replica in each list. */
 export class Failover {
   readonly #leaders = new Map<number, number>();
-  /** By leader, and by second replica: the partitions. */
+  /**
+   * How many partitions have each pair of first and second replica, keyed by the first and then by the
+   * second.
+   */
   readonly #successors = new Map<number, Map<number, number>>();
 
   count(replicas: Replicas): void {
@@ -15,7 +18,7 @@ export class Failover {
     add(successors, replicas[1]!);
   }
 
-  /** By broker: the partitions that it leads once this one has failed. */
+  /** Returns how many partitions each broker leads after the given broker has failed. */
   leadersWithout(failed: number): Map<number, number> {
     const leaders = new Map(this.#leaders);
     leaders.delete(failed);

@@ -1,5 +1,5 @@
-// What `plan`, `assign` and `levels` all say about an input that is incomplete. A broker that is down, or a size that is
-// missing, is unknown and not zero.
+// The checks of incomplete input that `plan`, `assign` and `levels` share. They treat a broker that is down,
+// or a missing size, as unknown and not as zero.
 import type { Brokers } from './brokers.ts';
 import {
   add,
@@ -23,7 +23,8 @@ interface Input {
 /** Returns the notes on the brokers, on the partitions without a size, and on a `min.insync.replicas` that is not known. */
 export function inputNotes({ listing, brokers, sizes, minInsyncReplicas }: Input): Note[] {
   const partitions = listing.topics.flatMap((topic) => topic.partitions);
-  // Only the output of kcat lists brokers, and only reassignment JSON has no state. Neither shows settings.
+  // The formats of kcat and of reassignment JSON show no topic settings. Only kcat lists brokers, and only
+  // the JSON has no state.
   const lacksSettings = listing.liveBrokers !== null || partitions[0]?.state === null;
   const isAssumed = lacksSettings && minInsyncReplicas === undefined && brokers.racks.size > 0;
   const assumed =
@@ -57,9 +58,9 @@ export function brokersToStart(
   return brokersText(ascending(new Set(stopped.length > 0 ? stopped : ids)));
 }
 
-/** The replicas of a partition that is new or changes. */
+/** The replicas of a new or changed partition, before and after the plan. */
 export interface Placement {
-  /** Empty for a new partition. */
+  /** The replicas before the plan. A new partition has none. */
   readonly from: Replicas;
   readonly to: Replicas;
 }
@@ -91,7 +92,10 @@ export function checkRacksAreNotLost(placements: readonly Placement[], brokers: 
   );
 }
 
-/** By rack: how many of the brokers are on it. A broker whose rack is unknown may be alone on it. */
+/**
+ * Returns the number of these brokers on each rack. A broker with an unknown rack counts as a rack of its
+ * own.
+ */
 function countByRack(ids: readonly number[], racks: Brokers['racks']): number[] {
   const counts = new Map<string | number, number>();
   for (const id of ids) add(counts, racks.get(id) ?? id);
@@ -103,7 +107,10 @@ function crowdingOf(replicas: Replicas, racks: Brokers['racks']): number {
   return countByRack(replicas, racks).reduce((pairs, count) => pairs + (count * (count - 1)) / 2, 0);
 }
 
-/** Returns `crowdingOf` for the most even spread that these brokers allow, which deals the replicas out rack by rack. */
+/**
+ * Returns the fewest pairs of replicas that must share a rack, given these brokers. Dealing the replicas out
+ * rack by rack reaches that minimum.
+ */
 function leastCrowding(ids: readonly number[], factor: number, racks: Brokers['racks']): number {
   const sharers = countByRack(ids, racks).flatMap((size) =>
     Array.from({ length: size }, (_, before) => before),

@@ -3,14 +3,17 @@ import type { Brokers } from './brokers.ts';
 import { Failover } from './failover.ts';
 import { add, ascending, groupBy, nameOf, type Partition, type Replicas, type Sizes } from './model.ts';
 
-/** Leaders are the preferred ones. A spread is the most minus the fewest that any of the compared brokers has. */
+/**
+ * How balanced one topic is. Leaders are the preferred leaders, and a spread is the highest count on a broker
+ * minus the lowest.
+ */
 export interface TopicLevels {
   readonly topic: string;
   readonly partitions: number;
   readonly leaderSpread: number;
   readonly copySpread: number;
   readonly rackViolations: number;
-  /** By broker. A broker without any is left out. */
+  /** The topic's leaders and copies on each broker. A broker without any is left out. */
   readonly leaders: ReadonlyMap<number, number>;
   readonly copies: ReadonlyMap<number, number>;
 }
@@ -20,10 +23,10 @@ export interface BrokerLevels {
   readonly rack: string | null;
   readonly live: boolean;
   readonly leaders: number;
-  /** The partitions that it leads at this moment; `null` if the listing does not tell. */
+  /** How many partitions the broker leads at this moment, or `null` if the listing does not show leaders. */
   readonly leadingNow: number | null;
   readonly copies: number;
-  /** `null` without sizes. */
+  /** The bytes of the broker's replicas, or `null` if no sizes were given. */
   readonly bytes: number | null;
 }
 
@@ -34,21 +37,21 @@ export interface RackViolation extends Pick<Partition, 'topic' | 'partition' | '
 }
 
 export interface Levels {
-  /** The worst first. */
+  /** The topics, with the most unbalanced first. */
   readonly topics: readonly TopicLevels[];
-  /** By id. */
+  /** The brokers, sorted by id. */
   readonly brokers: readonly BrokerLevels[];
-  /** `null` without racks. */
+  /** The partitions on too few racks, or `null` if the cluster has no racks. */
   readonly rackViolations: readonly RackViolation[] | null;
   readonly leaderSpread: number;
   readonly copySpread: number;
-  /** The spread of leaders after the failure of whichever broker leaves it largest. */
+  /** The largest spread of leaders that the failure of any one broker would leave. */
   readonly leaderSpreadAfterFailure: number;
 }
 
 /**
- * Counts leaders and copies by topic and broker.
- * @param among the brokers that spreads compare; by default the targets
+ * Counts leaders and copies by topic and by broker, and computes their spreads.
+ * @param among The brokers that the spreads compare. Default: the targets.
  */
 export function levelsOf(
   partitions: readonly Partition[],
@@ -100,7 +103,7 @@ export function levelsOf(
   };
 }
 
-/** The racks that replicas are on. A broker whose rack is unknown counts as a rack of its own. */
+/** Counts the distinct racks of these replicas. A broker with an unknown rack counts as a rack of its own. */
 export function rackCount(replicas: Replicas, { racks }: Brokers): number {
   const names = replicas.map((id) => racks.get(id) ?? id);
   return names.reduce<number>((count, name, i) => count + Number(names.indexOf(name) === i), 0);

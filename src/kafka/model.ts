@@ -6,27 +6,36 @@ export interface Partition {
   readonly topic: string;
   readonly partition: number;
   readonly replicas: Replicas;
-  /** `null` if the format does not tell, as in reassignment JSON. An offline partition has no leader. */
+  /**
+   * The current leader and in-sync replicas, or `null` if the format does not show them, as in reassignment
+   * JSON. An offline partition has no leader.
+   */
   readonly state: { readonly leader: number | null; readonly isr: readonly number[] } | null;
-  /** While it is being reassigned to `replicas`: the new ones among them. Its `state` is that of today. */
+  /**
+   * The replicas that a reassignment in flight is adding. `replicas` is then the target, while `state` is
+   * still the current state.
+   */
   readonly adding?: Replicas;
 }
 
 export interface Topic {
   readonly name: string;
-  /** Its `TopicId`, if the listing shows that. A topic that is created again gets another. */
+  /** The `TopicId`, if the listing shows it. A topic that is deleted and created again gets a new id. */
   readonly id: string | null;
-  /** By number, without gaps. */
+  /** The partitions in the order of their numbers, without gaps. */
   readonly partitions: readonly Partition[];
-  /** Why no plan may touch it, such as `has observers`; else `null`. */
+  /** Why a plan must not change the topic, such as `has observers`, or `null` if it may. */
   readonly leftAlone: string | null;
-  /** Its `min.insync.replicas`, if the listing shows that. */
+  /** The topic's `min.insync.replicas`, or `null` if the listing does not show it. */
   readonly minInSync: number | null;
-  /** By name of the setting: its lists of throttled replicas, such as `0:1,0:2` or `*`. */
+  /** The topic's lists of throttled replicas, such as `0:1,0:2` or `*`, keyed by the name of the setting. */
   readonly throttled: ReadonlyMap<string, string>;
 }
 
-/** Something that the operator should know. The code is stable, and `names` is whole where `detail` is cut. */
+/**
+ * Something that the operator should know. The code is stable. `detail` may shorten a long list, while
+ * `names` is always complete.
+ */
 export interface Note {
   readonly code:
     | 'maybe_cut'
@@ -70,39 +79,45 @@ export interface Note {
     | 'in_flight'
     | 'throttle_left';
   readonly detail: string;
-  /** The topics, partitions or brokers that it is about. */
+  /** The topics, partitions or brokers that the note is about. */
   readonly names: readonly string[];
 }
 
-/** The topics of a cluster, by name. */
+/** What one of Kafka's tools has listed of a cluster. The topics are sorted by name. */
 export interface Listing {
   readonly topics: readonly Topic[];
   /** The live brokers, if the format lists them too. */
   readonly liveBrokers: readonly number[] | null;
   /** The brokers that have an offline replica, if the format shows that. */
   readonly withOfflineReplicas?: readonly number[];
-  /** By `nameOf` an offline partition: its `Elr`, or else its `LastKnownElr`. Kafka 4 may leave the `Isr` of such a partition empty. */
+  /**
+   * The replicas that may lead each offline partition, from its `Elr` or else its `LastKnownElr`. Kafka 4 may
+   * leave the `Isr` of such a partition empty.
+   */
   readonly eligibleLeaders?: ReadonlyMap<string, Replicas>;
   /** Whether the tool was asked about all topics, if the text shows that. */
   readonly isWhole?: boolean;
   readonly notes: readonly Note[];
 }
 
-/** By broker: its rack, or `null` if it has none. */
+/** The rack of each broker, or `null` for a broker without one. */
 export type Racks = ReadonlyMap<number, string | null>;
 
-/** By `nameOf` a partition: its bytes. */
+/** The bytes of each partition, keyed by a name such as `orders-3`. */
 export type Sizes = ReadonlyMap<string, number>;
 
-/** By `nameOf` a partition: its traffic, as a rate in any unit. */
+/** The traffic of each partition, as a rate in any unit, keyed by a name such as `orders-3`. */
 export type Loads = ReadonlyMap<string, number>;
 
-/** `zone` keeps the replicas of a partition on different racks. `broker` gives racks up for even copies. */
+/**
+ * `zone` keeps the replicas of a partition on different racks. `broker` lets them share a rack where that
+ * balances the copies.
+ */
 export const RACK_POLICIES = ['zone', 'broker'] as const;
 export type RackPolicy = (typeof RACK_POLICIES)[number];
 
 export const TOPIC_NAME = /^(?!\.\.?$)[\w.-]{1,249}$/;
-/** The most partitions of one topic. */
+/** The most partitions that one topic may have. */
 export const MAX_PARTITIONS = 100_000;
 /** Broker ids are Java's `int`. */
 export const MAX_BROKER_ID = 2 ** 31 - 1;
@@ -125,7 +140,7 @@ export function without(a: Replicas, b: Replicas): number[] {
   return a.filter((id) => !b.includes(id));
 }
 
-/** Adds to a count of a map. */
+/** Adds `amount` to the count that the map has for `key`. */
 export function add<Key>(counts: Map<Key, number>, key: Key, amount = 1): void {
   counts.set(key, (counts.get(key) ?? 0) + amount);
 }

@@ -17,11 +17,11 @@ export interface RackOptions {
   readonly minInsyncReplicas?: number | undefined;
 }
 
-/** What the racks cost. Both are absent without racks. */
+/** What the layout over racks costs. Both fields are absent if the cluster has no racks. */
 export interface RackFigures {
   /** What the loss of each rack would cost. */
   readonly rackLosses?: readonly ZoneLoss[];
-  /** Absent unless uneven racks cost balance or racks. */
+  /** What uneven racks cost in balance or in spread over racks. It is absent if they cost nothing. */
   readonly rackTrade?: ZoneTrade;
 }
 
@@ -36,7 +36,10 @@ function minimumsIn({ listing, minInsyncReplicas = 1 }: RackedCluster): (topic: 
   return (topic) => minimums.get(topic) ?? minInsyncReplicas;
 }
 
-/** Counts the replicas in sync, or all replicas of a partition without a state. */
+/**
+ * Computes what the loss of each rack would cost. It counts the in-sync replicas, or all replicas if the
+ * listing shows no state.
+ */
 export function rackLossesOf(
   partitions: readonly Partition[],
   cluster: RackedCluster,
@@ -51,7 +54,10 @@ export function rackLossesOf(
   return { rackLosses: losses.list() };
 }
 
-/** @param levels Those of the partitions. */
+/**
+ * Computes what uneven racks cost these partitions under the policy.
+ * @param levels The counts of the same partitions.
+ */
 export function rackTradeOf(
   partitions: readonly Partition[],
   levels: Levels,

@@ -13,25 +13,31 @@ export interface TopicReport extends TopicLevels {
 }
 
 export interface BrokerReport extends BrokerLevels {
-  /** With loads: that of the partitions that it is the preferred leader of, and of those that it leads now. */
+  /**
+   * The load of the partitions that prefer this broker as their leader. `loadNow` is the load of those that
+   * it leads now. Both are absent without loads.
+   */
   readonly load?: number;
   readonly loadNow?: number | null;
 }
 
-/** How level a cluster is, and what else its listing shows that needs attention. */
+/** How balanced a cluster is, and what else in its listing needs attention. */
 export interface Report extends Levels, RackFigures {
   readonly topics: readonly TopicReport[];
   readonly brokers: readonly BrokerReport[];
-  /** With loads: that of the busiest preferred leader, divided by its bound. */
+  /** The load of the busiest preferred leader divided by its bound. It is absent if no loads were given. */
   readonly loadRatio?: number;
-  /** Absent if no partition has two replicas. */
+  /** The two brokers that share the most partitions. It is absent if no partition has two replicas. */
   readonly worstPair?: WorstPair<number>;
   readonly notes: readonly Note[];
-  /** What shows that a broker is not live. */
+  /** The evidence that a broker is not live, as a phrase for messages. */
   readonly whyNotLive: string;
 }
 
-/** @throws EvenkeelError `invalid_argument` */
+/**
+ * Measures the balance of a listing, for `kafka levels`.
+ * @throws EvenkeelError `invalid_argument`
+ */
 export function reportOn(listing: Listing, options: BrokerOptions & Measured & RackOptions): Report {
   const { sizes, loads } = options;
   const brokers = brokersOf(listing, options);
@@ -63,7 +69,7 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
     })),
     ...(worstPair && { worstPair }),
     ...rackLossesOf(partitions, { ...options, listing, brokers }),
-    // Kafka stores no policy, but even copies show that racks were given up for them.
+    // Kafka stores no zone policy. Balanced copies suggest `broker`, which gives up racks for balance.
     ...rackTradeOf(
       partitions,
       levels,
@@ -82,7 +88,10 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
   };
 }
 
-/** @param ids Those of all brokers with a replica. */
+/**
+ * Finds the two brokers that share the most partitions.
+ * @param ids The ids of all brokers that have a replica.
+ */
 function worstPairOf(partitions: readonly Partition[], ids: readonly number[]): WorstPair<number> | null {
   const pairs = new SharedShards(ids);
   const indexOf = new Map(ids.map((id, b) => [id, b]));
@@ -94,7 +103,10 @@ function partialTopics({ isWhole, topics }: Listing): string[] {
   return isWhole === false ? topics.map(({ name }) => name) : [];
 }
 
-/** By broker: the number of the partitions that it leads now, or their load. `null` if the listing has no leaders. */
+/**
+ * Returns how many partitions each broker leads now, or their load if loads are given. Returns `null` if the
+ * listing shows no leaders.
+ */
 function sumByLeader(partitions: readonly Partition[], loads?: Loads): Map<number, number> | null {
   const sums = new Map<number, number>();
   for (const partition of partitions) {

@@ -20,10 +20,10 @@ export interface Step {
   readonly moves: readonly Move[];
 }
 
-/** Everything that a run needs to know of a plan. */
+/** Everything that a run needs to know about a plan. */
 export interface Steps {
   readonly steps: readonly Step[];
-  /** A second, for each broker. */
+  /** The bytes that each broker may spend on copies in a second. */
   readonly throttleBytes: number;
   /** The brokers that must have no replica at the end. */
   readonly removed: readonly number[];
@@ -43,7 +43,10 @@ export function topicsOf(moves: readonly Move[]): string[] {
   return [...new Set(moves.map(({ topic }) => topic))];
 }
 
-/** Returns the way back: the last batch first, and no step that only elects. */
+/**
+ * Returns the plan that undoes this one: the batches reversed, the last first, and without the steps that
+ * only elect.
+ */
 export function rollbackOf(plan: Steps): Steps {
   const steps = plan.steps
     .filter(({ kind }) => kind !== 'election')

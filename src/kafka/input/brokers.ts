@@ -2,7 +2,10 @@ import { MAX_BROKER_ID, type Racks } from '../model.ts';
 import { invalid } from '../words.ts';
 import { Paste } from './paste.ts';
 
-/** Log lines name brokers in the same way, but have no arrow after them. */
+/**
+ * Matches a broker's line in the output of `kafka-broker-api-versions`. The arrow tells it from log lines,
+ * which name brokers in the same way.
+ */
 const API_VERSIONS = /:\d+\s+\(id:\s*(\d+)\s+rack:\s*(.*?)(?:\s+isFenced:\s*(true|false))?\)\s*->/;
 const ENDPOINT = /^\s*(\d+)\s+\S+\s+\d+\s+(.*?)\s+(unfenced|fenced)\s+broker\s*$/;
 const ENDPOINTS_HEADER = /^\s*ID\s+HOST\s+PORT\s+RACK\b/m;
@@ -15,7 +18,7 @@ export interface BrokerList {
   readonly live: readonly number[];
   /** The live brokers for which the tool has printed an error in place of their APIs. */
   readonly failed?: readonly number[];
-  /** Also of brokers that are fenced. */
+  /** The rack of every listed broker, including the fenced ones. */
   readonly racks: Racks;
 }
 

@@ -8,7 +8,10 @@ const ROW = new RegExp(
   String.raw`\bTopic:\s*(\S+)\s+Partition:\s*(\d+)\s+Leader:\s*(none|-1|\d+)\s+Replicas:\s*(${ID_LIST})\s+Isr:\s*(${ID_LIST})?(?!\s*[\d,])(.*)`,
 );
 const BEGINS_ROW = /^\s*Topic:/;
-/** The fields after `Isr` that forbid a plan. A terminal may have wrapped them onto a line of their own. */
+/**
+ * Matches the fields after `Isr` that show a reassignment in flight. A terminal may have wrapped them onto a
+ * line of their own.
+ */
 const IN_FLIGHT = /\b(?:Adding|Removing) Replicas:\s*\d/;
 const ADDING = new RegExp(String.raw`\bAdding Replicas:[ \t]*(${ID_LIST})`);
 const REMOVING = new RegExp(String.raw`\bRemoving Replicas:[ \t]*(${ID_LIST})`);
@@ -21,7 +24,7 @@ const OFFLINE = new RegExp(String.raw`\bOffline:[ \t]*(${ID_LIST})`);
 const ELR = new RegExp(String.raw`\bElr:[ \t]*(${ID_LIST})`);
 const LAST_KNOWN_ELR = new RegExp(String.raw`\bLastKnownElr:[ \t]*(${ID_LIST})`);
 const THROTTLED = /\b((?:leader|follower)\.replication\.throttled\.replicas)=(\*|\d+:\d+(?: *, *\d+:\d+)*|)/g;
-/** The command line, which a paste may include. */
+/** Matches a pasted `kafka-topics` command line that asks for only some topics. */
 const ASKS_FOR_SOME = /\bkafka-topics\b.*\s--(?:topic|topic-id|exclude-internal|topics-with-overrides)\b/;
 
 export function isDescribe({ text }: Paste): boolean {
@@ -63,8 +66,9 @@ export function readDescribe(paste: Paste, mayBeMoving = false): Listing {
 }
 
 /**
- * In flight, Kafka lists the target and then the replicas that leave.
- * @param flights by partition: the fields of its row after `Isr`
+ * Replaces the replicas of each partition in flight with its target. Kafka lists the target together with the
+ * replicas that leave.
+ * @param flights For each partition in flight, the fields of its row after `Isr`.
  */
 function atTargets(topic: Topic, flights: ReadonlyMap<string, string>): Topic {
   const partitions = topic.partitions.map((row): Partition => {

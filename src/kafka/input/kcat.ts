@@ -96,7 +96,10 @@ function unlisted(place: string, topic: string, error = ''): Error {
   return invalid(`${place}: kcat lists no partitions of topic ${topic}: ${error.trim() || 'run it again'}`);
 }
 
-/** Brokers before KAFKA-5329 answered with the replicas in another order, which shows as leaders that are not first. */
+/**
+ * Builds the listing, with a note if the order of replicas looks wrong. Brokers before KAFKA-5329 answered in
+ * another order, which shows as leaders that are not the first replica.
+ */
 function listingOf(builder: TopicBuilder, brokers: readonly number[]): Listing {
   const topics = builder.build();
   const isOdd = ({ replicas, state }: Partition): boolean =>

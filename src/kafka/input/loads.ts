@@ -5,10 +5,10 @@ import { nameOf, type Loads } from '../model.ts';
 import { invalid } from '../words.ts';
 
 const DELIMITERS = [',', ';', '\t', '|'];
-/** The delimiter is chosen by this many rows. */
+/** How many rows are read to guess the delimiter. */
 const SAMPLED_ROWS = 50;
 const PARTITION = /^\d+(?:[.,]0+)?$/;
-/** A number with each decimal mark. The other mark may group thousands. */
+/** The pattern of a number, for each decimal mark. The other mark may group thousands. */
 const NUMBERS = {
   '.': /^\+?(?:[1-9]\d{0,2}(?:,\d{3})+|\d+|(?=\.\d))(?:\.\d*)?(?:e[+-]?\d+)?$/i,
   ',': /^\+?(?:[1-9]\d{0,2}(?:\.\d{3})+|\d+|(?=,\d))(?:,\d*)?(?:e[+-]?\d+)?$/i,
@@ -17,7 +17,7 @@ type Mark = keyof typeof NUMBERS;
 
 interface Line {
   readonly cells: readonly string[];
-  /** For messages, such as `load.csv, line 3`. */
+  /** Where the row is in the file, for messages, such as `load.csv, line 3`. */
   readonly place: string;
 }
 
@@ -25,7 +25,7 @@ interface Columns {
   readonly topic: number;
   readonly partition: number;
   readonly rate: number;
-  /** No row may have a cell beyond these. */
+  /** The number of columns. A row with a filled cell beyond them is refused. */
   readonly width: number;
 }
 
@@ -56,7 +56,10 @@ export function readLoads(text: string, source: string): Loads {
   return loads;
 }
 
-/** @param sampled Reads only this many rows, and ignores what is wrong with them. */
+/**
+ * Parses the text as CSV with this delimiter.
+ * @param sampled If given, only this many rows are read, and errors in them are ignored.
+ */
 function linesOf(text: string, source: string, delimiter: string, sampled?: number): Line[] {
   const lines: Line[] = [];
   try {
@@ -91,7 +94,10 @@ function isData(line: Line): boolean {
   return filled(line).length >= 3 && line.cells.some((cell) => PARTITION.test(cell));
 }
 
-/** Whatever comes before the header or the first row with three cells is a title. */
+/**
+ * Returns the partition and the rate of each data row. Rows above the header, or above the first row with
+ * three cells, are skipped as a title.
+ */
 function entriesOf(lines: readonly Line[], source: string): Entry[] {
   const first = lines.find(isData);
   if (first === undefined)
@@ -118,7 +124,10 @@ function entriesOf(lines: readonly Line[], source: string): Entry[] {
   });
 }
 
-/** `null` if the header has other names. */
+/**
+ * Finds the columns by their names in the header. Returns `null` if the header names no topic or no
+ * partition.
+ */
 function namedColumns(header: Line): Columns | null {
   const named = (pattern: RegExp, among = filled(header)): number[] =>
     among.filter((i) => pattern.test(header.cells[i]!));
@@ -140,7 +149,10 @@ function plainColumns(first: Line): Columns {
   );
 }
 
-/** One mark must fit all rates. `1,500` fits both, and only a file with commas between its cells settles that. */
+/**
+ * Finds the decimal mark that fits all rates of the file. A rate such as `1,500` fits both marks, and is
+ * accepted only if commas also separate the cells.
+ */
 function decimalMarkOf(entries: readonly Entry[], delimiter: string): Mark {
   const misfit = (mark: Mark): Entry | undefined =>
     entries.find(({ rate }) => Number.isNaN(numberOf(rate, mark)));
@@ -163,7 +175,7 @@ function decimalMarkOf(entries: readonly Entry[], delimiter: string): Mark {
   );
 }
 
-/** NaN if it is not a number with this decimal mark. */
+/** Parses a number with this decimal mark, or returns NaN. */
 function numberOf(text: string, mark: Mark): number {
   const plain = text.replaceAll(/(?<=\d)[\s'’](?=\d{3})/g, '');
   if (!NUMBERS[mark].test(plain)) return NaN;

@@ -10,9 +10,12 @@ const DOCUMENT = z.object({
 
 /** What the log directories of the brokers hold. */
 export interface LogDirs {
-  /** A partition is as large as its largest replica, since a new copy must catch up with that one. */
+  /**
+   * The size of each partition. It is that of the largest replica, since a new copy must catch up with that
+   * one.
+   */
   readonly sizes: Sizes;
-  /** By broker: the sizes of its own replicas. */
+  /** For each broker, the sizes of the replicas on its disks. */
   readonly replicas: ReadonlyMap<number, Sizes>;
   /** The brokers with a directory that reports an error. */
   readonly failed: ReadonlySet<number>;

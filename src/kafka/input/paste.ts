@@ -5,7 +5,7 @@ import { invalid } from '../words.ts';
 
 /** The output of a tool as people paste it: among prompts and log lines, with any line ends and colours. */
 export class Paste {
-  /** What messages call the file. */
+  /** The file's name, as messages show it. */
   readonly source: string;
   readonly text: string;
 
@@ -21,7 +21,10 @@ export class Paste {
     for (const line of this.text.split('\n')) yield { line, place: `${this.source}, line ${++number}` };
   }
 
-  /** Returns the JSON objects that begin a line and have the key somewhere, each with the text since the last one. */
+  /**
+   * Returns the JSON objects that begin at the start of a line and contain the key. Each comes with the text
+   * between it and the previous object.
+   */
   documents(key: string): { value: unknown; heading: string }[] {
     const { text, source } = this;
     const found = [];
@@ -45,7 +48,10 @@ export class Paste {
     return found;
   }
 
-  /** Checks one of its documents. @throws EvenkeelError `invalid_argument`, with the path of the first problem */
+  /**
+   * Validates a JSON value of this paste against a schema.
+   * @throws EvenkeelError `invalid_argument`, with the path of the first problem
+   */
   checked<Schema extends z.ZodType>(schema: Schema, value: unknown, format: string): z.output<Schema> {
     const result = schema.safeParse(value);
     if (result.success) return result.data;
@@ -54,7 +60,10 @@ export class Paste {
     throw invalid(`${this.source} is not valid ${format}: ${place.slice(1)}: ${message}`);
   }
 
-  /** The error for a paste in none of the formats. A tool that failed has often left its reason in it. */
+  /**
+   * Returns the error for a paste that is in no known format. The error quotes the failure of the tool, if
+   * the paste contains one.
+   */
   unrecognised(expected: string): Error {
     const failure = /^.*(?:Error|ERROR|Exception|command not found).*$/m.exec(this.text.slice(0, 10_000));
     const reason = failure === null ? '' : `. It has an error: ${failure[0].trim().slice(0, 200)}`;
@@ -62,7 +71,7 @@ export class Paste {
   }
 }
 
-/** The offset after the brace that closes the first one; `null` if the text ends before. */
+/** Returns the offset just after the JSON object that begins at `from`, or `null` if the text ends first. */
 function endOfObject(text: string, from: number): number | null {
   let depth = 0;
   let isInString = false;
@@ -77,7 +86,7 @@ function endOfObject(text: string, from: number): number | null {
   return null;
 }
 
-/** The pattern of broker ids with commas. */
+/** The pattern of a comma-separated list of broker ids. */
 export const ID_LIST = String.raw`\d+(?:, ?\d+)*`;
 
 export function idsOf(list = ''): number[] {

@@ -13,7 +13,7 @@ import { invalid, listed } from '../words.ts';
 
 /** What a listing has said about a topic so far. */
 interface Draft {
-  /** The number of partitions that its header states. */
+  /** The number of partitions that the topic's header states, or `null` without a header. */
   count: number | null;
   id: string | null;
   leftAlone: string | null;
@@ -22,7 +22,7 @@ interface Draft {
   readonly partitions: Map<number, Partition>;
 }
 
-/** Collects the rows of any format, and checks that they make whole topics. */
+/** Collects partition rows from a listing in any format, and checks that no topic lacks a partition. */
 export class TopicBuilder {
   readonly #source: string;
   readonly #drafts = new Map<string, Draft>();
@@ -72,7 +72,10 @@ export class TopicBuilder {
       .sort(compareStrings);
   }
 
-  /** @throws EvenkeelError `invalid_argument` if a partition is missing, or `limit_exceeded` */
+  /**
+   * Returns the topics, sorted by name.
+   * @throws EvenkeelError `invalid_argument` if a partition is missing, or `limit_exceeded`
+   */
   build(): Topic[] {
     if (this.#drafts.size === 0) throw invalid(`${this.#source} lists no topics`);
     return [...this.#drafts]

@@ -8,10 +8,11 @@ import { isReassignment, readReassignment } from './reassignment.ts';
 const RPK = /^\s*(?:\S+[ \t]+){0,2}PARTITION[ \t]+LEADER\b.*\bREPLICA|"log_start_offset"/m;
 
 /**
- * Reads a listing of topics. Its content tells the format.
- * @param source what messages call the file
- * @param options.mayBeMoving whether to count a partition in flight at its target, in place of refusing it
- * @throws EvenkeelError `invalid_argument` if it is cut, shows a reassignment in flight or hides the order of replicas
+ * Reads a listing of topics, and detects its format from the content.
+ * @param source The file's name, as messages show it.
+ * @param options.mayBeMoving Whether a partition in flight is accepted, and counted at its target.
+ * @throws EvenkeelError `invalid_argument` if the listing is cut, shows a reassignment in flight or hides the
+ * order of replicas
  */
 export function readTopics(text: string, source: string, { mayBeMoving = false } = {}): Listing {
   const paste = new Paste(text, source);

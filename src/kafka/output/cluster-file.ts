@@ -11,12 +11,15 @@ import { DEFAULT_LOAD_TOLERANCE, measuresOf } from '../plan/load.ts';
 import type { Plan } from '../plan/plan.ts';
 import { brokerOf, cordonOf, policyOf, resourceOf, zonePolicyOf } from '../plan/planner.ts';
 
-/** Leaves room for a number within the 128 characters of a name. */
+/**
+ * The longest base of a generated name. It leaves room for a numeric suffix within the limit of 128
+ * characters.
+ */
 const MAX_STEM_CHARS = 120;
 
 /**
- * Returns the planned topics before the plan, as a cluster file. Labels have Kafka's names. A topic whose partitions
- * differ in their number of replicas becomes one stream for each number.
+ * Converts the planned topics, as they are before the plan, to a cluster file. Labels keep Kafka's names. A
+ * topic with several replication factors becomes one stream for each factor.
  */
 export function clusterFileOf(plan: Plan): object {
   const { brokers, scope, policy, loads, loadTolerance = DEFAULT_LOAD_TOLERANCE } = plan;
@@ -35,7 +38,8 @@ export function clusterFileOf(plan: Plan): object {
         partitions.length,
         Math.min(factor, resourceSettings.replicationFactor.max),
       );
-      // With this many copies, the `zone` of a cluster would allow more in one zone than Kafka's even spread does.
+      // With this many copies, the `zone` policy of a cluster file would allow more copies in one zone than
+      // the even spread over racks does.
       const isCrowdable =
         policy === 'zone' && zoneCount > 2 && factor - zoneCount + 1 > Math.ceil(factor / zoneCount);
       const minInSync = Math.min(topic.minInSync ?? plan.minInsyncReplicas ?? 1, resource.replicationFactor);
@@ -83,7 +87,10 @@ export function clusterFileOf(plan: Plan): object {
   };
 }
 
-/** Gives each name one that is valid here: its own, or else a similar one that no other has. */
+/**
+ * Maps Kafka's names to names that are valid in a cluster file. A valid name stays, and any other gets a
+ * similar name that is still free.
+ */
 function validNames(names: readonly string[]): Map<string, string> {
   const taken = new Set(names);
   const similar = (name: string): string => {

@@ -6,7 +6,8 @@ import { PLAN_FILE } from './files.ts';
 
 /**
  * Writes the files of a plan in their order, and creates the directory if necessary.
- * @throws EvenkeelError `already_exists` if it has another plan, whose rollback may be the only record of the start
+ * @throws EvenkeelError `already_exists` if the directory has another plan, whose rollback may be the only
+ * record of the earlier layout
  */
 export function writePlan(directory: string, files: ReadonlyMap<string, string>): void {
   try {
@@ -22,7 +23,7 @@ export function writePlan(directory: string, files: ReadonlyMap<string, string>)
       );
     }
     for (const [name, text] of files) {
-      // A script that is running must not be written again.
+      // A file that is already there is identical. It may be a running script, so it is not written again.
       if (present.includes(name)) continue;
       writeFileSync(join(directory, name), text, { mode: name.endsWith('.sh') ? 0o777 : 0o666 });
     }

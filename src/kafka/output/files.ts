@@ -7,7 +7,10 @@ import { electionJson, listsJson, reassignmentJson } from './json.ts';
 import { PLAN_JSON, planJson } from './plan-file.ts';
 import { scriptOf, type Launcher } from './script.ts';
 
-/** A batch has four files of its own, so a longer plan gets them only on request. */
+/**
+ * The most steps for which files for Kafka's tools are written by default. Each batch adds four files, so a
+ * longer plan gets them only on request.
+ */
 export const MOST_STEPS_WITH_FILES = 25;
 
 /** Matches the name of every file that a plan may have. */
@@ -15,7 +18,7 @@ export const PLAN_FILE =
   /^(?:(?:plan|final|cluster|elect-\d+|batch-\d+(?:-rollback)?(?:-elect)?)\.json|(?:run|rollback)\.sh)$/;
 
 export interface FileOptions {
-  /** A second, for each broker. */
+  /** The bytes that each broker may spend on copies in a second. */
   readonly throttleBytes?: number | undefined;
   /** Whether every step gets files for Kafka's tools, however long the plan is. */
   readonly batchFiles?: boolean | undefined;
@@ -49,7 +52,10 @@ export function filesOf(plan: Plan, options: FileOptions = {}): Map<string, stri
   return files;
 }
 
-/** Elections take no time, so only the repairs go before them. */
+/**
+ * Returns the steps in running order: repairs, then elections, then the other batches. Elections come early
+ * because they are quick.
+ */
 function stepsOf({ batches, elections }: Plan): Step[] {
   const reassigning = batches.map(({ kind, changes }, i): Step => ({
     name: String(i + 1),

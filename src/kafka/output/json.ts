@@ -1,7 +1,10 @@
 import type { Partition } from '../model.ts';
 import type { Move } from '../steps.ts';
 
-/** Without `log_dirs`, a replica that stays keeps its directory, and the broker chooses one for a new replica. */
+/**
+ * Returns reassignment JSON for Kafka's tool. It omits `log_dirs`, so a replica that stays keeps its
+ * directory, and the broker chooses one for a new replica.
+ */
 export function reassignmentJson(moves: readonly Omit<Move, 'from'>[]): string {
   const partitions = moves.map(({ topic, partition, to }) => ({ topic, partition, replicas: to }));
   return listsJson({ version: 1, partitions });
@@ -11,7 +14,7 @@ export function electionJson(partitions: readonly Pick<Partition, 'topic' | 'par
   return listsJson({ partitions: partitions.map(({ topic, partition }) => ({ topic, partition })) });
 }
 
-/** JSON with a line for each object of a list, which suits `grep` and `diff`. */
+/** Formats a document as JSON with each object of a list on its own line, which suits `grep` and `diff`. */
 export function listsJson(document: object): string {
   const fields = Object.entries(document).map(
     ([key, value]: [string, unknown]) =>
@@ -20,7 +23,10 @@ export function listsJson(document: object): string {
   return `{${fields.join(',')}}\n`;
 }
 
-/** The objects of a list begin with the same key. Breaking the text there is much faster than a call for each object. */
+/**
+ * Formats a list with one object on each line. All objects begin with the same key, and splitting the text
+ * there is much faster than stringifying each object.
+ */
 function listJson(items: readonly unknown[]): string {
   const text = JSON.stringify(items);
   const start = /^\[(\{"\w+":)/.exec(text)?.[1];

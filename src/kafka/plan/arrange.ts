@@ -6,31 +6,43 @@ import { DEFAULT_LOAD_TOLERANCE, measuresOf, type Measured } from './load.ts';
 import { place, placeByLoad, type Placed, type Row, type Spending } from './planner.ts';
 import type { Scope, ScopeOptions } from './scope.ts';
 
-/** This only bounds the loop of `levelMixed`. */
+/** The most rounds that `balanceMixed` may take. It is a guard against an endless loop. */
 const MOST_ROUNDS = 10;
-/** The group of all topics that do not change. No topic has this name. */
+/** The planner's group for the partitions of all topics that do not change. No real topic has this name. */
 const OTHER_TOPICS = '*';
 const FIXED = { leader: true, copies: true };
 
-/** Where the movable partitions should be, and what the planner has proven about the way there. */
+/**
+ * Where the movable partitions should end, and the lower bounds that the planner has proven for getting
+ * there.
+ */
 export interface Arrangement extends Pick<Placed, 'deferred' | 'tooFull'> {
-  /** One for each movable partition, in their order. The preferred leader is first, and the followers are in no order yet. */
+  /**
+   * The target of each movable partition, in the order of the scope. The preferred leader is first, and the
+   * followers are not ordered yet.
+   */
   readonly places: readonly Change[];
-  /** No plan that is as level needs fewer. */
+  /** Lower bounds: no plan that reaches the same balance needs fewer leader changes, or fewer copies. */
   readonly leastLeaderChanges: number;
   readonly leastCopies: number;
-  /** The end after the needed copies alone; `null` if there are no others, or the planner has seen other figures than Kafka's. */
+  /**
+   * The balance that the required copies alone would reach. It is `null` if the plan has no optional copies,
+   * or the planner did not see all partitions.
+   */
   readonly neededOnly: NeededOnly | null;
 }
 
-/** Leaders are left out, since new orders level them for nothing. The spread of topics is `null` unless the planner has seen each topic as a whole, and no others. */
+/**
+ * The balance of copies after only the required moves. Leaders are left out, since reordering replicas
+ * balances them without a copy. `topicCopySpread` is `null` unless every partition was movable.
+ */
 export interface NeededOnly {
   readonly topicCopySpread: number | null;
   readonly copySpread: number;
   readonly fullestBytes: number | null;
 }
 
-/** What every question to the planner has in common. */
+/** The inputs that all calls of the planner for one plan share. */
 interface Setting {
   readonly brokers: Brokers;
   readonly policy: RackPolicy;
@@ -91,9 +103,9 @@ export function arrange(
 }
 
 /**
- * Returns partitions as load on the targets, which the planner counts but does not move. A row needs a leader, so those
- * whose preferred leader is down or removed are left out.
- * @param levelled the topics of which other partitions may move
+ * Converts partitions that must stay to pinned rows, which the planner counts but does not move. A row needs
+ * a leader, so a partition whose preferred leader is not a target is left out.
+ * @param balanced The topics that also have movable partitions.
  */
 export function fixedRows(
   partitions: readonly Partition[],
@@ -120,21 +132,30 @@ export function fixedRows(
   });
 }
 
-/** A reassignment waits for every replica that stays, so any of them may lead. A lower factor drops those that lag. */
+/**
+ * Converts a movable partition to a row for the planner. A reassignment waits for every replica that stays,
+ * so all count as in sync. Only a lower factor marks the lagging replicas, so that those are dropped.
+ */
 function rowOf({ topic, replicas, state }: Partition, factor: number): Row {
   if (state === null || factor >= replicas.length) return { group: topic, factor, replicas };
   const inSync = replicas.filter((id, i) => i === 0 || state.isr.includes(id));
   return { group: topic, factor, replicas, inSync };
 }
 
-/** The planner may keep a lagging replica for the sake of balance or racks. A lower factor must not drop one in sync for that. */
+/**
+ * When the factor is lowered, swaps each lagging replica that the planner kept for an in-sync replica that it
+ * dropped. Safety counts more here than balance or racks.
+ */
 function keepingInSync({ replicas, state }: Partition, to: Replicas, { removed }: Brokers): Replicas {
   if (state === null || to.length >= replicas.length) return to;
   const dropped = state.isr.filter((id) => !to.includes(id) && !removed.has(id));
   return to.map((id) => (replicas.includes(id) && !state.isr.includes(id) ? (dropped.shift() ?? id) : id));
 }
 
-/** Offers only the replicas that can lead at once. A demoted leader stays in front, so that none of them is the favourite. */
+/**
+ * Converts a partition to a row for `--demote`, with only the replicas that can lead at once. A demoted
+ * leader stays first, so that the planner favours none of the others.
+ */
 function demotedRowOf({ topic, replicas, state }: Partition, { demoted }: Brokers, levelsAll: boolean): Row {
   const able = replicas.filter((id, i) => (demoted.has(id) ? i === 0 : (state?.isr.includes(id) ?? true)));
   const stays = !levelsAll && able[0] === replicas[0] && !demoted.has(replicas[0]!);
@@ -147,7 +168,8 @@ function levelEverything(rows: readonly Row[], setting: Setting): Placed {
   const { copyBudget, copyBudgetBytes, sizeTolerance } = setting.spending;
   if (copyBudget === undefined && copyBudgetBytes === undefined)
     return levelMixed(rows, mixed, setting, sizeTolerance === undefined ? MOST_ROUNDS : 1);
-  // A pinned leader may need a copy that the budget would not count, so here the leaders follow the copies.
+  // Pinning a leader may force a copy that the budget would not count. So with a budget, copies are placed
+  // first and leaders afterwards.
   const { gain: _ofParts, ...copied } = levelAll(rows, setting);
   const { replicas } = levelLeaders(withReplicas(rows, copied), setting);
   return { ...copied, replicas, minimumLeaderMoves: null, copiesLowerBound: 0 };
@@ -160,7 +182,7 @@ function levelAll(rows: readonly Row[], { brokers, policy, spending, fixed }: Se
 /** Chooses each leader that is not pinned among the replicas that its partition has. */
 function levelLeaders(rows: readonly Row[], { brokers, policy, fixed }: Setting): Placed {
   const pin = { leader: false, copies: true };
-  // With a factor of 1 a topic is one resource, and nothing but its leaders is weighed.
+  // With a factor of 1, each topic is a single resource, and the planner weighs only its leaders.
   const leaders = [
     ...rows.map((row) => ({ pin, ...row, factor: 1 })),
     ...fixed.map((row) => ({ ...row, factor: 1, replicas: row.replicas.slice(0, 1) })),
@@ -171,9 +193,10 @@ function levelLeaders(rows: readonly Row[], { brokers, policy, fixed }: Setting)
 }
 
 /**
- * A resource has one factor, so a topic with several is several resources. Its leaders must be level as a whole, so
- * they are chosen first, and pinned while the copies are. That is repeated until nothing moves, so that planning again
- * from the result finds nothing.
+ * Balances topics whose partitions differ in their replication factor. The planner sees such a topic as one
+ * resource for each factor, but its leaders must be balanced over the whole topic. So the leaders are chosen
+ * first, and pinned while the copies are placed. Both steps repeat until nothing moves, so that a second plan
+ * from the result is empty.
  */
 function levelMixed(
   rows: readonly Row[],
@@ -206,7 +229,10 @@ function withReplicas(rows: readonly Row[], { replicas }: Pick<Placed, 'replicas
   return rows.map(({ inSync: _lagging, ...row }, i) => ({ ...row, replicas: replicas[i]! }));
 }
 
-/** Gives each copy of a removed broker a new place, and then chooses a successor for each of its leaderships. */
+/**
+ * Implements `--only remove`: replaces each replica on a removed broker, and then chooses new leaders for the
+ * partitions that those brokers led.
+ */
 function replaceRemoved(rows: readonly Row[], setting: Setting): Placed {
   const removed = [...setting.brokers.removed];
   const short = rows.map((row): Row => {
@@ -218,7 +244,7 @@ function replaceRemoved(rows: readonly Row[], setting: Setting): Placed {
     };
   });
   const { replicas: sets } = levelAll(short, setting);
-  // A removed leader stays in front, so that the planner has no favourite among the others.
+  // A removed leader stays first in its row, so that the planner favours none of the other replicas.
   const whole = rows.map((row, i): Row => {
     const leader = row.replicas[0]!;
     return { ...row, replicas: ledBy(leader, sets[i]!), ...(!removed.includes(leader) && { pin: FIXED }) };
@@ -227,7 +253,10 @@ function replaceRemoved(rows: readonly Row[], setting: Setting): Placed {
   return { ...placed, replicas: placed.replicas.map((replicas) => without(replicas, removed)) };
 }
 
-/** Exchanges preferred leaders until their load is level. A topic is one resource, whatever its factors. */
+/**
+ * Exchanges preferred leaders until the brokers' loads are balanced. Each topic counts as one resource, even
+ * if its partitions differ in their factor.
+ */
 function levelLoad(
   start: readonly Row[],
   arranged: readonly Replicas[],

@@ -3,34 +3,46 @@ import { groupBy, nameOf, type Sizes } from '../model.ts';
 import { changesLeader, copiesOf, type Change } from './change.ts';
 
 export const DEFAULT_MOVES_PER_BROKER = 10;
-/** About a quarter of an hour at the default throttle. */
+/**
+ * The default for the bytes that a broker may move in one batch. That takes about a quarter of an hour at the
+ * default throttle.
+ */
 export const DEFAULT_BYTES_PER_BROKER = 50_000_000_000;
-/** Kafka checks an election file in quadratic time, and a KRaft controller takes 10,000 records in one request. */
+/**
+ * The most partitions in one batch. Kafka checks an election file in quadratic time, and a KRaft controller
+ * takes at most 10,000 records in one request.
+ */
 const MAX_BATCH_PARTITIONS = 1_000;
 
-/** In the order in which they run. */
+/** The reasons for a batch, in the order in which their batches run. */
 const NEEDS = ['repair', 'drain', 'level'] as const;
 const KINDS = ['restore', 'reorder', 'copy'] as const;
 
 /** One run of `kafka-reassign-partitions`. A partition is in one batch only. */
 export interface Batch {
-  /** `repair`: its partitions lack a replica. `drain`: they leave a removed broker. `level`: all others. */
+  /**
+   * Why the batch is needed. `repair`: its partitions lack a replica. `drain`: they leave a removed broker.
+   * `level`: they move for balance.
+   */
   readonly need: (typeof NEEDS)[number];
   /** `reorder` copies nothing. `restore` replaces replicas on brokers that are down. */
   readonly kind: (typeof KINDS)[number];
   readonly changes: readonly Change[];
 }
 
-/** What one batch with copies may ask of a broker. */
+/** The limits on what one batch may ask of a single broker. */
 export interface BatchLimits {
-  /** The most partitions that it receives, sends as their leader, or drops. */
+  /** The most partitions that a broker receives, sends as their leader, or drops in one batch. */
   readonly maxMovesPerBroker?: number | undefined;
-  /** The most bytes that it sends and receives together. A larger partition is the only one with bytes for its brokers. */
+  /**
+   * The most bytes that a broker sends and receives in one batch. A partition above this limit still moves,
+   * as the only copy of its brokers in that batch.
+   */
   readonly maxBytesPerBroker?: number | undefined;
   readonly sizes?: Sizes | undefined;
 }
 
-/** Divides changes into batches: all repairs first, then the drains, and then the levelling. */
+/** Divides changes into batches: first all repairs, then the drains, and then the moves for balance. */
 export function batchesOf(changes: readonly Change[], brokers: Brokers, limits: BatchLimits): Batch[] {
   const groups = groupBy(changes, (change) => `${needOf(change, brokers)} ${kindOf(change, brokers)}`);
   return NEEDS.flatMap((need) =>
@@ -42,7 +54,7 @@ export function batchesOf(changes: readonly Change[], brokers: Brokers, limits: 
   );
 }
 
-/** Divides partitions into as many as one call to Kafka should name. */
+/** Splits a list of partitions into chunks that are small enough for one call to Kafka. */
 export function inChunks<Item>(items: readonly Item[]): Item[][] {
   return Array.from({ length: Math.ceil(items.length / MAX_BATCH_PARTITIONS) }, (_, i) =>
     items.slice(i * MAX_BATCH_PARTITIONS, (i + 1) * MAX_BATCH_PARTITIONS),
@@ -62,8 +74,9 @@ function kindOf(change: Change, { live }: Brokers): Batch['kind'] {
 }
 
 /**
- * Among repairs, the partitions with the fewest replicas in sync go first. Otherwise changes of the leader do: a new
- * follower would offer other leaders to a plan that is made half-way.
+ * Orders the changes by urgency, and packs them into batches. Among repairs, the partitions with the fewest
+ * in-sync replicas go first. Changes of the leader go before other changes, so that a plan which is made
+ * again half-way chooses the same leaders.
  */
 function inPhases(changes: readonly Change[], need: Batch['need'], limits: BatchLimits): Change[][] {
   const phaseOf = (change: Change): number => {
@@ -77,18 +90,19 @@ function inPhases(changes: readonly Change[], need: Batch['need'], limits: Batch
   return batches;
 }
 
-/** What the batches ask of one broker, by batch. */
+/** The moves and bytes of one broker, indexed by batch. */
 class Usage {
   readonly moves: number[] = [];
   readonly bytes: number[] = [];
-  /** No earlier batch has room for the broker. */
+  /** The index of the first batch that may still have room for the broker. */
   firstOpen = 0;
 }
 
 /**
- * Puts each change into the first batch that has room. The smallest go first, so the partitions of a batch take about
- * equally long, and a batch that is too full for one is too full for all later ones.
- * @param begun the changes that the first batch has already
+ * Puts each change into the first batch that has room (first-fit packing). The smallest partitions go first,
+ * so those of one batch take about equally long. A batch that is too full for one change is then too full for
+ * all later ones.
+ * @param begun The changes that are already in the first batch.
  */
 function packed(begun: readonly Change[], changes: readonly Change[], limits: BatchLimits): Change[][] {
   const {
@@ -131,8 +145,8 @@ function packed(begun: readonly Change[], changes: readonly Change[], limits: Ba
 }
 
 /**
- * For each broker that the change involves: the bytes that it sends or receives. New replicas fetch from the leader, and
- * Kafka may have elected the preferred one by the time that the batch runs.
+ * Returns the bytes that each involved broker sends or receives for the change. New replicas fetch from the
+ * leader, which may be the current or the preferred one when the batch runs, so both are charged.
  */
 function sharesOf(
   change: Change,

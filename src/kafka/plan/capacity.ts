@@ -15,31 +15,43 @@ import { brokersText, invalid, listed } from '../words.ts';
 import type { Batch } from './batches.ts';
 import { lacksSize } from './change.ts';
 
-/** A broker without a capacity is named if it grows by this factor, and beyond what any broker has today. */
+/**
+ * A note names a broker without a stated capacity if its bytes grow by this factor, and exceed those of
+ * today's fullest broker.
+ */
 const NOTABLE_GROWTH = 1.25;
 
-/** The most bytes of partitions that a broker may have. The key `null` stands for all brokers without their own. */
+/**
+ * The most bytes of partitions that each broker may have. The key `null` gives the capacity of all brokers
+ * that are not listed.
+ */
 export type Capacities = ReadonlyMap<number | null, number>;
 
 export interface CapacityOptions {
   readonly capacity?: Capacities | undefined;
   readonly sizes?: Sizes | undefined;
-  /** By broker: what its log directories hold. That may be more than the listing shows. */
+  /**
+   * The sizes of the replicas in each broker's log directories, which may include partitions that the listing
+   * lacks.
+   */
   readonly onDisk?: ReadonlyMap<number, Sizes> | undefined;
 }
 
-/** The bytes of a broker that gets copies. */
+/** The disk use, in bytes, of a broker that receives copies. */
 export interface DiskUse {
   readonly id: number;
   readonly now: number;
-  /** The most during a batch that copies to it, and the number of that batch. */
+  /** The highest use during any batch that copies to the broker. `batch` is the number of that batch. */
   readonly peak: number;
   readonly batch: number;
   readonly end: number;
   readonly capacity: number | null;
 }
 
-/** @throws EvenkeelError `invalid_argument` */
+/**
+ * Checks that `--capacity` comes with sizes, and names only known brokers.
+ * @throws EvenkeelError `invalid_argument`
+ */
 export function checkCapacityOptions({ capacity, sizes }: CapacityOptions, { live, removed }: Brokers): void {
   if (capacity === undefined) return;
   if (sizes === undefined)
@@ -54,8 +66,9 @@ export function checkCapacityOptions({ capacity, sizes }: CapacityOptions, { liv
 }
 
 /**
- * Follows the disks through the batches. Within a batch, every new copy may be complete before any old one is deleted.
- * @throws EvenkeelError `refused`, with the figures, if a copy would go beyond a capacity
+ * Simulates the brokers' disk use through the batches. It assumes the worst case, in which all new copies of
+ * a batch are complete before any old one is deleted.
+ * @throws EvenkeelError `refused`, with the figures, if a copy would exceed a capacity
  */
 export function checkedDiskUse(
   listing: Listing,
@@ -99,13 +112,17 @@ export function checkedDiskUse(
     sizes,
     uses.filter((use) => use.capacity !== null),
   );
-  // A broker that is too full already may get copies while it shrinks.
+  // A broker that is already above its capacity may still get copies, as long as it does not grow beyond
+  // today's use.
   const over = uses.filter((use) => use.peak > Math.max(use.capacity ?? Infinity, use.now));
   if (over.length > 0) throw new EvenkeelError('refused', refusalText(over));
   return uses;
 }
 
-/** A capacity can be checked only for a broker whose replicas all have a size. */
+/**
+ * Throws unless every replica on the brokers with a capacity has a known size, since the check would miss
+ * data otherwise.
+ */
 function checkSizesAreKnown({ topics, isWhole }: Listing, sizes: Sizes, limited: readonly DiskUse[]): void {
   const ids = limited.map(({ id }) => id);
   if (ids.length === 0) return;
@@ -127,7 +144,7 @@ function checkSizesAreKnown({ topics, isWhole }: Listing, sizes: Sizes, limited:
     );
 }
 
-/** Names the brokers that grow much, if nothing says that they have the space. */
+/** Returns a note on the brokers whose disks fill up notably, and for which no capacity was given. */
 export function growthNotes(uses: readonly DiskUse[], fullestBytes: number): Note[] {
   const growing = uses.filter(
     ({ now, peak, capacity }) => capacity === null && peak > Math.max(now * NOTABLE_GROWTH, fullestBytes),
@@ -141,7 +158,10 @@ export function growthNotes(uses: readonly DiskUse[], fullestBytes: number): Not
     : [{ code: 'disks_grow', detail, names: growing.map(({ id }) => String(id)) }];
 }
 
-/** A replica that lags counts as whole. So does a directory that the listing does not show. */
+/**
+ * Returns the bytes on each broker before the plan. A lagging replica counts at its partition's full size,
+ * and directories that the listing lacks count too.
+ */
 function bytesNow(
   all: readonly Partition[],
   sizes: Sizes,

@@ -4,16 +4,17 @@ import { rackCount } from '../levels.ts';
 import { nameOf, type Sizes } from '../model.ts';
 import { copiesOf, type Change, type Cost } from './change.ts';
 
-/** Some copies, and their bytes. */
+/** A number of copies, and their total bytes. */
 export type Copies = Pick<Cost, 'copies' | 'bytes'>;
 
 /**
- * Splits the copies of a plan by cause. The planner prices one layout, but a plan may take several, and only the plan
- * knows that a removed broker is dead.
+ * Splits the copies of a plan by cause. The planner's own split does not do here: a plan may combine several
+ * layouts, and only the plan knows whether a removed broker is down.
  *
  * - `repair` replaces a replica on a broker that is down, or raises the factor.
  * - `drain` replaces a replica on a live broker that is removed.
- * - `zones` puts a partition on more racks, and `levelling` is the rest. These two are optional.
+ * - `zones` puts a partition on more racks, and `levelling` is any other copy for balance. These two are
+ *   optional.
  */
 export function causesOf(
   changes: readonly Change[],
@@ -38,7 +39,8 @@ export function causesOf(
     const staying = partition.replicas.filter((id) => !removed.has(id));
     const needed = Math.max(0, to.length - staying.length);
     const drain = Math.min(needed, partition.replicas.filter((id) => removed.has(id) && live.has(id)).length);
-    // Each needed copy can reach another rack for nothing.
+    // A required copy can go to a new rack at no extra cost, so only racks gained beyond those count as
+    // `zones`.
     const mended = racks.size === 0 ? 0 : rackCount(to, brokers) - rackCount(staying, brokers) - needed;
     const zones = Math.max(0, Math.min(made - needed, mended));
     count('repair', needed - drain);

@@ -12,7 +12,7 @@ export interface Cost {
   /** Partitions that get another preferred leader. */
   readonly leaderChanges: number;
   readonly copies: number;
-  /** Of the copies whose size is known; `null` without sizes. */
+  /** The bytes of the copies whose size is known, or `null` if no sizes were given. */
   readonly bytes: number | null;
 }
 
@@ -23,7 +23,10 @@ export function copiesOf({ partition, to }: Change): number {
   return count;
 }
 
-/** The partition once the change is made. A new replica is in sync by then. */
+/**
+ * Returns the partition as it will be after the change. New replicas count as in sync, since a reassignment
+ * waits for them.
+ */
 export function afterChange({ partition, to }: Change): Partition {
   const { replicas, state } = partition;
   const isr = to.filter((id) => state?.isr.includes(id) === true || !replicas.includes(id));
@@ -34,7 +37,7 @@ export function changesLeader({ partition, to }: Change): boolean {
   return to[0] !== partition.replicas[0];
 }
 
-/** Whether the change copies a partition that the sizes lack. */
+/** Whether the change copies a partition that is missing from the given sizes. */
 export function lacksSize(change: Change, sizes: Sizes | undefined): boolean {
   return sizes?.has(nameOf(change.partition)) === false && copiesOf(change) > 0;
 }

@@ -2,11 +2,12 @@ import { Failover } from '../failover.ts';
 import { groupBy, type Replicas } from '../model.ts';
 
 /**
- * Orders followers. When a leader fails, Kafka elects the next replica in the list, so the second replicas of each
- * leader are chosen to leave the other brokers as level as possible. An order that is as good as any stays.
+ * Orders followers so that a broker's failure leaves the leaders balanced. Kafka elects the next replica in
+ * the list, so the second replicas of each leader's partitions are spread over the other brokers. An order
+ * that is already optimal stays.
  *
- * @param free the lists to order, in place; each has its leader first
- * @param fixed the lists of all other partitions
+ * @param free The replica lists to reorder in place. Each has its leader first.
+ * @param fixed The replica lists of all other partitions.
  */
 export function orderFollowers(free: readonly number[][], fixed: readonly Replicas[]): void {
   const failover = new Failover();
@@ -15,21 +16,28 @@ export function orderFollowers(free: readonly number[][], fixed: readonly Replic
     new Successors(own, failover.leadersWithout(leader)).level();
 }
 
-/** A broker that may take over from one leader. */
+/** A broker that may take over partitions when one particular leader fails. */
 interface Successor {
   readonly id: number;
-  /** The partitions that it would lead after the failure. */
+  /** How many partitions the broker would lead after that failure. */
   load: number;
-  /** The lists in which it is second. Only a broker that has had one, or that a search has passed, gives. */
+  /**
+   * The replica lists in which the broker is second, and which it could give away. The set is created on
+   * first use.
+   */
   lists: Set<number[]> | undefined;
-  /** The round in which a search has reached it, and the list through which it did, unless the search began here. */
+  /**
+   * The last round in which a search reached the broker. `via` is the replica list through which it came, or
+   * `null` if the search began here.
+   */
   reachedIn: number;
   via: number[] | null;
 }
 
 /**
- * The second replicas of one leader's partitions. This is a semi-matching, which is optimal once no chain of changes
- * leads from a broker to one with a load that is at least two lower (Harvey, Ladner, Lovász and Tamir, 2003).
+ * Balances the second replicas of one leader's partitions. This is a semi-matching problem (Harvey, Ladner,
+ * Lovász and Tamir, 2003). The result is optimal once no chain of swaps leads from a broker to another whose
+ * load is at least two lower.
  */
 class Successors {
   readonly #brokers = new Map<number, Successor>();
@@ -44,7 +52,8 @@ class Successors {
   level(): void {
     for (let hasMoved = true; hasMoved;) {
       hasMoved = false;
-      // What a failed search has reached is of no use to a broker with less load either.
+      // Within a round, the brokers that a failed search has reached stay marked. They cannot help a giver
+      // with less load either.
       this.#round++;
       const givers = [...this.#brokers.values()].filter(({ lists }) => lists !== undefined);
       for (const giver of givers.sort((a, b) => b.load - a.load || a.id - b.id))
@@ -52,7 +61,10 @@ class Successors {
     }
   }
 
-  /** Searches breadth first for a chain that takes one partition from the broker, and applies it. */
+  /**
+   * Searches breadth first for a chain of swaps that takes one partition from the giver, and applies the
+   * chain. Returns whether it found one.
+   */
   #relieve(giver: Successor): boolean {
     const queue = [giver];
     giver.reachedIn = this.#round;

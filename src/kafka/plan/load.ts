@@ -10,14 +10,14 @@ import { nameOf, type Loads, type Note, type Partition, type Sizes } from '../mo
 import { invalid, noteOn } from '../words.ts';
 import { brokerOf, resourceOf } from './planner.ts';
 
-/** In percent. */
+/** How far a broker's load may be above its bound by default, in percent. */
 export const DEFAULT_LOAD_TOLERANCE = 5;
 
 /** What is known about partitions besides their replicas. */
 export interface Measured {
   readonly sizes?: Sizes | undefined;
   readonly loads?: Loads | undefined;
-  /** In percent. It counts only beside `loads`. */
+  /** How far a broker's load may be above its bound, in percent. It has no effect without `loads`. */
   readonly loadTolerance?: number | undefined;
 }
 
@@ -38,13 +38,19 @@ export function measuresOf(partition: Partition, { sizes, loads }: Measured): Me
   };
 }
 
-/** @throws EvenkeelError `invalid_argument` if no partition has a load */
+/**
+ * Checks that the loads belong to this cluster.
+ * @throws EvenkeelError `invalid_argument` if no partition has a load
+ */
 export function checkLoads(partitions: readonly Partition[], loads: Loads): void {
   if (partitions.some((each) => (loads.get(nameOf(each)) ?? 0) > 0)) return;
   throw invalid('--load has a rate above 0 for no partition of --topics: are both from one cluster?');
 }
 
-/** Compares the load of the given brokers. Returns `null` without loads. */
+/**
+ * Sums the load on each preferred leader, and compares the brokers in `among`. Returns `null` if no loads
+ * were given.
+ */
 export function loadOf(
   partitions: readonly Partition[],
   among: readonly number[],

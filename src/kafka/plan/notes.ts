@@ -46,7 +46,10 @@ function looksWhole(topics: readonly Topic[]): boolean {
   return topics.length > 1 && topics.some(({ name }) => name === OFFSETS_TOPIC);
 }
 
-/** If the sizes have topics that the listing lacks, they are probably of all topics, and the check has counted them. */
+/**
+ * Warns that `--capacity` may have missed data, if the listing seems to lack topics. Sizes with more
+ * partitions than the listing probably cover all topics, so they need no warning.
+ */
 function partialCapacityNotes(all: readonly Partition[], { listing, disks, sizes }: Plan): Note[] {
   const checked = disks.filter(({ capacity }) => capacity !== null).map(({ id }) => id);
   if ((listing.isWhole ?? looksWhole(listing.topics)) || (sizes?.size ?? 0) > all.length) return [];
@@ -54,7 +57,10 @@ function partialCapacityNotes(all: readonly Partition[], { listing, disks, sizes
   return noteOn('maybe_partial', text, checked);
 }
 
-/** Every topic is named, however many there are: a replica that is dropped by mistake must be copied again. */
+/**
+ * Returns a note on the topics that lose replicas. It names all of them, because a replica that is dropped by
+ * mistake must be copied again.
+ */
 function fewerReplicasNotes({ changes }: Plan): Note[] {
   const lowered = changes.filter(({ partition, to }) => to.length < partition.replicas.length);
   const byTopic = groupBy(lowered, ({ partition }) => partition.topic);
@@ -67,7 +73,10 @@ function fewerReplicasNotes({ changes }: Plan): Note[] {
   return [{ code: 'fewer_replicas', detail, names: [...byTopic.keys()] }];
 }
 
-/** A new replica is in sync when its move ends. Every partition is named, since each would refuse writes. */
+/**
+ * Returns a note on the partitions that would end below `min.insync.replicas`, counting new replicas as in
+ * sync. It names all of them, since each would refuse writes.
+ */
 function belowMinimumNotes({ changes, listing }: Plan): Note[] {
   const minimums = new Map(listing.topics.map(({ name, minInSync }) => [name, minInSync ?? 1]));
   const names = changes.flatMap(({ partition, to }) => {
@@ -89,7 +98,10 @@ function notDemotedNotes(all: readonly Partition[], { brokers, scope }: Plan): N
   });
 }
 
-/** A listing does not show that whole topics are missing from it, but the log directories do. */
+/**
+ * Returns a note on partitions that the log directories have and the listing lacks. A listing alone cannot
+ * show that whole topics are missing.
+ */
 function unlistedNotes(all: readonly Partition[], { sizes }: Plan): Note[] {
   if (sizes === undefined) return [];
   const listed = new Set(all.map(nameOf));

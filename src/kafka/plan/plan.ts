@@ -22,7 +22,7 @@ import { scopeOf, type Scope, type ScopeOptions } from './scope.ts';
 import { checkCapacityOptions, checkedDiskUse, type CapacityOptions, type DiskUse } from './capacity.ts';
 import type { RackOptions } from '../racks.ts';
 
-/** A larger cluster is not planned a second time for the price of the other zone policy. */
+/** The most partitions for which a second plan is made, to show what the other zone policy would cost. */
 const MOST_PARTITIONS_TO_COMPARE = 50_000;
 
 export interface PlanOptions
@@ -33,23 +33,26 @@ export interface PlanOptions
   readonly reorderFollowers?: boolean | undefined;
 }
 
-/** The way from a listing to a level cluster. */
+/** A reassignment plan: the changes and batches that lead from a listing to a balanced cluster. */
 export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions {
   readonly listing: Listing;
   readonly brokers: Brokers;
   readonly scope: Scope;
   readonly policy: RackPolicy;
   readonly spending: Spending;
-  /** By topic and number. */
+  /** The partitions that change, sorted by topic and partition number. */
   readonly changes: readonly Change[];
   readonly batches: readonly Batch[];
-  /** Empty without sizes. */
+  /** The disk use of the brokers that receive copies. It is empty if no sizes were given. */
   readonly disks: readonly DiskUse[];
   /** Partitions that keep their replicas, but are not led by the preferred one. */
   readonly elections: readonly Partition[];
-  /** Whether the other zone policy might give another plan. */
+  /** Whether the racks are uneven, so that the other zone policy might give a different plan. */
   readonly hasTrade: boolean;
-  /** What it would change; `null` without a trade, and for a large cluster. */
+  /**
+   * The changes that the other zone policy would make. It is `null` unless `hasTrade`, and for a cluster that
+   * is too large to plan twice.
+   */
   readonly otherPolicy: { readonly policy: RackPolicy; readonly changes: readonly Change[] } | null;
 }
 
@@ -132,7 +135,7 @@ function checkBudgetIsKnown(changes: readonly Change[], { sizes, copyBudgetBytes
   );
 }
 
-/** Followers that stay keep their order, and new ones come last. */
+/** Orders the followers of a target: those that stay keep their order, and new ones come last. */
 function withKeptOrder(place: Change): Change {
   const { partition, to: arranged } = place;
   if (arranged === partition.replicas) return place;
@@ -164,7 +167,7 @@ function withOrderedFollowers(
     .filter((place) => reordersAll || isChange(place) || hasDemotedEarly(place));
   const free = places.map(({ partition, to }) => ({ partition, to: to.filter((id) => !isDemoted(id)) }));
   const fixed: Replicas[] = [];
-  // Both lists are in the order of the listing.
+  // `free` and `all` are both in the order of the listing, so one pass matches them.
   let next = 0;
   for (const partition of all) {
     if (free[next]?.partition === partition) next++;
@@ -182,7 +185,10 @@ function needsElection({ replicas, state }: Partition): boolean {
   return state !== null && state.leader !== replicas[0];
 }
 
-/** On racks of one size, even copies and the widest spread over racks go together. */
+/**
+ * Whether the racks differ in their number of brokers. Only then can balanced copies conflict with the widest
+ * spread over racks.
+ */
 function hasUnevenRacks({ targets, racks }: Brokers): boolean {
   const members = [...groupBy(targets, (id) => racks.get(id)).values()];
   return members.some(({ length }) => length !== members[0]!.length);

@@ -15,23 +15,29 @@ import {
 import type { Brokers } from '../brokers.ts';
 import { groupBy, type RackPolicy, type Replicas } from '../model.ts';
 
-/** A partition as the planner is to see it. */
+/** A partition in the form in which it is given to the planner. */
 export interface Row extends Measures {
-  /** Rows with the same group and factor are one resource, which the planner levels by itself. */
+  /** Rows with the same group and factor form one resource, which the planner balances on its own. */
   readonly group: string;
   readonly factor: number;
-  /** The leader first. Empty for a new partition. */
+  /** The replicas, with the leader first. A new partition has none. */
   readonly replicas: Replicas;
-  /** Default: all replicas. */
+  /** The replicas that are in sync. Default: all. */
   readonly inSync?: Replicas;
   readonly pin?: Pin;
 }
 
 /** What a plan may spend on copies that no drain or repair needs. */
 export interface Spending {
-  /** In percent: how far a broker may be above its share of bytes before it exchanges replicas. Default: any amount. */
+  /**
+   * How far a broker may be above its share of bytes before it exchanges replicas, in percent. Default: no
+   * limit.
+   */
   readonly sizeTolerance?: number | undefined;
-  /** The most copies. Needed ones count, but are never left out. */
+  /**
+   * The most copies that the plan may make. Required copies count towards the budget, but are made even
+   * beyond it.
+   */
   readonly copyBudget?: number | undefined;
   readonly copyBudgetBytes?: number | undefined;
 }
@@ -41,13 +47,16 @@ export interface Placed extends Pick<
   ComputedLayout,
   'minimumLeaderMoves' | 'copiesLowerBound' | 'gain' | 'deferred'
 > {
-  /** By row, the leader first. */
+  /** The replicas of each row, with the leader first. */
   readonly replicas: readonly Replicas[];
   /** The brokers that end above `sizeTolerance`. */
   readonly tooFull: readonly number[];
 }
 
-/** Runs the planner. To it a broker that is not a target drains, so it starts from the preferred leader even if that is down. */
+/**
+ * Runs the planner on the rows. Every broker that is not a target is shown to it as draining, so the planner
+ * starts from the preferred leader even if that broker is down.
+ */
 export function place(
   rows: readonly Row[],
   brokers: Brokers,
@@ -87,8 +96,8 @@ export function policyOf({
 }
 
 /**
- * Returns by row its leader once the load is level.
- * @param present by row: its leader today. A row that gets it back needs no change of leader
+ * Chooses leaders so that the load is balanced, and returns the leader of each row.
+ * @param present Each row's leader before the plan. Returning a row to that leader costs no leader change.
  */
 export function placeByLoad(
   rows: readonly Row[],
@@ -112,7 +121,10 @@ export function placeByLoad(
   return leaders;
 }
 
-/** `indexOf` finds the row of a shard. */
+/**
+ * Converts rows to the planner's input. The returned `indexOf` gives the index of the row that a shard stands
+ * for.
+ */
 function inputOf(
   rows: readonly Row[],
   brokers: Brokers,
@@ -157,7 +169,10 @@ function inputOf(
   return { snapshot, pins, indexOf };
 }
 
-/** On two racks, `majority` is the even spread. A cluster file can say that, which it cannot of `evenZones`. */
+/**
+ * Returns the planner's zone policy for a rack policy. On two racks `zone` becomes `majority`, which gives
+ * the even spread and can also be written to a cluster file.
+ */
 export function zonePolicyOf(policy: RackPolicy, { targets, racks }: Brokers): ZonePolicy {
   return policy === 'zone' && new Set(targets.map((id) => racks.get(id))).size === 2 ? 'majority' : policy;
 }
@@ -180,7 +195,7 @@ export function brokerOf(id: number, zone: string | null, drain: boolean): Broke
   };
 }
 
-/** A cordoned broker keeps what it has, and gets nothing more. */
+/** Cordons a broken broker, so that it keeps its replicas and gets no new ones. */
 export function cordonOf(id: number, { broken }: Brokers): Pick<Broker, 'cordon'> {
   const reason = broken.get(id);
   return reason === undefined ? {} : { cordon: { untilMs: Number.MAX_SAFE_INTEGER, reason } };

@@ -13,7 +13,10 @@ import {
 } from '../model.ts';
 import { brokersText, invalid, noteOn } from '../words.ts';
 
-/** `leaders`: no copy at all. `remove`: only the copies that the removed brokers have. */
+/**
+ * The values of `--only`. `leaders` makes no copy at all, and `remove` only replaces the replicas of removed
+ * brokers.
+ */
 export const ONLY = ['leaders', 'remove'] as const;
 
 /** What a plan may change. */
@@ -29,14 +32,14 @@ export interface ScopeOptions {
 export interface Scope {
   /** The topics that the plan is about. */
   readonly topics: readonly Topic[];
-  /** Their partitions that may change, each with the number of replicas that it is to have. */
+  /** The partitions of those topics that may change, each with the number of replicas that it is to have. */
   readonly movable: ReadonlyMap<Partition, number>;
   readonly notes: readonly Note[];
 }
 
 /**
  * Decides which partitions may change. The others stay as they are, and count as load on their brokers.
- * @throws EvenkeelError `invalid_argument` if Kafka could not run the plan, or it would stop producers
+ * @throws EvenkeelError `invalid_argument` if Kafka could not run the plan, or the plan would stop producers
  */
 export function scopeOf(listing: Listing, brokers: Brokers, options: ScopeOptions): Scope {
   const all = listing.topics;

@@ -12,7 +12,7 @@ import type { Plan } from './plan.ts';
 import { growthNotes } from './capacity.ts';
 import { rackLossesOf, rackLossNotes, rackTradeOf, type RackFigures } from '../racks.ts';
 
-/** How level a cluster is. The spreads of topics are those of the worst one among the planned. */
+/** How balanced a cluster is. The topic spreads are those of the worst planned topic. */
 export interface Figures extends Pick<Levels, 'leaderSpread' | 'copySpread' | 'leaderSpreadAfterFailure'> {
   readonly topicLeaderSpread: number;
   readonly topicCopySpread: number;
@@ -20,7 +20,7 @@ export interface Figures extends Pick<Levels, 'leaderSpread' | 'copySpread' | 'l
   readonly rackViolations: number | null;
   /** The bytes on the fullest broker; `null` without sizes. */
   readonly fullestBytes: number | null;
-  /** With loads: that of the busiest broker, divided by its bound. */
+  /** The load of the busiest broker divided by its bound. It is absent if no loads were given. */
   readonly loadRatio?: number;
 }
 
@@ -31,23 +31,29 @@ export interface BrokerSummary extends Pick<BrokerLevels, 'id' | 'rack' | 'live'
   readonly demoted: boolean;
   readonly before: Load;
   readonly after: Load;
-  /** With sizes, if it gets a copy: the most bytes on its disks while it does. */
+  /**
+   * The most bytes on the broker's disks during the plan. It is absent without sizes, and for a broker that
+   * gets no copy.
+   */
   readonly peakBytes?: number;
 }
 
-/** What a zone policy costs and gives. */
+/** The cost and the result of the plan under one zone policy. */
 export interface Price extends Cost, Pick<Figures, 'rackViolations'> {
   readonly policy: RackPolicy;
-  /** On one broker. */
+  /** The fewest and the most copies that any one broker ends with. */
   readonly fewestCopies: number;
   readonly mostCopies: number;
-  /** The partitions whose writes the loss of the worst rack would stop. */
+  /** How many partitions would refuse writes after the loss of the worst rack. */
   readonly withoutWrites: number;
-  /** Of the other policy: the worst of the racks whose loss would stop more partitions than under the chosen one. */
+  /**
+   * Set only for the other policy: the worst rack whose loss would stop more partitions than under the chosen
+   * policy.
+   */
   readonly rackRisk?: ZoneRisk;
 }
 
-/** The figures of racks are those after the plan. */
+/** The figures of a plan. `rackLosses` and `rackTrade` describe the cluster after the plan. */
 export interface Summary extends RackFigures {
   readonly rackLossesBefore?: RackFigures['rackLosses'];
   readonly topics: number;
@@ -57,22 +63,25 @@ export interface Summary extends RackFigures {
   readonly brokers: readonly BrokerSummary[];
   readonly changes: Cost;
   readonly causes: Readonly<Record<CopyCause, Copies>>;
-  /** What the optional copies buy: the end without them. */
+  /** The balance that the plan would reach without its optional copies, which shows what those gain. */
   readonly neededOnly: NeededOnly | null;
-  /** What the budget leaves for the next plan. */
+  /** The optional copies that did not fit the budget, and are left for the next plan. */
   readonly deferred: Copies | null;
-  /** Proven: no plan that is as level needs fewer. */
+  /** A proven minimum: no plan that reaches the same balance needs fewer leader changes or copies. */
   readonly lowerBound: Pick<Cost, 'leaderChanges' | 'copies'>;
   /** Partitions that need only an election. */
   readonly elections: number;
   readonly batches: readonly (Cost & Pick<Batch, 'kind' | 'need'>)[];
   readonly zonePolicy: RackPolicy;
-  /** The chosen policy, and then the other if that was planned too. Empty if there is nothing to trade. */
+  /**
+   * The price of the chosen zone policy, and then that of the other if it was planned too. The list is empty
+   * unless the racks are uneven.
+   */
   readonly prices: readonly Price[];
   readonly notes: readonly Note[];
 }
 
-/** Measures a plan. */
+/** Computes the figures of a plan, before and after. */
 export function summaryOf(plan: Plan): Summary {
   const { listing, brokers, scope, sizes, changes, otherPolicy, deferred } = plan;
   const all = listing.topics.flatMap(({ partitions }) => partitions);
@@ -165,7 +174,7 @@ export function summaryOf(plan: Plan): Summary {
 }
 
 function changed(all: readonly Partition[], changes: readonly Change[]): Partition[] {
-  // Both lists are in the order of the listing.
+  // `changes` and `all` are both in the order of the listing, so one pass matches them.
   let next = 0;
   return all.map((each) => (changes[next]?.partition === each ? afterChange(changes[next++]!) : each));
 }
@@ -187,7 +196,10 @@ function figuresOf(levels: Levels, planned: ReadonlySet<string>, load: KafkaLoad
   };
 }
 
-/** The planner's proof, or what counting alone proves where that is more. */
+/**
+ * Returns the fewest leader changes and copies that any plan needs: the planner's bound, or a bound from
+ * simple counting if that is higher.
+ */
 function lowerBoundOf(plan: Plan, before: Levels, after: Levels): Summary['lowerBound'] {
   const { removed, demoted, targets } = plan.brokers;
   let leaderChanges = 0;
@@ -196,7 +208,8 @@ function lowerBoundOf(plan: Plan, before: Levels, after: Levels): Summary['lower
     leaderChanges += Number(removed.has(replicas[0]!) || demoted.has(replicas[0]!));
     copies += Math.max(0, size - replicas.filter((id) => !removed.has(id)).length);
   }
-  // A plan that is as level gives each broker at least the fewest leaders that any ends with.
+  // Any plan with the same balance must raise each broker to the lowest number of leaders that a broker ends
+  // with in that topic.
   const ends = new Map(after.topics.map((topic) => [topic.topic, topic]));
   let belowFloors = 0;
   for (const { topic, leaders } of before.topics) {

@@ -11,7 +11,10 @@ import { MAX_LIST_CHARS, type Tool, type Tools } from './tools.ts';
 import type { Workspace } from './workspace.ts';
 import type { Entity } from './settings.ts';
 
-/** Up to this size, describing a whole cluster takes little longer than starting the tool. */
+/**
+ * Up to this many partitions, all topics are described even if only some are wanted. That takes little longer
+ * than starting the tool.
+ */
 const MOST_PARTITIONS_TO_DESCRIBE = 2_000;
 
 const IN_FLIGHT = new RegExp(
@@ -22,7 +25,10 @@ const CONFIGS_HEADER = /^(?:Dynamic configs for broker (\d+)|Default configs for
 const RATE =
   /^\s+((?:\w+\.replication\.throttled\.rate|replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second))=(\S*)/;
 
-/** The calls to Kafka's tools that a run makes. Each throws `ToolFailure`, or the reason of an aborted signal. */
+/**
+ * The calls to Kafka's tools that a run makes. Each throws `ToolFailure` if the tool fails, or the signal's
+ * reason once the signal is aborted.
+ */
 export class Admin {
   readonly #tools: Tools;
   readonly #workspace: Workspace;
@@ -40,13 +46,19 @@ export class Admin {
     return this.#tools.has(tool);
   }
 
-  /** Describes the wanted topics, and perhaps others; by default all. */
+  /**
+   * Describes the wanted topics, or all topics by default. The result may include topics that were not asked
+   * for.
+   */
   async topics(wanted?: readonly string[]): Promise<Map<string, Topic>> {
     const some = wanted === undefined || !this.#isLarge ? null : await this.#someTopics(wanted);
     return some ?? this.#allTopics();
   }
 
-  /** Returns what the brokers have on their disks; `null` if the tool is missing. A run goes on without it, so it returns a failure. */
+  /**
+   * Returns what the brokers have on their disks, or `null` if the tool is missing. A failure is returned and
+   * not thrown, since a run can go on without sizes.
+   */
   async logDirs(only: {
     readonly topics?: readonly string[];
     readonly brokers?: readonly number[];
@@ -66,8 +78,9 @@ export class Admin {
   }
 
   /**
-   * Starts the moves, or submits those in flight again. A throttle overwrites the settings of their topics and brokers.
-   * @returns whether the tool says that Kafka has taken them
+   * Starts the moves, or submits moves in flight again. With a throttle, Kafka's tool overwrites the throttle
+   * settings of their topics and brokers.
+   * @returns Whether the tool says that Kafka has accepted the moves.
    */
   async execute(
     moves: readonly Move[],
@@ -92,7 +105,10 @@ export class Admin {
     await this.#reassign('--verify', moves, []);
   }
 
-  /** Returns what the tool has printed. That of Kafka 3.7.0 exits with 0 even if it fails. */
+  /**
+   * Elects the preferred leaders, and returns what the tool printed. The tool of Kafka 3.7.0 exits with 0
+   * even if it fails.
+   */
   async elect(moves: readonly Move[]): Promise<string> {
     const file = this.#workspace.request(electionJson(moves));
     return reasonOf(
@@ -135,7 +151,10 @@ export class Admin {
     });
   }
 
-  /** Without an entity name, the tool describes each live broker, and then the defaults. */
+  /**
+   * Reads the live brokers and their throttle rates. Without an entity name, `kafka-configs` describes each
+   * live broker and then the defaults.
+   */
   async brokers(): Promise<Pick<Cluster, 'brokers' | 'defaults'>> {
     if (!this.#tools.has('kafka-configs')) return { brokers: null, defaults: new Map() };
     return this.#read('kafka-configs', ['--describe', '--entity-type', 'brokers'], (text, source) => {
@@ -161,7 +180,10 @@ export class Admin {
     return topics;
   }
 
-  /** Returns `null` unless it finds them all: only a listing of all topics shows that one is gone. */
+  /**
+   * Describes only the wanted topics. Returns `null` if one is missing, since only a listing of all topics
+   * proves that a topic is gone.
+   */
   async #someTopics(wanted: readonly string[]): Promise<Map<string, Topic> | null> {
     const pattern = wanted.join('|').replaceAll('.', '[.]');
     if (pattern === '' || pattern.length > MAX_LIST_CHARS) return null;

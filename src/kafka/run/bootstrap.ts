@@ -5,17 +5,24 @@ import { findTools, type ToolOptions, type Tools } from './tools.ts';
 
 const ADDRESS = /^\[?([\w.:-]+)\]?:(\d+) \(id: \d+ .*\) ->/gm;
 const NO_ANSWER = /Timeout|Timed out|No resolvable bootstrap|could not be established/;
-/** Enough to outlast the loss of a rack, and short enough for any command line. */
+/**
+ * The most fallback addresses to add. That is enough to outlast the loss of a rack, and short enough for any
+ * command line.
+ */
 const MOST_ADDRESSES = 12;
 
-/** The addresses that the brokers had when the plan in this directory was made. A plan from files has none. */
+/**
+ * Reads the addresses that the brokers had when the plan in this directory was made. A plan that was made
+ * from files has none.
+ */
 export function savedAddresses(directory: string): Promise<string[]> {
   return readTextFile(join(directory, TOOL_INPUTS.brokers.file)).then(addressesIn, () => []);
 }
 
 /**
- * Like `findTools`, but once a call gets no answer, the tools also get the addresses of other brokers.
- * @param saved They count only if the bootstrap server is among them. Otherwise they may be those of another cluster or listener
+ * Like `findTools`, but after a call that gets no answer, the tools also get the addresses of other brokers.
+ * @param saved The addresses that were saved with the plan. They are used only if they include the bootstrap
+ * server, since they may belong to another cluster or listener.
  */
 export function toolsWithFallback(options: ToolOptions, saved: readonly string[]): Tools {
   const given = options.bootstrapServer.split(',').map((address) => address.trim());
@@ -40,7 +47,8 @@ export function toolsWithFallback(options: ToolOptions, saved: readonly string[]
       options.note(
         `${tool} got no answer, so the run also asks other brokers from now on: --bootstrap-server ${given.join()}`,
       );
-      // A change is made again only after another look.
+      // Only a read is repeated at once. A change is repeated only after the caller has polled the cluster
+      // again.
       return args[0] === '--list' || args[0] === '--describe' ? tools.run(tool, args, signal) : result;
     },
   };

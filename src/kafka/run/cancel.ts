@@ -10,7 +10,7 @@ import { tidy } from './tidy.ts';
 
 /** What `--cancel` has done. */
 export interface CancelResult {
-  /** The partitions that were in flight, and that it has seen back on their old replicas. */
+  /** The partitions that were in flight, and have been seen back on their old replicas. */
   readonly cancelled: readonly string[];
   readonly notes: readonly Note[];
 }
@@ -27,7 +27,10 @@ export async function cancelPlan(context: Context, first: Cluster): Promise<Canc
       ? 'kafka-topics does not show their topic'
       : whyNotCancel(move, cluster, options);
 
-  /** Returns whether it has called a tool. */
+  /**
+   * Cancels the moves that are safe to cancel, or else restores the order of cancelled ones. Returns whether
+   * it has called a tool.
+   */
   async function act(cluster: Cluster): Promise<boolean> {
     const moving = observer.inFlight(cluster);
     const safe = moving.filter((move) => whyNot(move, cluster) === null);
@@ -93,8 +96,9 @@ export async function cancelPlan(context: Context, first: Cluster): Promise<Canc
 }
 
 /**
- * Returns the moves whose partitions are as a cancellation leaves them, and not as they began. An earlier call may have cancelled them.
- * @param asked the moves that this call has cancelled, in the direction that they had
+ * Returns the cancelled moves whose replicas are not yet back in their original order. An earlier call may
+ * have cancelled them.
+ * @param asked The moves that this call has cancelled, in the direction in which they were moving.
  */
 function misordered({ plan }: Context, cluster: Cluster, asked: ReadonlyMap<string, Move>): Move[] {
   return plan.steps

@@ -5,7 +5,10 @@ import type { Cluster } from './cluster.ts';
 import { entriesOf, idOf, isList, RATES, valueOf, type Claim, type Setting } from './settings.ts';
 import type { Workspace } from './workspace.ts';
 
-/** Format 2 has `before`. A release that knows only 1 would delete such a rate, so it must refuse the file. */
+/**
+ * The newest format of the record. Format 2 adds `before`. A release that knows only format 1 would delete
+ * the rate that it should restore, so it must refuse the file.
+ */
 const FORMAT = 2;
 const CLAIM = z.object({
   type: z.enum(['brokers', 'topics']),
@@ -15,12 +18,18 @@ const CLAIM = z.object({
   before: z.string().optional(),
 });
 
-/** The record of a plan's own throttle settings. It outlasts the process, so that a later run can undo them. */
+/**
+ * The record of the throttle settings that runs of this plan have made. It is kept in a file, so that a later
+ * run can undo them.
+ */
 export class Claims {
   readonly #workspace: Workspace;
   readonly #claims = new Map<string, Omit<Claim, 'values'> & { readonly values: Set<string> }>();
 
-  /** @throws EvenkeelError `invalid_argument` if the record is damaged, or `newer_format` */
+  /**
+   * Loads the record from the plan's directory.
+   * @throws EvenkeelError `invalid_argument` if the record is damaged, or `newer_format`
+   */
   constructor(workspace: Workspace) {
     this.#workspace = workspace;
     const stored = workspace.readClaims();
@@ -40,12 +49,15 @@ export class Claims {
     return this.#claims.size === 0;
   }
 
-  /** The topics whose lists may have entries of ours. */
+  /** The topics whose lists of throttled replicas may have entries that this plan added. */
   get topics(): string[] {
     return [...new Set([...this.#claims.values()].filter(isList).map(({ name }) => name))];
   }
 
-  /** Whether the setting is, or includes, ours. A rate that an operator has changed becomes theirs. */
+  /**
+   * Whether the cluster's setting still has a value that this plan set. A rate that an operator has changed
+   * since counts as the operator's.
+   */
   isInForce(setting: Setting, cluster: Cluster): boolean {
     const value = valueOf(setting, cluster);
     const own = this.#claims.get(idOf(setting))?.values;
@@ -59,18 +71,22 @@ export class Claims {
     return entriesOf(list, cluster).filter((entry) => own?.has(entry) !== true);
   }
 
-  /** The rate that a broker has apart from this plan: `undefined` if none, and `null` if Kafka hides it. */
+  /**
+   * Returns the rate that the broker would have without this plan: `undefined` if none, and `null` if Kafka
+   * hides the value.
+   */
   foreignRate(rate: Setting, cluster: Cluster): string | null | undefined {
     const value = valueOf(rate, cluster);
     if (!this.isInForce(rate, cluster)) return value;
     const { before } = this.#claims.get(idOf(rate))!;
-    // A run only lowers the rates of others. So a rate of ours above `before` is an earlier one that has been put back.
+    // A run only lowers the rates of others. So if our rate is above `before`, the other party has finished
+    // and restored our earlier rate.
     return value !== null && Number(value) > Number(before) ? undefined : before;
   }
 
   /**
-   * Whether the run of another plan may have lowered a rate of ours, and so may put it back. Such a run leaves neither
-   * rate of the broker above its own.
+   * Whether another plan's run may have lowered our rate, and so may restore it later. Such a run leaves both
+   * rates of the broker at or below its own.
    */
   mayReturn(rate: Claim, cluster: Cluster): boolean {
     if (isList(rate) || this.isInForce(rate, cluster)) return false;
@@ -79,13 +95,15 @@ export class Claims {
     return rate.values.some((own) => Number(own) > bytes) && RATES.every((key) => bytesOf(key) <= bytes);
   }
 
-  /** Call it before the settings are made. */
+  /**
+   * Records settings as ours. Call it before the settings are made, so that a crash leaves none unrecorded.
+   */
   async add(claims: readonly Claim[]): Promise<void> {
     this.#merge(claims);
     if (claims.length > 0) await this.#save();
   }
 
-  /** Call it after the settings are gone. */
+  /** Forgets settings. Call it only after they are gone from the cluster. */
   async remove(claims: readonly Claim[]): Promise<void> {
     for (const claim of claims) this.#claims.delete(idOf(claim));
     if (claims.length > 0) await this.#save();
@@ -96,7 +114,8 @@ export class Claims {
       const { type, name, key, before } = claim;
       const values = this.#claims.get(idOf(claim))?.values ?? new Set();
       const added = claim.values.filter((value) => value !== before);
-      // Keeping to a rate of others does not change what our own rate has replaced.
+      // A claim that only repeats somebody else's rate adds nothing, and must not overwrite the recorded
+      // `before`.
       if (added.length === 0 && values.size > 0) continue;
       for (const value of added) values.add(value);
       this.#claims.set(idOf(claim), { type, name, key, values, before });

@@ -2,27 +2,35 @@ import { nameOf, type Partition, type Replicas, type Topic } from '../model.ts';
 
 /** A reassignment in flight. */
 export interface Reassignment {
-  /** The replicas before it, in no order. */
+  /** The replicas before the reassignment, in no particular order. */
   readonly origin: Replicas;
   readonly target: Replicas;
 }
 
-/** By name: the throttle settings of a broker. Some versions of Kafka hide the value, which is then `null`. */
+/**
+ * The throttle settings of a broker, keyed by name. Some versions of Kafka hide the value, which is then
+ * `null`.
+ */
 export type Rates = ReadonlyMap<string, string | null>;
 
-/** What Kafka's tools have shown of a cluster. They run one after another, so the parts may differ a little in age. */
+/**
+ * The result of one poll of the cluster. Kafka's tools run one after another, so the parts may differ a
+ * little in age.
+ */
 export interface Cluster {
   /** The topics that were asked for and exist, and perhaps others. */
   readonly topics: ReadonlyMap<string, Topic>;
-  /** By `nameOf` a partition: every reassignment in flight. */
+  /** Every reassignment in flight, keyed by the partition's name. */
   readonly moving: ReadonlyMap<string, Reassignment>;
-  /** The live brokers; `null` without `kafka-configs`. */
+  /** The live brokers with their throttle rates, or `null` if `kafka-configs` is missing. */
   readonly brokers: ReadonlyMap<number, Rates> | null;
-  /** The rates of brokers that have none of their own. */
+  /** The cluster's default throttle rates, for brokers without rates of their own. */
   readonly defaults: Rates;
-  /** The topics of the plan that the listing lacks although the brokers have them. */
+  /** The topics of the plan that the brokers have on disk, but that `kafka-topics` does not list. */
   readonly hidden: ReadonlySet<string>;
-  /** Those, and the ones that it lacks and the brokers could not be asked about. */
+  /**
+   * The topics of the plan that are not listed and not known to be deleted. They include the `hidden` ones.
+   */
   readonly unseen: ReadonlySet<string>;
 }
 

@@ -13,13 +13,16 @@ import type { Traffic } from './traffic.ts';
 export interface RunOptions {
   /** The name of the only step to run. */
   readonly step?: string | undefined;
-  /** Default: that of the run which this one resumes, or else that of the plan. */
+  /**
+   * The bytes that each broker may spend on copies in a second. Default: the rate of the run that this one
+   * resumes, or else that of the plan.
+   */
   readonly throttleBytes?: number | undefined;
-  /** Whether it also limits the copies of partitions that lack a replica. */
+  /** Whether the throttle also limits the copies of partitions that lack a replica. */
   readonly throttleRepairs?: boolean | undefined;
-  /** Default: short at first, and longer as a batch goes on. */
+  /** The pause between two polls. Default: short at first, and longer as a batch goes on. */
   readonly pollMs?: number | undefined;
-  /** How long a batch may get no further before the run stops. */
+  /** How long a batch may make no progress before the run stops. */
   readonly stallTimeoutMs: number;
   /** Whether to skip the partitions that have changed or cannot start, in place of stopping. */
   readonly keepGoing?: boolean | undefined;
@@ -29,7 +32,10 @@ export interface RunOptions {
   readonly belowMinIsr?: boolean | undefined;
 }
 
-/** The lowest first, and none without a throttle. `bytes` is `null` if Kafka hides it. */
+/**
+ * The throttle rates in force, each with its brokers, the lowest first. The list is empty without a throttle,
+ * and `bytes` is `null` if Kafka hides the value.
+ */
 export type RatesInForce = readonly { readonly bytes: number | null; readonly brokers: readonly number[] }[];
 
 /** What a run tells the operator as it goes. */
@@ -38,16 +44,16 @@ export type RunEvent =
       readonly type: 'step';
       readonly step: Step;
       readonly isRejoined: boolean;
-      /** The partitions that it starts or rejoins. */
+      /** How many partitions the step starts or rejoins. */
       readonly partitions: number;
-      /** Those of them that lack a replica, and so are copied without a throttle. */
+      /** How many of those partitions lack a replica, and so are copied without a throttle. */
       readonly repairs: number;
       readonly rates: RatesInForce;
     }
   | ({ readonly type: 'progress'; readonly step: Step; readonly arrived: number } & Progress)
   | { readonly type: 'note'; readonly text: string };
 
-/** What has become of a partition. `found`: it was at its target before the run. */
+/** What has become of a partition in a run. `found` means that it was already at its target. */
 export type Outcome = 'moved' | 'found' | 'gone' | 'changed' | 'blocked';
 
 /** What the steps of one run share. */
@@ -65,8 +71,11 @@ export interface Context {
   readonly traffic: Traffic;
   readonly outcomes: Map<Move, Outcome>;
   readonly tell: (event: RunEvent) => void;
-  /** Tells a note, unless it has been told before. */
+  /** Shows a note to the operator, unless the same text has been shown before. */
   readonly noteOnce: (text: string) => void;
-  /** Whether the run has started or rejoined a batch. Until then the operator is at hand, and no obstacle is waited for. */
+  /**
+   * Whether the run has started or rejoined a batch. Before that, the operator is still watching, so an
+   * obstacle fails the run at once.
+   */
   hasBegun: boolean;
 }

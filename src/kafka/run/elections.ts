@@ -8,10 +8,13 @@ import { isDown, partitionIn, type Cluster } from './cluster.ts';
 import { ToolFailure } from './failures.ts';
 import { standingOf } from './standing.ts';
 
-/** Elections in a row, until a partition is left for the end of the run. */
+/** How often a partition's election is tried in a row, before it is left for the end of the run. */
 const MOST_ELECTIONS = 3;
 
-/** Gives partitions that have arrived their preferred leaders. Only a later look shows whether an election has worked. */
+/**
+ * Elects the preferred leaders of partitions that have reached their targets. Only a later poll shows whether
+ * an election has worked.
+ */
 export class Elections {
   /** What the tool said when it last ran. */
   #lastAnswer = '';
@@ -19,7 +22,7 @@ export class Elections {
   readonly #admin: Admin;
   readonly #plan: Steps;
   readonly #note: (text: string) => void;
-  /** By move: its elections so far. */
+  /** How many elections each move has had that no poll has confirmed yet. */
   #unconfirmed = new Map<Move, number>();
 
   constructor(admin: Admin, plan: Steps, note: (text: string) => void) {
@@ -28,12 +31,12 @@ export class Elections {
     this.#note = note;
   }
 
-  /** The moves that the next look must show. */
+  /** The moves whose election the next poll must confirm. */
   get unconfirmed(): Move[] {
     return [...this.#unconfirmed.keys()];
   }
 
-  /** Whether the preferred leader of a partition at its target could lead, and does not. */
+  /** Whether a partition at its target needs an election: its preferred leader could lead, but does not. */
   #isDue(move: Move, cluster: Cluster): boolean {
     if (standingOf(move, cluster, this.#plan) !== 'done') return false;
     const { leader, isr } = partitionIn(cluster, move)!.state!;
@@ -41,7 +44,10 @@ export class Elections {
     return leader !== preferred && isr.includes(preferred) && !isDown(cluster, preferred);
   }
 
-  /** @throws EvenkeelError `unavailable` if elections have left some of these moves with the wrong leader */
+  /**
+   * Checks that the elections have worked.
+   * @throws EvenkeelError `unavailable` if some of these moves still have the wrong leader
+   */
   check(moves: readonly Move[], cluster: Cluster): void {
     const failed = moves.filter((move) => this.#isDue(move, cluster)).map(nameOf);
     if (failed.length === 0 || this.#actedOn === null) return;
@@ -49,9 +55,13 @@ export class Elections {
     throw new EvenkeelError('unavailable', message, { partitions: failed });
   }
 
-  /** Elects for these moves, and again for those whose election has had no effect. Returns whether it has called the tool. */
+  /**
+   * Holds elections for these moves, and repeats those that have had no effect. Returns whether it has called
+   * the tool.
+   */
   async mend(moves: readonly Move[], cluster: Cluster): Promise<boolean> {
-    // The look on which it last acted is older than that election.
+    // A poll that was taken before the last election cannot show its effect, so that election is not
+    // repeated.
     const earlier = cluster === this.#actedOn ? this.#unconfirmed : new Map<Move, number>();
     const tries = new Map([...moves.map((move) => [move, 0] as const), ...this.#unconfirmed]);
     const due = [...tries].filter(

@@ -9,12 +9,18 @@ import type { Context } from './context.ts';
 import { ToolFailure } from './failures.ts';
 import { topicOf } from './observer.ts';
 
-/** A broker deletes a replica a moment after the move has ended. */
+/**
+ * How often the log directories are polled before a leftover counts. A broker deletes a replica only a moment
+ * after the move has ended.
+ */
 const MOST_LOOKS = 4;
 
 type Goal = Pick<Steps, 'removed' | 'demoted'>;
 
-/** The removed and demoted brokers of which the run has seen all replicas, and a note on each of the others. */
+/**
+ * The removed and demoted brokers that the run has confirmed, and a note on each broker that it could not
+ * confirm.
+ */
 export interface Evidence {
   readonly emptied: readonly number[];
   readonly demoted: readonly number[];
@@ -22,11 +28,11 @@ export interface Evidence {
 }
 
 /**
- * Checks that the removed brokers are empty, and that the demoted ones lead nothing. A listing lacks the topics that its
- * user may not see, so it also asks the brokers' own log directories.
+ * Checks that the removed brokers are empty, and that the demoted ones lead nothing. A listing lacks the
+ * topics that its user may not see, so the brokers' log directories are checked too.
  *
- * @param cluster a look at all topics
- * @throws EvenkeelError `conflict` if they are not
+ * @param cluster A poll of all topics.
+ * @throws EvenkeelError `conflict` if a removed broker has a replica, or a demoted one leads
  */
 export async function evidenceFor(goal: Goal, cluster: Cluster, context: Context): Promise<Evidence> {
   checkListing(goal, cluster);
@@ -81,7 +87,8 @@ async function readLogDirs(
   { admin, pace }: Context,
 ): Promise<LogDirs | ToolFailure | null> {
   const ids = [...removed, ...demoted];
-  // In place of a broker that is down, the others may show that the listing lacks topics.
+  // A broker that is down cannot answer, so all brokers are asked then. The others may show that the listing
+  // lacks topics.
   const filter = ids.some((id) => isDown(cluster, id)) ? {} : { brokers: ids };
   for (let looks = 1; ; looks++) {
     const logDirs = await admin.logDirs(filter);
@@ -100,7 +107,10 @@ function directoriesOf(id: number, { replicas }: LogDirs): string[] {
   return [...(replicas.get(id)?.keys() ?? [])];
 }
 
-/** A directory whose partition is listed on other brokers is not a replica. */
+/**
+ * Throws if a removed broker has a directory of a partition that the listing lacks. A directory whose
+ * partition is listed on other brokers is only a leftover.
+ */
 function checkUnlisted(removed: readonly number[], logDirs: LogDirs, { topics }: Cluster): void {
   const known = new Set([...topics.values()].flatMap(({ partitions }) => partitions.map(nameOf)));
   refuse(

@@ -4,7 +4,7 @@ export interface ToolResult {
   readonly isOk: boolean;
   readonly stdout: string;
   readonly stderr: string;
-  /** Set if it did not exit by itself. */
+  /** How the tool ended, if a signal or the timeout ended it. */
   readonly ending?: string;
 }
 
@@ -15,7 +15,7 @@ export const UNREACHABLE =
   'Check --bootstrap-server, which may list several brokers, and whether the port needs TLS or SASL settings in --command-config';
 export const BROKER_SILENT = 'Probably a broker has just died, or cannot be reached from this machine';
 
-/** What the tools' errors usually mean. */
+/** Patterns in the tools' errors, each with its usual cause. */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
   [
     /BindException|already in use|javaagent|agent library/,
@@ -40,7 +40,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
     'The user of --command-config must be allowed to describe and alter the cluster and all topics',
   ],
   [/NoSuchFile|FileNotFound/, 'Check the path of --command-config, and the paths in that file'],
-  // A client without TLS reads the server's alert as the length of a message.
+  // A client without TLS takes the server's TLS alert for a huge message length, and runs out of memory.
   [/OutOfMemory|No resolvable bootstrap/, UNREACHABLE],
   [
     /java:? (?:command )?not found|JAVA_HOME|UnsupportedClassVersion/,
@@ -48,7 +48,7 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** A tool has failed, or has printed something else than it should. Another try may succeed. */
+/** A tool has failed, or has printed something unexpected. Another try may succeed. */
 export class ToolFailure extends EvenkeelError {
   constructor(call: string, reason: string) {
     super('unavailable', `${call} failed: ${reason.replace(/\.$/, '')}`);
@@ -62,8 +62,8 @@ export function unlessToolFailure(error: unknown): null {
 }
 
 /**
- * Returns the error of a tool, and its likely cause.
- * @param hasReached whether the cluster has answered an earlier call
+ * Returns the error of a tool, followed by its likely cause.
+ * @param hasReached Whether the cluster has answered an earlier call.
  */
 export function explained(result: ToolResult, hasReached: boolean): string {
   const reason = reasonOf(result);
@@ -72,7 +72,10 @@ export function explained(result: ToolResult, hasReached: boolean): string {
   return cause === undefined ? reason : `${reason.replace(/\.$/, '')}. ${cause}`;
 }
 
-/** The tools print their errors on either stream, among log lines, JSON and stack traces. */
+/**
+ * Extracts the error message from a tool's output. The tools print errors on either stream, among log lines,
+ * JSON and stack traces.
+ */
 export function reasonOf({ stdout, stderr, ending }: ToolResult): string {
   const lines = `${stdout}\n${stderr}`
     .split(/\r?\n/)
@@ -88,7 +91,7 @@ export function reasonOf({ stdout, stderr, ending }: ToolResult): string {
     ),
   );
   const first = lines[at];
-  // Some messages are only a heading for the lines below, or only the name of a file.
+  // Some error lines are only a heading or a file name, and the reason follows on the next line.
   const isHeading =
     first !== undefined && /(?::|initialization of VM|with args '.*'|^Error: \S+)$/.test(first);
   const reason = first === undefined ? lines.slice(-2) : lines.slice(at, at + (isHeading ? 2 : 1));

@@ -6,26 +6,29 @@ import type { Cluster } from './cluster.ts';
 import { ToolFailure } from './failures.ts';
 import { flightOf } from './standing.ts';
 
-/** A tool may fail in silence. So a topic that is not known to be deleted must be missing this often in a row to count as missing. */
+/**
+ * How many polls in a row must lack a topic before it counts as missing, since a tool may fail silently. A
+ * topic that is known to be deleted counts at once.
+ */
 const LOOKS_TO_MISS = 3;
 
-/** Takes full looks at the cluster, and tells of brokers that go down or come back. */
+/** Polls the cluster in full, and tells the operator about brokers that go down or come back. */
 export class Observer {
-  /** Whether a reassignment of this plan was in flight when the run last knew. */
+  /** Whether a reassignment of this plan was in flight at the last poll, or has been started since. */
   isInFlight = false;
-  /** The last full look. */
+  /** The result of the last full poll. */
   last: Cluster | null = null;
   readonly #admin: Admin;
   readonly #note: (text: string) => void;
-  /** By `nameOf` a partition. */
+  /** The moves of the plan, keyed by the partition's name. */
   readonly #moves: ReadonlyMap<string, Move>;
   /** The topics of the moves, without those that are known to be deleted. */
   readonly #topics: Set<string>;
-  /** The brokers of the moves, and all that were live at some look. */
+  /** The brokers of the moves, and all brokers that any poll has shown as live. */
   readonly #brokers: Set<number>;
   #emptyLooks = 0;
   #down: readonly number[] = [];
-  /** By topic: the looks in a row that have lacked it. */
+  /** For each topic, how many polls in a row have lacked it. */
   readonly #misses = new Map<string, number>();
 
   constructor(admin: Admin, plan: Steps, note: (text: string) => void) {
@@ -38,9 +41,10 @@ export class Observer {
   }
 
   /**
-   * Reads the cluster. The reassignments come first: a partition that is not in flight then has its final replicas.
-   * @param wanted the topics that matter; default: all
-   * @param justRead the reassignments, if they have been read a moment ago
+   * Polls the cluster. The reassignments are read first, so that a partition that is not in flight is listed
+   * with its final replicas.
+   * @param wanted The topics that matter. Default: all.
+   * @param justRead The reassignments, if the caller has just read them.
    */
   async look(wanted?: readonly string[], justRead?: Cluster['moving']): Promise<Cluster> {
     const moving = justRead ?? (await this.#admin.reassignments());
@@ -79,7 +83,10 @@ export class Observer {
     if (back.length > 0) this.#note(`${are(back)} up again`);
   }
 
-  /** `kafka-topics` leaves out what its user may not see, but the log directories list it all the same. */
+  /**
+   * Finds out whether unlisted topics are deleted or only hidden. `kafka-topics` omits topics that its user
+   * may not see, but the log directories still list them.
+   */
   async #whereAre(missing: readonly string[]): Promise<Pick<Cluster, 'hidden' | 'unseen'>> {
     const logDirs = missing.length === 0 ? null : await this.#admin.logDirs({ topics: missing });
     const stored =

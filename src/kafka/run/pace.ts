@@ -1,9 +1,15 @@
 import type { Clock } from '../../platform/clock.ts';
 import { ToolFailure } from './failures.ts';
 
-/** Each look starts a Java process, so the pauses of a long batch grow. */
+/**
+ * The shortest and the longest pause between polls. Each poll starts a Java process, so the pauses grow
+ * during a long batch.
+ */
 const PAUSE_MS = { first: 1_000, longest: 10_000 };
-/** Tries in a row. A tool waits a minute for a cluster that does not answer. */
+/**
+ * How often a failing tool is tried in a row. Each try waits up to a minute for a cluster that does not
+ * answer.
+ */
 export const MOST_TRIES = 10;
 
 interface PaceOptions {
@@ -13,7 +19,7 @@ interface PaceOptions {
   readonly noteOnce: (text: string) => void;
 }
 
-/** The waits of a run. Each rejects with the reason of the signal once that aborts. */
+/** The pauses and retries of a run. Each rejects with the signal's reason once the signal is aborted. */
 export class Pace {
   readonly #options: PaceOptions;
 
@@ -21,7 +27,7 @@ export class Pace {
     this.#options = options;
   }
 
-  /** Does the work again after the failure of a tool. */
+  /** Does the work, and repeats it after a pause if a tool fails. */
   async retried<T>(work: (isFirstTry: boolean) => Promise<T>): Promise<T> {
     for (let tries = 1; ; tries++) {
       try {
@@ -34,7 +40,10 @@ export class Pace {
     }
   }
 
-  /** @param count the pauses before this one, in the same wait */
+  /**
+   * Waits before the next poll.
+   * @param count How many pauses came before this one. The pause doubles with each.
+   */
   pause(count: number): Promise<void> {
     const { clock, signal, pollMs } = this.#options;
     const ms = pollMs ?? Math.min(PAUSE_MS.first * 2 ** count, PAUSE_MS.longest);

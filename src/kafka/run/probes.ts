@@ -5,12 +5,14 @@ import { partitionIn, type Cluster } from './cluster.ts';
 import type { Context } from './context.ts';
 import { ToolFailure } from './failures.ts';
 
-/** What the looks read in turn. Every other one can see the end of the batch. */
+/**
+ * What the probes read, in turn. Every second probe lists the reassignments, and so can see the batch end.
+ */
 const TURNS = ['moving', 'brokers', 'moving', 'topics', 'moving', 'sizes'] as const;
-/** The readings of the sizes that show what producers write. */
+/** How many readings of the sizes it takes to measure how fast producers write. */
 const READINGS_FOR_SPEED = 2;
 
-/** A step that has nothing to do but wait, and the cluster as it should be meanwhile. */
+/** A step that only waits, with the state of the cluster that it expects meanwhile. */
 export interface Waiting {
   readonly cluster: Cluster;
   readonly moving: readonly Move[];
@@ -18,19 +20,25 @@ export interface Waiting {
   readonly blocked: readonly Move[];
 }
 
-/** Either the step needs a full look, which may begin with `moving`, or it goes on waiting. */
+/**
+ * The result of a probe. With news, the step needs a full poll, which can reuse `moving`. Without news, the
+ * step goes on waiting.
+ */
 export type Finding =
   | { readonly isNews: true; readonly moving?: Cluster['moving'] }
   | { readonly isNews: false; readonly inFlight?: readonly Move[]; readonly logDirs?: LogDirs | null };
 
-/** Looks that find out whether a step that waits has to act. Each starts one tool, or two just after a partition has arrived. */
+/**
+ * Cheap polls that find out whether a waiting step has to act. Each probe starts one tool, or two just after
+ * a partition has reached its target.
+ */
 export class Probes {
   readonly #context: Context;
   readonly #turns: readonly (typeof TURNS)[number][];
   #count = 0;
-  /** The moves that the last list of reassignments lacked. */
+  /** The moves that have reached their targets, according to the last list of reassignments. */
   #arrived: readonly Move[] = [];
-  /** How many of the next looks read the sizes, whatever their turn. */
+  /** How many of the next probes also read the sizes, whatever their turn. */
   #readingsDue = 0;
 
   constructor(context: Context) {
@@ -52,7 +60,8 @@ export class Probes {
     if (finding.isNews || this.#readingsDue === 0) return finding;
     this.#readingsDue--;
     const sizes = turn === 'sizes' ? finding : await this.#sizes(waiting);
-    // Partitions that have arrived and cannot be measured may be busy, so they come off the lists.
+    // Without sizes, finished partitions may be busy unnoticed. Reporting news makes the step take them off
+    // the throttle lists.
     if (!sizes.isNews && sizes.logDirs !== null) return finding;
     this.#readingsDue = 0;
     return { isNews: true };
@@ -64,7 +73,10 @@ export class Probes {
     return turn === 'sizes' && waiting.moving.length > 0 ? this.#sizes(waiting) : this.#moving(waiting);
   }
 
-  /** That some moves arrive is news only with the last one. */
+  /**
+   * Lists the reassignments. It reports news when the step's last move has ended, or when other reassignments
+   * have changed.
+   */
   async #moving({ cluster, moving: own }: Waiting): Promise<Finding> {
     const moving = await this.#context.admin.reassignments();
     const targets = new Map(own.map((move) => [nameOf(move), move.to]));
@@ -103,7 +115,10 @@ export class Probes {
     return { isNews: hasChanged || moving.some(isCalledOff) || throttles.differs('topics', moving, now) };
   }
 
-  /** It is news if partitions that have arrived take much of the throttle from the others. */
+  /**
+   * Reads the sizes. It reports news if the producers of finished partitions use a notable part of the
+   * throttle.
+   */
   async #sizes({ cluster, moving }: Waiting): Promise<Finding> {
     const { admin, traffic, throttles, clock, noteOnce } = this.#context;
     const logDirs = await admin.logDirs({
@@ -118,7 +133,10 @@ export class Probes {
   }
 }
 
-/** Returns a text that changes with what could hold a move up, and not with its start or its arrival. */
+/**
+ * Returns a fingerprint of everything that could block a move. The start or the end of the move does not
+ * change it.
+ */
 function healthOf(move: Move, cluster: Cluster): string {
   const { replicas = [], state } = partitionIn(cluster, move) ?? {};
   const { id, minInSync } = cluster.topics.get(move.topic) ?? {};

@@ -4,15 +4,24 @@ import { invalid } from '../words.ts';
 import type { ToolResult } from './failures.ts';
 
 export const IS_WINDOWS = process.platform === 'win32';
-/** The tools give up by themselves after a minute without an answer. This limit is for one that hangs. */
+/**
+ * How long a tool may run before it is killed as hung. The tools give up by themselves after a minute without
+ * an answer.
+ */
 const TIMEOUT_MS = 10 * 60_000;
-/** A wrapper that is killed may leave a child that keeps the pipes open. Its last words are waited for this long. */
+/**
+ * How long to wait for the remaining output of a killed tool. A killed wrapper may leave a child that keeps
+ * the pipes open.
+ */
 const LAST_WORDS_MS = 1_000;
 
 interface ProgramOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal | undefined;
-  /** A file for its standard input. A pipe of Node is a socket, which cannot be opened as /dev/stdin. */
+  /**
+   * A file to use as the program's standard input. Node's pipes are sockets, which the program could not open
+   * as /dev/stdin.
+   */
   readonly input?: string | undefined;
 }
 

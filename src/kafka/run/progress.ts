@@ -2,14 +2,14 @@ import type { LogDirs } from '../input/log-dirs.ts';
 import { nameOf, without } from '../model.ts';
 import type { Move } from '../steps.ts';
 
-/** The time left follows the speed of this period, so that it soon reflects a change. */
+/** The time left is estimated from the speed over this period, so that the estimate soon follows a change. */
 const SPEED_WINDOW_MS = 30 * 60_000;
 
 /** How far a run has come. */
 export interface Progress {
-  /** Of the whole run; `null` without sizes. Partitions grow meanwhile, and so does the total. */
+  /** The bytes of the whole run, or `null` without sizes. The total grows as producers write. */
   readonly bytes: { readonly copied: number; readonly total: number } | null;
-  /** `null` until a speed has been measured. */
+  /** The estimated time left, or `null` until a speed has been measured. */
   readonly leftMs: number | null;
 }
 
@@ -22,13 +22,16 @@ export interface Lag {
 
 /** Counts the bytes that the moves of a run must copy, and those that have arrived. */
 export class ByteMeter {
-  /** As of the last `sample`. */
+  /** The progress at the last call of `sample`. */
   progress: Progress = { bytes: null, leftMs: null };
-  /** By `nameOf` a partition. */
+  /** The total and the remaining bytes of each partition, keyed by its name. */
   readonly #counts = new Map<string, { readonly total: number; readonly left: number }>();
   #samples: { readonly atMs: number; readonly left: number }[] = [];
 
-  /** Updates the counts of moves that have not ended. Returns their new replicas that are behind, the furthest first. */
+  /**
+   * Updates the byte counts of moves that have not ended. Returns their new replicas that are behind, the
+   * furthest first.
+   */
   measure(moves: readonly Move[], { replicas }: LogDirs): Lag[] {
     const lags = moves.flatMap((move) => {
       const name = nameOf(move);
@@ -50,7 +53,7 @@ export class ByteMeter {
   }
 
   skipped(move: Move): void {
-    // Bytes that vanish from the plan would count as speed.
+    // The samples are dropped, since the bytes of a skipped move would otherwise count as copied.
     if (this.#counts.delete(nameOf(move))) this.#samples = [];
   }
 
@@ -75,7 +78,10 @@ export class ByteMeter {
   }
 }
 
-/** Another broker may have a stray directory of any size, so only those of the move count. */
+/**
+ * Returns the size of a move's partition. Only the brokers of the move count, since another broker may have a
+ * stray directory of any size.
+ */
 export function sizeOf(move: Move, replicas: LogDirs['replicas']): number {
   return Math.max(...[...move.from, ...move.to].map((id) => replicas.get(id)?.get(nameOf(move)) ?? 0));
 }

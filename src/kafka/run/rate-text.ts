@@ -10,7 +10,7 @@ export function brokersOf(rates: readonly Rate[]): number[] {
   return ascending(new Set(rates.map(({ name }) => Number(name))));
 }
 
-/** Says what becomes of the rates that others have set. */
+/** Returns notes that say how the run treats the throttle rates that others have set. */
 export function foreignRateNotes(limits: readonly Rate[]): string[] {
   return [...groupBy(limits, ({ source, bytes, before }) => `${source} ${bytes} ${before}`).values()].flatMap(
     (rates) => {

@@ -9,17 +9,21 @@ import type { Workspace } from './workspace.ts';
 const FORMAT = 1;
 
 /**
- * The rate of a run: that of `--throttle`, or else that of the run which it resumes, or else that of the plan. It has a
- * record of its own, because a run that stops between two batches removes its settings.
+ * The throttle rate of a run: that of `--throttle`, or else that of the run which it resumes, or else that of
+ * the plan. The rate has its own file, because a run that stops between two batches removes its throttle
+ * settings.
  */
 export class RunRate {
   readonly bytes: number;
-  /** What the operator must hear of the choice; `null` if nothing. */
+  /** A note that tells the operator which rate applies, or `null` if the rate is the expected one. */
   readonly note: string | null = null;
   readonly #workspace: Workspace;
   #stored: number | undefined;
 
-  /** @throws EvenkeelError `invalid_argument` if the record is damaged, or `newer_format` */
+  /**
+   * Chooses the rate, and reads the record of an earlier run for that.
+   * @throws EvenkeelError `invalid_argument` if the record is damaged, or `newer_format`
+   */
   constructor(workspace: Workspace, claims: Claims, asked: number | undefined, planned: number) {
     this.#workspace = workspace;
     this.#stored = storedRate(workspace);
@@ -31,14 +35,14 @@ export class RunRate {
       this.note = `the run keeps the throttle of ${rateText(this.bytes)} from the run before it. --throttle changes it`;
   }
 
-  /** Call it before a batch is started or rejoined. */
+  /** Stores the rate for a later run. Call it before a batch is started or rejoined. */
   async save(): Promise<void> {
     if (this.#stored === this.bytes) return;
     await this.#workspace.writeRate(`${JSON.stringify({ format: FORMAT, throttleBytes: this.bytes })}\n`);
     this.#stored = this.bytes;
   }
 
-  /** Call it once nothing is left to resume. */
+  /** Deletes the stored rate. Call it once nothing is left to resume. */
   async forget(): Promise<void> {
     if (this.#stored !== undefined) await this.#workspace.writeRate(null);
     this.#stored = undefined;
@@ -56,7 +60,10 @@ function storedRate(workspace: Workspace): number | undefined {
     .throttleBytes;
 }
 
-/** Releases up to 0.5.0 recorded only their settings. Those of an unfinished run include lists, and the lowest rate is the safe guess. */
+/**
+ * Guesses the rate of an unfinished run from its claims, since releases up to 0.5.0 stored no rate. Claims on
+ * topic lists show that the run is unfinished, and the lowest claimed rate is the safe guess.
+ */
 function claimedRate({ all, topics }: Claims): number | undefined {
   const rates = all
     .filter((claim) => !isList(claim))

@@ -47,14 +47,17 @@ export interface RunEnvironment {
   readonly tools: Tools;
   readonly workspace: Workspace;
   readonly clock: Clock;
-  /** Aborting it ends the run, which rejects with its reason. Kafka goes on with the batch in flight. */
+  /**
+   * Aborting this signal ends the run, which rejects with the signal's reason. Kafka goes on with the batch
+   * in flight.
+   */
   readonly signal: AbortSignal;
   readonly tell: (event: RunEvent) => void;
 }
 
 /**
- * Runs a plan through Kafka's tools. The cluster is the only record of progress, so a run can start at any point.
- * If it stops while none of its moves is in flight, it removes its throttle first.
+ * Runs a plan through Kafka's tools. The cluster is the only record of progress, so a run can resume at any
+ * point. A run that stops while none of its moves is in flight removes its throttle first.
  */
 export class Run {
   readonly #environment: RunEnvironment;
@@ -102,7 +105,7 @@ export class Run {
 
   /**
    * Runs the steps that are not done, beginning with one that is in flight.
-   * @throws EvenkeelError with the cause, if it stops before the end or the end is not that of the plan
+   * @throws EvenkeelError with the cause, if the run stops early or the cluster does not end as planned
    */
   finish(): Promise<RunResult> {
     return this.#tidily(async () => {
@@ -124,7 +127,7 @@ export class Run {
       const last = await tidy(context, seen ?? (await pace.retried(() => observer.look())), arrived);
       const goal = options.step === undefined ? plan : { removed: [], demoted: [] };
       const result = verdictOn(context, last, await evidenceFor(goal, last, context));
-      // After one step, the run of the next step still needs the rate.
+      // After `--step`, the stored rate stays for the run of the next step.
       if (options.step === undefined) await rate.forget();
       return { ...result, notes: [...result.notes, ...this.#throttleLeft(last)] };
     });
@@ -149,7 +152,10 @@ export class Run {
     throw new EvenkeelError('usage', `there is no step ${options.step}. The steps are: ${names}`);
   }
 
-  /** A wrong address or password should fail at once, so only what follows a first answer is tried again. */
+  /**
+   * Polls the cluster for the first time, and checks that it is the plan's cluster. The first call is not
+   * retried, so that a wrong address or password fails at once.
+   */
   async #firstLook(): Promise<Cluster> {
     const { plan, admin, observer, pace, noteOnce } = this.#context;
     const moving = await admin.reassignments();
@@ -198,10 +204,11 @@ export class Run {
   }
 
   /**
-   * The look that sees the end of a step also begins the next one, and confirms the election of the one before.
+   * Runs one step. The poll that sees the step end is reused to begin the next step, and confirms the
+   * election of the previous one.
    *
-   * @param seen a look of a moment ago
-   * @returns the same for the next step, or for the end
+   * @param seen A fresh poll, if there is one.
+   * @returns A fresh poll for the next step or for the end, or `null` if none was taken.
    */
   async #runStep(step: Step, seen: Cluster | null, next: Step | undefined): Promise<Cluster | null> {
     const context = this.#context;
@@ -220,7 +227,7 @@ export class Run {
     if (step.kind === 'copy' || step.kind === 'restore')
       tell({ type: 'progress', step, arrived, ...meter.progress });
     await throttles.forgetCleared(ended, topicsOf(step.moves));
-    // The end of the run elects for its last step.
+    // The elections for the last step are held at the end of the run.
     if (next !== undefined) await elections.mend(step.moves, ended);
     return ended === seen ? null : ended;
   }
@@ -244,14 +251,17 @@ export class Run {
     });
   }
 
-  /** Does the work. If that fails, it removes a throttle that nothing needs, and tells what stays behind. */
+  /**
+   * Does the work. If the work fails, this removes a throttle that no move needs, and tells the operator what
+   * stays behind.
+   */
   async #tidily<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work();
     } catch (error) {
       if (!this.#isRightCluster) throw error;
       const { observer, tell } = this.#context;
-      // A call that has failed may have started nothing.
+      // After a failed tool, nothing may be in flight despite `isInFlight`, so the release is tried then too.
       const mayRelease =
         this.#context.throttles.hasClaims && (!observer.isInFlight || error instanceof ToolFailure);
       const { isInFlight, last } =
@@ -262,7 +272,10 @@ export class Run {
     }
   }
 
-  /** It ignores the signal, which may be why the run stops. */
+  /**
+   * Removes the throttle while the run is failing. It ignores the abort signal, which may be why the run
+   * stops.
+   */
   async #releaseOnce(): Promise<Observer> {
     const admin = new Admin(this.#environment.tools, this.#environment.workspace);
     const observer = new Observer(admin, this.#context.plan, () => {});

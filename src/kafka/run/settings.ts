@@ -22,9 +22,12 @@ export interface Setting extends Entity {
 
 /** One throttle setting that a run has made, or was about to make. */
 export interface Claim extends Setting {
-  /** Of a broker: each rate that was set. Of a topic: each `partition:broker` that was added to the list. */
+  /**
+   * For a broker, each rate that a run has set. For a topic, each `partition:broker` that a run has added to
+   * the list.
+   */
   readonly values: readonly string[];
-  /** The rate that somebody else had set, and that is to come back. */
+  /** The rate that somebody else had set before, and that must be restored. */
   readonly before?: string | undefined;
 }
 
@@ -32,7 +35,10 @@ export function rateOn(broker: number, key: string): Setting {
   return { type: 'brokers', name: String(broker), key };
 }
 
-/** The lists that `--execute --throttle` makes: old replicas send slowly, and new ones receive slowly. */
+/**
+ * Returns the lists of throttled replicas that `--execute --throttle` sets. The leader list has the old
+ * replicas, and the follower list the new ones.
+ */
 export function listsFor(moves: readonly Move[], cluster: Cluster): Claim[] {
   return [...groupBy(moves, ({ topic }) => topic)].flatMap(([name, own]): Claim[] => {
     const entries = (brokersOf: (move: Move) => readonly number[]): string[] =>
@@ -44,7 +50,7 @@ export function listsFor(moves: readonly Move[], cluster: Cluster): Claim[] {
   });
 }
 
-/** The rates that it sets. */
+/** Returns the broker rates that `--execute --throttle` sets for these moves. */
 export function ratesFor(moves: readonly Move[], cluster: Cluster): Setting[] {
   const ids = new Set(moves.flatMap((move) => [...originIn(cluster, move), ...move.to]));
   return ascending(ids).flatMap((id) => RATES.map((key) => rateOn(id, key)));
@@ -54,7 +60,10 @@ export function receiversOf(move: Move, cluster: Cluster): number[] {
   return without(move.to, originIn(cluster, move));
 }
 
-/** `undefined` if the setting is not there or cannot be seen, and `null` if Kafka hides its value. */
+/**
+ * Returns the value of a throttle setting: `undefined` if it is not set or cannot be seen, and `null` if
+ * Kafka hides the value.
+ */
 export function valueOf({ type, name, key }: Setting, cluster: Cluster): string | null | undefined {
   const settings =
     type === 'topics' ? cluster.topics.get(name)?.throttled : cluster.brokers?.get(Number(name));

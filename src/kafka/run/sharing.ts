@@ -1,4 +1,5 @@
-// Kafka has one pair of rates on a broker for all reassignments, and records no owner of a setting.
+// Finds the throttles that other reassignments rely on. A broker has one pair of rates for all reassignments,
+// and Kafka does not record who set them.
 import { nameOf } from '../model.ts';
 import type { Move } from '../steps.ts';
 import type { Cluster } from './cluster.ts';
@@ -6,10 +7,10 @@ import { topicOf } from './observer.ts';
 import { entriesOf, LISTS } from './settings.ts';
 
 /**
- * Returns the brokers of the throttled reassignments in flight, as settings name them. A reassignment whose topic the
- * look lacks counts as throttled.
+ * Returns the ids of the brokers that take part in a throttled reassignment in flight. A reassignment whose
+ * topic the poll lacks counts as throttled.
  *
- * @param except the moves that do not count
+ * @param except The moves to leave out.
  */
 export function brokersInUse(cluster: Cluster, except: readonly Move[] = []): Set<string> {
   const own = new Set(except.map(nameOf));
@@ -28,7 +29,10 @@ export function brokersInUse(cluster: Cluster, except: readonly Move[] = []): Se
   );
 }
 
-/** Returns `nameOf` the partition that an entry of a topic's list concerns. */
+/**
+ * Returns the name of the partition, such as `orders-3`, for an entry such as `3:1` in the topic's throttle
+ * list.
+ */
 export function partitionOf(topic: string, entry: string): string {
   return `${topic}-${entry.split(':')[0]}`;
 }

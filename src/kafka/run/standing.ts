@@ -7,9 +7,10 @@ const BELOW_MINIMUM =
   'without their new replicas they would fall below min.insync.replicas, which needs --below-min-isr';
 
 /**
- * Where a partition is on its way.
+ * Where a partition stands, compared with its move in the plan.
  *
- * - `opposite`: it is in flight from its target to its start, as when a rollback meets the run that it undoes.
+ * - `opposite`: it is in flight from its target to its start, as when a rollback meets the run that it
+ *   undoes.
  * - `gone`: its topic was deleted, created again, or hidden.
  * - `changed`: somebody else has given it replicas that the plan does not know, or is doing so.
  */
@@ -26,7 +27,10 @@ export function standingOf(move: Move, cluster: Cluster, plan: Pick<Steps, 'topi
   return isStart ? 'pending' : 'changed';
 }
 
-/** Returns `null` unless the partition is in flight between the start and the target of the move. */
+/**
+ * Returns the direction in which the partition is in flight between the start and the target of the move, or
+ * `null` if it is not.
+ */
 export function flightOf(move: Move, { moving }: Pick<Cluster, 'moving'>): 'moving' | 'opposite' | null {
   const flight = moving.get(nameOf(move));
   if (flight === undefined || isSameOrder(move.from, move.to)) return null;
@@ -42,7 +46,10 @@ export function hasTopic({ topics }: Cluster, name: string, plan: Pick<Steps, 't
   return planned === null || topic.id === null || planned === topic.id;
 }
 
-/** A cancelled reassignment keeps the old replicas, but those that were to stay come first, in their new order. */
+/**
+ * Whether `present` is what a cancellation of the move leaves: the old replicas, with those that were to stay
+ * first and in their new order.
+ */
 export function isCancelled({ from, to }: Move, present: Replicas): boolean {
   const kept = to.filter((id) => from.includes(id));
   return isSameSet(present, from) && isSameOrder(present.slice(0, kept.length), kept);
@@ -61,7 +68,10 @@ export function changeText(move: Move, cluster: Cluster): string {
   return `${nameOf(move)} ${now}, but the plan moves it from ${move.from.join()} to ${move.to.join()}`;
 }
 
-/** Why it is impossible or unsafe to start the move now, or `null`. The text names no partition. */
+/**
+ * Returns why starting the move now is impossible or unsafe, or `null`. The text names no partition, so that
+ * moves can be grouped by it.
+ */
 export function whyNotStart(move: Move, cluster: Cluster): string | null {
   const { replicas } = partitionIn(cluster, move)!;
   if (move.to.length >= replicas.length) return whyNoCopy(move, cluster);
@@ -97,7 +107,8 @@ export function whyNotCancel(
   cluster: Cluster,
   { belowMinIsr }: { readonly belowMinIsr?: boolean | undefined },
 ): string | null {
-  // Where unclean elections are allowed, Kafka cancels even if only the new replicas have all records.
+  // Where unclean elections are allowed, Kafka would cancel even if only the new replicas have all records,
+  // so the check is made here.
   if (inSyncAfterCancel(move, cluster) === 0)
     return 'no old replica is in sync, so cancelling could lose records';
   return belowMinIsr !== true && fallsBelowMinimum(move, cluster) ? BELOW_MINIMUM : null;
@@ -138,7 +149,10 @@ function whyLagging(move: Move, cluster: Cluster): string | null {
   return lagging.length === 0 ? null : `a replica that stays on ${brokersText(lagging)} is out of sync`;
 }
 
-/** Returns a line for each cause, with the partitions that it holds up. Those that could refuse writes are all named. */
+/**
+ * Groups moves by what blocks them, and returns a line for each cause. A cause that could make partitions
+ * refuse writes names all of them.
+ */
 export function causesOf(moves: readonly Move[], why: (move: Move) => string | null): string[] {
   const byCause = new Map<string, string[]>();
   for (const move of moves) {

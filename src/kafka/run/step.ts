@@ -20,10 +20,16 @@ import { Submitter } from './submitter.ts';
 import { StepWatch, type Sight } from './watch.ts';
 import { hiddenRateText } from './rate-text.ts';
 
-/** A broker may learn of a change a moment late, so a surprise counts only once it has been seen this often in a row. */
+/**
+ * How many polls in a row must show an unexpected change before it counts. A broker may learn of a change a
+ * moment late.
+ */
 const LOOKS_TO_BELIEVE = 3;
 
-/** Brings the partitions of one step to their targets. It decides again at each full look, so a failed call can be repeated. */
+/**
+ * Brings the partitions of one step to their targets. It decides again at each full poll, so a failed call is
+ * simply repeated.
+ */
 export class StepRun {
   readonly #step: Step;
   readonly #context: Context;
@@ -31,7 +37,7 @@ export class StepRun {
   readonly #probes: Probes;
   readonly #submitter: Submitter;
   #surprises = 0;
-  /** Set while nothing is to do until the cluster changes. */
+  /** What the step waits for. It is set while there is nothing to do until the cluster changes. */
   #waiting: (Waiting & Sight) | null = null;
 
   constructor(step: Step, context: Context) {
@@ -43,11 +49,11 @@ export class StepRun {
   }
 
   /**
-   * Returns the look in which every partition has arrived or is skipped. It acts only on full looks, and takes one only if
-   * it has acted or a probe has found news.
+   * Runs the step, and returns the poll in which every partition has arrived or is skipped. It acts only on
+   * full polls, and takes one only after it has acted or a probe has found news.
    *
-   * @param seen a look of a moment ago
-   * @param topics those that a full look must show; default: all
+   * @param seen A fresh poll, if there is one.
+   * @param topics The topics that a full poll must show. Default: all.
    * @throws EvenkeelError `stale`, `conflict`, `unavailable` or `deadline_exceeded` if the run must stop
    */
   async run(seen: Cluster | null, topics: readonly string[] | undefined): Promise<Cluster> {
@@ -62,7 +68,9 @@ export class StepRun {
     }
   }
 
-  /** Returns `null` if a probe has found nothing to do. */
+  /**
+   * Takes a full poll. While the step waits it probes first, and returns `null` if the probe finds no news.
+   */
   async #look(topics: readonly string[] | undefined): Promise<Cluster | null> {
     const waiting = this.#waiting;
     this.#waiting = null;
@@ -79,7 +87,7 @@ export class StepRun {
     return null;
   }
 
-  /** Acts on one look at the cluster. Returns whether every partition has arrived or is skipped. */
+  /** Acts on one poll of the cluster. Returns whether every partition has arrived or is skipped. */
   async #advance(cluster: Cluster): Promise<boolean> {
     const context = this.#context;
     const isOpen = (move: Move): boolean => !context.outcomes.has(move);
@@ -111,7 +119,10 @@ export class StepRun {
     return false;
   }
 
-  /** Says what the step waits for, and lets probes take over if the cluster's next change is not due at once. */
+  /**
+   * Reports what the step waits for. It switches from full polls to probes unless the cluster is expected to
+   * change at once.
+   */
   #wait(
     now: Pick<Waiting, 'cluster' | 'moving'> & { ready: Move[]; obstacles: string[]; isSure: boolean },
   ): void {
@@ -129,12 +140,15 @@ export class StepRun {
     if (now.isSure && (moving.length > 0 || now.obstacles.length > 0)) this.#waiting = waiting;
   }
 
-  /** A topic that is being deleted looks hidden for a moment, so that is a failure that is tried again. */
+  /**
+   * Skips the moves whose topics are gone. A hidden topic raises a `ToolFailure`, which is retried, because a
+   * topic that is being deleted seems hidden for a moment.
+   */
   #judgeGone(gone: readonly Move[], { hidden, unseen, moving }: Cluster): void {
     const { options, noteOnce } = this.#context;
     for (const move of gone) {
       const { topic } = move;
-      // A deleted topic has no move in flight.
+      // A deleted topic has no move in flight, so an unlisted topic with such a move must be hidden.
       const isHidden = hidden.has(topic) || (unseen.has(topic) && moving.has(nameOf(move)));
       const why = `the brokers have topic ${topic}, but it is not listed. The user of --command-config must be allowed to describe it`;
       if (isHidden && (options.keepGoing !== true || moving.has(nameOf(move))))
@@ -147,7 +161,10 @@ export class StepRun {
     }
   }
 
-  /** A move that is back at its start was cancelled by somebody, and starting it again would overrule them. */
+  /**
+   * Like `standingOf`, but a started move that is back at its start counts as `changed`. Somebody has
+   * cancelled it, and starting it again would overrule them.
+   */
   #standingOf(move: Move, cluster: Cluster): PartitionStanding {
     const standing = standingOf(move, cluster, this.#context.plan);
     return standing === 'pending' && this.#submitter.started.has(move) ? 'changed' : standing;
@@ -160,12 +177,16 @@ export class StepRun {
     else meter.skipped(move);
   }
 
-  /** Returns whether the step may go on. Before it stops the run, it lets its moves in flight end. */
+  /**
+   * Handles the partitions that somebody else has changed, and returns whether the step may go on. It stops
+   * the run only after the step's moves in flight have ended.
+   */
   #judgeChanged(changed: readonly Move[], cluster: Cluster): boolean {
     const { options, noteOnce } = this.#context;
     this.#surprises = changed.length === 0 ? 0 : this.#surprises + 1;
     if (changed.length === 0) return true;
-    // An election changes no replica, so the plan has lost nothing.
+    // An election step skips changed partitions. It moves no replica, so the rest of the plan does not depend
+    // on it.
     const skips = this.#step.kind === 'election';
     if (this.#surprises < LOOKS_TO_BELIEVE && !skips) return false;
     const [first, ...others] = changed;
@@ -219,7 +240,10 @@ export class StepRun {
   }
 }
 
-/** Without `kafka-configs`, a throttle covers all moves in flight or none. So repairs then go first, and alone. */
+/**
+ * Returns the moves that may start now. Without `kafka-configs`, a throttle covers all moves in flight or
+ * none, so the unthrottled repairs go first and alone.
+ */
 function startable(unstarted: Move[], moving: readonly Move[], cluster: Cluster): Move[] {
   const repairs = (moves: readonly Move[]): Move[] => moves.filter((move) => isRepair(move, cluster));
   return cluster.brokers === null && repairs([...unstarted, ...moving]).length > 0

@@ -47,7 +47,10 @@ export async function readStoredPlan(directory: string): Promise<Steps> {
   return plan;
 }
 
-/** Release 0.2.0 wrote no `plan.json`. Its batches, their rollbacks and `run.sh` tell the same. */
+/**
+ * Reads a plan of release 0.2.0, which wrote no `plan.json`. Its batch files, their rollbacks and `run.sh`
+ * hold the same facts.
+ */
 async function readWithoutPlanJson(directory: string, batches: ReadonlyMap<string, string>): Promise<Steps> {
   const script = await readTextFile(join(directory, 'run.sh'));
   if (batches.size === 0 || !script.includes('--execute'))

@@ -8,22 +8,25 @@ import { warningsOfCancel } from './standing.ts';
 import { brokersOf, foreignRateNotes, rateText } from './rate-text.ts';
 import type { Change, Rate, Throttling } from './throttling.ts';
 
-/** The run stops if it has made the same call this often in a row, and the cluster still needs it. */
+/** The run stops after making the same call this often in a row without effect. */
 const MOST_CALLS_WITHOUT_EFFECT = 5;
 const STAYS_THROTTLED =
   'without kafka-configs, finished partitions stay throttled while anything is in flight, and their producers take from the rate';
 
-/** Makes the calls that change the cluster for one step: it starts, throttles and cancels moves, and says so. */
+/**
+ * Makes the calls that change the cluster for one step. It starts, throttles and cancels moves, and reports
+ * that to the operator.
+ */
 export class Submitter {
   /** The moves that this run has submitted, or seen in flight. */
   readonly submitted = new Set<Move>();
-  /** Those of them that Kafka is known to have taken. */
+  /** The submitted moves that Kafka is known to have accepted. */
   readonly started = new Set<Move>();
   readonly #step: Step;
   readonly #context: Context;
   #isAnnounced = false;
   #mayVerify = true;
-  /** The last call that was to change something, and how often in a row it was made. */
+  /** The last call that was meant to change the cluster, and how often in a row it was made. */
   #lastCall = { text: '', count: 0 };
 
   constructor(step: Step, context: Context) {
@@ -31,7 +34,7 @@ export class Submitter {
     this.#context = context;
   }
 
-  /** How often in a row it has made the same call. */
+  /** How often in a row the same call has been made. */
   get repeats(): number {
     return this.#lastCall.count;
   }
@@ -49,8 +52,9 @@ export class Submitter {
   }
 
   /**
-   * Starts the pending moves, and brings the throttle of all up to date.
-   * @returns `false` if it has only changed settings. No copy starts before a look has shown them
+   * Starts the pending moves, and brings the throttle of all moves up to date.
+   * @returns `false` if it has only changed settings. The copies start only after a poll has confirmed those
+   * settings.
    */
   async start(pending: readonly Move[], moving: readonly Move[], cluster: Cluster): Promise<boolean> {
     const { admin, observer, throttles, rate } = this.#context;
@@ -64,7 +68,8 @@ export class Submitter {
     this.#mayVerify &&= !isCleared;
     if (leftovers.length > 0 && !isCleared && cluster.brokers === null)
       this.#context.noteOnce(STAYS_THROTTLED);
-    // `--execute` sets all that the batch needs, whatever `--verify` has left.
+    // After `--verify`, another poll is needed unless `--execute` follows, which sets everything that the
+    // batch needs.
     if (isCleared && byExecute === null) return false;
     const altered = [
       ...(isCleared || cluster.brokers === null ? [] : leftovers),
@@ -85,7 +90,8 @@ export class Submitter {
       isAdditional: cluster.moving.size > 0,
       throttleBytes: withThrottle ? byExecute.bytes : null,
     };
-    // Rates that suit as they are go on record too, or a later run would take the batch for one started by hand.
+    // Existing rates that already fit are recorded too. Otherwise a later run would think that the batch was
+    // started by hand.
     const settings = withThrottle
       ? byExecute.settings
       : throttling.limits.filter(({ before }) => before !== undefined);
@@ -97,7 +103,8 @@ export class Submitter {
       execute,
     );
     if (isTaken) for (const move of pending) this.started.add(move);
-    // A copy in flight must not wait long for a throttle that the call has not set.
+    // If only the throttle was set, the caller polls again soon, so that a copy does not run long without a
+    // throttle.
     return pending.length > 0;
   }
 
@@ -140,7 +147,10 @@ export class Submitter {
       );
   }
 
-  /** Makes a call that changes these things. An exit code does not show that, so it counts how often the same call was needed. */
+  /**
+   * Makes a call that should change `things`. An exit code does not prove an effect, so repeats of the same
+   * call are counted, and too many stop the run.
+   */
   async #call<T>(tool: string, things: readonly string[], call: () => Promise<T>): Promise<T> {
     const text = [tool, ...things].join();
     const count = text === this.#lastCall.text ? this.#lastCall.count : 0;

@@ -22,16 +22,16 @@ import { throttlingFor, type Change, type Terms, type Throttling } from './throt
 /**
  * Sets and removes the throttle of a run, and leaves the settings of others as it found them.
  *
- * Kafka's `--execute --throttle` overwrites the settings of every topic and broker that it involves, and `--verify`
- * deletes those of all brokers. They need only one call, so they are used wherever they lose nothing of others. Otherwise
- * `kafka-configs` changes one entity at a time.
+ * Kafka's `--execute --throttle` overwrites the settings of every topic and broker that it involves, and
+ * `--verify` deletes those of all brokers. Each needs only one call, so they are used wherever they destroy
+ * no setting of others. Otherwise `kafka-configs` changes one topic or broker at a time.
  */
 export class Throttles {
   readonly #admin: Admin;
   readonly #claims: Claims;
   readonly #terms: Terms;
   readonly #set = new Map<string, string>();
-  /** By `idOf`: the values that the rates had which `release` has last set out to undo. */
+  /** The values that the rates had before `release` last tried to remove them, keyed by `idOf`. */
   #undone = new Map<string, string | null | undefined>();
 
   constructor(admin: Admin, terms: Omit<Terms, 'set'>) {
@@ -40,12 +40,12 @@ export class Throttles {
     this.#terms = { ...terms, set: this.#set };
   }
 
-  /** Whether the cluster may have settings of ours. */
+  /** Whether the cluster may still have throttle settings that this plan made. */
   get hasClaims(): boolean {
     return !this.#claims.isEmpty;
   }
 
-  /** The topics that a look must show, because their lists may have entries of ours. */
+  /** The topics that a poll must show, because their throttle lists may have entries of this plan. */
   get topics(): string[] {
     return this.#claims.topics;
   }
@@ -66,12 +66,17 @@ export class Throttles {
     await this.#claims.add([...lists, ...rates]);
   }
 
-  /** Compares the cluster with what moves need that are in flight or about to start. */
+  /**
+   * Compares the cluster's throttle settings with those that these moves need. The moves are in flight or
+   * about to start.
+   */
   compare(moves: readonly Move[], cluster: Cluster): Throttling {
     return throttlingFor(moves, cluster, this.#terms);
   }
 
-  /** Whether the settings of brokers, or those of topics, are not what these moves in flight need. */
+  /**
+   * Whether the throttle settings of the given type, brokers or topics, differ from what these moves need.
+   */
   differs(type: Entity['type'], moves: readonly Move[], cluster: Cluster): boolean {
     const { changes, leftovers } = this.compare(moves, cluster);
     return [...changes, ...(cluster.brokers === null ? [] : leftovers)].some(
@@ -79,7 +84,10 @@ export class Throttles {
     );
   }
 
-  /** Records settings, and then lets `set` make them. Only a later look shows whether that has worked. */
+  /**
+   * Records the settings as claims, and then calls `set` to make them. Only a later poll shows whether that
+   * has worked.
+   */
   async make<T>(settings: readonly Claim[], set: () => Promise<T>): Promise<T> {
     await this.#claims.add(settings);
     const result = await set();
@@ -98,7 +106,10 @@ export class Throttles {
     );
   }
 
-  /** Forgets the lists that a look shows without entries of ours, so that later looks need not show their topics. */
+  /**
+   * Forgets the claims on topic lists that the poll shows without our entries, so that later polls need not
+   * describe those topics.
+   */
   forgetCleared(cluster: Cluster, except: readonly string[]): Promise<void> {
     const isSeen = ({ name }: Claim): boolean => cluster.topics.has(name) && !except.includes(name);
     const lists = this.#claims.all.filter(isList).filter(isSeen);
@@ -106,12 +117,13 @@ export class Throttles {
   }
 
   /**
-   * Forgets our settings that are gone, and undoes the others, except those of brokers that are down and of topics that it cannot see,
-   * and those that another reassignment needs. None of our moves may be in flight.
+   * Removes this plan's throttle settings, and forgets those that are already gone. It skips brokers that are
+   * down, topics that it cannot see, and settings that another reassignment needs. None of the plan's moves
+   * may be in flight.
    *
-   * @param cluster a look at all topics
-   * @param mayVerify whether to try `--verify`, which takes one call for all settings
-   * @returns whether it has called a tool. Then call it again after another look
+   * @param cluster A poll of all topics.
+   * @param mayVerify Whether to try `--verify`, which removes all settings in one call.
+   * @returns Whether it has called a tool. If so, call it again after another poll.
    */
   async release(cluster: Cluster, mayVerify: boolean): Promise<boolean> {
     const claims = this.#claims;
@@ -122,7 +134,8 @@ export class Throttles {
     const left = new Set(due.filter((each) => claims.isInForce(each, cluster)));
     if (cluster.brokers === null) {
       if ((mayVerify || left.size > 0) && (await this.clearAtOnce(cluster))) return true;
-      // Only the lists can be seen, and `--verify` removes the rates together with them.
+      // Without `kafka-configs` only the lists are visible. `--verify` removes lists and rates together, so
+      // empty lists mean that the rates are gone.
       if (left.size === 0 && cluster.moving.size === 0) await claims.remove(due);
       return false;
     }
@@ -139,7 +152,10 @@ export class Throttles {
     return true;
   }
 
-  /** Returns the value of a setting without our part. The entries of partitions in flight stay. */
+  /**
+   * Returns the value that a setting should have once our part is removed. List entries of partitions in
+   * flight stay.
+   */
   #restOf(claim: Claim, cluster: Cluster): string | null {
     if (!isList(claim)) return this.#claims.foreignRate(claim, cluster) ?? null;
     const foreign = new Set(this.#claims.foreignEntries(claim, cluster));
@@ -148,7 +164,10 @@ export class Throttles {
     return entriesOf(claim, cluster).filter(stays).join() || null;
   }
 
-  /** Sets the rates again that were deleted just as another reassignment began. Returns whether there were any. */
+  /**
+   * Restores the rates that were deleted just as another reassignment began to use them. Returns whether
+   * there were any.
+   */
   async #mendUndone(claims: readonly Claim[], cluster: Cluster): Promise<boolean> {
     const inUse = brokersInUse(cluster);
     const changes = claims.flatMap((claim) => {
@@ -171,11 +190,11 @@ export class Throttles {
       cluster.topics.has(name) &&
       LISTS.every((key) => claims.foreignEntries({ type: 'topics', name, key }, cluster).length === 0);
     const claimed = claims.topics.filter(isOurs);
-    // The tool needs a topic even if only rates are left.
+    // The tool needs a topic in its file, even if only broker rates are left to remove.
     const topics = claimed.length > 0 ? claimed : [...cluster.topics.keys()].filter(isOurs).slice(0, 1);
     const rows = topics.map((topic) => {
       const { replicas } = partitionIn(cluster, { topic, partition: 0 })!;
-      // The tool would time out on a broker in its file that is down.
+      // The tool would time out if its file named a broker that is down.
       return { topic, partition: 0, to: replicas.filter((id) => !isDown(cluster, id)) };
     });
     if (rows.length === 0) return false;

@@ -1,5 +1,6 @@
-// Compares a cluster's throttle settings with those that the batch in flight needs. Kafka counts the traffic of every listed
-// replica against the rate, even in sync, so no other entry of ours may stay on a list.
+// Compares a cluster's throttle settings with those that the batch in flight needs. Kafka counts all traffic
+// of a listed replica against the rate, even once it is in sync, so our entries for finished moves must leave
+// the lists.
 import { nameOf } from '../model.ts';
 import { topicsOf, type Move } from '../steps.ts';
 import type { Claims } from './claims.ts';
@@ -22,16 +23,22 @@ import {
 import { brokersInUse, partitionOf } from './sharing.ts';
 import { isRepair } from './standing.ts';
 
-/** What the operator has asked for, and what the run has done about it. */
+/** The throttle that the operator has asked for, and the settings that the run has made for it. */
 export interface Terms {
   readonly bytes: number;
   readonly throttlesRepairs: boolean;
   readonly claims: Claims;
-  /** By `idOf`: the rates that this process has set. Another of ours whose value cannot be seen may be that of an earlier run. */
+  /**
+   * The rates that this process has set, keyed by `idOf`. If Kafka hides a rate's value, only this tells it
+   * from that of an earlier run.
+   */
   readonly set: ReadonlyMap<string, string>;
 }
 
-/** A setting, the values of ours that it is to get, and its whole new value; `null` deletes it. */
+/**
+ * A change to one throttle setting. `values` are the parts that we add, and `value` is the whole new value,
+ * or `null` to delete the setting.
+ */
 export interface Change extends Claim {
   readonly value: string | null;
 }
@@ -39,11 +46,14 @@ export interface Change extends Claim {
 /** The rate that is to be in force on a broker: the run's, unless somebody has set a lower one. */
 export interface Rate extends Claim {
   readonly bytes: number;
-  /** What others allow, by a rate of the broker or a default; `Infinity` if nothing is known. */
+  /** The rate that somebody else has set on the broker or as a default, or `Infinity` if none is known. */
   readonly theirs: number;
   /**
-   * - `hidden`: somebody else's, of which Kafka does not show the value. It cannot be put back, so it stays.
-   * - `shared`: a lower one of an earlier run of this plan. It stays while another reassignment copies under it.
+   * Where the rate comes from.
+   *
+   * - `hidden`: somebody else's rate, whose value Kafka does not show. It could not be restored, so it stays.
+   * - `shared`: a lower rate from an earlier run of this plan. It stays while another reassignment copies
+   *   under it.
    */
   readonly source: 'run' | 'broker' | 'default' | 'hidden' | 'shared';
 }
@@ -53,16 +63,22 @@ export interface Throttling {
   readonly limits: readonly Rate[];
   /** The moves that lack a replica, and so get no throttle. */
   readonly repairs: readonly Move[];
-  /** Those that a list of somebody else's throttles all the same. */
+  /** The repairs that somebody else's list of throttled replicas slows down all the same. */
   readonly slowRepairs: readonly Move[];
   readonly changes: readonly Change[];
   /** The changes that take our entries off the lists of other topics. */
   readonly leftovers: readonly Change[];
-  /** If `--execute --throttle` makes all `changes`, and harms nothing of others: its rate, and the settings that it makes. */
+  /**
+   * The rate and the settings of a call to `--execute --throttle`, if that call makes all `changes` and harms
+   * no setting of others.
+   */
   readonly byExecute: { readonly bytes: number; readonly settings: readonly Claim[] } | null;
 }
 
-/** @param moves those in flight, and those about to start */
+/**
+ * Works out the throttle settings that the moves need, and the changes that get the cluster there.
+ * @param moves The moves in flight, and those about to start.
+ */
 export function throttlingFor(moves: readonly Move[], cluster: Cluster, terms: Terms): Throttling {
   const { claims } = terms;
   const repairs = new Set(terms.throttlesRepairs ? [] : moves.filter((move) => isRepair(move, cluster)));
@@ -76,7 +92,8 @@ export function throttlingFor(moves: readonly Move[], cluster: Cluster, terms: T
     .map((rate) => rateOf(rate, cluster, terms))
     .map((rate) => (inUse.has(rate.name) ? unraised(rate, cluster) : rate));
   const names = new Set(throttled.map(nameOf));
-  // Kafka's tool throttles every reassignment in flight with one rate, and times out on a broker that is down.
+  // Kafka's tool throttles every reassignment in flight with one rate, and times out on a broker that is
+  // down. So it fits only if neither matters.
   const fitsExecute =
     repairs.size === 0 &&
     [...cluster.moving.keys()].every((name) => names.has(name)) &&
@@ -103,7 +120,7 @@ export function throttlingFor(moves: readonly Move[], cluster: Cluster, terms: T
     limits: limitsAmong(rates, throttled, cluster),
     repairs: [...repairs],
     slowRepairs: [...repairs].filter((move) => isListedByOthers(move, cluster, claims)),
-    // Without `kafka-configs`, nothing else can change a setting.
+    // Without `kafka-configs`, only the changes that `--execute` makes are possible.
     changes:
       cluster.brokers !== null ? changes : changes.filter(({ values }) => useExecute && values.length > 0),
     leftovers: ofLists.filter(({ name }) => !topics.has(name)),
@@ -111,7 +128,10 @@ export function throttlingFor(moves: readonly Move[], cluster: Cluster, terms: T
   };
 }
 
-/** Brokers up to Kafka 3.8 ignore a default (KAFKA-10190), so each gets a rate of its own. */
+/**
+ * Chooses a broker's rate: the run's, or a lower one that others have set. Brokers up to Kafka 3.8 ignore a
+ * default rate (KAFKA-10190), so even a default is set on each broker.
+ */
 function rateOf(rate: Setting, cluster: Cluster, terms: Terms): Rate {
   const foreign = terms.claims.foreignRate(rate, cluster);
   const theirs = Number(foreign ?? cluster.defaults.get(rate.key) ?? Infinity);
@@ -141,7 +161,10 @@ function limitsAmong(rates: readonly Rate[], moves: readonly Move[], cluster: Cl
   return rates.filter((rate) => ids.has(idOf(rate)));
 }
 
-/** Returns the lists of these topics that lack a wanted entry, or have one of ours for a partition that is not `staying`. */
+/**
+ * Returns the changes to the throttle lists of these topics. They add the wanted entries, and remove our
+ * entries for partitions that are not `staying`.
+ */
 function listChanges(
   topics: readonly string[],
   wanted: { readonly lists: readonly Claim[]; readonly staying: ReadonlySet<string> },

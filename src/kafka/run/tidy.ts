@@ -5,10 +5,10 @@ import type { Context } from './context.ts';
 const MOST_ROUNDS = 5;
 
 /**
- * Removes the throttle, unless a move is in flight, and elects the preferred leaders of some moves. It looks again after
- * each try, and returns the last look.
+ * Ends a run or a cancellation: removes the throttle unless a move is in flight, and elects the preferred
+ * leaders of the moves. It polls again after each try, and returns the last poll.
  *
- * @param seen a look at all topics
+ * @param seen A poll of all topics.
  */
 export async function tidy(context: Context, seen: Cluster, moves: readonly Move[]): Promise<Cluster> {
   const { observer, throttles, elections, pace } = context;

@@ -15,16 +15,21 @@ const TOOLS = [
 ] as const;
 export type Tool = (typeof TOOLS)[number];
 
-/** A run does without the others, and says what it then cannot do. */
+/**
+ * The tools that a run cannot do without. If one of the others is missing, the run says what it cannot do.
+ */
 const NEEDED_TO_RUN = TOOLS.slice(0, 3);
 
-/** A tool needs a few seconds to start. One that takes longer than this is named. */
+/** A note names a tool that has not answered after this time. A tool needs a few seconds just to start. */
 const SLOW_MS = 15_000;
 const REQUEST_FLAGS = ['--reassignment-json-file', '--path-to-json-file'];
 const UNREADABLE = /Unable to read|NoSuchFile|FileNotFound|AccessDenied|No such file|Permission denied/i;
 const BY_INPUT =
   "the tools cannot read the plan's directory, so they get each request on standard input. A wrapper must pass that on, as kubectl exec -i and docker exec -i do";
-/** The longest argument. Windows allows 8,191 characters in a line, which Kafka's class path shares. */
+/**
+ * The most characters in one argument. Windows allows 8,191 in a command line, and Kafka's class path takes
+ * part of that.
+ */
 export const MAX_LIST_CHARS = IS_WINDOWS ? 2_000 : 100_000;
 
 /** Kafka's command-line tools, for one cluster. */
@@ -46,7 +51,7 @@ export interface ToolOptions {
   readonly commandConfig?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly clock: Clock;
-  /** Gets a line about a tool that takes long. */
+  /** Is called with a line for the operator, for example about a tool that takes long. */
   readonly note: (text: string) => void;
 }
 
@@ -107,8 +112,9 @@ export function findTools(options: ToolOptions, needed: readonly Tool[] = NEEDED
 }
 
 /**
- * A tool in a container cannot see our request file. It fails on that before it changes anything, and it reads a pipe as well
- * as a file (Utils.readFileAsString of Kafka).
+ * Wraps `start` so that request files go to standard input once a tool fails to read one, as a tool in a
+ * container does. That failure comes before any change, and Kafka's `Utils.readFileAsString` reads a pipe as
+ * well as a file.
  */
 function withRequestsOnInput(
   start: (tool: Tool, args: readonly string[], signal?: AbortSignal, input?: string) => Promise<ToolResult>,

@@ -4,7 +4,7 @@ import { explained, ToolFailure } from './failures.ts';
 import { MAX_LIST_CHARS, type Tools } from './tools.ts';
 import { readLiveDescribe } from '../input/describe.ts';
 
-/** A broker may learn of a change a moment late. */
+/** How often a new topic is polled for, since a broker may learn of a change a moment late. */
 const MOST_LOOKS = 3;
 
 const patternOf = (name: string): string => name.replaceAll('.', '[.]');
@@ -32,7 +32,10 @@ export function topicArguments(
   return [...action, '--replica-assignment', replicaAssignment];
 }
 
-/** @throws EvenkeelError `unavailable` */
+/**
+ * Runs `kafka-topics` to create or grow a topic.
+ * @throws EvenkeelError `unavailable`
+ */
 export async function runTopicCommand(tools: Tools, args: readonly string[]): Promise<void> {
   const result = await tools.run('kafka-topics', args);
   if (!result.isOk || /^Error while executing/m.test(result.stdout))
@@ -40,7 +43,7 @@ export async function runTopicCommand(tools: Tools, args: readonly string[]): Pr
 }
 
 /**
- * An exit code does not show that a command has had its effect.
+ * Checks that the topic exists, since an exit code does not prove that a command has had its effect.
  * @throws EvenkeelError `unavailable` unless Kafka lists the topic with that number of partitions
  */
 export async function confirmTopic(tools: Tools, name: string, partitions: number): Promise<void> {

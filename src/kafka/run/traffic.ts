@@ -1,5 +1,6 @@
-// Measures what producers write from the growth of partitions, and finds the rate of which they leave least for copies.
-// Example: a partition takes 10 MB/s, and has two followers and a new replica. Its leader spends 30 MB/s of its rate on that.
+// Measures what producers write from the growth of partitions, and finds the throttle rate that they leave
+// least of for copies. Example: a partition takes 10 MB/s, and has two followers and a new replica. Its
+// leader then spends 30 MB/s of its rate on new records alone.
 import type { LogDirs } from '../input/log-dirs.ts';
 import { add, nameOf, type Partition, type Replicas } from '../model.ts';
 import type { Move } from '../steps.ts';
@@ -18,28 +19,36 @@ import {
 import type { Rate } from './throttling.ts';
 import { sizeOf } from './progress.ts';
 
-/** From this part of a rate on, producers use it up. */
+/** A rate counts as used up once producers take this fraction of it. */
 const USED_UP = 0.9;
 const NOTABLE = 0.1;
-/** The measurements that count for a partition. One alone may be a burst. */
+/**
+ * The fewest and the most measurements that make a partition's average speed. A single one may be a burst.
+ */
 const SAMPLES = { least: 2, most: 10 };
 
 /** One follower's fetches of a partition, as they count against one rate. */
 interface Use {
   readonly partition: string;
   readonly follower: number;
-  /** `idOf` the rate. */
+  /** The rate that the fetches count against, as `idOf` names it. */
   readonly rate: string;
 }
 
 export class Traffic {
-  /** The topics on which others have listed replicas. Those count against the same rates. */
+  /**
+   * The topics on which others have throttled replicas. Their traffic counts against the same broker rates as
+   * ours.
+   */
   readonly foreignTopics = new Set<string>();
   readonly #foreignUses: Use[] = [];
-  /** By partition. */
+  /** The last size of each partition, and its recent speeds of growth in bytes a second. */
   #logs = new Map<string, { atMs: number; size: number; speeds: number[] }>();
 
-  /** @param cluster a look at all topics */
+  /**
+   * Records the replicas that others have throttled, whose traffic shares our rates.
+   * @param cluster A poll of all topics.
+   */
   noteForeignLists(cluster: Cluster, claims: Claims): void {
     for (const { name, partitions, throttled } of cluster.topics.values()) {
       if (throttled.size === 0) continue;
@@ -56,7 +65,10 @@ export class Traffic {
     }
   }
 
-  /** A partition that has shrunk has lost a segment to retention, which hides what was written. */
+  /**
+   * Records how fast each partition has grown since the last call. A partition that has shrunk gives no
+   * sample, since retention has hidden what was written.
+   */
   measure(moves: readonly Move[], { sizes, replicas }: LogDirs, atMs: number): void {
     const before = this.#logs;
     this.#logs = new Map();
@@ -71,8 +83,9 @@ export class Traffic {
   }
 
   /**
-   * Says which rate the producers use up, and what would do; `null` if none is known to be.
-   * @param moves the throttled moves of the batch
+   * Returns a message that names a rate which producers use up, and the throttle that would be enough.
+   * Returns `null` if no rate is known to be used up.
+   * @param moves The throttled moves of the batch.
    */
   shortage(moves: readonly Move[], limits: readonly Rate[], cluster: Cluster): string | null {
     const own = usesOfMoves(moves, cluster);
@@ -91,8 +104,8 @@ export class Traffic {
   }
 
   /**
-   * Whether the producers of these moves take enough of some rate to be worth the calls that end their throttle. The
-   * latest measurement is enough for that, since a burst costs only those calls.
+   * Whether the producers of these moves take enough of some rate that removing their throttle is worth extra
+   * calls. The latest measurement is enough, since a false alarm costs only those calls.
    */
   isNotable(moves: readonly Move[], limits: readonly Rate[], cluster: Cluster): boolean {
     const loads = this.#loadsOf(usesOfMoves(moves, cluster), cluster, (partition) =>
@@ -101,7 +114,7 @@ export class Traffic {
     return limits.some((rate) => (loads.get(idOf(rate)) ?? 0) >= NOTABLE * rate.bytes);
   }
 
-  /** By `idOf` a rate. */
+  /** Returns the producers' bytes a second that count against each rate, keyed by `idOf`. */
   #loadsOf(
     uses: readonly Use[],
     cluster: Cluster,
@@ -128,7 +141,10 @@ function usesOfMoves(moves: readonly Move[], cluster: Cluster): Use[] {
   });
 }
 
-/** A listed leader counts what it sends to every follower, and a listed follower what it receives. */
+/**
+ * Returns the fetches of a partition that count against a rate. A throttled leader is charged for what it
+ * sends to every follower, and a throttled follower for what it receives.
+ */
 function usesOf(row: Partition, senders: Replicas, receivers: Replicas): Use[] {
   const { leader } = row.state!;
   if (leader === null) return [];
@@ -142,7 +158,10 @@ function usesOf(row: Partition, senders: Replicas, receivers: Replicas): Use[] {
     );
 }
 
-/** Twice the traffic leaves half of the rate for copies. `tooLow` has the rates that others keep below that. */
+/**
+ * Returns the message for a rate that is used up. It advises twice the producers' traffic, which leaves half
+ * of the rate for copies. `tooLow` has the rates that others keep below that.
+ */
 function shortageText({ name, key, bytes }: Rate, load: number, tooLow: readonly Rate[]): string {
   const enough = load < 5e6 ? `${Math.ceil(load / 500)}KB` : `${Math.ceil(load / 5e5)}MB`;
   const settings = tooLow.map((rate) =>

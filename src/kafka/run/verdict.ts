@@ -9,21 +9,21 @@ import { standingOf } from './standing.ts';
 
 /** What a run has done, and what it saw at its end. */
 export interface RunResult {
-  /** The partitions that it has moved, or seen arrive. */
+  /** How many partitions the run has moved, or has seen arrive. */
   readonly moved: number;
-  /** The partitions that were at their targets before. */
+  /** How many partitions were at their targets before the run. */
   readonly alreadyDone: number;
-  /** The partitions that it has left as they are. The notes name them. */
+  /** How many partitions the run has left as they are. The notes name them. */
   readonly skipped: number;
-  /** The removed brokers, whose own log directories it has seen empty. */
+  /** The removed brokers whose log directories the run has seen empty. */
   readonly emptied: readonly number[];
-  /** The demoted brokers, which it has seen lead no partition. */
+  /** The demoted brokers that the run has seen lead no partition. */
   readonly demoted: readonly number[];
   readonly notes: readonly Note[];
 }
 
 /**
- * Compares the last look at all topics with the plan.
+ * Compares the last poll of all topics with the plan, and returns the result of the run.
  * @throws EvenkeelError `unavailable` if elections have had no effect, or a topic is hidden
  */
 export function verdictOn(

@@ -10,37 +10,49 @@ import type { Lag } from './progress.ts';
 import { causesOf } from './standing.ts';
 import type { Cluster } from './cluster.ts';
 
-/** A throttled replica fetches in bursts, so a few measurements without a gain are no stall yet. */
+/**
+ * How many measurements in a row must show no gain before a copy counts as slow. A throttled replica fetches
+ * in bursts.
+ */
 const SAMPLES_TO_STALL = 3;
 
 const IF_DOWN = '. Start the broker. If it is lost, use --cancel, and make a new plan that removes it';
 
-/** What one look knows of a step that waits. */
+/** What one poll or probe knows about a waiting step. */
 export interface Sight {
   readonly cluster: Cluster;
-  /** The moves that were in flight at the last full look, or were started after it. */
+  /** The moves that were in flight at the last full poll, or were started after it. */
   readonly moving: readonly Move[];
-  /** Those of them that a probe has last seen in flight; default: all. */
+  /** The moves among `moving` that the last probe has seen in flight. Default: all. */
   readonly inFlight?: readonly Move[];
   /** How many of the step's partitions have not arrived. */
   readonly open: number;
-  /** What holds moves up. */
+  /** What blocks moves, with one line for each cause. */
   readonly faults: readonly string[];
-  /** Absent if this look has not asked for the sizes, and `null` if it has not got them. */
+  /**
+   * The sizes on the brokers' disks. The field is absent if this poll has not asked for them, and `null` if
+   * the tool gave none.
+   */
   readonly logDirs?: LogDirs | null | undefined;
 }
 
-/** Shows the progress of a step, names what it waits for, and stops it if it gets no further for too long. */
+/**
+ * Shows the progress of a step, names what the step waits for, and stops the run if the step stalls for too
+ * long.
+ */
 export class StepWatch {
   readonly #step: Step;
   readonly #context: Context;
-  /** The open partitions and the faults, and since when they have been the same. */
+  /** A fingerprint of the open partitions and the faults, and since when it has been the same. */
   #situation = { text: '', sinceMs: 0 };
-  /** The bytes that were left to copy, in this situation. */
+  /** The recent measurements of the bytes left to copy, since `#situation` last changed. */
   #samples: { readonly atMs: number; readonly left: number }[] = [];
   #logDirs: LogDirs | null = null;
   #lags: readonly Lag[] = [];
-  /** Set while producers use up a rate. It keeps its first figures, so that it is told once. */
+  /**
+   * The message about a rate that producers use up, while they do. It keeps its first figures, so that it is
+   * shown only once.
+   */
   #shortage: string | null = null;
   #told = { progress: '', waits: '' };
 
@@ -49,7 +61,10 @@ export class StepWatch {
     this.#context = context;
   }
 
-  /** @throws EvenkeelError `deadline_exceeded` */
+  /**
+   * Reports the progress and the obstacles that a poll shows.
+   * @throws EvenkeelError `deadline_exceeded` if the step has stalled
+   */
   look({ cluster, moving, inFlight = moving, open, faults: known, logDirs }: Sight): void {
     const { clock, options, tell } = this.#context;
     const nowMs = clock.now();
@@ -72,7 +87,7 @@ export class StepWatch {
       tell({ type: 'note', text: `step ${this.#step.name} waits: ${text}${advice}` });
     this.#told.waits = text;
 
-    // Without sizes, a long copy looks like a stall.
+    // A step stalls only with a named cause. Without sizes, a long copy could not be told from a stall.
     const isStalled =
       text !== '' && nowMs - this.#situation.sinceMs >= options.stallTimeoutMs && !this.#hasGained(nowMs);
     if (!isStalled) return;
@@ -83,7 +98,10 @@ export class StepWatch {
     );
   }
 
-  /** The new records of a partition that has arrived are no part of its copy. */
+  /**
+   * Records the bytes left to copy. Finished moves are left out, since their new records are not part of the
+   * copy.
+   */
   #measure(moving: readonly Move[], inFlight: readonly Move[], logDirs: LogDirs, nowMs: number): void {
     const { meter, options } = this.#context;
     const open = new Set(inFlight);
@@ -127,7 +145,10 @@ export class StepWatch {
     );
   }
 
-  /** It does not compare with the least that was ever left: a copy may fall behind, or begin again, and then catch up. */
+  /**
+   * Whether fewer bytes are left than at one of a few earlier measurements. The lowest figure ever is not
+   * used, since a copy may fall behind or restart, and then catch up.
+   */
   #hasGained(nowMs: number): boolean {
     const { stallTimeoutMs } = this.#context.options;
     const samples = this.#samples;

@@ -10,10 +10,16 @@ const LOCK = 'run.lock';
 const REQUEST = 'request.json';
 const CLAIMS = 'throttles.json';
 const RATE = 'rate.json';
-/** The last word of a lock whose holder keeps its time current. Another machine cannot ask whether that process runs. */
+/**
+ * The last word in a lock file whose holder keeps renewing the file's time. Another machine relies on that
+ * time, since it cannot ask whether the process runs.
+ */
 const RENEWED = 'renewed';
 const RENEW_EVERY_MS = 10_000;
-/** Far more than the clocks of two machines should differ by. */
+/**
+ * A lock that is not renewed for this long counts as abandoned. That is far more than the clocks of two
+ * machines should differ by.
+ */
 const ABANDONED_AFTER_MS = 10 * 60_000;
 
 /** The files that a run writes. */
@@ -22,17 +28,19 @@ export interface Workspace {
   request(json: string): string;
   /** The record of the throttle settings that runs of this plan have made; `null` if there are none. */
   readClaims(): { readonly text: string; readonly source: string } | null;
-  /** Resolves once the record is on disk. */
+  /**
+   * Writes the record of throttle settings, or deletes it for `null`. Resolves once the change is on disk.
+   */
   writeClaims(text: string | null): Promise<void>;
   /** The record of the rate of a run that has not ended; `null` if there is none. */
   readRate(): { readonly text: string; readonly source: string } | null;
-  /** Resolves once the record is on disk. */
+  /** Writes the record of the rate, or deletes it for `null`. Resolves once the change is on disk. */
   writeRate(text: string | null): Promise<void>;
 }
 
 /**
- * Takes the directory of a plan for one run.
- * @throws EvenkeelError `directory_in_use` while another run has it, or `invalid_argument`
+ * Locks the directory of a plan for one run.
+ * @throws EvenkeelError `directory_in_use` while another run has the lock, or `invalid_argument`
  */
 export function openWorkspace(
   directory: string,
@@ -50,7 +58,7 @@ export function openWorkspace(
     try {
       if (isOwn()) utimesSync(lock, new Date(), new Date());
     } catch {
-      // The next write to the directory reports what is wrong with it.
+      // The error is ignored here, since the next write to the directory reports it.
     }
   }, RENEW_EVERY_MS).unref();
   return {
@@ -110,7 +118,10 @@ function inUse(lock: string, holder: string, otherWay = ''): EvenkeelError {
   );
 }
 
-/** In a container that has restarted, this process may have the id of the one that was killed. */
+/**
+ * Whether another process with this id is running. Our own id does not count: in a restarted container, this
+ * process may have the id of the killed one.
+ */
 function isOtherProcess(pid: number): boolean {
   if (!(pid > 0) || pid === process.pid) return false;
   try {
