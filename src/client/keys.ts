@@ -18,7 +18,10 @@ export function shardOf(key: string, shards: number): number {
   return shardOfKey(key, shards);
 }
 
-/** Reads `jobs`, `stream:jobs` or `cache:sessions`. The cluster checks the name. */
+/**
+ * Parses a resource name such as `jobs`, `stream:jobs` or `cache:sessions`. Whether the name is valid is left
+ * to the cluster.
+ */
 export function resourceOf(text: string): { kind: ResourceKind; name: string; key: string } {
   if (typeof text !== 'string' || text === '')
     throw new EvenkeelError('invalid_argument', 'a resource must be a name, such as jobs or cache:sessions');

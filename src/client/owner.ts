@@ -1,6 +1,6 @@
 /** The worker or broker to which a shard has gone, as far as an earlier owner knows. */
 export interface Owner {
-  /** Its id. */
+  /** The id of the worker or broker. */
   readonly leader: string;
   readonly epoch: number;
 }
@@ -18,7 +18,7 @@ export function ownerHeaders(owner: Owner | null | undefined): Record<string, st
   return owner ? { [OWNER_HEADER]: `${encodeURIComponent(owner.leader)};epoch=${owner.epoch}` } : {};
 }
 
-/** Reads the value of that header. Returns `null` if it is missing or not valid. */
+/** Parses the value of the `evenkeel-owner` header. Returns `null` if it is missing or invalid. */
 export function parseOwner(header: unknown): Owner | null {
   const [, leader, epoch] = (typeof header === 'string' && /^([^;]+); *epoch=(\d{1,15})$/.exec(header)) || [];
   try {

@@ -19,7 +19,9 @@ import { readTokenWithin, type TokenSource } from '../connecting/token-source.ts
 const CONNECT_TIMEOUT_MS = 2_000;
 /** How long after the call's deadline the client still waits for the node's own answer, ms. */
 const ANSWER_GRACE_MS = 500;
-/** The longest deadline that a node accepts, ms. A call with more time is tried again. */
+/**
+ * The longest deadline that a node accepts, ms. A call with a longer time limit is split into several tries.
+ */
 const MAX_DEADLINE_MS = 60_000;
 /** The newest format of a cluster file that this release reads. */
 const CLUSTER_FILE_VERSION = 2;
@@ -27,7 +29,7 @@ const BACKOFF = { firstMs: 50, maxMs: 500 };
 /** How long a call may take with its retries unless the client is given another time, ms. */
 export const DEFAULT_CALL_TIMEOUT_MS = 10_000;
 
-/** What an admin client is built from. */
+/** The options of an `AdminClient`. */
 export interface AdminClientOptions extends ConnectionOptions {
   /** How long one call may take with its retries, ms. 10,000 by default. */
   readonly timeoutMs?: number | undefined;
@@ -44,9 +46,11 @@ interface Attempt {
 }
 
 /**
- * Calls the admin methods of a cluster through any of its nodes. If a node fails, the client calls another. Writes belong to a
- * session, so that a write that is sent twice has one effect. Calls share one connection, which a node closes if a
- * request arrives while 64 MiB are unread: give a larger `export` a client of its own.
+ * Calls the admin methods of a cluster through any of its nodes. If a node fails, the client calls another.
+ * Writes belong to a session, so a write that is sent twice takes effect only once.
+ *
+ * All calls share one connection. A node closes a connection that sends a request while 64 MiB of answers are
+ * unread, so give a larger `export` a client of its own.
  *
  * @example
  * const client = new AdminClient({ endpoints: ['127.0.0.1:7401'] });
@@ -62,12 +66,15 @@ export class AdminClient {
   readonly #dialing: SingleFlight<RpcLink>;
   readonly #opening: SingleFlight<number>;
   #link: RpcLink | null = null;
-  /** The endpoint to try first for the next connection, counted on and on. */
+  /**
+   * The index of the endpoint to try first for the next connection. It only grows, and is taken modulo the
+   * number of endpoints.
+   */
   #next = 0;
   #session: number | null = null;
   #lastRequest = 0;
   #calls = 0;
-  /** No call has begun since `close`. */
+  /** Whether `close` was called, and no call has begun since. */
   #isClosed = false;
 
   /** @throws {EvenkeelError} `invalid_argument` for a wrong option or variable. */
@@ -102,7 +109,8 @@ export class AdminClient {
     this.#isClosed = false;
     this.#calls += 1;
     try {
-      // Nothing checks the answer here. A test holds the nodes to the same schemas that these types come from.
+      // The answer is not validated here. A test checks the nodes' answers against the schemas that these
+      // types come from.
       if (method === 'export') {
         const answer = await this.#export(given, expiresAt);
         return given['version'] === undefined ? inOldestFormat(answer as AdminResult<'export'>) : answer;
@@ -127,7 +135,10 @@ export class AdminClient {
     return this.call(method as AdminMethod, params) as Promise<AdminAnswer & A>;
   }
 
-  /** Closes the connection. Calls under way finish on another, which closes after them. A later call opens a new one. */
+  /**
+   * Closes the connection. Calls under way are retried on a new connection, which closes after them. A later
+   * call connects again.
+   */
   close(): void {
     this.#isClosed = true;
     this.#disconnect();
@@ -142,7 +153,10 @@ export class AdminClient {
     this.#link = null;
   }
 
-  /** Asks for the newest format, because an older one leaves out settings, and a plan of the file would then differ from the cluster's. */
+  /**
+   * Calls `export` for the newest file format. An older format leaves out settings, so a plan made from the
+   * file would differ from the cluster's.
+   */
   async #export(
     { version = CLUSTER_FILE_VERSION, ...params }: Params,
     expiresAt: number,
@@ -150,7 +164,8 @@ export class AdminClient {
     try {
       return await this.#retry({ method: 'export', params: { ...params, version }, expiresAt });
     } catch (error) {
-      // Nodes before 0.5.0 refuse the parameter, and return the first format. If the other params are wrong, this call fails too.
+      // Nodes before 0.5.0 refuse the `version` parameter, so the call is repeated without it. If another
+      // parameter was wrong, the second call fails too.
       const isKnownFormat = version === 1 || version === CLUSTER_FILE_VERSION;
       if (!isKnownFormat || !(error instanceof EvenkeelError) || error.code !== 'invalid_argument')
         throw error;
@@ -158,7 +173,10 @@ export class AdminClient {
     }
   }
 
-  /** A node without its files cannot judge shards and brokers. Its answer is returned only if no other node gives a better one. */
+  /**
+   * Calls `cluster.health`. A node that has lost its files cannot judge shards and brokers, so its answer is
+   * returned only if no other node gives a better one.
+   */
   async #health(attempt: Attempt): Promise<AdminAnswer> {
     let answer = await this.#retry(attempt);
     for (let left = this.#endpoints.length - 1; left > 0 && isFromNodeWithoutFiles(answer); left -= 1) {
@@ -176,13 +194,15 @@ export class AdminClient {
   async #write(method: AdminMethod, params: Params, expiresAt: number): Promise<AdminAnswer> {
     for (let opened = 0; ; opened += 1) {
       const session = this.#session ?? (await this.#opening.join(expiresAt).catch(nullIfDenied));
-      // Every write needs at least the role of `session.open`. Its own denial names the role that is missing.
+      // A caller that may not open a session may not write either. The write is sent all the same, because
+      // its denial names the missing role.
       if (session === null) return this.#retry({ method, params, expiresAt });
       const requestId = `${session}:${(this.#lastRequest += 1)}`;
       try {
         return await this.#retry({ method, params: { ...params, requestId }, expiresAt });
       } catch (error) {
-        // An expired session never ran this request, unless an earlier try did: then a new session would run it twice.
+        // After `session_expired` on the first try, the request has certainly not run. After a later try it
+        // may have, and a new session would run it twice.
         const isExpired = error instanceof EvenkeelError && error.code === 'session_expired';
         if (!isExpired || error.data['tries'] !== 1 || opened > 0) throw error;
         if (this.#session === session) this.#session = null;
@@ -217,20 +237,21 @@ export class AdminClient {
         uncertain ||= sent && UNCERTAIN.has(error.code);
         if (link !== null && ELSEWHERE.has(error.code)) this.#moveOn(link);
         if (link !== null && error.code === 'unknown_method') {
-          // During an upgrade another node may have it.
+          // During a rolling upgrade, another node may already know the method.
           if (lacking.has(link.endpoint) || this.#endpoints.length === 1)
             throw conclude(olderNode(error, link.endpoint), { write, uncertain, tries });
           lacking.add(link.endpoint);
           this.#moveOn(link);
           continue;
         }
-        // The node closes this connection. The next one reads the token again.
+        // The node closes the connection after this error. The next connection reads the token again.
         if (error.code === 'unauthenticated') {
           this.#disconnect();
           if (tries === 1 && typeof this.#token === 'function') continue;
         }
         const remainingMs = attempt.expiresAt - this.#clock.now();
-        // If no node listens, say so at once. But after a write was sent, keep trying: its outcome is still to be learned.
+        // If no node listens, the call fails at once. But once a write has been sent, the client keeps trying
+        // in order to learn its outcome.
         const hopeless = !error.retriable || (error.code === 'unreachable' && !sent && !uncertain);
         if (hopeless || remainingMs <= delayMs) throw conclude(error, { write, uncertain, tries });
       }
@@ -268,21 +289,21 @@ export class AdminClient {
   }
 
   #moveOn(failed: RpcLink): void {
-    // Another call has moved on already.
+    // If the link has been replaced, a concurrent call has already switched to the next endpoint.
     if (failed !== this.#link) return;
     if (failed.lost || this.#endpoints.length > 1) this.#disconnect();
     this.#next += 1;
   }
 }
 
-/** After these errors a write that was sent may or may not have taken effect. */
+/** The errors after which a write that was sent may or may not have taken effect. */
 const UNCERTAIN: ReadonlySet<ErrorCode> = new Set([
   'unreachable',
   'outcome_unknown',
   'deadline_exceeded',
   'unavailable',
 ]);
-/** After these errors another node may succeed. */
+/** The errors after which the call is tried on another node. */
 const ELSEWHERE: ReadonlySet<ErrorCode> = new Set(['unreachable', 'unavailable', 'no_leader', 'overloaded']);
 
 /** Returns the export as version 1, which every release reads, unless that would change its meaning. */
@@ -316,7 +337,7 @@ function conclude(
     const message = `no node confirmed the write in time, so it may or may not have taken effect: ${error.message}`;
     return new EvenkeelError('deadline_exceeded', message, { ...error.data, outcome: 'unknown', tries });
   }
-  // The credentials lapsed between two tries, so nobody can ask what became of the first.
+  // The credentials expired between two tries, so the outcome of the first try cannot be learned.
   const open = write && uncertain && error.code === 'unauthenticated' && { outcome: 'unknown' };
   return new EvenkeelError(error.code, error.message, { ...error.data, ...open, tries });
 }

@@ -10,14 +10,14 @@ export type AdminParams<M extends AdminMethod> = AdminMethods[M]['params'];
 /** What an admin method returns: the method's own fields, and those that every answer has. */
 export type AdminResult<M extends AdminMethod> = AdminAnswer & AdminMethods[M]['answer'];
 
-/** The params as an argument, which may be left out where the method needs none. */
+/** The argument list of a call. The params may be left out if the method needs none. */
 export type AdminArguments<M extends AdminMethod> =
   object extends AdminParams<M>
     ? [params?: AdminParams<M> & OwnDeadline]
     : [params: AdminParams<M> & OwnDeadline];
 
 interface OwnDeadline {
-  /** For a call that needs more time than the client's `timeoutMs`, ms. At most 60,000. */
+  /** The time limit of a call that needs longer than the client's `timeoutMs`, ms. At most 60,000. */
   readonly deadlineMs?: number;
 }
 
@@ -25,7 +25,10 @@ type WriteMethod = {
   [M in AdminMethod]: AdminMethods[M]['kind'] extends 'write' ? M : never;
 }[AdminMethod];
 
-/** The methods that change something. The registry's types say which: the compiler refuses a list that differs. */
+/**
+ * The methods that change the cluster. The type makes the compiler refuse a list that differs from the method
+ * registry.
+ */
 const WRITES: Readonly<Record<WriteMethod, true>> = {
   'broker.cordon': true,
   'broker.dismiss': true,

@@ -14,11 +14,14 @@ const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
 const RETRY_MS = 250;
 
-/** What a watch is built from. */
+/** The options of an `AdminWatch`. */
 export interface AdminWatchOptions extends ConnectionOptions {
   /** The last revision that the caller has seen. Without it the watch starts with the next change. */
   readonly fromRevision?: number;
-  /** The `stamp` that came with `fromRevision`. With it, a restored cluster is noticed even after it has passed that revision. */
+  /**
+   * The `stamp` that came with `fromRevision`. It lets the watch notice a restored cluster, even one that has
+   * passed that revision again.
+   */
   readonly stamp?: string;
   /** Whether the changes include new events of the history. */
   readonly history?: boolean;
@@ -83,7 +86,7 @@ export class AdminWatch {
     this.#link?.close();
   }
 
-  /** Watches over one connection. Resolves when it breaks. */
+  /** Watches over one connection, and resolves when that connection breaks. */
   async #follow(endpoint: string): Promise<void> {
     const { net, clock, token } = this.#connecting;
     const bearer = token === undefined ? undefined : await readTokenWithin(token, clock, ANSWER_TIMEOUT_MS);
@@ -116,7 +119,7 @@ export class AdminWatch {
         ANSWER_TIMEOUT_MS,
       );
     } catch (error) {
-      // A node of a release without stamps refuses the parameter.
+      // A node of an older release refuses the `stamp` parameter, so the request is repeated without it.
       const isUnknown = error instanceof EvenkeelError && error.code === 'invalid_argument';
       if (stamp === undefined || !isUnknown) throw error;
       return link.request('watch', params, ANSWER_TIMEOUT_MS);
@@ -131,7 +134,8 @@ export class AdminWatch {
   #take(notification: Notification): void {
     const { method, params } = notification;
     const { revision, stamp, done, more } = params;
-    // A snapshot or long revision that arrives in part must be sent again from its start.
+    // The position advances only after the last part of a snapshot or a long revision, since a new connection
+    // must fetch it from its start.
     const isWhole = method === 'watch.snapshot' ? done === true : more !== true;
     if (typeof revision === 'number' && isWhole) this.#reach(revision, stamp);
     this.#options.onNotification(notification);

@@ -2,21 +2,26 @@ import type { Clock } from '../../platform/clock.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { within } from '../../platform/waits.ts';
 
-/** Work that concurrent calls need only once, such as a dial. Each call keeps its own time limit. */
+/**
+ * Shares one run of some work, such as a dial, among concurrent calls. Each call keeps its own time limit.
+ */
 export class SingleFlight<T> {
   readonly #clock: Clock;
   readonly #work: (expiresAt: number) => Promise<T>;
   #running: { readonly result: Promise<T>; readonly expiresAt: number } | null = null;
-  /** The last time limit of any call. */
+  /** The latest time limit that any call has given. */
   #latest = -Infinity;
 
-  /** @param work must end by the time that it is given, ms on the clock */
+  /** @param work Must end by the time that it is given, in ms on the clock. */
   constructor(clock: Clock, work: (expiresAt: number) => Promise<T>) {
     this.#clock = clock;
     this.#work = work;
   }
 
-  /** Begins the work, or waits for the one under way. If that had less time and fails, it gets one more try. */
+  /**
+   * Starts the work, or waits for the run that is under way. If that run had an earlier time limit and fails,
+   * the work is tried once more.
+   */
   async join(expiresAt: number): Promise<T> {
     const hasMoreTime = expiresAt > (this.#running?.expiresAt ?? Infinity);
     this.#latest = Math.max(this.#latest, expiresAt);

@@ -7,7 +7,10 @@ import { profileNamed, readProfiles } from './profiles.ts';
 import { dialingOf, merged, settingsIn, type Dialing } from './settings.ts';
 import type { TokenSource } from './token-source.ts';
 
-/** How a client reaches the cluster. What is left out comes from the variables of the CLI, `EVENKEEL_PROFILE` included. */
+/**
+ * How a client reaches the cluster. Options that are left out come from the CLI's environment variables,
+ * including `EVENKEEL_PROFILE`.
+ */
 export interface ConnectionOptions {
   /** One or more nodes, as `host:port` or URL: a list, or text with commas. Default: `EVENKEEL_ENDPOINTS`, or `127.0.0.1:7401`. */
   readonly endpoints?: string | readonly string[] | undefined;
@@ -19,9 +22,12 @@ export interface ConnectionOptions {
   readonly ca?: string | undefined;
   /** The path of a client certificate. Default: `EVENKEEL_CERT`. */
   readonly cert?: string | undefined;
-  /** The path of its private key. Default: `EVENKEEL_KEY`. */
+  /** The path of the client certificate's private key. Default: `EVENKEEL_KEY`. */
   readonly key?: string | undefined;
-  /** Replaces the network, as in a simulation. A client that is given this and `endpoints` reads no variable. */
+  /**
+   * Replaces the network, as in a simulation. A client that is given this and `endpoints` reads no
+   * environment variable.
+   */
   readonly net?: Net | undefined;
   /** Replaces the system's clock. */
   readonly clock?: Clock | undefined;
@@ -55,8 +61,8 @@ export const CONNECTION_RULES: Rules<ConnectionOptions> = {
 };
 
 /**
- * Checks the options of a class, and returns its connection. Options with a `net` are not checked: programs that
- * build one also pass objects with keys of their own.
+ * Checks the options of a class, and fills in the defaults of its connection. Options with a `net` are not
+ * checked, since programs that pass one also pass extra keys of their own.
  */
 export function checkedConnecting(
   owner: string,
@@ -67,7 +73,10 @@ export function checkedConnecting(
   return connectingOf(options);
 }
 
-/** @throws {EvenkeelError} `invalid_argument`, or `not_found` for a profile */
+/**
+ * Fills in the defaults of connection options, from the environment and the profile.
+ * @throws {EvenkeelError} `invalid_argument`, or `not_found` for an unknown profile
+ */
 export function connectingOf(options: ConnectionOptions): Connecting {
   const dialing = dialingFor(options);
   if (dialing.endpoints.length === 0)
@@ -77,7 +86,8 @@ export function connectingOf(options: ConnectionOptions): Connecting {
 
 function dialingFor({ net, endpoints, token, tokenFile, ca, cert, key }: ConnectionOptions): Dialing {
   const namesFiles = [tokenFile, ca, cert, key].some(PATH.accepts);
-  // Such a network may have addresses of its own, and TLS already, from keys in PEM that are still among the options.
+  // A network that the program supplies is used as it is. It may have its own form of address, and may
+  // already do TLS with PEM keys from these options.
   if (net !== undefined && typeof endpoints === 'object' && !namesFiles) return { net, endpoints, token };
   const given = { endpoints: endpoints && [endpoints].flat().join(), token, tokenFile, ca, cert, key };
   const env = net !== undefined && endpoints !== undefined ? {} : process.env;

@@ -35,9 +35,10 @@ export function required(rule: Rule): Rule {
 }
 
 /**
- * Checks options as a program without types may pass them. No message quotes a string: it may be a secret.
+ * Checks options at run time, since a program without types may pass anything. No message quotes a string
+ * value, which may be a secret.
  *
- * @param owner What takes the options, for the message.
+ * @param owner The function or class that takes the options, for the message.
  * @throws {EvenkeelError} `invalid_argument`
  */
 export function checkOptions(owner: string, options: unknown, rules: Readonly<Record<string, Rule>>): void {

@@ -9,7 +9,10 @@ import { didYouMean, similar } from '../../platform/text/similar.ts';
 const PATH_SETTINGS = ['ca', 'cert', 'key', 'tokenFile'] as const;
 const SETTINGS: readonly string[] = ['endpoints', ...PATH_SETTINGS, 'tlsServerName'];
 
-/** How to reach one cluster. Each field has the value of the option with its name. It names files, and has no secret. */
+/**
+ * The saved settings for reaching one cluster. Each field means the same as the option of that name. A
+ * profile holds paths of files, and never a secret.
+ */
 export type Profile = {
   [Setting in 'endpoints' | 'tlsServerName' | (typeof PATH_SETTINGS)[number]]?: string;
 };
@@ -33,8 +36,9 @@ function pathOf(env: Env): string | null {
 }
 
 /**
- * Reads `~/.config/evenkeel/config.json`, if it exists. Its paths may be relative to its directory, or begin with `~/`. It decides where a
- * token is sent, so other users may have no access to it.
+ * Reads the profiles in `~/.config/evenkeel/config.json`, if the file exists. Its paths may be relative to
+ * its directory, or begin with `~/`. The file decides where a token is sent, so it is refused if other users
+ * have access to it.
  * @throws EvenkeelError `invalid_argument`
  */
 export function readProfiles(env: Env): Profiles {
@@ -52,7 +56,7 @@ export function readProfiles(env: Env): Profiles {
   return { current, profiles: new Map(entries) };
 }
 
-// Checked by hand: every command reads this file, and loading zod would slow its start.
+// A profile is validated by hand, because every command reads this file and loading zod would slow its start.
 function profileOf(fields: unknown, env: Env, invalid: (problem: string) => Error): Profile {
   const rule = `it may only have the texts ${SETTINGS.join(', ')}`;
   if (!isObject(fields)) throw invalid(rule);
@@ -73,7 +77,10 @@ export function writeProfiles(env: Env, { current, profiles }: Profiles): void {
   writePrivateFile(path, `${JSON.stringify({ current, profiles: Object.fromEntries(profiles) }, null, 2)}\n`);
 }
 
-/** @throws EvenkeelError `not_found` */
+/**
+ * Returns the profile with this name.
+ * @throws EvenkeelError `not_found`
+ */
 export function profileNamed({ profiles }: Profiles, name: string): Profile {
   const profile = profiles.get(name);
   if (profile !== undefined) return profile;

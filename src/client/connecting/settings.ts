@@ -10,10 +10,10 @@ import type { TokenSource } from './token-source.ts';
 
 export const DEFAULT_ENDPOINT = '127.0.0.1:7401';
 
-/** How to reach a cluster, as flags, options, variables or a profile say it. */
+/** How to reach a cluster, as given by flags, options, environment variables or a profile. */
 export type Settings = Profile & { token?: TokenSource };
 
-/** The variable of each setting. */
+/** The environment variable of each setting. */
 export const VARIABLES = {
   endpoints: 'EVENKEEL_ENDPOINTS',
   ca: 'EVENKEEL_CA',
@@ -24,7 +24,7 @@ export const VARIABLES = {
   token: 'EVENKEEL_TOKEN',
 } as const satisfies Record<keyof Settings, string>;
 
-/** Returns the settings that the variables give. An empty variable gives none. */
+/** Returns the settings that the environment gives. An empty variable counts as unset. */
 export function settingsIn(env: Env): Settings {
   return Object.fromEntries(
     Object.entries(VARIABLES).flatMap(([setting, variable]) =>
@@ -34,8 +34,8 @@ export function settingsIn(env: Env): Settings {
 }
 
 /**
- * Fills in what `first` leaves undefined. Credentials come from one source, so that a leftover token does not outrank the
- * certificate in a flag.
+ * Fills in from `second` what `first` leaves undefined. All credentials come from one of the two, so that a
+ * leftover token does not override a certificate in a flag.
  */
 export function merged(
   first: { [Name in keyof Settings]?: Settings[Name] | undefined },
@@ -47,7 +47,7 @@ export function merged(
   return { ...(hasCredentials ? place : second), ...Object.fromEntries(given) };
 }
 
-/** Whom to dial, over which network, and as whom. */
+/** What a client needs in order to connect: the network, the endpoints and the credentials. */
 export interface Dialing {
   readonly net: Net;
   readonly endpoints: readonly string[];
@@ -57,9 +57,9 @@ export interface Dialing {
 }
 
 /**
- * Checks the settings and reads their files.
+ * Checks the settings, and reads the files that they name.
  *
- * @param names What messages call two of the settings.
+ * @param names How messages refer to the CA and the token file, for example by their flags.
  * @throws {EvenkeelError} `invalid_argument`
  */
 export function dialingOf(settings: Settings, net: Net, names: { ca: string; tokenFile: string }): Dialing {
@@ -91,7 +91,10 @@ export function dialingOf(settings: Settings, net: Net, names: { ca: string; tok
   throw new EvenkeelError('invalid_argument', message);
 }
 
-/** Loads TLS at the first connection: most commands of the CLI need none. */
+/**
+ * Wraps a network in TLS. The TLS module is loaded only at the first connection, since most commands of the
+ * CLI need none.
+ */
 function secured(net: Net, keys: () => TlsKeys, serverName: string | undefined): Net {
   return {
     connect: async (...args) =>
@@ -108,8 +111,8 @@ function tokenIn(path: string, name: string): TokenSource {
 }
 
 /**
- * Reads files now, and again for each connection, so that a broker or watch follows a rotation. While they are half
- * replaced, the last good value stands. A pipe is read once.
+ * Returns a function that reads the files again for each connection, so that a broker or a watch follows a
+ * rotation. While the files are half replaced, it returns the last good value. A pipe is read only once.
  */
 function fresh<T>(paths: readonly (string | undefined)[], read: () => T): () => T {
   let value = read();
@@ -117,7 +120,7 @@ function fresh<T>(paths: readonly (string | undefined)[], read: () => T): () => 
     try {
       if (paths.every((path) => path === undefined || statSync(path).isFile())) value = read();
     } catch {
-      // The node says so if the old value no longer works.
+      // The last good value stays in use. If it no longer works, the node's refusal says so.
     }
     return value;
   };

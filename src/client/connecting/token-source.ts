@@ -6,7 +6,10 @@ import { messageOf } from '../../platform/thrown.ts';
 /** A bearer token, or a function that returns the current one. */
 export type TokenSource = string | (() => string | Promise<string>);
 
-/** @throws EvenkeelError `unauthenticated` if the function fails, or the text cannot be a token */
+/**
+ * Returns the current token, without surrounding white space.
+ * @throws EvenkeelError `unauthenticated` if the function fails, or the text cannot be a token
+ */
 export async function readToken(source: TokenSource): Promise<string> {
   let token: string;
   try {

@@ -3,17 +3,20 @@ import type { Writable } from 'node:stream';
 import { fieldOf } from '../../platform/thrown.ts';
 import { encoderOf } from './parsed-body.ts';
 
-/** The body of a request, as it is sent to one owner after another. */
+/** The body of a request, which may be sent to several owners in turn until one accepts it. */
 export interface Body {
-  /** Whether work on this worker would find the request as it arrived. */
+  /**
+   * Whether nothing has been read from the request's stream for forwarding, so that work on this worker can
+   * still read it.
+   */
   readonly isUntouched: boolean;
-  /** Whether another attempt can send all of it. */
+  /** Whether the whole body is still available for another attempt. */
   readonly isWhole: boolean;
-  /** Sets the headers that describe it. */
+  /** Sets the headers that describe the body, such as its length. */
   describe(headers: OutgoingHttpHeaders): void;
-  /** Writes it from its first byte on, and ends the stream. */
+  /** Writes the body to the owner from its first byte on, and ends the stream. */
   sendTo(owner: Writable): void;
-  /** Stops sending. */
+  /** Stops sending the body to the current owner. */
   detach(): void;
   /** Drops what has not been sent, so that the caller's connection can take its next request. */
   discard(): void;
@@ -29,7 +32,8 @@ export const NO_BODY: Body = {
 };
 
 /**
- * @param parsed what a framework has made of the body, if the request does not have it as `body`
+ * Wraps the body of a request for forwarding, whether or not a framework has already read it.
+ * @param parsed The framework's parsed body, if it is not at `request.body`.
  * @throws {EvenkeelError} `invalid_argument` if the body has been read, and cannot be sent again
  */
 export function bodyOf(request: IncomingMessage, parsed: unknown, maxKeptBytes: number): Body {
@@ -44,7 +48,8 @@ export function bodyOf(request: IncomingMessage, parsed: unknown, maxKeptBytes: 
     describe(sent) {
       bytes ??= encode();
       sent['content-length'] = bytes.length;
-      // A parser inflates a body, and decodes its text.
+      // A framework's parser may have decompressed the body and decoded its text, so the headers are adjusted
+      // to the bytes that are sent.
       const isGzip = bytes[0] === 0x1f && bytes[1] === 0x8b;
       const length = headers['content-length'];
       const isAsSent = isBytes && (length === undefined ? isGzip : bytes.length === Number(length));
@@ -63,11 +68,13 @@ function hasBody(request: IncomingMessage): boolean {
   return encoding !== undefined || Number(length ?? 0) > 0;
 }
 
-/** A body that is read at the owner's pace. Its beginning is kept for another attempt. */
+/**
+ * A body that is streamed as fast as the owner reads it. Its beginning is kept in memory for another attempt.
+ */
 class StreamedBody implements Body {
   readonly #request: IncomingMessage;
   #roomBytes: number;
-  /** All that has been read; `null` once that is too much. */
+  /** The chunks that have been read so far, or `null` once they exceed the limit. */
   #kept: Buffer[] | null = [];
   #owner: Writable | null = null;
   #isUntouched = true;
@@ -85,7 +92,10 @@ class StreamedBody implements Body {
     return this.#kept !== null;
   }
 
-  /** Whatever `Connection` names, the owner must see where the body ends. */
+  /**
+   * Sets the length or chunked encoding again. The caller's `Connection` header may have had them stripped,
+   * but the owner must see where the body ends.
+   */
   describe(headers: OutgoingHttpHeaders): void {
     const length = this.#request.headers['content-length'];
     if (length === undefined) headers['transfer-encoding'] = 'chunked';

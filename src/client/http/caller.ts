@@ -6,11 +6,13 @@ import { NO_BODY, type Body } from './body.ts';
 export interface Caller {
   readonly request: IncomingMessage;
   readonly body: Body;
-  /** Takes the body of the answer. */
+  /** The stream to which the body of the answer is written. */
   readonly stream: Writable;
-  /** For an upgrade: the connection, and the bytes that followed the request. */
+  /**
+   * For an upgrade, the connection and the bytes that followed the request. It is `null` for a plain request.
+   */
   readonly upgrade: { readonly socket: Duplex; readonly head: Buffer } | null;
-  /** Whether some attempt may have reached the work. */
+  /** Whether any attempt may have started the work, so that repeating the request is unsafe. */
   mayHaveBegun: boolean;
   writeHead(status: number, headers: OutgoingHttpHeaders, message?: string): void;
 }
@@ -22,18 +24,19 @@ export function callerOfRequest(request: IncomingMessage, response: ServerRespon
     stream: response,
     upgrade: null,
     mayHaveBegun: false,
-    // Middleware that wraps `writeHead` may drop the headers if the message is not a text.
+    // The status message is always given, since middleware that wraps `writeHead` may drop the headers
+    // otherwise.
     writeHead(status, headers, message = STATUS_CODES[status] ?? '') {
       if (request.httpVersionMajor === 2) response.writeHead(status, headers);
       else response.writeHead(status, message, headers);
-      // An answer of unknown length may take long to send its first byte.
+      // The headers of an answer of unknown length are sent at once, since its first byte may take long.
       if (headers['content-length'] === undefined) response.flushHeaders();
     },
   };
 }
 
 export function callerOfUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Caller {
-  // The server has handed the socket over without a listener, and an error would end the process.
+  // Node hands an upgraded socket over without an error listener, so an error would end the process.
   socket.on('error', () => {});
   return {
     request,
@@ -56,17 +59,24 @@ export function hasLeft({ stream, request }: Caller): boolean {
   return stream.destroyed || request.socket.destroyed;
 }
 
-/** Tells the caller that the answer is not whole. A stream of HTTP/2 would end as if it were, unless it gets an error. */
+/**
+ * Breaks the connection off, so that the caller sees that the answer is incomplete. An HTTP/2 stream needs an
+ * error for that, or it would end normally.
+ */
 export function breakOff({ stream, request }: Caller): void {
   stream.destroy(request.httpVersionMajor === 2 ? new Error('the answer is not whole') : undefined);
 }
 
-/** By connection: what waits for its end. A caller may pipeline any number of requests. */
+/**
+ * For each connection, the callbacks that wait for it to close. They share one listener, since a caller may
+ * pipeline any number of requests.
+ */
 const awaitingClose = new WeakMap<Duplex, Set<() => void>>();
 
 /**
- * Calls back when the answer has ended, or the caller has left. A response that waits behind others hears nothing of that itself.
- * @returns a function that removes the callback
+ * Calls back when the answer has ended or the caller has left. It watches the connection too, since a
+ * pipelined response that waits behind others gets no `close` event.
+ * @returns A function that removes the callback.
  */
 export function onEnd(caller: Caller, callback: () => void): () => void {
   const { socket } = caller.request;
@@ -81,7 +91,10 @@ export function onEnd(caller: Caller, callback: () => void): () => void {
   };
 }
 
-/** The bodies of a worker's own answers. The caller may be a stranger, so they name no worker and no address. */
+/**
+ * The bodies of the error answers that a worker sends itself. The caller may be untrusted, so they name no
+ * worker and no address.
+ */
 export const ANSWERS = {
   notBegun: { code: 'unavailable', message: 'the request has not been processed; send it again' },
   unknown: { code: 'outcome_unknown', message: 'the request may have been processed, but has no answer' },
@@ -89,7 +102,7 @@ export const ANSWERS = {
   noKey: { code: 'invalid_argument', message: 'the key of the request cannot be read' },
 } as const;
 
-/** Sends an answer in place of the service. */
+/** Sends a JSON answer from the worker itself, without involving the service. */
 export function answer(
   caller: Caller,
   status: number,

@@ -9,11 +9,19 @@ import { isEventStream } from './headers.ts';
 import { ResponseHead } from './response-head.ts';
 import { PATIENT_MS } from './socket-outcome.ts';
 
-/** How often a response is looked at while its shard is leaving or its caller has left. It has no events for all that, ms. */
+/**
+ * How often a response is polled while its shard is leaving or its caller has left, ms. Node has no events
+ * for all the changes that matter then.
+ */
 const REVIEW_MS = 20;
-/** How long a route that has not begun to answer keeps the turn of its key after its caller has left, ms. */
+/**
+ * How long an ordered route that has not begun to answer still blocks its key after its caller has left, ms.
+ */
 const ABANDONED_TURN_MS = 60_000;
-/** How long such a route keeps the turn after it has seen that its caller has left, and is done with its key, ms. */
+/**
+ * How long an ordered route still blocks its key after it has noticed that its caller has left, and has
+ * stopped using the key, ms.
+ */
 const LAST_STEPS_MS = 1_000;
 
 export interface ExchangeOptions {
@@ -22,23 +30,32 @@ export interface ExchangeOptions {
   readonly running: RunningRequest;
   /** How long a route is waited for after its caller has left, ms. */
   readonly handOverMs: number;
-  /** The next request of the key waits for this one. */
+  /** Whether the next request for the same key waits until this one ends. */
   readonly keepsTurn: boolean;
-  /** Another worker has passed the request on. */
+  /** Whether another worker has forwarded the request. */
   readonly isHop: boolean;
-  /** An answer after the hand-over could acknowledge a change that is lost. */
+  /**
+   * Whether the response is cut off if it outlasts the hand-over. A later answer could acknowledge a change
+   * that was lost.
+   */
   readonly mustEndInTime: boolean;
-  /** The work says when it is done with the state, so an answer of unknown length may then go on as a download. */
+  /**
+   * Whether the return of the work means that it is done with the state. An answer of unknown length may then
+   * continue after the shard has left.
+   */
   readonly trustsWork: boolean;
-  /** The worker has `onDeactivate`, so only a GET may go on like that. */
+  /**
+   * Whether the worker saves state in `onDeactivate`. Then only a GET may continue after the shard has left.
+   */
   readonly isSaved: boolean;
-  /** The caller has got a failure in place of the route's answer. */
+  /** Called when the response is cut off, and the caller gets a failure in place of the route's answer. */
   readonly onCut: () => void;
 }
 
 /**
- * A request and its response, on the owner. It keeps the shard until the response ends. When the shard leaves, an event
- * stream is ended and a download goes on without it. Any other response that misses the hand-over is cut off.
+ * A request and its response on the worker that owns the key. The exchange delays the shard's hand-over until
+ * the response ends. When the shard leaves, an event stream is ended, and a download continues without the
+ * shard. Any other response that outlasts the hand-over is cut off.
  */
 export class Exchange {
   readonly #caller: Caller;
@@ -46,12 +63,12 @@ export class Exchange {
   readonly #options: ExchangeOptions;
   readonly #head: ResponseHead;
   readonly #timer: ResettableTimer;
-  /** What to do at the end; `null` after it. */
+  /** The callbacks to run when the exchange ends, or `null` once it has ended. */
   #atEnd: (() => void)[] | null;
   #isWorking = true;
   readonly #beganAtMs: number;
   #leftAtMs: number | null = null;
-  /** When the route was last known to work, since it has seen that its caller has left. */
+  /** The last time at which the route was known to be working, after it noticed that its caller had left. */
   #noticedAtMs: number | null = null;
 
   constructor(caller: Caller, response: ServerResponse, options: ExchangeOptions) {
@@ -67,7 +84,7 @@ export class Exchange {
     ];
   }
 
-  /** Calls the work, and returns its result. The exchange may last longer. */
+  /** Calls the work, and returns its result. The response, and so the exchange, may last longer. */
   async run<T>(work: () => T | Promise<T>): Promise<T> {
     try {
       return await this.#begin(work);
@@ -76,7 +93,7 @@ export class Exchange {
     }
   }
 
-  /** Returns the result once the request no longer keeps its shard. */
+  /** Resolves with `result` once the exchange has ended, and no longer delays its shard. */
   ended<T>(result: T): T | Promise<T> {
     const atEnd = this.#atEnd;
     return atEnd === null ? result : new Promise((resolve) => atEnd.push(() => resolve(result)));
@@ -110,10 +127,14 @@ export class Exchange {
     this.#end();
   };
 
-  /** A route that has the whole request does not stop because its caller has left, and may still write to the store. */
+  /**
+   * Whether the route may still be working although its caller has left. A route that has the whole request
+   * goes on, and may still write to the store.
+   */
   #mayStillWork(): boolean {
     const { clock, shard, handOverMs, keepsTurn, running } = this.#options;
-    // A stream that is piped into the response never ends it once the caller has left.
+    // A response that has begun gets the shorter wait, since a stream that is piped into it never ends it
+    // once the caller has left.
     const abandonedMs = keepsTurn && !this.#response.headersSent ? ABANDONED_TURN_MS : handOverMs;
     if (this.#leftAtMs === null && keepsTurn) this.#watchForNotice();
     this.#leftAtMs ??= clock.now();
@@ -125,8 +146,8 @@ export class Exchange {
   }
 
   /**
-   * Some frameworks, such as Koa 2, do not end a response whose caller has left. When the route has returned, they look at
-   * `socket.writable`, and then do nothing. That look is the only sign that the work is over.
+   * Detects that the route has returned after its caller has left. Some frameworks, such as Koa 2, then read
+   * `socket.writable` and never end the response. That read is the only sign that the work is over.
    */
   #watchForNotice(): void {
     const { socket } = this.#caller.request;
@@ -144,15 +165,19 @@ export class Exchange {
   }
 
   #endEvents(): void {
-    // The route may write once more, and that error would end the process.
+    // The route may write after the end, and without a listener that error would end the process.
     this.#response.on('error', () => {}).end();
   }
 
-  /** To the route this looks like a caller that has left. An answer through the response would make the route's own throw. */
+  /**
+   * Answers 502 on the socket, and breaks the connection. The route sees a caller that has left, whereas an
+   * answer through the response would make the route's own answer throw.
+   */
   #cut(): void {
     const { request } = this.#caller;
     const { socket, headersSent } = this.#response;
-    // Without an answer, a balancer might send the request again. A worker that has passed it on answers by itself.
+    // Without an answer, a load balancer might send the request again. A worker that forwarded the request
+    // sends that answer itself.
     if (socket !== null && !headersSent && !this.#options.isHop && request.httpVersionMajor === 1)
       answer(callerOfUpgrade(request, socket, Buffer.alloc(0)), 502, ANSWERS.unknown);
     breakOff(this.#caller);
@@ -171,12 +196,16 @@ export class Exchange {
       this.#head.get('connection') !== 'close'
     )
       return;
-    // A close would reset the connection before the other worker has read the answer (RFC 9112, 9.6). That worker closes it.
+    // Closing now would reset the connection before the forwarding worker has read the answer (RFC 9112,
+    // 9.6). So that worker is left to close it.
     this.#head.replace('connection', 'keep-alive');
     this.#response.once('finish', () => request.unpipe().resume());
   }
 
-  /** A caller who leaves at once says nothing about the service. */
+  /**
+   * Counts a request whose caller left without an answer. It counts as failed only if the caller waited a
+   * while, since a quick leave says nothing about the service.
+   */
   #countIfUnanswered(): void {
     const { clock, running } = this.#options;
     if (this.#response.headersSent || this.#response.writableEnded || !hasLeft(this.#caller)) return;

@@ -12,7 +12,10 @@ import { Hop } from './hop.ts';
 import type { UpgradeOptions } from './options.ts';
 import { originOf, type Origin } from './worker-address.ts';
 
-/** An idle connection closes before Node's server would close it, after 5 s. A request could cross that close. */
+/**
+ * Idle connections to other workers close after 4 s, before Node's server closes them after 5 s. Otherwise a
+ * request could race with that close.
+ */
 const AGENT_OPTIONS = { keepAlive: true, timeout: 4_000 };
 
 interface ForwarderOptions extends Connecting {
@@ -22,7 +25,7 @@ interface ForwarderOptions extends Connecting {
   /** The keys of the worker's resources. */
   readonly resources: readonly string[];
   readonly onError: (error: EvenkeelError) => void;
-  /** An owner has not taken a request. */
+  /** Called when an owner has not accepted a forwarded request. */
   readonly onHopFailed: (owner: string) => void;
 }
 
@@ -35,14 +38,20 @@ interface Forwarding extends Pick<UpgradeOptions, 'idempotent' | 'agent'> {
   readonly isOwned: () => boolean;
 }
 
-/** Passes requests to the owners of their keys. It watches the routes, and keeps connections to the other workers. */
+/**
+ * Forwards requests to the owners of their keys. It watches the routes, and keeps connections to the other
+ * workers.
+ */
 export class Forwarder {
   readonly #host: SendHost;
   readonly #onHopFailed: ForwarderOptions['onHopFailed'];
   readonly #isSelf: (target: Target) => boolean;
   readonly #agents = { 'http:': new Agent(AGENT_OPTIONS), 'https:': new TlsAgent(AGENT_OPTIONS) };
   readonly #hops = new Map<Hop, { readonly resource: string; readonly target: Target }>();
-  /** By the object that routes keep for each registration. */
+  /**
+   * The parsed address of each owner. The key is an object that the routes replace when the owner registers
+   * again.
+   */
   readonly #origins = new WeakMap<Target['addresses'], Origin>();
   #isStopped = false;
 
@@ -58,7 +67,8 @@ export class Forwarder {
           if (watch.routes.isSuperseded(resource, target)) hop.superseded();
       },
       onError({ code, message, data, retriable }, times) {
-        // The worker itself reports that the nodes are out of reach.
+        // Retriable errors are not reported here, since the worker itself reports that the nodes are
+        // unreachable.
         if (times === 1 && !retriable)
           options.onError(new EvenkeelError(code, `the worker cannot pass requests on: ${message}`, data));
       },
@@ -67,10 +77,10 @@ export class Forwarder {
   }
 
   /**
-   * Tries the owners of a key until one takes the request. Resolves with `true` once the caller has its answer or has left, and
-   * with `false` if the work can run on this worker.
+   * Tries the owners of a key until one accepts the request. Resolves with `true` once the caller has its
+   * answer or has left, and with `false` if this worker has become the owner.
    *
-   * @throws {EvenkeelError} if it gives up
+   * @throws {EvenkeelError} if no owner accepts the request in time
    */
   forward(caller: Caller, forwarding: Forwarding): Promise<boolean> {
     const { resource, key, timeoutMs, idempotent, isOwned } = forwarding;
@@ -80,12 +90,14 @@ export class Forwarder {
       timeoutMs,
       idempotent,
       awaitsAttempts: true,
-      // The last worker would wait in vain for a successor that starts only after it has ended.
+      // A stopped worker gives up if no other worker exists, since its successor may start only after this
+      // process has ended.
       needsWorker: () => this.#isStopped,
     });
     return sending.run(async (target) => {
       if (hasLeft(caller)) return true;
-      // A body that has been read from reaches the work only in a new request, also on this worker.
+      // Once part of the body has been read, the work needs a new request. So this worker then forwards to
+      // itself.
       if (isOwned() && caller.body.isUntouched) return false;
       if (!isOwned() && this.#isSelf(target))
         throw new EvenkeelError('unavailable', 'the shard has not started');
@@ -108,7 +120,10 @@ export class Forwarder {
     });
   }
 
-  /** Ends the tunnels and event streams, also those that are still to open. They would keep the process from ending. */
+  /**
+   * Ends all forwarded tunnels and event streams, including those that open later. They would keep the
+   * process from exiting.
+   */
   workerStopped(): void {
     this.#isStopped = true;
     for (const hop of this.#hops.keys()) hop.endIfEndless();

@@ -32,11 +32,11 @@ import { originOf } from './worker-address.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
 import { deadlineFor } from '../../protocol/index.ts';
 
-/** Many requests fail for one cause. */
+/** Each kind of failure is reported at most this often, since many requests fail for the same cause. */
 const REPORT_EVERY_MS = 10_000;
 const RETRY_SOON = { 'retry-after': '1' };
 
-/** A request as the program hands it in. */
+/** The arguments with which the program hands a request to the worker. */
 interface Given<Name extends string, State, T> {
   readonly resource: Name;
   readonly key: string;
@@ -49,14 +49,17 @@ interface Call<Name extends string, State, T> extends Omit<Given<Name, State, T>
   readonly work: ScopedWork<Name, State, T>;
 }
 
-/** Takes a worker's HTTP requests and upgrades. It runs each here, passes it to the owner, or answers that it cannot. */
+/**
+ * Takes a worker's HTTP requests and upgrades. Each is run on this worker, forwarded to the key's owner, or
+ * answered with an error.
+ */
 export class Gateway<Name extends string, State> {
   readonly #session: WorkerSession<Name, State>;
   readonly #handOverMs: number;
-  /** Once the worker has stopped, it is open only while a request is being passed on. */
+  /** The forwarder. After the worker has stopped, it stays open only while a request is being forwarded. */
   #forwarder: Forwarder | null = null;
   #forwarding = 0;
-  /** By the kind of failure. */
+  /** For each kind of failure, the time before which it is not reported again. */
   readonly #quietUntilMs = new Map<string, number>();
 
   /** @throws {EvenkeelError} `invalid_argument` if other workers could not reach this one */
@@ -68,7 +71,8 @@ export class Gateway<Name extends string, State> {
         'to take HTTP requests, give joinCluster the address of this server, such as http://10.0.0.7:8080';
       throw new EvenkeelError('invalid_argument', message);
     }
-    // The routes must be there before an outage of the nodes.
+    // The forwarder starts watching the routes now, so that it has them if the nodes become unreachable
+    // later.
     this.#openForwarder();
     unawaited(
       session.stopped.then(() => {
@@ -78,7 +82,10 @@ export class Gateway<Name extends string, State> {
     );
   }
 
-  /** @param via with `serve`, the work only begins the request, and the call lasts until the response ends */
+  /**
+   * Runs or forwards one request.
+   * @param via With `serve`, the work only dispatches the request, so the call lasts until the response ends.
+   */
   handle<T>(
     { resource, key, work, options }: Given<Name, State, T>,
     request: IncomingMessage,
@@ -118,7 +125,7 @@ export class Gateway<Name extends string, State> {
     head: Buffer,
   ): Promise<T | undefined> {
     const caller = callerOfUpgrade(request, socket, head);
-    // A new tunnel would keep the process from ending.
+    // A stopped worker refuses upgrades, since a new tunnel would keep the process from exiting.
     if (this.#session.state === 'stopped') return this.#giveUp(caller);
     const { connecting, monitor } = this.#session;
     const accept: ScopedWork<Name, State, T> = async (shard, running) => {
@@ -131,7 +138,10 @@ export class Gateway<Name extends string, State> {
     return this.#take({ ...call, caller, work: accept });
   }
 
-  /** The caller's answer names no cause, so the operator must get it. */
+  /**
+   * Reports the cause of a failed request to `onError`, at a limited rate. The answer to the caller does not
+   * name the cause.
+   */
   report(what: string, { code, message, data }: EvenkeelError): void {
     const { connecting, monitor } = this.#session;
     if (connecting.clock.now() < (this.#quietUntilMs.get(what) ?? -Infinity)) return;
@@ -146,7 +156,8 @@ export class Gateway<Name extends string, State> {
     const mark = headers[HOP_HEADER]?.toString();
     if (mark !== undefined) {
       this.#session.monitor.requests.hopReceived();
-      // Work that passes its headers to another service must not pass the mark on.
+      // The hop header is removed, so that work which copies its headers to another service does not pass it
+      // on.
       delete headers[HOP_HEADER];
     }
     const { timeoutMs = deadlineFor(this.#session.failoverMs) } = options;
@@ -166,7 +177,10 @@ export class Gateway<Name extends string, State> {
     return this.#giveUp(caller);
   }
 
-  /** Returns `null` if the worker does not own the key, and `busy` if the work could not begin in time. */
+  /**
+   * Runs the work on this worker. Returns `null` if the worker does not own the key, and `busy` if the work
+   * could not begin in time.
+   */
   async #runHere<T>(
     { resource, key, caller, work, options }: Call<Name, State, T>,
     endMs: number,
@@ -184,7 +198,7 @@ export class Gateway<Name extends string, State> {
     const running = this.#session.tryRun(resource, key, begin, options);
     if (running === null || call.hasBegun) return running;
     try {
-      // It waits for `onActivate`, or in the queue of its key.
+      // The work has not begun yet: it waits for `onActivate`, or in the queue of its key.
       return await within(clock, endMs - clock.now(), running, async () => {
         call.isWanted = false;
         return call.hasBegun ? running : 'busy';
@@ -195,7 +209,10 @@ export class Gateway<Name extends string, State> {
     }
   }
 
-  /** Returns `false` if this worker has become the owner, and `true` if the caller has been answered. */
+  /**
+   * Forwards the request. Returns `true` once the caller has been answered, and `false` if this worker has
+   * become the owner.
+   */
   async #passOn(call: Call<Name, State, unknown>, endMs: number): Promise<boolean> {
     const { resource, key, caller, options } = call;
     const session = this.#session;
@@ -216,7 +233,8 @@ export class Gateway<Name extends string, State> {
         thrown instanceof EvenkeelError ? thrown : new EvenkeelError('internal', describeThrown(thrown));
       const what = error.code === 'outcome_unknown' ? 'got no answer from' : 'could not be passed to';
       if (!hasLeft(caller)) this.report(`a request ${what} its owner`, error);
-      // Node may refuse to send a header that it has read. That must not end the process, but leaves the response unusable.
+      // An unexpected error, such as Node refusing to send a header that it had accepted, leaves the response
+      // unusable. So the connection is broken off.
       if (error === thrown) this.#giveUp(caller, error.data['shardCause']);
       else breakOff(caller);
     } finally {
@@ -235,8 +253,8 @@ export class Gateway<Name extends string, State> {
   }
 
   /**
-   * Runs the work of an upgrade, and closes the socket when the shard leaves. A server writes each frame of a WebSocket in one
-   * turn, so a listener of a signal finds the socket between two.
+   * Runs the work of an upgrade, and closes the socket when the shard leaves. WebSocket servers write each
+   * frame within one turn of the event loop, so the close frame cannot land inside another frame.
    */
   async #accept<T>(
     shard: ServedShard<Name, State>,
@@ -250,7 +268,8 @@ export class Gateway<Name extends string, State> {
     const close = (): void => {
       if (written() > before)
         closeForRestart(socket, isWebSocket(caller.request), this.#session.connecting.clock);
-      // Work under way may still accept the socket, for as long as the hand-over waits for it.
+      // Work under way may still accept the socket, so it is refused only once the work or the hand-over has
+      // ended.
       else if (!isWorking || shard.signal.aborted) this.#giveUp(caller);
     };
     const signals = [shard.leaving, shard.signal];

@@ -2,12 +2,18 @@ import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from '
 import { isIPv6 } from 'node:net';
 import { fieldOf } from '../../platform/thrown.ts';
 
-/** Marks a request that a worker has passed on. Its value is `<random text>;wait=<ms>`. The mark grants nothing. */
+/**
+ * The header that marks a request as forwarded by a worker. Its value is `<random text>;wait=<ms>`. It grants
+ * no rights.
+ */
 export const HOP_HEADER = 'evenkeel-hop';
-/** Repeats the mark in a refusal. So no answer of the service's own is taken for one. */
+/**
+ * The header in which a worker's refusal repeats the hop header's value. It tells a refusal from any answer
+ * of the service itself.
+ */
 export const REFUSED_HEADER = 'evenkeel-refused';
 
-/** These concern one connection (RFC 9110, 7.6.1). */
+/** The hop-by-hop headers, which concern one connection and are not forwarded (RFC 9110, 7.6.1). */
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
   'connection',
   'keep-alive',
@@ -31,7 +37,10 @@ export function endToEnd(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
   return kept;
 }
 
-/** Returns the headers of a request for its owner, which say who has sent it (RFC 7239). */
+/**
+ * Returns the headers with which a request is forwarded to its owner. They also name the original caller (RFC
+ * 7239).
+ */
 export function forwardedHeaders({ headers, socket, httpVersion }: IncomingMessage): OutgoingHttpHeaders {
   const kept = endToEnd(headers);
   const append = (name: string, value: string): void => {
@@ -46,12 +55,12 @@ export function forwardedHeaders({ headers, socket, httpVersion }: IncomingMessa
   append('x-forwarded-for', from);
   append('via', `${httpVersion} evenkeel`);
   kept['x-forwarded-proto'] ??= proto;
-  // The owner's server would say "continue" to this worker, which has said it to the caller already.
+  // `Expect` is dropped, since this worker has already sent "100 Continue" to the caller.
   delete kept['expect'];
   return kept;
 }
 
-/** Returns how long the sender of a mark still waits for the work to begin, ms. */
+/** Reads from a hop header how long the forwarding worker still waits for the work to begin, ms. */
 export function waitOf(mark: string): number {
   return Number(/;wait=(\d{1,9})$/.exec(mark)?.[1] ?? Infinity);
 }
@@ -61,7 +70,10 @@ export function isEventStream(type: unknown): boolean {
   return typeof type === 'string' && /^text\/event-stream/i.test(type);
 }
 
-/** Once Node has seen the length, it changes or refuses a `Content-Disposition` beyond ASCII. */
+/**
+ * Moves `Content-Length` behind the other headers. If Node sees the length first, it changes or refuses a
+ * `Content-Disposition` with characters beyond ASCII.
+ */
 export function lengthLast(headers: OutgoingHttpHeaders): OutgoingHttpHeaders {
   if (headers['content-disposition'] === undefined) return headers;
   const { 'content-length': length, ...others } = headers;

@@ -20,7 +20,10 @@ import type { Origin } from './worker-address.ts';
 import { closeForRestart, FrameEnds, isWebSocket } from './web-socket.ts';
 
 const CONNECT_MS = 3_000;
-/** An owner whose shard has a newer owner is cut off once it has been silent this long, ms. Its last answer may be on its way. */
+/**
+ * How long a former owner may stay silent before the hop to it is cut off, ms. Its last answer may still be
+ * on its way.
+ */
 const SILENCE_MS = 1_000;
 
 interface HopOptions {
@@ -31,7 +34,7 @@ interface HopOptions {
   readonly waitMs: number;
 }
 
-/** One attempt to pass a request or an upgrade to an owner, and its answer back to the caller. */
+/** One attempt to forward a request or an upgrade to an owner, and to relay the answer to the caller. */
 export class Hop {
   readonly #caller: Caller;
   readonly #options: HopOptions;
@@ -40,7 +43,7 @@ export class Hop {
   readonly #silence: ResettableTimer;
   #isSent = false;
   #mayLast = true;
-  /** Set once the hop is a tunnel or an event stream, which would not end by itself. */
+  /** Ends the hop. It is set once the hop is a tunnel or an event stream, which would not end by itself. */
   #endStream: (() => void) | null = null;
 
   constructor(caller: Caller, options: HopOptions) {
@@ -54,7 +57,7 @@ export class Hop {
     headers[HOP_HEADER] = this.#mark;
     body.describe(headers);
     if (upgrade !== null) Object.assign(headers, { connection: 'upgrade', upgrade: request.headers.upgrade });
-    // A framework's router may have cut the beginning of the path off.
+    // `originalUrl` comes first, since a framework's router may have stripped a prefix from `url`.
     const original = fieldOf(request, 'originalUrl');
     const path = typeof original === 'string' ? original : request.url;
     const { protocol, hostname, port, servername } = origin;
@@ -72,9 +75,10 @@ export class Hop {
   }
 
   /**
-   * Resolves once the owner's answer has been passed on, in whole or in part, or the tunnel has closed.
+   * Resolves once the owner's answer has been relayed, in whole or in part, or the tunnel has closed.
    *
-   * @throws {EvenkeelError} `unavailable` if the work has not begun, or else `outcome_unknown`. The caller has then got nothing.
+   * @throws {EvenkeelError} `unavailable` if the work has not begun, or else `outcome_unknown`. Nothing has
+   * been sent to the caller in either case.
    */
   async run(): Promise<void> {
     const { body } = this.#caller;
@@ -99,7 +103,10 @@ export class Hop {
     }
   }
 
-  /** The shard has a newer owner. This one may be frozen, and would then keep the caller for ever. */
+  /**
+   * Called when the shard has a newer owner. The hop is then cut off once the old owner goes silent, since a
+   * frozen owner would keep the caller waiting for ever.
+   */
   superseded(): void {
     if (this.#silence.isSet) return;
     const bytesRead = (): number => this.#owner.socket?.bytesRead ?? 0;
@@ -124,7 +131,8 @@ export class Hop {
       this.#isSent = true;
       this.#caller.body.sendTo(owner);
     };
-    // Nothing is written before the connection stands, so that a failure until then is certain to have had no effect.
+    // Nothing is written until the connection is established, so that an earlier failure has certainly had no
+    // effect.
     owner.once('socket', (socket) => {
       if (!socket.connecting) return begin();
       const timer = clock.setTimeout(() => owner.destroy(new Error('it accepts no connection')), CONNECT_MS);
@@ -154,7 +162,8 @@ export class Hop {
 
   #relay(answer: IncomingMessage): void {
     const { stream } = this.#caller;
-    // Only a broken connection tells the caller that the answer is not whole.
+    // If the owner's answer breaks off, so does the caller's connection. Nothing else would tell the caller
+    // that the answer is incomplete.
     answer.on('error', () => stream.writableEnded || breakOff(this.#caller));
     if (hasLeft(this.#caller)) return;
     this.#caller.writeHead(
@@ -164,7 +173,7 @@ export class Hop {
     );
     answer.pipe(stream);
     if (this.#caller.request.method !== 'GET' || !isEventStream(answer.headers['content-type'])) return;
-    // A client drops an event that is not whole, and connects again.
+    // An event stream may end anywhere: the client drops an incomplete event, and connects again.
     this.#endStream = () => {
       answer.unpipe();
       stream.end();
@@ -193,7 +202,8 @@ export class Hop {
     };
     this.#endStream = () => close(isWebSocket(request) && frames.isBetweenFrames);
     owner.on('error', () => close(false));
-    // What the owner has sent last may still wait for a slow caller.
+    // The tunnel closes only after `finish`, since the owner's last bytes may still be waiting for a slow
+    // caller.
     socket.once('finish', () => close(false));
     socket.once('close', () => owner.destroy());
     owner.pipe(socket).pipe(owner);

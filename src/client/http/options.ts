@@ -13,21 +13,33 @@ import { RUN_RULES, type RunOptions, type ServedShard } from '../worker/options.
 
 export const DEFAULT_KEPT_BODY_BYTES = 1024 * 1024;
 
-/** What `handleUpgrade` takes. */
+/** The options of `handleUpgrade`. */
 export interface UpgradeOptions extends RunOptions {
   /** How long a request may wait for its work to begin, ms; by default 18,000, or more under longer leases. It does not limit the work or the answer. */
   readonly timeoutMs?: number | undefined;
-  /** The request may take effect twice. It is then sent again if the owner fails before it answers. */
+  /**
+   * Whether the request may safely take effect twice. It is then sent again if the owner fails before it
+   * answers.
+   */
   readonly idempotent?: boolean | undefined;
-  /** Makes the connections to other workers, for example with your own CA. By default they are kept alive. */
+  /**
+   * The agent for connections to other workers, for example with your own CA. By default, connections are
+   * kept alive.
+   */
   readonly agent?: Agent | undefined;
 }
 
-/** What `handle` takes. */
+/** The options of `handle`. */
 export interface HandleOptions extends UpgradeOptions {
-  /** What a framework has made of the body, if it has read it: bytes, text, parsed JSON or a flat form. `request.body` by default. */
+  /**
+   * The parsed body, if a framework has already read the request: bytes, text, parsed JSON or a flat form.
+   * Default: `request.body`.
+   */
   readonly body?: unknown;
-  /** How much of a streamed body is kept for another attempt; 1 MiB by default. A refusal after more than that ends with 503. */
+  /**
+   * How many bytes of a streamed body are kept for another attempt; 1 MiB by default. If an owner refuses
+   * after more than that was sent, the caller gets 503.
+   */
   readonly maxKeptBytes?: number | undefined;
 }
 
@@ -37,10 +49,12 @@ export interface RequestRoute<Name extends string = string> extends Omit<HandleO
   readonly resource?: Name | undefined;
 }
 
-/** Where a request belongs. `null` and `undefined` mean that any worker may answer it, without a shard. */
+/**
+ * The key of a request. `null` and `undefined` mean that any worker may answer the request, without a shard.
+ */
 export type RequestKey<Name extends string = string> = string | null | undefined | RequestRoute<Name>;
 
-/** What `serve` takes. */
+/** The options of `serve`. */
 export interface ServeOptions<Name extends string = string> extends Omit<HandleOptions, 'body'> {
   readonly resource: Name;
   /**
@@ -52,7 +66,7 @@ export interface ServeOptions<Name extends string = string> extends Omit<HandleO
   ) => RequestKey<Name> | Promise<RequestKey<Name>>;
 }
 
-/** The shard of a request that `serve` has let through. */
+/** The shard of a request that `serve` has handed to the server's listeners. */
 export interface RequestShard<Name extends string = string, State = undefined> extends ServedShard<
   Name,
   State

@@ -6,15 +6,16 @@ const JSON_TYPE = /^[^;]*[/+]json\s*(?:;|$)/i;
 const FORM_TYPE = /^application\/x-www-form-urlencoded\s*(?:;|$)/i;
 
 /**
- * Returns a function that turns what a framework has made of a body into bytes again.
+ * Returns a function that serialises a framework's parsed body back to bytes.
  *
- * @throws {EvenkeelError} `invalid_argument` if the owner would not get the same from those bytes.
+ * @throws {EvenkeelError} `invalid_argument` if the owner would parse those bytes to a different body.
  */
 export function encoderOf(body: unknown, headers: IncomingHttpHeaders): () => Uint8Array {
   const { 'content-type': type = '', 'content-length': length } = headers;
   if (ArrayBuffer.isView(body)) return () => new Uint8Array(body.buffer, body.byteOffset, body.byteLength);
   const isJson = JSON_TYPE.test(type);
-  // JSON that is one string is parsed to a string too. Only its length, without the quotes, tells it from the text of a body.
+  // A string may be the raw text of a JSON body, or the parsed value of a JSON string. The parsed value is
+  // shorter than `Content-Length`, as it lacks the quotes.
   if (typeof body === 'string' && (!isJson || length !== undefined)) {
     const isParsed = isJson && Buffer.byteLength(body) < Number(length);
     return () => Buffer.from(isParsed ? JSON.stringify(body) : body);
@@ -37,7 +38,10 @@ function isFlatForm(body: unknown): body is ParsedUrlQueryInput {
   return Object.values(body).every((value) => typeof value === 'string' || isList(value));
 }
 
-/** Only a parser that knows brackets makes a list of one, and without them it would arrive as a text. */
+/**
+ * Serialises a form. A list of one item gets brackets, as in `a[]=1`, or the owner would parse it as a plain
+ * text.
+ */
 function formText(form: ParsedUrlQueryInput): string {
   const fields = Object.entries(form).map(([name, value]) =>
     stringify({ [Array.isArray(value) && value.length === 1 ? `${name}[]` : name]: value }),

@@ -5,7 +5,7 @@ export class ResponseHead {
   readonly #response: ServerResponse;
   #given: OutgoingHttpHeaders = {};
 
-  /** @param beforeWriting is called when the response begins, and may still replace headers */
+  /** @param beforeWriting Is called just before the headers are sent, and may still replace them. */
   constructor(response: ServerResponse, beforeWriting: () => void) {
     this.#response = response;
     const writeHead = response.writeHead.bind(response) as (...args: unknown[]) => ServerResponse;
@@ -18,13 +18,13 @@ export class ResponseHead {
     };
   }
 
-  /** @param name in lower case */
+  /** Returns the value of a header, whose name must be given in lower case. */
   get(name: string): unknown {
     const given = Object.entries(this.#given).find(([each]) => each.toLowerCase() === name);
     return given?.[1] ?? this.#response.getHeader(name);
   }
 
-  /** @param name in lower case */
+  /** Replaces the value of a header, whose name must be given in lower case. */
   replace(name: string, value: string): void {
     this.#given = Object.fromEntries(
       Object.entries(this.#given).filter(([each]) => each.toLowerCase() !== name),

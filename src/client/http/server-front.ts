@@ -10,26 +10,29 @@ import { TracedEmit } from './traced-emit.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
 
 const RECHECK_MS = 50;
-/** Under a flood, a server stops listening after this many turns of the event loop, although connections are queued. */
+/**
+ * The most turns of the event loop for which a closing server keeps accepting queued connections. A flood
+ * would otherwise keep it open.
+ */
 const MAX_ACCEPT_TURNS = 1_000;
 
 /** A request or an upgrade that no listener of the server has seen yet. */
 export type Arrival = {
   readonly request: IncomingMessage;
-  /** Hands it to the listeners of the server. */
+  /** Hands the request to the server's listeners. */
   readonly deliver: () => void;
 } & ({ readonly response: ServerResponse } | { readonly socket: Duplex; readonly head: Buffer });
 
 /**
- * Sees the requests of a program's server before its listeners do, and closes that server without cutting one. It wraps
- * `emit`, because libraries such as Socket.IO replace the listeners, perhaps later.
+ * Intercepts the requests of a program's server before its listeners see them, and closes the server
+ * gracefully. It wraps `emit`, because libraries such as Socket.IO may replace the listeners at any time.
  */
 export class ServerFront {
-  /** Gets each arrival in place of the listeners. */
+  /** If set, this function gets each request and upgrade in place of the server's listeners. */
   route: ((arrival: Arrival) => void) | null = null;
   readonly #server: Server;
   readonly #clock: Clock;
-  /** By open connection: the last that has arrived on it. */
+  /** The latest request or upgrade on each open connection. */
   readonly #last = new Map<Duplex, Arrival>();
   #keepsConnections = true;
 
@@ -46,20 +49,28 @@ export class ServerFront {
     this.#intercept(server);
   }
 
-  /** From now on each answer closes its connection, so that no request can cross the close of a kept one. */
+  /**
+   * Makes each answer from now on close its connection. Otherwise a new request could race with the close of
+   * a keep-alive connection.
+   */
   stopKeepingConnections(): void {
     this.#keepsConnections = false;
   }
 
-  /** Stops listening, waits for the answers under way, and closes all connections. Returns how many answers it has cut. */
+  /**
+   * Stops listening, waits for the answers under way, and closes all connections. Returns how many answers
+   * were cut off at the time limit.
+   */
   async close(limitMs: number): Promise<number> {
     const endMs = this.#clock.now() + limitMs;
     await this.#acceptQueued();
-    // The `close` of HTTP would also cut answers that have ended, and still wait for their readers.
+    // The `close` of `net.Server` is used, since that of `http.Server` would also cut answers that are
+    // complete but not yet read.
     NetServer.prototype.close.call(this.#server);
     for (const [socket, arrival] of this.#last)
       if ('head' in arrival) closeForRestart(socket, isWebSocket(arrival.request), this.#clock);
-    // A connection that has just opened may not have brought its request yet.
+    // The loop waits at least once, since a connection that has just opened may not have sent its request
+    // yet.
     do await sleep(this.#clock, RECHECK_MS);
     while (this.#unanswered() > 0 && this.#clock.now() < endMs);
     const cut = this.#unanswered();
@@ -75,7 +86,8 @@ export class ServerFront {
         traced.intercept(event, args, (deliver) => this.#take({ request, socket, head, deliver }));
       } else if (event === 'request' || (event === 'checkContinue' && this.route !== null)) {
         const [request, response] = args as [IncomingMessage, ServerResponse];
-        // A request that is passed on expects nothing, and the owner's own must not differ.
+        // `Expect: 100-continue` is answered here. A forwarded request loses that header, and a local one
+        // must behave the same.
         if (event === 'checkContinue') response.writeContinue();
         if (!this.#keepsConnections) response.setHeader('connection', 'close');
         traced.intercept('request', args, (deliver) => this.#take({ request, response, deliver }));
@@ -101,7 +113,10 @@ export class ServerFront {
       .length;
   }
 
-  /** The system resets the connections that are queued when a server closes, so this waits for a turn without a new one. */
+  /**
+   * Waits until a turn of the event loop brings no new connection. The kernel resets connections that are
+   * still queued when a server closes.
+   */
   async #acceptQueued(): Promise<void> {
     let quietTurns = 0;
     const accepted = (): void => void (quietTurns = 0);

@@ -22,9 +22,9 @@ import { ServerFront, type Arrival } from './server-front.ts';
 /** The HTTP servers of a worker. It routes their requests by key, before any framework sees them. */
 export class Servers<Name extends string, State> {
   readonly #session: WorkerSession<Name, State>;
-  /** By server. */
+  /** The interceptor of each server. */
   readonly #fronts = new Map<unknown, ServerFront>();
-  /** The property under which a request has its shard. */
+  /** The property in which a request carries its shard. */
   readonly #shard = Symbol('evenkeel shard');
   #gateway: Gateway<Name, State> | null = null;
 
@@ -32,7 +32,7 @@ export class Servers<Name extends string, State> {
     this.#session = session;
   }
 
-  /** It is made on first use, because it watches the routes. */
+  /** The gateway. It is created on first use, because it opens a watch of the routes. */
   get gateway(): Gateway<Name, State> {
     return (this.#gateway ??= new Gateway(this.#session));
   }
@@ -41,7 +41,10 @@ export class Servers<Name extends string, State> {
     return [...this.#fronts.values()];
   }
 
-  /** @param owner what has got the server, for the message of an error */
+  /**
+   * Registers a server, and returns its interceptor.
+   * @param owner The function that was given the server, for error messages.
+   */
   add(owner: string, server: unknown): ServerFront {
     const front = this.#fronts.get(server) ?? new ServerFront(owner, server, this.#session.connecting.clock);
     this.#fronts.set(server, front);
@@ -71,10 +74,13 @@ export class Servers<Name extends string, State> {
     throw new EvenkeelError('invalid_argument', message);
   }
 
-  /** Rejects only with what a listener of the server throws, which ends the process as it would without a worker. */
+  /**
+   * Routes one request or upgrade by its key. It rejects only if a listener of the server throws, which ends
+   * the process as it would without a worker.
+   */
   async #route(gateway: Gateway<Name, State>, served: ServeOptions<Name>, arrival: Arrival): Promise<void> {
     const { request, deliver } = arrival;
-    // The server has handed the socket over without a listener, and an error would end the process.
+    // Node hands an upgraded socket over without an error listener, so an error would end the process.
     if ('socket' in arrival) arrival.socket.on('error', () => {});
     let route: RequestRoute<Name>;
     try {
@@ -104,7 +110,7 @@ export class Servers<Name extends string, State> {
       );
     checkOptions('its result', found, ROUTE_RULES);
     if (found.resource !== undefined) this.#checkResource(found.resource);
-    // An option that is undefined must not replace that of `serve`.
+    // Undefined options are dropped, so that they do not override those of `serve`.
     return {
       key: found.key,
       ...Object.fromEntries(Object.entries(found).filter(([, value]) => value !== undefined)),

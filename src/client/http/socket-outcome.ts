@@ -6,7 +6,7 @@ import type { RequestOutcome } from '../worker/request-counts.ts';
 
 /** The first byte of a close frame (RFC 6455, 5.5.1). */
 const CLOSE_OPCODE = 0x88;
-/** The close codes by which a server says that the fault is its own, from Internal Error to Bad Gateway. */
+/** The WebSocket close codes that report a server error, from Internal Error to Bad Gateway. */
 const SERVER_CODES = { from: 1011, to: 1014 };
 /** Errors that the caller or the network has caused. */
 const CALLERS_ERRORS: ReadonlySet<unknown> = new Set(['ECONNRESET', 'EPIPE', 'ETIMEDOUT']);
@@ -15,15 +15,16 @@ export const PATIENT_MS = 1_000;
 
 interface WatchOptions {
   readonly clock: Clock;
-  /** The shard closes its sockets when it leaves, which is not a failure. */
+  /** Aborts when the shard leaves. The shard then closes its sockets, which does not count as a failure. */
   readonly leaving: AbortSignal;
   readonly count: (outcome: RequestOutcome) => void;
 }
 
 /**
- * Counts an upgrade by what becomes of its socket. A service usually accepts the socket first and loads its state afterwards, so
- * the handshake says little. A socket that lasts for a second has succeeded. A socket that the service refuses, never answers,
- * or closes on an error has failed, also if it was counted as a success before.
+ * Counts an upgrade as a success or a failure by what becomes of its socket. The handshake says little, since
+ * a service usually accepts first and loads its state afterwards. A socket that lasts for a second has
+ * succeeded. One that the service refuses, never answers or closes with an error has failed, even after a
+ * success was counted.
  */
 export function countSocketOutcome(socket: Duplex, { clock, leaving, count }: WatchOptions): void {
   const openedAtMs = clock.now();
@@ -47,11 +48,14 @@ export function countSocketOutcome(socket: Duplex, { clock, leaving, count }: Wa
   });
 }
 
-/** Reads the status of the handshake and the code of a close frame from what a server writes. Each begins a write of its own. */
+/**
+ * Reads the handshake's status and the close frame's code from what a server writes to a socket. It relies on
+ * each of them starting a new write.
+ */
 class Written {
   status: number | null = null;
   #closeCode = 0;
-  /** The last write was the header of a close frame, so the next one begins with the code. */
+  /** Whether the last write was the header of a close frame, so that the next write begins with the code. */
   #awaitsCode = false;
 
   get hasFailed(): boolean {

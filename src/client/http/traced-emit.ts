@@ -35,7 +35,7 @@ export class TracedEmit {
   intercept(event: string, args: readonly unknown[], route: (deliver: () => void) => void): void {
     const plain = EventEmitter.prototype as { emit: Emit };
     if (this.#prototype.emit === plain.emit) return route(() => this.emit(event, args));
-    // The stand-in has the properties of the server, and listeners of its own.
+    // The stand-in inherits the server's properties, but has its own listeners.
     const standIn = Object.create(this.#server) as EventEmitter;
     Reflect.apply(EventEmitter, standIn, []);
     standIn.on(event, () => route(() => (this.#custom ?? plain.emit).call(this.#server, event, ...args)));

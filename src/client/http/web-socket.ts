@@ -14,18 +14,20 @@ export function isWebSocket({ headers }: IncomingMessage): boolean {
 /**
  * Ends an upgraded connection. Nothing that the caller sends from now on reaches the service.
  *
- * @param mayTakeFrame whether it is a WebSocket between two frames. The caller then gets the code 1012.
+ * @param mayTakeFrame Whether the connection is a WebSocket between two frames. The caller then gets the
+ * close code 1012.
  */
 export function closeForRestart(socket: Duplex, mayTakeFrame: boolean, clock: Clock): void {
   if (socket.destroyed) return;
-  // Unread bytes would make the system reset the connection, and drop the frame.
+  // Incoming bytes are read and dropped. Unread bytes would make the kernel reset the connection, and lose
+  // the close frame.
   socket.unpipe().removeAllListeners('data').resume();
   if (!socket.writableEnded) socket.end(mayTakeFrame ? RESTART_FRAME : undefined);
   const timer = clock.setTimeout(() => socket.destroy(), LINGER_MS);
   socket.once('close', () => clock.clearTimeout(timer));
 }
 
-/** Follows the frames that a WebSocket's server sends (RFC 6455, 5.2), to know where one ends. */
+/** Parses the frames that a WebSocket server sends (RFC 6455, 5.2), only to know where each frame ends. */
 export class FrameEnds {
   #header: number[] = [];
   #payloadLeft = 0;

@@ -6,11 +6,17 @@ export interface Origin {
   readonly protocol: 'http:' | 'https:';
   readonly hostname: string;
   readonly port: string;
-  /** Without it, TLS would check the certificate against the caller's `Host`. */
+  /**
+   * The name that TLS verifies. Without it, Node would check the certificate against the caller's `Host`
+   * header.
+   */
   readonly servername: string;
 }
 
-/** Reads an address such as `http://10.0.0.7:8080`, `wss://w1.example.org` or `10.0.0.7:8080`. Returns `null` for others. */
+/**
+ * Parses an address such as `http://10.0.0.7:8080`, `wss://w1.example.org` or `10.0.0.7:8080`. Returns `null`
+ * for any other form.
+ */
 export function originOf(address: string): Origin | null {
   const text = address.includes('://') ? address.replace(/^ws/i, 'http') : `http://${address}`;
   if (!URL.canParse(text)) return null;
@@ -21,7 +27,8 @@ export function originOf(address: string): Origin | null {
 }
 
 /**
- * Routers take an address of any form, so this refuses only one that begins as a URL for HTTP and is none.
+ * Refuses an address that begins like an HTTP or WebSocket URL but is not valid. Other forms pass, since
+ * routers accept any address.
  *
  * @throws {EvenkeelError} `invalid_argument`
  */

@@ -1,22 +1,33 @@
 const MIB = 1024 * 1024;
-/** From this many bytes on, a shard that has appends without an answer takes no further ones. */
+/**
+ * Once the broker has this many bytes of unanswered appends, a shard that already has unanswered appends
+ * admits no more.
+ */
 const MAX_BYTES_FOR_BUSY_SHARDS = 48 * MIB;
-/** From this many bytes on, a shard without appends takes one only out of the reserve. */
+/**
+ * Once the broker has this many bytes of unanswered appends, even an idle shard admits an append only out of
+ * the reserve.
+ */
 const MAX_BYTES_FOR_IDLE_SHARDS = 2 * MAX_BYTES_FOR_BUSY_SHARDS;
-/** The reserve of each set of in-sync copies. Appends that wait for a silent follower cannot use up that of a set without it. */
+/**
+ * The bytes reserved for each set of in-sync copies. So appends that wait for a silent follower cannot block
+ * shards that lack that follower.
+ */
 const RESERVED_BYTES = MIB;
 
-/** Counts the appends of all shards of a broker that have no answer yet, and says which shards have room for more. */
+/** Counts the unanswered appends of all shards of a broker, and decides which shards have room for more. */
 export class AppendBacklog {
   #bytes = 0;
-  /** By set of in-sync copies. A set without appends has no entry. */
+  /** The unanswered bytes for each set of in-sync copies. A set without appends has no entry. */
   readonly #bytesByCopies = new Map<string, number>();
   /**
-   * The queues that are empty and have appends waiting, in the order of their turns, each with its set of copies.
-   * No answer of their own can wake them.
+   * The starved queues in first-come order, each with its set of copies. A starved queue is empty but has
+   * appends waiting for room, so no answer of its own will wake it.
    */
   readonly #starved = new Map<() => void, string>();
-  /** The same queues by set of copies, so that an answer need not look at those of other sets. */
+  /**
+   * The starved queues, indexed by their set of copies, so that an answer need not scan those of other sets.
+   */
   readonly #starvedByCopies = new Map<string, Set<() => void>>();
 
   get bytes(): number {
@@ -31,7 +42,9 @@ export class AppendBacklog {
     return this.#bytes < MAX_BYTES_FOR_IDLE_SHARDS || (this.#bytesByCopies.get(copies) ?? 0) < RESERVED_BYTES;
   }
 
-  /** @param bytes - negative for appends that have got their answer */
+  /**
+   * Adds to the unanswered bytes of a set of copies. `bytes` is negative for appends that have been answered.
+   */
   count(copies: string, bytes: number): void {
     const sum = (this.#bytesByCopies.get(copies) ?? 0) + bytes;
     if (sum === 0) this.#bytesByCopies.delete(copies);
@@ -39,7 +52,7 @@ export class AppendBacklog {
     this.#bytes += bytes;
   }
 
-  /** A queue that is starved already keeps its turn. */
+  /** Registers a starved queue. A queue that is already registered keeps its place in the order. */
   addStarved(wake: () => void, copies: string): void {
     if (this.#starved.get(wake) !== copies) this.#leaveSet(wake);
     this.#starved.set(wake, copies);
@@ -51,7 +64,10 @@ export class AppendBacklog {
     this.#starved.delete(wake);
   }
 
-  /** @param copies - the set whose appends have got answers. No other set can have gained room in its reserve. */
+  /**
+   * Wakes the starved queues that now have room.
+   * @param copies The set whose appends were answered. No other set can have gained room in its reserve.
+   */
   wakeStarved(copies: string): void {
     for (const wake of this.#starved.keys()) {
       if (this.#bytes >= MAX_BYTES_FOR_IDLE_SHARDS) break;

@@ -5,11 +5,11 @@ import { bytesOf, MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
 import type { StoredRecord } from './storage/storage.ts';
 
 const MIB = 1024 * 1024;
-/** The most bytes of a shard's appends without an answer. One stuck shard leaves room for the others. */
+/** The most bytes of unanswered appends in one shard, so that a stuck shard leaves room for the others. */
 const MAX_QUEUED_BYTES = 16 * MIB;
 /** What a waiting append takes in memory beside its records. */
 const APPEND_OVERHEAD_BYTES = 512;
-/** A write takes no further append once it has this size. */
+/** A write to the storage takes no further appends once it has this many bytes. */
 const WRITE_BYTES = 4 * MIB;
 
 interface Append {
@@ -24,7 +24,7 @@ interface WaitingAppend extends Append {
   readonly recheck: () => void;
 }
 
-/** Appends that have shared a write. */
+/** Appends that were stored in one write. */
 interface Group {
   readonly from: number;
   readonly records: readonly StoredRecord[];
@@ -39,15 +39,16 @@ interface Writer {
   /** Resolves with the log's new end once the records are synced. */
   write(records: readonly StoredRecord[]): Promise<number>;
   onWritten(records: readonly StoredRecord[], end: number): void;
-  /** No append waits for a write any more. */
+  /** Called when no more appends wait to be written. */
   onEmpty(): void;
 }
 
 /**
- * The appends of one leadership, from their arrival to their answer. Appends that arrive during a write share the next write.
+ * The appends of one leadership, from their arrival to their answer. Appends that arrive during a write share
+ * the next write (group commit).
  *
- * The queue has a limit, which keeps the leader's log from running far ahead of its copies. Beyond the limit an append is
- * refused, or waits outside the queue until answers have made room.
+ * The queue has a limit, which keeps the leader's log from running far ahead of its copies. Beyond the limit
+ * an append is refused, or waits outside the queue until answers have made room.
  */
 export class AppendQueue {
   readonly #shard: string;
@@ -55,10 +56,12 @@ export class AppendQueue {
   readonly #ofBroker: AppendBacklog;
   readonly #waiting: WaitingAppend[] = [];
   readonly #unwritten: Append[] = [];
-  /** In the order of the log, without gaps. */
+  /** The groups that are written but not yet acknowledged, in log order and without gaps. */
   readonly #unacknowledged: Group[] = [];
   #bytes = 0;
-  /** The set of copies under which the broker counts `#bytes`. It changes only while the queue is empty. */
+  /**
+   * The set of in-sync copies to which the broker charges `#bytes`. It changes only while the queue is empty.
+   */
   #copies = '';
   #isWriting = false;
 
@@ -68,7 +71,7 @@ export class AppendQueue {
     this.#ofBroker = ofBroker;
   }
 
-  /** Whether the log may still grow. */
+  /** Whether appends are being written, so that the log may still grow. */
   get isWriting(): boolean {
     return this.#isWriting;
   }
@@ -79,10 +82,11 @@ export class AppendQueue {
   }
 
   /**
-   * Resolves with the offset of the first record, once `acknowledge` has passed the last.
+   * Queues an append. Resolves with the offset of its first record once all its records are acknowledged.
    *
-   * @param recheck - lets the append wait for room. It is called during the wait, and throws if the append may no longer be stored.
-   * @throws `overloaded` if there is no room, and no `recheck`.
+   * @param recheck If given, the append waits for room. The function is called during the wait, and throws if
+   * the append may no longer be stored.
+   * @throws `overloaded` if there is no room and no `recheck`.
    */
   add(records: readonly StoredRecord[], recheck?: () => void): Promise<number> {
     return new Promise((resolve, reject) => {
@@ -116,7 +120,7 @@ export class AppendQueue {
     return records.length === 0 ? null : records;
   }
 
-  /** Resolves the appends of the writes whose records are all below `end`. */
+  /** Resolves the appends of every write whose records are all below `end`. */
   acknowledge(end: number): void {
     const groups = this.#unacknowledged;
     for (let group = groups[0]; group && group.from + group.records.length <= end; group = groups[0]) {
@@ -131,21 +135,24 @@ export class AppendQueue {
     this.#useRoom();
   }
 
-  /** Rejects the appends that are written, with `outcome_unknown`. */
+  /** Rejects the appends that are written but not acknowledged, with `outcome_unknown`. */
   giveUp(why: string): void {
     for (const { appends } of this.#unacknowledged.splice(0))
       this.#reject(appends, new EvenkeelError('outcome_unknown', why));
     this.#useRoom();
   }
 
-  /** An empty queue has a higher limit, so that a few stuck shards cannot block the others of their broker. */
+  /**
+   * Returns whether the queue may admit another append. An empty queue has a higher limit, so that a few
+   * stuck shards cannot block the broker's other shards.
+   */
   #findRoom(): boolean {
     if (this.#bytes > 0) return this.#bytes < MAX_QUEUED_BYTES && this.#ofBroker.hasRoomForBusyShard;
     this.#copies = this.#writer.requiredCopies().toSorted().join();
     return this.#ofBroker.hasRoomForIdleShard(this.#copies);
   }
 
-  /** Gives the room that answers have made to the starved queues first, and then to this one. */
+  /** Hands out the room that answers have freed: first to the starved queues, and then to this queue. */
   #useRoom(): void {
     this.#ofBroker.wakeStarved(this.#copies);
     this.#admitWaiting();
@@ -156,7 +163,10 @@ export class AppendQueue {
     this.#unwritten.push(append);
   }
 
-  /** Rejects the appends that may no longer be stored even if there is no room, so that they do not outwait their leadership. */
+  /**
+   * Admits waiting appends while there is room. An append whose recheck fails is rejected even without room,
+   * so that none waits beyond the end of its leadership.
+   */
   readonly #admitWaiting = (): void => {
     if (this.#waiting.length === 0) return;
     let taken = 0;

@@ -1,12 +1,12 @@
 import type { Clock, Timer } from '../../platform/clock.ts';
 
 const TICK_MS = 500;
-/** If the next tick takes longer than this, the process was paused, ms. */
+/** A gap between two ticks that is longer than this means that the process was paused, ms. */
 const LONGEST_TICK_MS = 2 * TICK_MS;
 
 /**
- * A clock whose `now` stops while this process is paused. A leader times its followers with it: otherwise its own pause
- * would look like their lag. Never use it for a lease.
+ * A clock whose `now` stands still while this process is paused. A leader measures its followers' lag with
+ * it, so that its own pause does not count against them. Never use it for a lease.
  */
 export class AwakeClock implements Clock {
   readonly #clock: Clock;

@@ -9,7 +9,9 @@ import type { BrokerStorage } from './storage/storage.ts';
 /** A shard that a broker has begun to lead. */
 export interface OpenedShard {
   readonly shard: string;
-  /** Appends at this epoch, also before the cluster has the broker's confirmation. */
+  /**
+   * Appends records at this epoch. It works even before the broker has confirmed the shard to the cluster.
+   */
   readonly append: (payloads: readonly Uint8Array[]) => Promise<unknown>;
 }
 
@@ -17,11 +19,11 @@ export interface OpenedShard {
 export interface LocalCopy {
   /** The present name of the shard. */
   readonly shard: string;
-  /** The id under which the storage has it. */
+  /** The shard's id, under which the storage keeps the copy. */
   readonly shardId: string;
-  /** The offset of its first record. */
+  /** The offset of the copy's first record. */
   readonly start: number;
-  /** The offset after its last record. */
+  /** The offset after the copy's last record. */
   readonly end: number;
 }
 
@@ -32,11 +34,14 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
   readonly clusterId: string;
   /** Addresses of one or more nodes of the control plane, `host:port`. */
   readonly endpoints: readonly string[];
-  /** Has the role `broker:<id>`. */
+  /** The broker's token, which must have the role `broker:<id>`. */
   readonly token?: TokenSource | undefined;
   /** Where this broker listens for other brokers and for clients, `host:port`; port 0 takes a free one. */
   readonly listen: string;
-  /** Where they reach it, if not at `listen`: `host:port`, or a host with the port that it listens on. */
+  /**
+   * The address at which other brokers reach this one, if it differs from `listen`: `host:port`, or a host
+   * alone to keep the port.
+   */
   readonly advertise?: string | undefined;
   /** A directory with `ca.crt`, `tls.crt` and `tls.key` of this broker. With it, copying and `/data` use mutual TLS. */
   readonly tlsDir?: string | undefined;
@@ -44,15 +49,18 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
   readonly copyTls?: 'require' | 'accept' | undefined;
   /** Further addresses to register. */
   readonly addresses?: Readonly<Record<string, string>> | undefined;
-  /** Whether it serves `/data`. */
+  /** Whether the broker serves `/data`. */
   readonly dataApi: boolean;
   readonly storage: BrokerStorage;
-  /** Limit on the backlog of each copy that is not in sync yet, in records a second. */
+  /** How fast the backlog of each copy that is not in sync may be sent, in records a second. */
   readonly copyRate: number;
-  /** Limit on all backlogs that this broker sends. */
+  /** How fast this broker may send the backlogs of all copies together. */
   readonly copyBytesPerSecond?: number | undefined;
   readonly net: Net;
-  /** Reaches the control plane instead of `net`, for example with TLS. Records always travel over `net`. */
+  /**
+   * The network for the control plane, if it differs from `net`, for example by TLS. Records always travel
+   * over `net`.
+   */
   readonly controlNet?: Net;
   readonly reportDeath?: boolean | undefined;
   readonly clock: Clock;
@@ -60,7 +68,7 @@ export interface ReplicatedBrokerOptions extends Partial<BrokerSettings> {
   readonly log: BrokerLog;
   /** Called when the broker begins to lead a shard without records. */
   readonly onOpenedEmpty?: (opened: OpenedShard) => void;
-  /** Called with each heartbeat that leaves the broker with a lease. */
+  /** Called after each heartbeat that has renewed the broker's lease. */
   readonly onLease?: () => void;
   /** Called when an attempt to connect or register has failed. The broker tries again. */
   readonly onTrouble?: (error: EvenkeelError) => void;

@@ -25,7 +25,10 @@ import { StoreUpkeep } from './store-upkeep.ts';
 
 const BLOCKED_CHECK_MS = 500;
 
-/** The cluster refuses such a registration each time: a person has to change its options or free capacity. */
+/**
+ * The refusals of a registration that a retry cannot cure. An operator has to change the broker's options or
+ * free capacity.
+ */
 const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set([
   'invalid_argument',
   'limit_exceeded',
@@ -36,7 +39,7 @@ const PERMANENT_REFUSALS: ReadonlySet<ErrorCode> = new Set([
 /** What the parts need from the broker that owns them. */
 interface Owner {
   readonly store: Store;
-  /** Where it listens. */
+  /** The address on which the broker listens. */
   readonly address: string;
   readonly port: BrokerPort;
   readonly served: ServedShards;
@@ -57,7 +60,7 @@ export class BrokerParts {
   readonly #copyReporter: CopyReporter;
   readonly #confirmer: Confirmer;
   readonly #upkeep: StoreUpkeep;
-  /** Runs while the broker has no lease. */
+  /** A timer that runs while the broker has no lease. */
   readonly #withoutLease: ResettableTimer;
   readonly #unfit = new Set<string>();
   /** The Raft term of the last heartbeat. A new Raft leader must be told everything again. */
@@ -204,7 +207,8 @@ export class BrokerParts {
       onRetry: (error) => onTrouble?.(error),
       onRefused: (error) => {
         onTrouble?.(error);
-        // It keeps asking a cluster that went back: health then names it, and it resumes if the newest disks return.
+        // The broker keeps retrying with a cluster that went back in time. Health can then name it, and it
+        // resumes if the nodes' newest disks return.
         const { reason } = error.data;
         if (reason === 'exiting' || (PERMANENT_REFUSALS.has(error.code) && reason !== 'went_back'))
           fail(error);

@@ -8,13 +8,16 @@ interface Confirmed {
   readonly generation: number;
 }
 
-/** Confirms opened shards to the control plane, again with each heartbeat until their rows are active. */
+/**
+ * Tells the control plane that this broker has opened its new shards. Each heartbeat repeats that until the
+ * shards' rows are active.
+ */
 export class Confirmer {
   readonly #client: BrokerClient;
   readonly #led: ReadonlyMap<string, LedShard>;
   readonly #queue: SendQueue;
   readonly #waiting = new Set<string>();
-  /** By shard: the generation in a request that has no result yet. */
+  /** For each shard, the generation in a confirmation that has no result yet. */
   readonly #underWay = new Map<string, number>();
 
   constructor(client: BrokerClient, clock: Clock, led: ReadonlyMap<string, LedShard>) {
@@ -50,7 +53,7 @@ export class Confirmer {
     try {
       await this.#client.confirm(confirmed);
     } catch {
-      // Not connected, or no answer: the next heartbeat sends it again.
+      // The broker is not connected, or got no answer. The next heartbeat sends the confirmation again.
     }
     for (const { shard, generation } of confirmed) {
       if (this.#underWay.get(shard) === generation) this.#underWay.delete(shard);

@@ -3,11 +3,14 @@ import type { BrokerClient } from '../session/broker-client.ts';
 import type { CopyReportMessage } from '../../protocol/index.ts';
 import type { ShardLogs } from './storage/shard-logs.ts';
 
-/** Reports this broker's copies of shards that no copy in sync serves: no leader does, and an operator may adopt one. */
+/**
+ * Reports this broker's copies of shards that have no in-sync copy left to serve them. No leader reports such
+ * a shard, and an operator may need the offsets to adopt a copy.
+ */
 export class CopyReporter {
   readonly #client: BrokerClient;
   readonly #records: ShardLogs;
-  /** By shard: what the Raft leader was told. */
+  /** For each shard, the last report that was sent to the Raft leader. */
   #sent = new Map<string, CopyReportMessage>();
 
   constructor(client: BrokerClient, records: ShardLogs) {
@@ -23,7 +26,8 @@ export class CopyReporter {
       return isNewTerm || sent?.generation !== generation || sent.end !== end;
     });
     this.#sent = new Map(copies.map((copy) => [copy.shard, copy]));
-    // The next heartbeat reports them again.
+    // After a failure, the record of what was sent is cleared, so that the next heartbeat reports all copies
+    // again.
     if (due.length > 0) this.#client.reportCopies(due).catch(() => this.#sent.clear());
   }
 

@@ -8,23 +8,26 @@ import { MAX_RUNNING_READS, ReadTurns } from './read-turns.ts';
 import { MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
 import type { StoredRecord } from './storage/storage.ts';
 
-/** How clients append and read, at `/data` of the address named `data`: JSON in text frames, shaped as at `/broker`. */
+/**
+ * The path at which clients append and read, on the address named `data`. Messages are JSON in text frames,
+ * with the same envelope as at `/broker`.
+ */
 export const DATA_PATH = '/data';
 export const DATA_SUBPROTOCOL = 'evenkeel.data.v1+json';
-/** The name of this address in a broker's registration. */
+/** The name under which a broker registers its address for clients. */
 export const DATA_ADDRESS = 'data';
 export const MAX_DATA_FRAME_BYTES = 1024 * 1024;
 export const MAX_RECORDS_PER_READ = 1_000;
 const MAX_RECORD_BYTES = 1024 * 1024;
 
-/** Where appended records are. */
+/** The position of appended records in their shard. */
 export interface Appended {
-  /** Of the first record. */
+  /** The offset of the first appended record. */
   readonly offset: number;
   readonly epoch: number;
 }
 
-/** What `Broker.append` takes beside the records. */
+/** The options of `Broker.append`. */
 export interface AppendOptions {
   /**
    * What happens while 16 MiB of appends to the shard, or 48 MiB to the broker, have no answer. With `wait`, the default, the
@@ -48,9 +51,12 @@ export interface DataHost {
   /** Returns the shard with this id if this broker may serve it as leader right now; throws `unavailable` (retriable) if not. */
   serve(shard: string): LedShard;
   beforeAppend(led: LedShard): void;
-  /** Whether the records that it has taken may still be acknowledged: it is served, or drains under the lease. */
+  /**
+   * Whether the records that this leadership has taken may still be acknowledged. That holds while the shard
+   * is served, or drains under the lease.
+   */
   mayAcknowledge(led: LedShard): boolean;
-  /** Returns why an append could not be acknowledged for as long as the nodes are away, or `null`. */
+  /** Returns why an append could not be acknowledged until the nodes are reachable again, or `null`. */
   whyBlocked(led: LedShard): string | null;
   /** Counts the bytes of records that a client has appended or read. */
   addLoad(led: LedShard, bytes: number): void;
@@ -98,7 +104,8 @@ export function serveData(
 async function respond(host: DataHost, message: Fields, reads: ReadTurns): Promise<object> {
   switch (message['type']) {
     case 'append':
-      // A client on the network must not be able to fill the broker's memory.
+      // Appends are refused and not queued when the broker is full, so that a client on the network cannot
+      // fill its memory.
       return append(host, shardIn(host, message), payloadsIn(message), { whenFull: 'refuse' });
     case 'read':
       return reads.run(async () => asText(await read(host, shardIn(host, message), message)));
@@ -134,7 +141,10 @@ function asText({ records, ...ends }: ReadResult): object {
   };
 }
 
-/** Returns copies of a caller's records, since a storage may keep them. Throws `invalid_argument` or `limit_exceeded`. */
+/**
+ * Validates a caller's records, and returns copies of them, since a storage may keep the buffers. Throws
+ * `invalid_argument` or `limit_exceeded`.
+ */
 export function checkedPayloads(payloads: readonly Uint8Array[]): Uint8Array[] {
   if (
     !Array.isArray(payloads) ||
@@ -166,7 +176,8 @@ export async function append(
 ): Promise<Appended> {
   const led = host.serve(shard);
   beginAppend(host, led);
-  // While an append waits for room, the lease or the leadership may end. A broker that closes still finishes the append.
+  // The lease or the leadership may end while an append waits for room, so it is checked again. A broker that
+  // is closing still finishes the append.
   const recheck = (): void => {
     if (!host.mayAcknowledge(led))
       throw new EvenkeelError(
@@ -187,7 +198,7 @@ export async function append(
       `the disk of the broker that led ${shard} failed during the append; ask the next leader whether it has the records`,
     );
   }
-  // The copies have the records, but after the lease another leader may have removed them.
+  // The copies have the records, but once the lease has ended another leader may have removed them.
   if (!host.mayAcknowledge(led)) {
     throw new EvenkeelError(
       'outcome_unknown',
@@ -213,7 +224,8 @@ export async function read(host: DataHost, shard: string, { from, limit }: Field
   const start = asked ?? led.log.start;
   const count = Math.min(most, MAX_RECORDS_PER_READ, Math.max(0, end - start));
   const records = await led.read(start, count);
-  // During the read the lease may have ended, or another leader's records replaced these.
+  // The leadership is checked again, since the lease may have ended during the read, and another leader may
+  // have replaced the records.
   if (host.serve(shard) !== led) {
     throw new EvenkeelError('unavailable', `the leader of ${shard} changed during the read; retry`);
   }

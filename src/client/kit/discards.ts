@@ -15,8 +15,9 @@ interface Question {
 }
 
 /**
- * The one way in which a broker gives up records. Before it cuts or drops a copy, it asks the cluster whether the shard may
- * lack acknowledged records of that copy. If so it sets the whole copy aside for good, logs that, and tells health.
+ * The only way in which a broker gives up records. Before it cuts or drops a copy, it asks the cluster
+ * whether the shard may lack acknowledged records of that copy. If so, the whole copy is set aside until an
+ * operator deletes it, and that is logged and reported to health.
  */
 export class Discards {
   readonly #client: BrokerClient;
@@ -24,9 +25,9 @@ export class Discards {
   readonly #catalog: Store['catalog'];
   readonly #log: BrokerLog;
   readonly #queue: SendQueue;
-  /** By shard: the questions that have no answer yet. */
+  /** For each shard, the questions to the cluster that have no answer yet. */
   readonly #open = new Map<string, readonly Question[]>();
-  /** The copies that this process has set aside for good, and that the storage does not list as such. */
+  /** The copies that this process has set aside to keep, but that the storage does not list as kept. */
   readonly #unlisted: DroppedLog[] = [];
 
   constructor(
@@ -41,7 +42,9 @@ export class Discards {
     this.#queue = new SendQueue(client, clock, (shards) => this.#send(shards));
   }
 
-  /** Resolves with whether the log must be kept aside. It keeps asking until the cluster has answered. */
+  /**
+   * Asks the cluster whether the log must be set aside and kept. It retries until the cluster has answered.
+   */
   async mustKeep(log: ShardLog, why: Pick<DiscardMessage, 'cut'> = {}): Promise<boolean> {
     await log.idle();
     const { shard, isEmpty } = log;
@@ -53,7 +56,7 @@ export class Discards {
     });
   }
 
-  /** Takes the shard's log out of use. Without `keep`, the storage deletes it in its own time. */
+  /** Takes the shard's log out of use. Unless `keep` is set, the storage deletes the log later. */
   async drop(shard: string, keep: boolean, isUnclaimed = false): Promise<void> {
     const { resourceRevision = 0, start = 0, end = 0 } = this.#records.get(shard) ?? {};
     await this.#records.removeShard(shard, keep, isUnclaimed);
@@ -77,12 +80,15 @@ export class Discards {
     this.#report();
   }
 
-  /** Keeps the logs for which a restored cluster has no shard. */
+  /** Sets aside and keeps the logs of shards that a restored cluster does not know. */
   async keepUnclaimed(shards: readonly string[]): Promise<void> {
     await Promise.all(shards.map((shard) => this.drop(shard, true, true)));
   }
 
-  /** Asks about every log of a process that is no longer registered, and keeps those whose shards went on without them. */
+  /**
+   * Asks the cluster about every log after this process has lost its registration. It sets aside those whose
+   * shards went on without their records.
+   */
   async keepDisplaced(ask: (copies: readonly DiscardMessage[]) => Promise<readonly string[]>): Promise<void> {
     const copies = this.#records.all.filter(({ isEmpty }) => !isEmpty).map((log) => this.#describe(log));
     for (let at = 0; at < copies.length; at += SHARDS_PER_REQUEST)
@@ -128,7 +134,7 @@ export class Discards {
       shards: logs.slice(0, MAX_KEPT_SHARDS).map(({ shard }) => shard),
       ...(this.#unlisted.length > 0 && { unlisted: true }),
     };
-    // The next heartbeat reports it again.
+    // A failure is ignored, since the next heartbeat sends the report again.
     this.#client.reportKept(kept).catch(() => {});
   }
 }

@@ -1,15 +1,19 @@
 /**
- * A required copy that lacks a record for longer than this is reported as out of sync, ms. Time in which it waits for the
- * leader does not count (as in KIP-501), or a leader whose disk hangs would end up with the only copy in sync.
+ * A required copy that lacks a record for longer than this is reported as out of sync, ms. Time spent waiting
+ * for the leader does not count (as in KIP-501). Otherwise a leader whose disk hangs would end up as the only
+ * in-sync copy.
  */
 export const REPLICA_LAG_MS = 10_000;
 /**
- * A lagging copy has at least this long left when its leader learns of an epoch, ms. A copy that learnt of it first has
- * refused the leader's records since, and needs a moment to come back.
+ * The time that a lagging copy has at least left when its leader learns of a new epoch, ms. A copy that
+ * learnt of the epoch first has been refusing the leader's records, and needs a moment to return.
  */
 const EPOCH_GRACE_MS = 2_000;
 
-/** What a leader reads here from its assignment row. Each row of a shard has its own generation. */
+/**
+ * The fields of an assignment row that decide the in-sync set. Every change to a shard's row raises its
+ * generation.
+ */
 export interface InSyncRow {
   readonly generation: number;
   readonly replicas: readonly string[];
@@ -18,20 +22,28 @@ export interface InSyncRow {
 
 /** What the leader knows about another broker's copy. */
 export interface CopyState {
-  /** Every record below it is on the copy's disk; `null` until the copy reaches the leader in this epoch. */
+  /**
+   * The offset below which the copy has every record on disk. It is `null` until the copy has contacted the
+   * leader in this epoch.
+   */
   readonly end: number | null;
   readonly isAttached: boolean;
   readonly lack: Lack | null;
-  /** Since when the leader has kept the copy waiting; `null` if it is the copy's turn. */
+  /** Since when the copy has been waiting for the leader, or `null` if the leader is waiting for the copy. */
   readonly waitsSinceMs: number | null;
 }
 
-/** Since when a copy has lacked a record. It has caught up once it has every record below `until`. */
+/** Since when a copy has been behind. It has caught up once it has every record below `until`. */
 interface Lack {
-  /** Moves forward by the time that the leader has kept the copy waiting. */
+  /**
+   * When the copy fell behind. The time is moved forward by however long the copy has waited for the leader.
+   */
   readonly sinceMs: number;
   readonly until: number;
-  /** `sinceMs` was moved for `EPOCH_GRACE_MS`. That happens once, or quick epochs would keep the copy for ever. */
+  /**
+   * Set once `sinceMs` has been moved for `EPOCH_GRACE_MS`. Grace is given only once, or frequent epochs
+   * would keep a stuck copy in sync for ever.
+   */
   readonly hadGrace?: true;
 }
 
@@ -47,12 +59,15 @@ export interface InSyncState {
   readonly row: InSyncRow;
   /** The end of the leader's own log. */
   readonly end: number;
-  /** Every record below it is acknowledged. It never decreases. */
+  /** The offset below which every record is acknowledged. It never decreases. */
   readonly acknowledged: number;
   readonly copies: ReadonlyMap<string, CopyState>;
   /** The in-sync set in the report that has no result yet. */
   readonly underWay: readonly string[] | null;
-  /** Copies outside `row.inSync` that a report of this generation names: that report may have been applied. */
+  /**
+   * The copies outside `row.inSync` that a report of this generation has proposed to add. They are required
+   * too, since that report may have been applied.
+   */
   readonly perhapsAdded: readonly string[];
 }
 
@@ -65,28 +80,36 @@ export type InSyncEvent =
   | { readonly type: 'attached'; readonly copy: string; readonly end: number; readonly nowMs: number }
   | { readonly type: 'acked'; readonly copy: string; readonly end: number; readonly nowMs: number }
   | { readonly type: 'detached'; readonly copy: string; readonly nowMs: number }
-  /** The copy can do nothing until the leader has read records for it, or has opened the next epoch. */
+  /** The copy starts waiting for the leader to read records for it, or to open the next epoch. */
   | { readonly type: 'waits'; readonly copy: string; readonly nowMs: number }
   /** The leader has sent records to the copy. */
   | { readonly type: 'sent'; readonly copy: string; readonly nowMs: number }
-  /** The copy's broker registered again, or a fence began: its offsets no longer count, and it lags until it is back. */
+  /**
+   * The copy's broker has registered again, or a fence has begun. The copy's offsets no longer count, and it
+   * lags until it reconnects.
+   */
   | { readonly type: 'forgotten'; readonly copy: string; readonly nowMs: number }
-  /** The copy's log is of another history, so it must leave the set at once. */
+  /** The copy's log comes from another history, so the copy must leave the in-sync set at once. */
   | { readonly type: 'differs'; readonly copy: string; readonly nowMs: number }
   /** The leader is about to send a report. */
   | { readonly type: 'reported'; readonly inSync: readonly string[] }
-  /** `accepted` is false for every other result, for an error, and if no result came. */
+  /** A report has ended. `accepted` is false after a refusal, an error, or no result at all. */
   | { readonly type: 'answered'; readonly generation: number; readonly accepted: boolean };
 
 const UNKNOWN: CopyState = { end: null, isAttached: false, lack: null, waitsSinceMs: null };
 
-/** The state of a leader that opens the shard with a log ending at `end`. No copy has connected yet. */
+/**
+ * Returns the state of a leader that opens the shard with a log ending at `end`. No copy has connected yet.
+ */
 export function openInSync(options: {
   readonly self: string;
   readonly row: InSyncRow;
   readonly end: number;
   readonly nowMs: number;
-  /** Its state in the epoch just before. Only the lags go on, or failing hand-overs would keep a copy that blocks appends. */
+  /**
+   * This leader's state in the previous epoch. Only the lags carry over, or repeated failed hand-overs would
+   * keep a blocking copy in sync.
+   */
   readonly before?: InSyncState | undefined;
 }): InSyncState {
   const { self, row, end, nowMs, before } = options;
@@ -121,7 +144,7 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
     case 'forgotten':
       return withCopy(state, event, ({ lack }) => ({
         ...UNKNOWN,
-        // Even if the log is empty: a fence waits for the copy.
+        // The copy counts as lagging even if the log is empty, since a fence waits for it to reconnect.
         lack: withGrace(lack ?? { sinceMs: event.nowMs, until: state.end }, event.nowMs),
       }));
     case 'differs':
@@ -148,7 +171,7 @@ export function requiredCopies({ row, perhapsAdded }: InSyncState): readonly str
   return perhapsAdded.length === 0 ? row.inSync : [...row.inSync, ...perhapsAdded];
 }
 
-/** Returns for how long a copy has lacked a record, without the time in which it waited for the leader, ms. */
+/** Returns how long a copy has been behind, ms, not counting the time in which it waited for the leader. */
 export function lagMs({ copies }: InSyncState, copy: string, nowMs: number): number {
   const { lack } = afterWait(copies.get(copy) ?? UNKNOWN, nowMs);
   return lack === null ? 0 : nowMs - lack.sinceMs;
@@ -162,11 +185,12 @@ export function isWhole(state: InSyncState, copy: string): boolean {
 }
 
 /**
- * Returns the in-sync set to report now, or `null` if nothing has to change or the last report has no result yet.
+ * Returns the in-sync set to report now, or `null` if nothing has to change or the last report has no result
+ * yet.
  *
- * If a report is lost, its copies stay required until the generation changes. If nothing else changes it, the leader
+ * If a report is lost, the copies that it added stay required until the generation changes. So the leader
  * proposes them again, even if they lag by now. That is safe: they were required all along, so none lacks an
- * acknowledged record, and once they count as in sync the leader can remove one that lags.
+ * acknowledged record. Once they count as in sync, the leader can remove one that lags.
  */
 export function setToReport(state: InSyncState, nowMs: number): readonly string[] | null {
   const { row, self, underWay, perhapsAdded } = state;
@@ -189,7 +213,7 @@ function withEnd(state: InSyncState, end: number, nowMs: number): InSyncState {
   return { ...state, end, copies };
 }
 
-/** Every event about a copy ends its wait for the leader. */
+/** Applies an event to the state of one copy. Every such event also ends the copy's wait for the leader. */
 function withCopy(
   state: InSyncState,
   { copy: id, nowMs }: { readonly copy: string; readonly nowMs: number },
@@ -213,7 +237,8 @@ function withAnswer(state: InSyncState, generation: number, accepted: boolean): 
   const { row, underWay } = state;
   if (underWay === null || generation !== row.generation) return state;
   const isSame = underWay.length === row.inSync.length && underWay.every((id) => row.inSync.includes(id));
-  // After a refusal, another try of the same report may still have been applied. An unchanged set makes no generation.
+  // After a refusal `perhapsAdded` stays, since another try of the same report may have been applied. An
+  // accepted but unchanged set does not raise the generation.
   if (!accepted || isSame) return { ...state, underWay: null };
   const next = { ...row, generation: generation + 1, inSync: underWay };
   return { ...state, row: next, underWay: null, perhapsAdded: [] };

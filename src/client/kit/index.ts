@@ -1,4 +1,4 @@
-// What the reference broker and its storage use of the kit, beyond the public `evenkeel/client`.
+// The parts of the kit that the reference broker and its storage use, beyond the public `evenkeel/client`.
 export { COPY_PATH } from './copy/protocol.ts';
 export { DATA_ADDRESS, DATA_PATH, DATA_SUBPROTOCOL, MAX_DATA_FRAME_BYTES } from './data-api.ts';
 export type { BrokerLog, OpenedShard, ReplicatedBrokerOptions } from './broker-options.ts';

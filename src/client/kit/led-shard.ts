@@ -26,7 +26,7 @@ import type { StoredRecord } from './storage/storage.ts';
 import { appendRefusal } from '../session/min-in-sync.ts';
 
 interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copyRate' | 'onFailure'> {
-  /** That of its broker. */
+  /** The copy budget that all shards of this broker share. */
   readonly budget?: CopyBudget;
   /** Called when a copy cannot follow, because this log is trimmed and the copy's broker cannot trim. */
   readonly onUnfit?: ((broker: string) => void) | undefined;
@@ -34,19 +34,19 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
   readonly isDiskFull?: (() => boolean) | undefined;
   readonly self: string;
   readonly row: WatchedAssignment;
-  /** This broker's leadership of the epoch just before, if it had that. */
+  /** This broker's leadership of the shard in the previous epoch, if it led then. */
   readonly before?: LedShard | undefined;
   /** Called when there may be something to report. */
   readonly onChange: () => void;
 }
 
 /**
- * A shard that this broker leads at one epoch, and at the fence that ends it. It takes records, and acknowledges those
- * that every required copy has on disk. `AppendQueue` writes them, and `Followers` sends them to the copies. `InSyncState`
- * decides which copies are required, and which set the broker reports.
+ * A shard that this broker leads during one epoch, including the fence that ends it. It takes records, and
+ * acknowledges those that every required copy has on disk. `AppendQueue` writes the records, `Followers`
+ * sends them to the copies, and `InSyncState` decides which copies are required.
  */
 export class LedShard {
-  /** The epoch of the records that it takes. */
+  /** The epoch that new records are stamped with. */
   readonly recordEpoch: number;
   readonly log: ShardLog;
   readonly #clock: Clock;
@@ -59,13 +59,16 @@ export class LedShard {
   readonly #onUnfit: LedShardOptions['onUnfit'];
   readonly #isDiskFull: LedShardOptions['isDiskFull'];
   #row: WatchedAssignment;
-  /** The end of the log when the epoch began. Earlier leaders acknowledged a part of it; how much is not known. */
+  /**
+   * The end of the log when the epoch began. Earlier leaders acknowledged some of those records, but this
+   * leader does not know how many.
+   */
   readonly #opened: LogPosition;
   #isBehind = false;
   #state: InSyncState;
   #acknowledged = 0;
   #closed = false;
-  /** When an append last began on an idle shard, or was acknowledged, ms. */
+  /** When an append was last acknowledged, or began on an idle shard, ms. */
   #progressAtMs = 0;
 
   constructor(options: LedShardOptions) {
@@ -110,7 +113,8 @@ export class LedShard {
       row,
       end: log.end,
       nowMs: clock.now(),
-      // A copy that was ahead never attached, so it seems to lag. It must get the time to show its log again.
+      // After a leadership that was behind, no lags carry over. The copy that was ahead never attached, so it
+      // only seems to lag, and needs time to show its log again.
       before: before === undefined || before.#isBehind ? undefined : before.#state,
     });
     if (row.state === 'draining') this.#beginFence();
@@ -126,7 +130,7 @@ export class LedShard {
     return this.#appends.isIdle;
   }
 
-  /** For how long appends have been under way while none was acknowledged, ms. */
+  /** How long appends have been waiting without any being acknowledged, ms. */
   get stalledForMs(): number {
     return this.isIdle ? 0 : this.#clock.now() - this.#progressAtMs;
   }
@@ -136,22 +140,26 @@ export class LedShard {
   }
 
   /**
-   * An in-sync copy is ahead of the log that this leader opened with, so this log may lack acknowledged records (its disk
-   * went back in time). The leader then serves nothing, truncates no copy, and reports itself out of sync.
+   * Whether an in-sync copy is ahead of the log that this leader opened with. The leader's disk then went
+   * back in time, and may lack acknowledged records. Such a leader serves nothing, truncates no copy, and
+   * reports itself as out of sync.
    */
   get isBehind(): boolean {
     return this.#isBehind;
   }
 
-  /** Every record below this offset is on the disk of every in-sync copy, and has reached `minInSync` of them. */
+  /**
+   * The offset below which every record is on the disk of every in-sync copy, and on at least `minInSync`
+   * copies.
+   */
   get acknowledged(): number {
     return this.#acknowledged;
   }
 
   /**
-   * The offset at which reads end. A new leader does not know how far its predecessors acknowledged. Until the in-sync
-   * copies have every record that was in its log at the start, this throws `unavailable` (as in KIP-207), or
-   * `too_few_in_sync`.
+   * The offset at which reads end. A new leader does not know how far its predecessors acknowledged. So this
+   * throws `unavailable` (as in KIP-207) or `too_few_in_sync` until the in-sync copies have every record that
+   * the leader began with.
    */
   get readableEnd(): number {
     if (this.#isBehind) throw this.#behind();
@@ -167,13 +175,17 @@ export class LedShard {
   /**
    * Returns the offset from which producers or copies still need the records.
    *
-   * @param acknowledgedBefore - how far earlier leaderships have acknowledged the log. Below `minInSync`, this one acknowledges nothing.
+   * @param acknowledgedBefore How far earlier leaderships have acknowledged the log. It matters below
+   * `minInSync`, where this leadership acknowledges nothing.
    */
   neededFrom(acknowledgedBefore: number): number {
     return Math.min(Math.max(this.#acknowledged, acknowledgedBefore), this.#followers.needFrom);
   }
 
-  /** Whether `update` may take this row. A fence keeps the appends under way, so that they get their answers. */
+  /**
+   * Whether this leadership continues with the row, so that `update` may take it. It continues through a
+   * fence, so that appends under way get their answers.
+   */
   continuesWith({ epoch, state }: WatchedAssignment): boolean {
     return epoch === this.epoch || (state === 'draining' && this.#row.state === 'active' && !this.#closed);
   }
@@ -187,7 +199,10 @@ export class LedShard {
     this.#followers.sendToAll();
   }
 
-  /** Ends the epoch. The next leader may or may not have the records that still wait. */
+  /**
+   * Ends the epoch. Appends that still wait fail with `outcome_unknown`, since the next leader may or may not
+   * have their records.
+   */
   close(): void {
     this.#closed = true;
     this.#comparisons.cancel();
@@ -195,7 +210,8 @@ export class LedShard {
     this.giveUp(
       `the leader of ${this.#row.shard} changed during the append; ask the new leader whether it has the records`,
     );
-    // If this broker leads the next epoch too, it opens that only after its last write has ended.
+    // The copies count as waiting from now on. If this broker also leads the next epoch, it opens that epoch
+    // only after its last write has ended.
     const nowMs = this.#clock.now();
     for (const copy of this.#state.copies.keys()) this.#take({ type: 'waits', copy, nowMs });
   }
@@ -225,20 +241,24 @@ export class LedShard {
     });
   }
 
-  /** Reads for a consumer. Copies in sync are served from memory, so this may be the only read that shows a hanging disk. */
+  /**
+   * Reads records for a consumer, and times the read. In-sync copies are served from memory, so this may be
+   * the only read that reveals a hanging disk.
+   */
   read(from: number, limit: number): Promise<readonly StoredRecord[]> {
     return this.#reads.measure(() => this.log.readFitting(from, limit, MAX_BYTES_PER_READ));
   }
 
   /**
-   * Tells the copies of a trimmed log how far it is acknowledged. They otherwise learn that only with the next records, and cannot
-   * trim the last batch of a shard that has gone quiet. As leaders, they would then serve records that were trimmed long ago.
+   * Tells the copies of a trimmed log how far it is acknowledged. Otherwise they learn that only with the
+   * next records, and cannot trim the last batch of a quiet shard. As leaders, they would then serve records
+   * that were trimmed long ago.
    */
   shareAcknowledged(): void {
     if (this.log.start > 0) this.#followers.shareAcknowledged();
   }
 
-  /** A copy asks for all records from its end on. */
+  /** Handles a copy's request for all records from its end on. */
   follow(request: FollowRequest): void {
     const { broker } = request;
     this.#giveWayIfBehind(broker, request);
@@ -257,7 +277,10 @@ export class LedShard {
     follower.acknowledged(end);
   }
 
-  /** The copy's connection is closed. Its records stay on its disk. */
+  /**
+   * Handles the close of a copy's connection. The records that the copy has acknowledged still count, since
+   * they stay on its disk.
+   */
   detach(broker: string, send: SendToCopy): void {
     this.#cancelComparisons((request) => request.send === send);
     const follower = this.#followers.get(broker);
@@ -266,7 +289,7 @@ export class LedShard {
     this.#take({ type: 'detached', copy: broker, nowMs: this.#clock.now() });
   }
 
-  /** A broker registered again: the offsets of its older incarnation no longer count. */
+  /** Forgets the offsets of a broker's older incarnations, after the broker has registered again. */
   forget(broker: string, olderThan: number): void {
     this.#cancelComparisons((request) => request.broker === broker && request.incarnation < olderThan);
     const follower = this.#followers.get(broker);
@@ -276,17 +299,20 @@ export class LedShard {
     this.#onChange();
   }
 
-  /** Returns the copies that appends wait for, and that have lacked a record for this long, ms. */
+  /** Returns the required copies that have been behind for at least `forMs`. */
   laggingCopies(forMs: number): string[] {
     return requiredCopies(this.#state).filter((id) => lagMs(this.#state, id, this.#clock.now()) >= forMs);
   }
 
-  /** Whether heartbeats must report its offsets: a move is under way, or a copy is out of sync. */
+  /**
+   * Whether heartbeats must report this shard's offsets, because a move is under way or a copy is out of
+   * sync.
+   */
   get needsOffsetReports(): boolean {
     return this.#row.move !== null || this.#state.row.inSync.length < this.#row.replicas.length;
   }
 
-  /** A report of offsets only. */
+  /** Returns a report with the offsets of the leader and its followers, and no change. */
   offsets(): ShardReportMessage {
     const followers: Record<string, number> = {};
     for (const [id, { end }] of this.#state.copies) if (end !== null) followers[id] = end;
@@ -299,8 +325,9 @@ export class LedShard {
   }
 
   /**
-   * Returns the change to report now, or `null` if there is none: a new in-sync set, or that the fenced shard is drained.
-   * The caller sends it and passes the result to `answered`. Until then this returns `null`.
+   * Returns the change to report now: a new in-sync set, or that the fenced shard is drained. The caller
+   * sends it, and passes the result to `answered`. Until then, or if nothing has changed, this returns
+   * `null`.
    */
   change(): ShardReportMessage | null {
     if (this.#isBehind) {
@@ -322,7 +349,7 @@ export class LedShard {
     this.#take({ type: 'answered', generation, accepted });
   }
 
-  /** Tells a copy that may not follow now to ask again. */
+  /** Refuses a copy that may not follow now, which makes it ask again later. Returns whether it refused. */
   #refuses({ broker, incarnation, send }: FollowRequest): boolean {
     const { shard, replicas } = this.#row;
     const isOld = (this.#followers.get(broker)?.incarnation ?? 0) > incarnation;
@@ -345,7 +372,8 @@ export class LedShard {
       this.#onChange();
       this.#followers.add(request);
     } else if (requiredCopies(this.#state).includes(copy)) {
-      // The cluster could promote it, so it must not start again empty before it has left the set.
+      // The cluster could still promote this copy. So the copy must leave the in-sync set before it may start
+      // again empty.
       this.#take({ type: 'differs', copy, nowMs });
       this.#onChange();
       send({ type: 'refused', shard, epoch });
@@ -359,7 +387,10 @@ export class LedShard {
     }
   }
 
-  /** Even without a pause, the event loop gets a turn. Appends from all sockets then share the write, also if the storage blocks. */
+  /**
+   * Resolves when the next write may begin: after a pause for the copies, or else after one turn of the event
+   * loop. That turn lets appends from all sockets share the write, even if the storage blocks.
+   */
   #turn(): Promise<void> {
     const pause = this.#pacer.pauseFor(this.#row.state === 'active' ? this.#followers.takeNeed() : null);
     if (pause !== null) this.#answerWaiters();
@@ -372,7 +403,7 @@ export class LedShard {
     this.#followers.appended(records);
   }
 
-  /** Those copies no longer wait for the leader. */
+  /** Cancels the matching comparisons, and records that their copies no longer wait for the leader. */
   #cancelComparisons(fits: (request: FollowRequest) => boolean): void {
     for (const copy of this.#comparisons.cancel(fits))
       this.#take({ type: 'sent', copy, nowMs: this.#clock.now() });
@@ -388,7 +419,8 @@ export class LedShard {
   }
 
   /**
-   * Ends this leadership if an in-sync copy may have records that this log lacks. Records of this epoch came from here.
+   * Ends this leadership if an in-sync copy may have records that this log lacks. A copy's records of the
+   * current epoch prove nothing, since this leader sent them.
    */
   #giveWayIfBehind(broker: string, position: LogPosition): void {
     if (this.#isBehind || !requiredCopies(this.#state).includes(broker)) return;
@@ -424,7 +456,10 @@ export class LedShard {
     return new EvenkeelError('unavailable', message);
   }
 
-  /** Whether a fenced shard has every record on all of these copies, including the move's destination. */
+  /**
+   * Whether the shard is fenced, and all of these copies have every record. The move's destination must be
+   * among them.
+   */
   #isDrained(copies: readonly string[]): boolean {
     const { state, move } = this.#row;
     if (state !== 'draining' || move === null || !copies.includes(move.to)) return false;
@@ -450,7 +485,7 @@ export class LedShard {
     this.#pacer.update(acknowledged === this.#state.end, requiredCopies(this.#state));
   }
 
-  /** Rejects the appends that wait, with `outcome_unknown`. */
+  /** Rejects the appends that wait for their copies, with `outcome_unknown`. */
   giveUp(why: string): void {
     this.#appends.giveUp(why);
     this.#pacer.resume();

@@ -16,18 +16,30 @@ import type { BrokerLog } from './broker-options.ts';
 import type { AppendOptions } from './data-api.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 
-/** What `startBroker` takes. */
+/** The options of `startBroker`. */
 export interface BrokerOptions extends ConnectionOptions {
   /** Names this broker in the cluster. No two running processes may share it. */
   readonly id: string;
-  /** The broker joins no cluster of another id. That of `npm start` is `dev`. */
+  /**
+   * The id of the cluster to join. The broker refuses any other cluster. The cluster of `npm start` has the
+   * id `dev`.
+   */
   readonly clusterId: string;
-  /** `false`: after a crash, the shards wait for the lease. Set it if work can outlive the process, as in a child process. */
+  /**
+   * With `false`, the shards of a crashed broker move only once its lease has ended. Set that if work can
+   * outlive the process, as in a child process.
+   */
   readonly reportDeath?: boolean | undefined;
   readonly storage: BrokerStorage;
-  /** Where it listens for other brokers; `127.0.0.1:0` by default. Without `tlsDir` it asks for no credentials. */
+  /**
+   * Where the broker listens for other brokers; `127.0.0.1:0` by default. Without `tlsDir`, it asks for no
+   * credentials.
+   */
   readonly listen?: string | undefined;
-  /** Where they reach it, if not at `listen`: `host:port`, or a host with the port that it listens on. */
+  /**
+   * The address at which other brokers reach this one, if it differs from `listen`: `host:port`, or a host
+   * alone to keep the port.
+   */
   readonly advertise?: string | undefined;
   /** A directory with `ca.crt`, `tls.crt` and `tls.key` of this broker. With it, copying and `/data` use mutual TLS. */
   readonly tlsDir?: string | undefined;
@@ -35,19 +47,27 @@ export interface BrokerOptions extends ConnectionOptions {
   readonly copyTls?: 'require' | 'accept' | undefined;
   /** Where clients reach your own API, by name, such as `{ service: 'http://10.0.0.7:8080' }`. Routers see these. */
   readonly addresses?: Readonly<Record<string, string>> | undefined;
-  /** Also serves `evenkeel broker append` and `broker read` at `listen`: to anybody, unless TLS is required. */
+  /**
+   * Whether the broker also serves `evenkeel broker append` and `broker read` at `listen`. Anybody may use
+   * them, unless TLS is required.
+   */
   readonly dataApi?: boolean | undefined;
   /** The broker's rack or zone. */
   readonly zone?: string;
-  /** Its share of the shards, relative to the other brokers: 1 to 1,000; 1 by default. */
+  /** The broker's share of the shards, relative to the other brokers: 1 to 1,000; 1 by default. */
   readonly weight?: number;
-  /** The most copies on it. */
+  /** The most copies that may be placed on the broker. */
   readonly maxShards?: number;
-  /** What the constraints of resources select it by. */
+  /** The labels by which the constraints of resources select this broker. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** How fast it sends the backlogs of all copies that are not in sync; 64 MiB by default. New records do not count. */
+  /**
+   * How many bytes a second the broker sends to catch up all copies that are not in sync; 64 MiB by default.
+   * New records do not count.
+   */
   readonly copyBytesPerSecond?: number | undefined;
-  /** A further limit on the backlog of each such copy, in records a second; none by default. */
+  /**
+   * A further limit on the backlog of each copy that is not in sync, in records a second; none by default.
+   */
   readonly copyRate?: number | undefined;
   /** How long joining may take, ms; 10,000 by default. */
   readonly timeoutMs?: number | undefined;

@@ -2,7 +2,10 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Connection } from '../../platform/net/net.ts';
 import { inSeries, Semaphore, type Gate } from '../../platform/semaphore.ts';
 
-/** How many reads of `/data` run at a time. Each takes up to `MAX_BYTES_PER_READ`, and a multiple of that as JSON. */
+/**
+ * How many reads of `/data` may run at a time. Each needs up to `MAX_BYTES_PER_READ` of memory, and a
+ * multiple of that as JSON.
+ */
 export const MAX_RUNNING_READS = { connection: 4, broker: 16 };
 const MAX_OPEN_READS = 10_000;
 /** A client that leaves this many bytes of answers unread gets no further records. */
@@ -14,13 +17,16 @@ export class ReadTurns {
   readonly #gate: Gate;
   #open = 0;
 
-  /** @param ofBroker - the gate that all connections share. */
+  /** @param ofBroker The limit on reads that all connections of the broker share. */
   constructor(connection: Pick<Connection, 'bufferedBytes'>, ofBroker: Gate) {
     this.#connection = connection;
     this.#gate = inSeries(new Semaphore(MAX_RUNNING_READS.connection), ofBroker);
   }
 
-  /** Runs the read in its turn. @throws `overloaded` */
+  /**
+   * Runs the read once the limits allow it.
+   * @throws `overloaded`
+   */
   run<T>(read: () => Promise<T>): Promise<T> {
     if (this.#open >= MAX_OPEN_READS)
       return Promise.reject(overloaded(`${MAX_OPEN_READS} reads have no answer yet`));

@@ -46,7 +46,7 @@ export class ReplicatedBroker {
   readonly #sources = new Set<CopySource>();
   readonly #served: ServedShards;
   readonly #port: BrokerPort;
-  /** Not `null` exactly between `start` and the beginning of `stop`. */
+  /** The running parts of the broker. It is `null` before `start`, and from the beginning of `stop`. */
   #running: Running | null = null;
   #stopping: Promise<void> | undefined;
   #gaveUp: readonly EvenkeelError[] = [];
@@ -58,10 +58,11 @@ export class ReplicatedBroker {
   }
 
   /**
-   * Opens the storage, listens, and starts to look for the control plane. It does not wait to be registered.
+   * Opens the storage, listens, and starts connecting to the control plane. It does not wait for the
+   * registration.
    *
-   * @returns the address it listens on, with the port it was given.
-   * @throws what the storage throws, `wrong_directory`, `corrupt` or `address_in_use`.
+   * @returns The address on which the broker listens, with the actual port.
+   * @throws What the storage throws, `wrong_directory`, `corrupt` or `address_in_use`.
    */
   async start(): Promise<{ readonly address: string }> {
     const { storage, listen, dataApi } = this.#options;
@@ -89,7 +90,10 @@ export class ReplicatedBroker {
     return { address: listener.address };
   }
 
-  /** Hands its leaderships over, ends its lease and stops. Its copies wait for its return. */
+  /**
+   * Hands the broker's leaderships over, ends its lease and stops. Its copies stay assigned to it until it
+   * returns.
+   */
   async close(options: Pick<CloseOptions, 'timeoutMs'> = {}): Promise<void> {
     if (this.#parts === null) return;
     const {
@@ -104,7 +108,7 @@ export class ReplicatedBroker {
     await this.stop();
   }
 
-  /** An error for each wait that `close` has given up. It says what was left undone. */
+  /** An error for each wait that `close` has given up, which says what was left undone. */
   get gaveUp(): readonly EvenkeelError[] {
     return this.#gaveUp;
   }
@@ -125,9 +129,10 @@ export class ReplicatedBroker {
   }
 
   /**
-   * Hands its leaderships over, leaves the cluster and stops. It keeps asking while its registration lasts.
+   * Hands the broker's leaderships over, leaves the cluster and stops. It retries the request for as long as
+   * the broker is registered.
    *
-   * @param options.drain - waits until the cluster has moved every shard away.
+   * @param options.drain Whether to wait until the cluster has moved every shard away.
    */
   async leave(options: { readonly drain: boolean }): Promise<void> {
     const { clock, log } = this.#options;
@@ -144,17 +149,20 @@ export class ReplicatedBroker {
     await this.stop();
   }
 
-  /** The number of its current registration; `null` before the first. */
+  /** The number of the broker's current registration, or `null` before the first. */
   get incarnation(): number | null {
     return this.#parts?.client.incarnation ?? null;
   }
 
-  /** Whether its lease runs. Without one it serves only the shards of non-exclusive resources. */
+  /** Whether the broker has a lease. Without one, it serves only the shards of non-exclusive resources. */
   get hasLease(): boolean {
     return this.#parts?.client.hasLease() === true;
   }
 
-  /** Returns why it is not ready, or `null` if it has a lease and its copies are in sync. Those that move to it do not count. */
+  /**
+   * Returns why the broker is not ready, or `null` if it has a lease and its copies are in sync. Copies that
+   * are still moving to it do not count.
+   */
   whyNotReady(): string | null {
     const client = this.#parts?.client;
     const rows = [...(client?.view.assignments.values() ?? [])];
@@ -172,7 +180,7 @@ export class ReplicatedBroker {
     return this.#served.list().map(({ log }) => log.shard);
   }
 
-  /** Returns the shards that it serves, by their present names. */
+  /** Returns the shards that the broker serves, by their present names. */
   shards(): { readonly shard: string; readonly epoch: number }[] {
     if (this.#served.isClosing) return [];
     return this.#served.list().map(({ row, epoch }) => ({ shard: row.name ?? row.shard, epoch }));
@@ -196,7 +204,10 @@ export class ReplicatedBroker {
     });
   }
 
-  /** Gives up old records of its copy of the shard with this name. Returns where the copy now begins; `null` if it has none. */
+  /**
+   * Gives up old records of the broker's copy of the named shard. Returns the offset at which the copy now
+   * begins, or `null` if there is no copy.
+   */
   trim(name: string, before: number): Promise<number | null> {
     return this.trimById(this.#parts?.client.view.named(name)?.shard ?? '', before);
   }
@@ -208,12 +219,16 @@ export class ReplicatedBroker {
     if (log === undefined) return null;
     if (!log.canTrim)
       throw new EvenkeelError('invalid_argument', "trim: the storage's log has no method trim");
-    // Without a lease its rows may be stale, and its records the last of a history that the shard has left.
+    // Nothing is trimmed without a lease. The broker's rows may then be stale, and its log may hold the last
+    // copy of some records.
     if (this.hasLease) await this.#parts?.keeper.trim(log, before);
     return log.start;
   }
 
-  /** Whether it may acknowledge records of the shard that it has taken: it serves the shard, or drains it. */
+  /**
+   * Whether the broker may acknowledge records that it has taken for the shard, because it serves or drains
+   * the shard.
+   */
   mayAcknowledge(shard: string): boolean {
     const led = this.#parts?.keeper.led.get(shard);
     return led !== undefined && this.#served.mayAcknowledge(led);
@@ -264,7 +279,8 @@ export class ReplicatedBroker {
   /** Stops at once: from this call on the broker acknowledges nothing. */
   #fail(error: unknown): void {
     if (this.#parts === null) return;
-    // The failure may also keep the store from closing. The end of the process closes it.
+    // The same failure may keep the store from closing. That error is ignored, since the end of the process
+    // closes the store.
     this.stop().catch(() => {});
     this.#options.onStopped?.(asError(error));
   }

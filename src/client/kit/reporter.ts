@@ -10,9 +10,9 @@ interface SentReport {
 }
 
 /**
- * Reports the shards that this broker leads to the control plane: changes of the in-sync set at once, offsets with the
- * heartbeats, and the offsets of every shard to a new Raft leader. Each heartbeat also checks every led shard for a
- * change: a copy that falls silent causes no event, and a failed report must be repeated.
+ * Reports the shards that this broker leads to the control plane. Changes of the in-sync set go at once,
+ * offsets go with the heartbeats, and a new Raft leader gets the offsets of every shard. Each heartbeat also
+ * checks every shard for a change, since a silent copy causes no event, and a failed report must be repeated.
  */
 export class Reporter {
   readonly #client: BrokerClient;
@@ -27,7 +27,7 @@ export class Reporter {
     this.#queue = new SendQueue(client, clock, (shards) => this.#send(shards));
   }
 
-  /** The shard may have something to report. */
+  /** Queues a shard that may have something to report. */
   changed(shard: string): void {
     this.#queue.add(shard);
   }
@@ -61,7 +61,7 @@ export class Reporter {
       const results = await this.#client.report(reports.map(({ message }) => message));
       for (const { shard, result } of results) if (result === 'accepted') accepted.add(shard);
     } catch {
-      // Refused, or no response: the next heartbeat checks these shards again.
+      // The report was refused or got no response. The next heartbeat checks these shards again.
       for (const { led } of reports) this.#offsetsDue.add(led);
     }
     for (const { led, message } of reports) {

@@ -5,7 +5,10 @@ import type { UnservedShard } from '../session/unserved-report.ts';
 import type { DataHost } from './data-api.ts';
 import type { LedShard } from './led-shard.ts';
 
-/** Appends that wait this long count as stalled, ms. Without a lease they fail then, if a copy in sync is the cause. */
+/**
+ * Appends that have waited this long count as stalled, ms. If the broker has no lease and they wait for an
+ * in-sync copy, they then fail.
+ */
 const BLOCKED_MS = 2_000;
 
 /** What a running broker knows of its shards. */
@@ -13,15 +16,15 @@ interface Running {
   readonly client: BrokerClient;
   readonly keeper: { readonly led: ReadonlyMap<string, LedShard> };
   readonly loads: Pick<LoadReporter, 'add'>;
-  /** The broker is about to append to this log without a lease. */
+  /** Records that the broker is about to append to this log without a lease. */
   noteUnleased(log: LedShard['log']): void;
 }
 
-/** Says which shards a broker may serve at this moment, and hands those to requests. */
+/** Decides which shards a broker may serve at this moment, and looks them up for requests. */
 export class ServedShards implements DataHost {
   readonly #id: string;
   readonly #running: () => Running | null;
-  /** The broker takes no more requests, and is about to end its lease. */
+  /** Whether the broker takes no more requests, because it is about to end its lease. */
   #isClosing = false;
 
   /** @param running returns `null` before the broker has started and after it has stopped */
@@ -88,7 +91,7 @@ export class ServedShards implements DataHost {
     );
   }
 
-  /** Ends the appends that would wait for as long as the nodes are away. */
+  /** Fails the appends that could not be acknowledged until the nodes are reachable again. */
   endBlockedAppends(): void {
     for (const led of this.list()) {
       const why = led.isIdle ? null : this.whyBlocked(led);
@@ -100,7 +103,10 @@ export class ServedShards implements DataHost {
     this.#running()?.loads.add(led, bytes);
   }
 
-  /** Whether the broker may serve, and has a row in this state, at the newest epoch, that is not older than its registration. */
+  /**
+   * Whether the broker may act as the shard's leader, with the row in this state. That needs a lease or a
+   * non-exclusive resource, a current view, and a leadership at the row's epoch.
+   */
   #leads(shard: string, state: 'active' | 'draining'): boolean {
     const running = this.#running();
     if (running === null) return false;

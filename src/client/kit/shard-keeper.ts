@@ -30,9 +30,12 @@ export interface ShardKeeperOptions {
   readonly copyBytesPerSecond?: number | undefined;
   /** Returns how much room the storage has. Without it, there is always enough. */
   readonly space?: () => DiskSpace | undefined;
-  /** Called when a broker cannot copy a trimmed log. */
+  /** Called when another broker cannot copy a trimmed log, because its storage or release cannot trim. */
   readonly onUnfit?: (broker: string) => void;
-  /** This broker's incarnation; `null` while the view is older than its registration and must not be acted on. */
+  /**
+   * Returns this broker's incarnation, or `null` while the view is older than the registration and must not
+   * be acted on.
+   */
   readonly incarnation: () => number | null;
   /** Called when a shard may have something to report. */
   readonly onChange: (shard: string) => void;
@@ -43,23 +46,30 @@ export interface ShardKeeperOptions {
 }
 
 /**
- * Carries out the rows of the view: opens and closes shards that this broker leads, keeps its copies, drops old ones.
+ * Makes the broker match its assignment rows. It opens and closes the shards that the broker leads, follows
+ * the leaders of its other copies, and drops copies that are no longer assigned.
  */
 export class ShardKeeper {
   readonly led = new Map<string, LedShard>();
-  /** Times the reads that the followers of those shards wait for. */
+  /** Times the disk reads that the followers of the led shards wait for. */
   readonly reads: SyncTimes;
   readonly #options: ShardKeeperOptions;
   readonly #budget: CopyBudget;
-  /** By the id of the leading broker. */
+  /** The sink for each leading broker, keyed by that broker's id. */
   readonly #sinks = new Map<string, CopySink>();
-  /** By shard: the sink that keeps this broker's copy. */
+  /** For each followed shard, the sink that copies it. */
   readonly #followed = new Map<string, CopySink>();
-  /** Shards whose row is being carried out; `true` if the row has changed since. */
+  /** The shards whose row is being carried out. The value is `true` if the row has changed meanwhile. */
   readonly #busy = new Map<string, boolean>();
-  /** By shard: the leadership that has ended, while a newer row interrupts the opening of the next. */
+  /**
+   * For each shard, the leadership that has just ended. It is kept here while a newer row interrupts the
+   * opening of the next one.
+   */
   readonly #ledBefore = new Map<string, LedShard>();
-  /** An update came while the view was too old to act on: the next update goes through every row. */
+  /**
+   * Whether an update arrived while the view was too old to act on. The next update then goes through every
+   * row.
+   */
   #missed = false;
   #closed = false;
 
@@ -86,8 +96,8 @@ export class ShardKeeper {
   }
 
   /**
-   * Starts over after a new registration: this broker leads nothing until its rows say so, and dials with its new
-   * incarnation.
+   * Resets after a new registration. The broker leads nothing until its new rows say so, and dials its
+   * leaders with the new incarnation.
    */
   startOver(): void {
     for (const shard of [...this.led.keys()]) this.#stopLeading(shard);
@@ -98,7 +108,10 @@ export class ShardKeeper {
     this.#missed = true;
   }
 
-  /** Gives up the records below an offset, as far as every copy in sync can still compare its log with this one. */
+  /**
+   * Gives up the records below an offset. It keeps enough records that every in-sync copy can still compare
+   * its log with this one.
+   */
   trim(log: ShardLog, before: number): Promise<void> {
     return log.trim(() => {
       const acknowledged = this.#options.catalog.acknowledgedEnd(log);
@@ -114,7 +127,10 @@ export class ShardKeeper {
     this.#sinks.clear();
   }
 
-  /** Any other log may be about to be kept aside, with records that its shard lacks. */
+  /**
+   * Whether the log is known to belong to the shard's current history. Any other log must not be trimmed,
+   * since it may hold records that the shard lacks.
+   */
   #isOfItsShard({ shard, wasKept }: ShardLog): boolean {
     const { view, self } = this.#options;
     const sink = this.#followed.get(shard);
@@ -150,14 +166,15 @@ export class ShardKeeper {
     const { self, records, discards } = this.#options;
     const incarnation = this.#options.incarnation();
     if (this.#closed || incarnation === null) return;
-    // The resource is deleted; another change removes the row soon.
+    // The resource is deleted. Nothing is done yet, since another change soon removes the row.
     if (row?.resourceRevision === null) return;
     const isCurrent = (): boolean =>
       !this.#closed &&
       this.#options.incarnation() === incarnation &&
       this.#options.view.assignments.get(shard) === row;
     const own = records.get(shard);
-    // No row names this broker any more, or the resource was deleted and created again.
+    // The local log is obsolete if no row names this broker any more, or the resource was deleted and created
+    // again.
     if (row === undefined || own?.resourceRevision !== row.resourceRevision) {
       this.#stopLeading(shard);
       this.#unfollow(shard);
@@ -176,7 +193,7 @@ export class ShardKeeper {
     if (row.leader === self) this.#unfollow(shard);
     if (leads && row.adopted === true) await records.undrop(shard, row.resourceRevision);
     const log = await records.openShard(shard, row.resourceRevision);
-    // An epoch begins at the end of the log, and a write of the last epoch may still move that end.
+    // An epoch begins at the end of the log, so the last write of the previous epoch must finish first.
     if (leads) await log.idle();
     // The row of an earlier registration gives no right to lead, even if the view has no newer row yet.
     if (this.#closed || this.#options.incarnation() !== incarnation) return;
@@ -215,9 +232,10 @@ export class ShardKeeper {
   }
 
   /**
-   * The leader lacks the records of this copy from `to` on. As a rule nobody has acknowledged those. Otherwise, and if
-   * the logs are of two histories, the whole copy is kept aside, and this broker copies the shard again. So it does if
-   * trims have left the logs nothing in common.
+   * Handles a leader's `truncate`: the leader lacks this copy's records from `to` on. As a rule those were
+   * never acknowledged, and are simply cut. If they may have been, or the logs come from two histories, the
+   * whole copy is set aside and copied again. It is also copied again if trims have left the logs nothing in
+   * common.
    */
   async #cut(log: ShardLog, { to: end, differs, beginAt }: Cut, isFollowed: () => boolean): Promise<void> {
     const { discards, catalog } = this.#options;
@@ -230,7 +248,8 @@ export class ShardKeeper {
       end < catalog.acknowledgedEnd(log) ||
       (await discards.mustKeep(log, { cut: true }));
     if (this.#closed || !isFollowed() || log.end !== endBefore) return;
-    // A storage may set a log aside that is cut to 0. A trimmed log gets that chance by a drop.
+    // A cut that empties a trimmed log becomes a drop. That gives the storage the chance to set the log
+    // aside, which it also has for a cut to 0.
     if (!keep && beginAt === undefined && (end === 0 || end > log.start)) return log.truncate(end);
     this.#unfollow(log.shard);
     await discards.drop(log.shard, keep);
@@ -264,7 +283,10 @@ export class ShardKeeper {
     for (const [id, one] of this.#sinks) if (one === sink) this.#sinks.delete(id);
   }
 
-  /** Returns `null` while the address of the broker is not known. */
+  /**
+   * Returns the sink that copies from this broker, and creates it if needed. Returns `null` while the
+   * broker's address is unknown.
+   */
   #sinkTo(broker: string): CopySink | null {
     const { netTo, clock, clusterId, self, view, catalog } = this.#options;
     const incarnation = this.#options.incarnation();
@@ -292,8 +314,8 @@ export class ShardKeeper {
   }
 
   /**
-   * A broker has a new address or registration: its copies of shards led here are checked again, and this one dials it
-   * again.
+   * Handles another broker's new address or registration. Its copies of the shards led here are compared
+   * again, and the shards that it leads are followed at the new address.
    */
   #brokerChanged(id: string): void {
     const { view } = this.#options;

@@ -19,7 +19,10 @@ export class SpaceReporter {
     this.#options = options;
   }
 
-  /** Returns what a heartbeat says. */
+  /**
+   * Returns the state of the disk for the next heartbeat, or `null` if there is enough space. It logs each
+   * change.
+   */
   report(): 'low' | 'full' | null {
     const { storage, clock, log } = this.#options;
     const found = judgeSpace(storage);
@@ -31,7 +34,7 @@ export class SpaceReporter {
     return space === 'ok' ? null : space;
   }
 
-  /** For how long the broker has refused appends for lack of space; `null` if it takes them. */
+  /** Returns how long the broker has refused appends for lack of space, or `null` if it accepts them. */
   fullForMs(): number | null {
     return this.report() === 'full' ? this.#options.clock.now() - this.#sinceMs : null;
   }

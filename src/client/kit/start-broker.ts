@@ -15,15 +15,15 @@ const DEFAULT_JOIN_MS = 10_000;
 /** A running replicated broker. `startBroker` returns it. Shards go by their present names, such as `stream:orders/3`. */
 export interface Broker {
   readonly id: string;
-  /** Where it listens for other brokers, `host:port`. */
+  /** Where the broker listens for other brokers, `host:port`. */
   readonly address: string;
   /** Resolves once the broker has stopped: with the cause if it stopped by itself, else with `null`. */
   readonly stopped: Promise<Error | null>;
-  /** Returns the shards that it serves as leader now. The answer holds for this moment. */
+  /** Returns the shards that the broker serves as leader at this moment. */
   shards(): { readonly shard: string; readonly epoch: number }[];
   /**
-   * Returns why it is not ready, or `null` if it has a lease and its copies are in sync. Copies that are moving to it do not
-   * count. For a readiness probe; it does no I/O.
+   * Returns why the broker is not ready, or `null` if it has a lease and its copies are in sync. Copies that
+   * are still moving to it do not count. It does no I/O, so it suits a readiness probe.
    */
   whyNotReady(): string | null;
   /**
@@ -42,7 +42,8 @@ export interface Broker {
    */
   read(shard: string, from?: number, limit?: number): Promise<ReadResult>;
   /**
-   * Hands its leaderships over and stops, for a restart: its copies wait for its return.
+   * Hands the broker's leaderships over and stops, for a restart. Its copies stay assigned to it until it
+   * returns.
    *
    * @param options `timeoutMs`: how long the hand-overs may take, 20,000 ms by default.
    */
@@ -57,7 +58,7 @@ export interface Broker {
 
 /** A `Broker` whose old records you can give up. */
 export interface TrimmableBroker extends Broker {
-  /** Returns its copies, whether it leads or follows them. */
+  /** Returns the broker's copies, whether it leads or follows them. */
   copies(): LocalCopy[];
   /**
    * Gives up the records of this broker's copy below an offset. Call it on every broker. The copy keeps the last 16 acknowledged
@@ -122,7 +123,7 @@ export async function startBroker(options: BrokerOptions): Promise<TrimmableBrok
     stopped: stopped.value.then(async (reason) => {
       if (reason === null) return null;
       log.warn({}, `the broker has stopped: ${reason.message}`);
-      // The failure may also keep the storage from closing.
+      // The same failure may keep the storage from closing, so that error is ignored.
       await broker.stop().catch(() => {});
       return reason;
     }),

@@ -16,10 +16,13 @@ interface StoreUpkeepOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Looks after a broker's store while it runs: its notes, its old logs, the health of its disk, and its id. */
+/**
+ * Maintains a running broker's store: it saves the notes, lets the storage delete old logs, reports the
+ * disk's health, and renews the store id.
+ */
 export class StoreUpkeep {
   readonly #options: StoreUpkeepOptions;
-  /** The incarnation at which the store last took a new id. */
+  /** The incarnation in which the store last took a new id. */
   #renewedAfter = 0;
   #isTidying = false;
 
@@ -38,8 +41,9 @@ export class StoreUpkeep {
   }
 
   /**
-   * Copies again if the registration shows no store id: the store is an older copy of itself, or has a twin. No
-   * copy in it counts as in sync. With a new store id, later registrations keep what the broker copies from now on.
+   * Renews the store id and registers again if the cluster has recorded none. That means that the store was
+   * rolled back or cloned, so none of its copies counts as in sync. With the new id, what the broker copies
+   * from now on counts again.
    */
   checkId(): void {
     const { id, client, store, onFailure } = this.#options;
@@ -50,12 +54,15 @@ export class StoreUpkeep {
     store.identity.renew().then(() => client.registerAgain(), onFailure);
   }
 
-  /** A read for followers that hangs blocks appends, so it counts whatever the storage says. */
+  /**
+   * Reports the disk's health. A hanging read for a follower blocks appends, so it counts as a failed disk
+   * whatever the storage says.
+   */
   #reportDisk(): void {
     const { client, storage, reads } = this.#options;
     const health = storage.health?.() ?? 'ok';
     const hangs = reads.takeLongestMs() > REPLICA_LAG_MS;
-    // The next heartbeat reports it again.
+    // A failure is ignored, since the next heartbeat sends the report again.
     client.reportDisk(hangs ? 'failed' : health).catch(() => {});
   }
 

@@ -1,7 +1,7 @@
 import { fieldOf, isError } from '../../platform/thrown.ts';
 import { OWNER_HEADER, parseOwner, type Owner } from '../owner.ts';
 
-/** Misdirected Request. */
+/** The HTTP status 421, Misdirected Request, with which a worker refuses a key that it does not own. */
 const NOT_THE_OWNER = 421;
 
 /**
@@ -31,10 +31,11 @@ export function ownerInError(error: unknown): Owner | null {
   return typeof leader === 'string' && Number.isSafeInteger(epoch) ? { leader, epoch: Number(epoch) } : null;
 }
 
-/** Drops the body of a response, which would keep its connection while it is unread. */
+/** Discards the body of a response. An unread body would keep its connection busy. */
 export async function discard(response: unknown): Promise<void> {
   const body = fieldOf(response, 'body');
-  // A web stream; undici's body; a stream of Node; the response of `node:http`, which is its own body.
+  // The ways to discard, in order: a web stream, undici's body, a Node stream, and a `node:http` response,
+  // which is its own body.
   const ways = [
     [body, 'cancel'],
     [body, 'dump'],
@@ -47,13 +48,13 @@ export async function discard(response: unknown): Promise<void> {
     try {
       await method.call(stream);
     } catch {
-      // The attempt has read the body itself.
+      // Discarding fails if the attempt has already read the body, which is fine.
     }
     return;
   }
 }
 
-/** Looks at the error and at its cause, where `fetch` puts the error of the socket. */
+/** Whether the error or its cause has one of these codes. `fetch` puts the socket's error into the cause. */
 export function hasCode(error: unknown, codes: readonly string[]): boolean {
   return [error, fieldOf(error, 'cause')].some((each) => codes.includes(String(fieldOf(each, 'code'))));
 }

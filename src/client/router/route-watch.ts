@@ -14,31 +14,40 @@ import { ReconnectingConnection } from '../session/reconnecting-connection.ts';
 import { Routes } from './routes.ts';
 
 const REQUEST_TIMEOUT_MS = 10_000;
-/** A node sends `watch.progress` every 10 s, though not while a snapshot waits for its turn. */
+/**
+ * A watch counts as dead after this much silence. A node sends `watch.progress` every 10 s, except while a
+ * snapshot is queued.
+ */
 const SILENCE_MS = 25_000;
-/** The least time between two changes of node that are made on suspicion, ms. */
+/** The least time between two switches to another node because the routes seem stale, ms. */
 const SWITCH_MS = 5_000;
 
 interface RouteWatchOptions extends Connecting {
   readonly random: Random;
-  /** The keys of the resources to begin with. Without any, the first snapshot has all. */
+  /** The keys of the resources to watch from the start. With none, the first snapshot has all resources. */
   readonly resources: readonly string[];
   readonly onChange: () => void;
-  /** `times` counts the failures since a node last accepted the watch. */
+  /** Called for each failure. `times` counts the failures since a node last accepted the watch. */
   readonly onError: (error: EvenkeelError, times: number) => void;
 }
 
-/** What `routes` shows: the last whole snapshot, and the changes since. */
+/** Describes what `routes` holds: the last complete snapshot, and the changes since. */
 interface Loaded {
   readonly resources: ReadonlySet<string>;
-  /** Where a watch of these resources can continue; `null` if the next watch needs a snapshot. */
+  /**
+   * The position from which a watch of these resources can resume, or `null` if the next watch needs a
+   * snapshot.
+   */
   position: HistoryPosition | null;
 }
 
 /**
+ * The state of the watch's connection.
+ *
  * - `offline`: no connection is open.
- * - `loading`: a snapshot of `resources` is asked for, and `routes` has the parts that have arrived.
- * - `following`: the connection brings the changes of the loaded resources. A node may begin a new snapshot at any time.
+ * - `loading`: a snapshot of `resources` has been requested, and `routes` has the parts that have arrived.
+ * - `following`: the connection brings the changes of the loaded resources. A node may begin a new snapshot
+ *   at any time.
  *
  * Invariants: `following` implies that something is loaded. Lookups never see the routes of `loading`.
  */
@@ -46,10 +55,13 @@ type State =
   | { readonly name: 'offline' | 'following' }
   | { readonly name: 'loading'; readonly resources: ReadonlySet<string>; readonly routes: Routes };
 
-/** Keeps the routes of the wanted resources current, over one connection to any node. It keeps them while there is none. */
+/**
+ * Keeps the routes of the wanted resources current, over one connection to any node. While it is
+ * disconnected, the last routes stay.
+ */
 export class RouteWatch {
   routes = new Routes();
-  /** As the node has last said. */
+  /** How long the shards of a silent worker wait before they move, as the node last reported it, ms. */
   failoverMs = DEFAULT_FAILOVER_MS;
   readonly #options: RouteWatchOptions;
   readonly #wanted: Set<string>;
@@ -83,7 +95,7 @@ export class RouteWatch {
     return this.#loaded !== null;
   }
 
-  /** Whether a watch has shown what there is to know of this resource, be it that it does not exist. */
+  /** Whether the resource has been loaded. That includes having learnt that it does not exist. */
   covers(resource: string): boolean {
     return this.#loaded?.resources.has(resource) === true;
   }
@@ -95,7 +107,7 @@ export class RouteWatch {
     return resource;
   }
 
-  /** Changes to another node: this one may be cut off from the others, and so miss a move. */
+  /** Switches to another node, because this one may be cut off from the others and so miss a move. */
   suspect(): void {
     const { clock, endpoints } = this.#options;
     const isDue = endpoints.length > 1 && clock.now() - this.#openedAtMs >= SWITCH_MS;
@@ -112,7 +124,10 @@ export class RouteWatch {
     return isCovered ? (this.#loaded?.position ?? null) : null;
   }
 
-  /** Waits for a snapshot under way, so that a series of new resources cannot keep all from loading. */
+  /**
+   * Starts a new watch if a wanted resource is missing. A snapshot under way finishes first, so that a series
+   * of new resources cannot keep all of them from loading.
+   */
   #renewIfOutdated(): void {
     if (this.#state.name === 'following' && this.#resumePosition() === null) this.#link.renew();
   }
@@ -137,7 +152,7 @@ export class RouteWatch {
     this.#failures = 0;
   }
 
-  /** Gives the connection up once it has been silent for too long. */
+  /** Drops the connection once it has been silent for too long. */
   #listen(connection: BrokerConnection, endpoint: string): void {
     const leftMs = connection.heardAtMs + SILENCE_MS - this.#options.clock.now();
     if (leftMs >= 1) return this.#silence.set(() => this.#listen(connection, endpoint), leftMs);
@@ -181,14 +196,15 @@ export class RouteWatch {
     if (!push.done) return;
     routes.inherit(this.routes, (resource) => !resources.has(resource));
     this.routes = routes;
-    // All resources are loaded once and not followed: the next connection watches only those in use.
+    // A snapshot of all resources is not followed further. The next connection watches only the resources in
+    // use.
     this.#loaded = { resources, position: resources.has(ALL_RESOURCES) ? null : positionOf(push) };
     this.#renewIfOutdated();
     this.#options.onChange();
   }
 
   #failed(error: EvenkeelError): void {
-    // The cluster has another history now, so the next watch begins with a snapshot.
+    // The cluster has a different history now, so the next watch must begin with a snapshot.
     if (error.code === 'wrong_cluster') this.#reach(null);
     this.#link.drop();
     this.#options.onError(error, ++this.#failures);

@@ -19,7 +19,7 @@ import { Sending, type Attempt, type SendOptions } from './send.ts';
 
 const DEFAULT_CONNECT_MS = 10_000;
 
-/** What `connectRouter` takes. */
+/** The options of `connectRouter`. */
 export interface RouterOptions extends ConnectionOptions {
   /**
    * The resources to load and watch from the start. Without it the router loads all once, and watches each from its first
@@ -28,7 +28,10 @@ export interface RouterOptions extends ConnectionOptions {
   readonly resources?: readonly string[] | undefined;
   /** How long connecting may take, ms; 10,000 by default. */
   readonly timeoutMs?: number | undefined;
-  /** Told once if the cluster refuses the router or is out of reach. By default that is written to standard error. */
+  /**
+   * Called once if the cluster refuses the router or is unreachable. By default, the error is written to
+   * standard error.
+   */
   readonly onError?: ((error: EvenkeelError) => void) | undefined;
   /** Replaces the system's randomness. */
   readonly random?: Random | undefined;
@@ -96,7 +99,7 @@ export async function connectRouter(options: RouterOptions = {}): Promise<Router
     onChange: notify,
     onError(error, times) {
       failures[0] = error;
-      // Only once every node has failed.
+      // Once the routes are loaded, the error is reported only after every node has failed.
       if (!watch.isLoaded) notify();
       else if (times === endpoints.length + 1) queueMicrotask(() => onError(error));
     },
@@ -110,7 +113,8 @@ export async function connectRouter(options: RouterOptions = {}): Promise<Router
     listeners.add(() => {
       const [failure] = failures;
       if (watch.isLoaded) resolve();
-      // During an upgrade, another node may have the newer release.
+      // `upgrade_required` is retried, since during a rolling upgrade another node may have the newer
+      // release.
       else if (failure?.retriable === false && failure.code !== 'upgrade_required') reject(failure);
     });
   });
@@ -133,7 +137,7 @@ export async function connectRouter(options: RouterOptions = {}): Promise<Router
   };
 }
 
-/** The keys of the resources in use, by the caller's spelling, so that a lookup builds no string. */
+/** Caches the key of each resource under the name that the caller uses, so that a lookup builds no string. */
 class ResourceKeys {
   readonly #keys = new Map<string, string>();
 

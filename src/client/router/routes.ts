@@ -24,29 +24,38 @@ export interface Target {
   readonly epoch: number;
   /** The id of the worker or broker that leads the shard. */
   readonly leader: string;
-  /** The `address` of a worker. For a broker its address `data`, or else its first. Empty if it has none. */
+  /**
+   * A worker's `address`. For a broker, the address named `data`, or else its first address. It is empty if
+   * there is none.
+   */
   readonly address: string;
-  /** All its addresses, by name. */
+  /** All addresses of the worker or broker, by name. */
   readonly addresses: Readonly<Record<string, string>>;
 }
 
-/** One object for each broker, to which all its shards point. */
+/** A broker as routes need it. All shards that the broker leads share one such object. */
 interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'>, ShardOwner {}
 
-/** Two arrays by the number of the shard, in place of an object for each. */
+/**
+ * The routes of one resource. They are two arrays indexed by shard number, which takes less memory than an
+ * object for each shard.
+ */
 interface Table {
   shards: number;
   isExclusive: boolean;
-  /** `null` until the shard is placed. */
+  /** The leader of each shard, or `null` until the shard is placed. */
   readonly leaders: ({ current: Leader | null } | null)[];
   readonly epochs: number[];
-  /** By shard: what its row says against it. */
+  /** For each shard that its row shows as not served, the cause. */
   readonly causes: Map<number, ShardCause>;
-  /** By shard: a newer owner that a refusal has named. It counts until the watch brings a row, or that owner fails too. */
+  /**
+   * For each shard, a newer owner that a refusal has named. The hint holds until the watch brings a new row,
+   * or that owner fails too.
+   */
   readonly hints: Map<number, Owner>;
 }
 
-/** The leaders of some resources, with no more than a router needs. */
+/** The leaders of the shards of some resources, with only the fields that a router needs. */
 export class Routes {
   readonly #tables = new Map<string, Table>();
   readonly #brokers = new Map<string, { current: Leader | null }>();
@@ -67,14 +76,17 @@ export class Routes {
     return { shard, epoch: hint?.epoch ?? table.epochs[shard] ?? 0, leader, address, addresses };
   }
 
-  /** Whether a later leadership has replaced a target. The epoch also rises when a hand-over begins, while the old owner finishes its work. */
+  /**
+   * Whether a later leadership has replaced the target. A higher epoch alone does not show that: it also
+   * rises when a hand-over begins, while the old owner still finishes its work.
+   */
   isSuperseded(resource: string, { shard, epoch, leader }: Target): boolean {
     const table = this.#tables.get(resource);
     if (table === undefined || (table.epochs[shard] ?? 0) <= epoch) return false;
     return table.leaders[shard]?.current?.leader !== leader || !table.causes.has(shard);
   }
 
-  /** Returns why the shard of a key is not simply served, as far as rows tell. */
+  /** Returns why the shard of a key is not being served normally, as far as the rows show, or `null`. */
   causeOf(resource: string, key: string): ShardCause | null {
     const table = this.#tables.get(resource);
     return table?.shards ? causeIn(table, resource, shardOf(key, table.shards)) : null;
@@ -86,7 +98,10 @@ export class Routes {
     );
   }
 
-  /** Routes a shard to the owner that its target has named, if that owner is newer and known. Returns whether it does. */
+  /**
+   * Routes a shard to the owner that a refusal has named, if that owner is newer and known to be up. Returns
+   * whether the route changed.
+   */
   redirect(resource: string, { shard, epoch }: Target, owner: Owner): boolean {
     const table = this.#tables.get(resource);
     const isNewer = owner.epoch > Math.max(epoch, table?.epochs[shard] ?? 0);
@@ -96,7 +111,10 @@ export class Routes {
     return true;
   }
 
-  /** A target has failed. If it came from `redirect`, the watch's route counts again. Returns whether it did. */
+  /**
+   * Drops the hint behind a target that has failed, so that the watch's route applies again. Returns whether
+   * the target came from a hint.
+   */
   undoRedirect(resource: string, { shard, epoch }: Target): boolean {
     const hints = this.#tables.get(resource)?.hints;
     return hints?.get(shard)?.epoch === epoch && hints.delete(shard);
@@ -119,11 +137,11 @@ export class Routes {
         this.#tables.delete(change.key);
         return;
       case 'removed':
-      // A row goes only with its resource.
+      // Nothing is to do: a row is removed only together with its resource.
     }
   }
 
-  /** Takes a run of the snapshot that these routes begin with. */
+  /** Adds one run of a snapshot: the shards of a resource that have the same leader. */
   addRun({ resource, leader, shards, epochs, exclusive }: WatchedRun): void {
     const table = this.#table(resource);
     const broker = this.#broker(leader);
@@ -131,7 +149,7 @@ export class Routes {
     shards.forEach((shard, at) => setRoute(table, shard, broker, epochs[at] ?? 0));
   }
 
-  /** Takes the resources of an earlier view over that `isKept` selects. */
+  /** Takes over the routes of those resources of an earlier view that `isKept` selects. */
   inherit(earlier: Routes, isKept: (resource: string) => boolean): void {
     for (const [resource, table] of earlier.#tables) if (isKept(resource)) this.#tables.set(resource, table);
   }
@@ -176,7 +194,7 @@ function setRoute(
   leader: Table['leaders'][number],
   epoch: number,
 ): void {
-  // Arrays with holes would be slower and larger.
+  // The arrays are padded, since arrays with holes are slower and larger.
   while (leaders.length <= shard) {
     leaders.push(null);
     epochs.push(0);

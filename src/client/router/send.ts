@@ -12,7 +12,7 @@ import type { Target } from './routes.ts';
 
 /** The pauses before the same target is tried again. A change of the route ends a pause. */
 const BACKOFF = { firstMs: 5, maxMs: 250 };
-/** After this long without success, the view may be out of date. */
+/** After this long without success, the router suspects that its routes are stale, and tries another node. */
 const SUSPECT_MS = 1_000;
 /** Errors of a connection that never opened, so that the request was not sent. */
 const NOT_SENT = ['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'UND_ERR_CONNECT_TIMEOUT'];
@@ -20,26 +20,29 @@ const REFUSED = ['unavailable', ...NOT_SENT];
 /** Errors of a connection that broke. The request may have taken effect. */
 const BROKEN = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'UND_ERR_SOCKET', 'unreachable', 'outcome_unknown'];
 
-/** A signal is slow to make. */
+/** A shared controller for attempts that are never aborted, since creating a signal is slow. */
 const NEVER_ABORTED = new AbortController();
 
-/** How `send` tries. */
+/** The options of `send`. */
 export interface SendOptions {
   /** How long all attempts together may take, ms; by default 18,000, or more under longer leases. */
   readonly timeoutMs?: number | undefined;
   /**
-   * The request may take effect twice. It is then also repeated if its connection breaks, or if the shard gets another
-   * leader while it waits for an answer.
+   * Whether the request may safely take effect twice. It is then also repeated if its connection breaks, or
+   * if the shard gets another leader before the answer.
    */
   readonly idempotent?: boolean | undefined;
-  /** Ends the call, which rejects with the signal's reason. */
+  /** Aborting this signal ends the call, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
 interface SendingOptions extends SendOptions {
-  /** Each attempt ends by itself, and is never given up. `timeoutMs` then says when the last one may begin. */
+  /**
+   * Whether each attempt is awaited to its end, and never abandoned. `timeoutMs` then only limits when the
+   * last attempt may begin.
+   */
   readonly awaitsAttempts?: boolean;
-  /** While this holds, the call fails at once if the resource has no workers. */
+  /** While this returns `true`, the call fails at once if the resource has no workers. */
   readonly needsWorker?: () => boolean;
 }
 
@@ -49,7 +52,7 @@ export type Attempt<T> = (target: Target, signal: AbortSignal) => T | Promise<T>
 export interface SendHost {
   readonly clock: Clock;
   readonly watch: RouteWatch;
-  /** Each is called when the routes have changed, and when the router closes. */
+  /** The callbacks to run when the routes change, and when the router closes. */
   readonly listeners: Set<() => void>;
   readonly isClosed: () => boolean;
 }
@@ -89,7 +92,10 @@ export class Sending {
     }
   }
 
-  /** Leases may grow during a call, and the default deadline with them. */
+  /**
+   * Sets the deadline, and moves it when it expires if the cluster's leases have grown meanwhile. The default
+   * deadline depends on them.
+   */
   #extendDeadline(): void {
     const { clock, watch } = this.#host;
     const moreMs = (this.#options.timeoutMs ?? deadlineFor(watch.failoverMs)) - this.#timeoutMs;
@@ -124,15 +130,22 @@ export class Sending {
     }
   }
 
-  /** Corrects the routes after a failure. Returns the route that is not worth another attempt before a pause. */
+  /**
+   * Corrects the routes after a failed attempt. Returns the target that should be tried again only after a
+   * pause.
+   */
   #learn(failed: Target, owner: Owner | null = null): Target | null {
     const { routes } = this.#host.watch;
     if (owner !== null && routes.redirect(this.#resource, failed, owner)) return failed;
-    // The earlier target would only name this one again.
+    // After a failed hint the watch's target also waits for the pause, since it would only give the same hint
+    // again.
     return routes.undoRedirect(this.#resource, failed) ? this.#target() : failed;
   }
 
-  /** Rejects with the attempt's error, unless another attempt is safe. */
+  /**
+   * Makes one attempt. It returns a failure if another attempt is safe, and otherwise rejects with the
+   * attempt's error.
+   */
   async #try<T>(attempt: Attempt<T>, target: Target): Promise<{ value: T } | Failure> {
     const { idempotent = false, awaitsAttempts = false } = this.#options;
     const controller = awaitsAttempts ? NEVER_ABORTED : new AbortController();
@@ -163,7 +176,7 @@ export class Sending {
     }
   }
 
-  /** Waits for that long, or until the route is no longer the one that was tried. */
+  /** Waits for `ms`, or until the route differs from the one that was tried. */
   async #pause(ms: number, tried: Target | null): Promise<void> {
     const { clock, isClosed } = this.#host;
     let isOver = false;
@@ -214,14 +227,16 @@ export class Sending {
 
 interface Failure {
   readonly why: string;
-  /** The request may have taken effect. */
+  /** Whether the request may have taken effect. */
   readonly isUncertain: boolean;
   readonly cause?: unknown;
   /** The newer owner that the target has named. */
   readonly owner?: Owner | null;
 }
 
-/** Returns the failure if an attempt has returned or thrown status 421. */
+/**
+ * Returns a failure if the attempt has returned or thrown a response with status 421, and otherwise `null`.
+ */
 function notTheOwner(outcome: unknown, { leader }: Target): Failure | null {
   const response = misdirected(outcome);
   if (response === null) return null;

@@ -16,7 +16,9 @@ import type { UnservedShard } from './unserved-report.ts';
 
 /** How a `BrokerClient` reaches the cluster, and the broker that it registers. */
 export interface BrokerClientOptions extends ConnectionOptions {
-  /** With it, the broker joins no cluster of another id. A broker with records should give it. */
+  /**
+   * If given, the broker refuses any cluster with another id. A broker that stores records should give it.
+   */
   readonly clusterId?: string | undefined;
   /** Replaces the system's randomness. */
   readonly random?: Random | undefined;
@@ -24,15 +26,24 @@ export interface BrokerClientOptions extends ConnectionOptions {
   /** The identity of the broker's store, if it keeps records. The registration itself then has no store id. */
   readonly store?: StoreCount;
   /**
-   * Tells the cluster that this broker understands `exclusive: false` in a row: it serves such a shard while
-   * `mayServeWithoutLease` holds, and its lease is not waited for.
+   * Tells the cluster that this broker understands `exclusive: false` in a row. It serves such a shard while
+   * `mayServeWithoutLease` holds, and a failover does not wait for its lease.
    */
   readonly nonExclusive?: boolean | undefined;
-  /** A worker that was declared down for its silence goes on as the same incarnation, with the shards that it still has. */
+  /**
+   * Lets a worker that was declared down for its silence continue as the same incarnation, with the shards
+   * that it still has.
+   */
   readonly revivable?: boolean | undefined;
-  /** A worker reports `failing: false` for a shard that works while its own row has `untried`, so its release can be tried. */
+  /**
+   * Tells the cluster that this worker takes part in release trials. While its own row has `untried`, it
+   * reports `failing: false` for a shard that works.
+   */
   readonly trials?: boolean | undefined;
-  /** Tells the cluster when this process has died, so that its shards need not wait for its lease. All serving must end with the process. */
+  /**
+   * Whether the cluster is told when this process dies, so that its shards need not wait for its lease. Set
+   * it only if all serving ends with the process.
+   */
   readonly reportDeath?: boolean | undefined;
   /** Called before each heartbeat. Returns the shards that the broker leads and does not serve. */
   readonly unserved?: (() => Iterable<UnservedShard>) | undefined;
@@ -42,13 +53,22 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly diskSpace?: (() => 'low' | 'full' | null) | undefined;
   /** Called before each heartbeat. Returns the state of the certificate on the broker's own port, or `null` if it has none. */
   readonly certificate?: (() => CertificateMessage | null) | undefined;
-  /** Called before each heartbeat of a worker. Returns what it has counted since the last call. */
+  /**
+   * Called before each heartbeat of a worker. Returns the requests that the worker has counted since the last
+   * call.
+   */
   readonly requests?: (() => RequestCountsMessage) | undefined;
-  /** Called before each heartbeat of a worker. Returns how the loads of its keys fare, for each resource that has had one. */
+  /**
+   * Called before each heartbeat of a worker. Returns the recent successes and failures in loading keys, for
+   * each resource that has loaded any.
+   */
   readonly keyLoads?: (() => readonly KeyLoadsMessage[]) | undefined;
   /** Called before each heartbeat of a worker. Returns the shards whose keys are still to be saved, or `null`. */
   readonly unsaved?: (() => UnsavedMessage | null) | undefined;
-  /** `false`: `view.brokers` has only this broker. That suits a worker, which copies from no other. Default: `true`. */
+  /**
+   * With `false`, `view.brokers` has only this broker. That suits a worker, which copies from no other.
+   * Default: `true`.
+   */
   readonly otherBrokers?: boolean;
   readonly encoding?: 'json' | 'msgpack';
   /** @deprecated Ignored: the cluster sets the margin of a lease (`serve --margin-ms`). */

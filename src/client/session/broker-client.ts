@@ -32,8 +32,9 @@ import { Shutdown, type Closed, type CloseOptions } from './shutdown.ts';
 import { unservedFields } from './unserved-report.ts';
 
 /**
- * A broker's connection to the cluster, through any node. It registers the broker or resumes its registration, sends the
- * heartbeats that keep its lease, and watches its assignments. When a connection is lost it dials again until `stop`.
+ * A broker's connection to the cluster, through any node. It registers the broker or resumes its
+ * registration, sends the heartbeats that keep its lease, and watches its assignments. It redials a lost
+ * connection until `stop` is called.
  */
 export class BrokerClient {
   readonly view: BrokerView;
@@ -48,10 +49,13 @@ export class BrokerClient {
   readonly #registrar: Registrar;
   readonly #newDeathReporter: () => DeathReporter | undefined;
   #deathReporter: DeathReporter | undefined;
-  /** A stall that has cost the lease, until a heartbeat has told of it. */
+  /** The length of a process stall that cost the lease. It is kept until a heartbeat has reported it. */
   #stall: { stalledMs?: number } = {};
   #failoverMs = DEFAULT_FAILOVER_MS;
-  /** Invariant: not `null` exactly while the broker is registered on the open connection. */
+  /**
+   * The heartbeats of the current connection. It is set exactly while the broker is registered on that
+   * connection.
+   */
   #heartbeats: Heartbeats | null = null;
   #lifecycle: Lifecycle = 'live';
   #heartbeatMs = 0;
@@ -74,7 +78,8 @@ export class BrokerClient {
       ...(given.requests && { requests: given.requests() }),
       ...this.#stall,
     });
-    // A thread ends with an event `exit` of its own, and with its connections and locks, while the work of its process goes on.
+    // A worker thread cannot prove its death: its `exit` event, connections and locks end with the thread,
+    // while the work of its process may go on.
     const canProveDeath = given.reportDeath === true && connecting.net.lifetime?.isThread !== true;
     const lifetime = canProveDeath ? connecting.net.lifetime : undefined;
     const lockName = [this.#id, ...connecting.endpoints.toSorted()].join();
@@ -169,7 +174,7 @@ export class BrokerClient {
     return this.#heartbeatMs;
   }
 
-  /** How long the shards of a silent broker wait under the lease in force, ms. */
+  /** How long the shards of a silent broker wait before they move, under the current lease terms, ms. */
   get failoverMs(): number {
     return this.#failoverMs;
   }
@@ -214,7 +219,10 @@ export class BrokerClient {
     return this.#inParts('confirm', shards);
   }
 
-  /** Reports that this broker is ready for at most 1,000 shards that are staged to move to it. */
+  /**
+   * Reports that this broker is ready to take over shards whose moves to it are staged. It takes at most
+   * 1,000 shards.
+   */
   async reportPrepared(
     prepared: readonly { readonly shard: string; readonly generation: number }[],
   ): Promise<void> {
@@ -250,9 +258,9 @@ export class BrokerClient {
   }
 
   /**
-   * Asks about at most 1,000 copies that this broker is about to cut or drop.
+   * Asks the cluster about at most 1,000 copies that this broker is about to cut or drop.
    *
-   * @returns the shards whose copies it must keep aside until an operator deletes them.
+   * @returns The shards whose copies the broker must set aside until an operator deletes them.
    */
   async reportDiscards(discards: readonly DiscardMessage[]): Promise<ReadonlySet<string>> {
     const { keep } = await this.#request('report', { incarnation: this.incarnation, shards: [], discards });
@@ -267,7 +275,10 @@ export class BrokerClient {
     await this.#request('report', { incarnation: this.incarnation, shards: [], kept });
   }
 
-  /** Reports how many records this broker has of shards that no copy in sync serves, so that an operator can choose one. */
+  /**
+   * Reports how many records this broker has of shards that no in-sync copy serves, so that an operator can
+   * choose a copy to adopt.
+   */
   reportCopies(copies: readonly CopyReportMessage[]): Promise<void> {
     return this.#reportList('copies', copies);
   }
@@ -405,7 +416,10 @@ export class BrokerClient {
   }
 }
 
-/** A node refuses a heartbeat with any other number, and that would cost the lease. */
+/**
+ * Returns the heartbeat's `freeBytes` as a whole number of 0 or more, or leaves it out. A node refuses any
+ * other value, which would cost the lease.
+ */
 function spaceFields(bytes: number | null | undefined): { freeBytes?: number } {
   const freeBytes = Math.max(0, Math.floor(bytes ?? NaN));
   return Number.isSafeInteger(freeBytes) ? { freeBytes } : {};

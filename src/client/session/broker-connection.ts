@@ -21,7 +21,7 @@ export class BrokerConnection {
   readonly #clock: Clock;
   readonly #codec: BrokerCodec;
   readonly #pending = new PendingCalls<unknown>();
-  /** Sent with the first request, which logs the connection in. */
+  /** The token that is sent with the first request, to log the connection in. */
   token: string | null = null;
   #closed = false;
   /** When the last message arrived, ms on the monotonic clock. */
@@ -63,7 +63,7 @@ export class BrokerConnection {
     return answer as Promise<BrokerAnswers[T]>;
   }
 
-  /** Sends a request in this turn, and expects no answer. */
+  /** Sends a final request synchronously, as from an exit handler, and ignores the answer. */
   sendLast(type: BrokerRequestType, fields: Readonly<Record<string, unknown>>): void {
     this.request(type, fields, REQUEST_TIMEOUT_MS).catch(() => {});
     this.#connection.flush?.();

@@ -2,7 +2,7 @@ import type { BrokerPush, WatchedAssignment, WatchedBroker } from '../../protoco
 import { hasDeparted } from '../../../placement/model/broker/shutdown.ts';
 import type { Owner } from '../owner.ts';
 
-/** What one push changed. `all`: the push completed a snapshot. */
+/** What one push changed in the view. `all` means that the push completed a snapshot. */
 export type ViewUpdate =
   | { readonly kind: 'all' }
   | { readonly kind: 'some'; readonly shards: readonly string[]; readonly brokers: readonly string[] };
@@ -20,9 +20,9 @@ export class BrokerView {
     null;
   #shards = new Map<string, WatchedAssignment>();
   #byId = new Map<string, WatchedBroker>();
-  /** By name: the ids of the shards whose name is not their id. `null`: built at the next use. */
+  /** The ids of renamed shards, keyed by their present names. It is `null` until the next use rebuilds it. */
   #ids: Map<string, string> | null = null;
-  /** By shard: the leader in the row that last stopped naming this broker. Emptied by a snapshot. */
+  /** For each shard that has left this broker, the leader in its last row. A snapshot clears the map. */
   readonly #successors = new Map<string, Owner>();
 
   constructor(broker: string) {
@@ -50,7 +50,10 @@ export class BrokerView {
     }
   }
 
-  /** Returns the row of the shard that clients call so now, such as `stream:orders/3`, if it names this broker. */
+  /**
+   * Returns the row of the shard with this present name, such as `stream:orders/3`, if the row names this
+   * broker.
+   */
   named(name: string): WatchedAssignment | undefined {
     if (this.#ids === null) {
       this.#ids = new Map();
@@ -66,18 +69,24 @@ export class BrokerView {
     return known === undefined ? null : { leader: known.leader, epoch: known.epoch };
   }
 
-  /** The lowest incarnation of a broker whose copies a leader may count as in sync; `undefined` for an unknown broker. */
+  /**
+   * Returns the lowest incarnation of a broker whose copies may count as in sync, or `undefined` for an
+   * unknown broker.
+   */
   countsFrom(broker: string): number | undefined {
     const row = this.brokers.get(broker);
     return row && row.incarnation + Number(hasDeparted(row));
   }
 
-  /** The connection ended: drops a snapshot that has arrived in part. */
+  /** Drops a partly received snapshot. Call it when the connection has ended. */
   interrupt(): void {
     this.#gathering = null;
   }
 
-  /** Forgets the revision, so that the next watch begins with a snapshot. For a cluster that counts from another origin. */
+  /**
+   * Forgets the revision, so that the next watch begins with a snapshot. A cluster of another lineage needs
+   * that, since its revisions are unrelated.
+   */
   startOver(): void {
     this.revision = 0;
   }
@@ -125,10 +134,10 @@ export class BrokerView {
           break;
         case 'resource':
         case 'resourceRemoved':
-        // A broker does not ask for these.
+        // A broker's watch does not ask for these changes.
       }
     }
-    // The watch may continue after a revision only once its last part has arrived.
+    // The revision advances only with its last part, since a new watch resumes after it.
     this.#publish(push.more === true ? this.revision : push.revision);
     return { kind: 'some', shards, brokers };
   }

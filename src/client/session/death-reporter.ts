@@ -11,18 +11,24 @@ interface Session {
   readonly lease: Lease;
   readonly link: ReconnectingConnection;
   readonly registrar: { readonly incarnation: number | null };
-  /** A later exit handler can throw, and so keep the process alive. Its shards must still move. */
+  /**
+   * Called if the process survives its exit, because a later exit handler threw. The broker must then stop,
+   * so that its shards still move.
+   */
   readonly onSurvived: (error: EvenkeelError) => void;
 }
 
-/** Gives the cluster the proofs of a death that spare a failover the wait for a lease (docs/internals/crashes.md). */
+/**
+ * Gives the cluster proof that this process has died, so that a failover need not wait for its lease
+ * (docs/internals/crashes.md).
+ */
 export class DeathReporter {
   readonly #stopListening: () => void;
   readonly #locking: Promise<void>;
   #lock: LifeLock | null = null;
   #isClosed = false;
 
-  /** @param name the same for a process and its successor */
+  /** @param name The name of the lock, which must be the same for a process and its successor. */
   constructor(lifetime: Lifetime, name: string, session: Session) {
     this.#stopListening = lifetime.onExit((cause) => sendLastMessage(session, cause));
     this.#locking = lifetime.lock(name).then((lock) => {
@@ -31,7 +37,9 @@ export class DeathReporter {
     });
   }
 
-  /** Returns the fields of `register` that name this process and a dead one before it. */
+  /**
+   * Returns the fields of `register` that identify this process, and its dead predecessor if there is one.
+   */
   async fields(): Promise<{ process?: string; predecessor?: string }> {
     await this.#locking;
     if (this.#lock === null) return {};

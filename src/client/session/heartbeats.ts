@@ -9,11 +9,11 @@ import { LEASE_RESERVE, type Lease } from './lease.ts';
 /** With this many heartbeats unanswered on a connection, the client sends no more on it. */
 const MAX_BEATS_UNANSWERED = 4;
 /**
- * A node that has been slow is waited for this many times as long as its slowest recent answer took, for two leases at
- * most. Under overload all nodes are slow, and new connections would only add to their work.
+ * A slow node is waited for this many times as long as its slowest recent answer took, and for two leases at
+ * most. Under overload all nodes are slow, and switching nodes would only add to their work.
  */
 const PATIENCE = 3;
-/** With each answer, the slowest one before counts for this much. */
+/** With each answer, the remembered slowest time shrinks by this factor. */
 const DECAY = 0.75;
 
 interface HeartbeatOptions {
@@ -25,12 +25,15 @@ interface HeartbeatOptions {
   readonly registerMs: number;
   /** Returns the further fields of a heartbeat. */
   readonly fields: () => object;
-  /** Whether the broker's view is too old for a lease from this revision on. */
+  /**
+   * Whether the broker's view is still older than this revision. A lease that starts at that revision must
+   * wait until it is not.
+   */
   readonly lags: (revision: number) => boolean;
   readonly onAnswer: (answer: BrokerAnswers['heartbeat']) => void;
-  /** The process has not run for at least this long, and its lease is over or nearly so. */
+  /** Called when the process was paused for at least `stalledMs`, and its lease is over or nearly so. */
   readonly onStall?: (stalledMs: number) => void;
-  /** This connection renews no lease any more. */
+  /** Called when this connection no longer renews the lease, and should be replaced. */
   readonly onUseless: () => void;
 }
 
@@ -41,13 +44,22 @@ export class Heartbeats {
   #renewedAtMs: number;
   /** When the next heartbeat is due at the latest. */
   #dueAtMs = Infinity;
-  /** Of the latest answer. Nodes that lack CPU grant longer leases, and ask for fewer heartbeats. */
+  /**
+   * The lease and the heartbeat interval from the latest answer. Overloaded nodes grant longer leases, and
+   * ask for fewer heartbeats.
+   */
   #pace: { readonly leaseMs: number; readonly heartbeatMs: number };
-  /** `null` until the first answer. Until then the time of `register` counts, which an election can also make long. */
+  /**
+   * The slowest recent answer, ms. Until the first one it is `null`, and the time of `register` is used,
+   * which an election can make long.
+   */
   #slowestMs: number | null = null;
-  /** Set while answers renew no lease, because the view may have shards that the broker has lost. */
+  /**
+   * The revision that the view must reach before answers renew the lease again. Until then, the view may show
+   * shards that the broker has lost.
+   */
   #awaitedRevision: number | null = null;
-  /** Set from `start` to `stop`. */
+  /** The timer of the next heartbeat. It is set from `start` to `stop`. */
   readonly #timer: ResettableTimer;
 
   constructor(options: HeartbeatOptions) {
@@ -87,7 +99,7 @@ export class Heartbeats {
     this.#noteStall();
     this.#dueAtMs = clock.now() + heartbeatMs;
     this.#timer.set(() => this.#beat(), heartbeatMs);
-    // Change to another node if this one is silent, or has brought no renewal for a whole lease.
+    // The broker switches to another node if this one is silent, or has renewed nothing for a whole lease.
     const nowMs = clock.now();
     const patienceMs = Math.min(PATIENCE * (this.#slowestMs ?? this.#options.registerMs), 2 * leaseMs);
     const isSilent = nowMs - connection.heardAtMs > Math.max(leaseMs / 2, patienceMs);
@@ -105,7 +117,8 @@ export class Heartbeats {
       this.#pace = { leaseMs: answer.leaseMs, heartbeatMs: answer.heartbeatMs ?? registered.heartbeatMs };
       if (this.#pace.heartbeatMs < heartbeatMs)
         this.#timer.set(() => this.#beat(), Math.max(0, nowMs + this.#pace.heartbeatMs - clock.now()));
-      // Nobody is declared down while its lease runs.
+      // While the lease is valid the broker cannot have been declared down, so its view need not catch up
+      // first.
       const from = lease.isValid() ? 0 : (answer.leaseFromRevision ?? 0);
       this.#awaitedRevision = lags(from) ? from : null;
       if (this.#awaitedRevision === null) {
@@ -121,7 +134,8 @@ export class Heartbeats {
       // A broker that is leaving has ended its registration itself, and waits for the answer on this connection.
       if (!lease.isGivenUp && (code === 'must_register' || code === 'stale_incarnation')) onUseless();
     };
-    // The two callbacks are separate, so that an error thrown by a handler does not count as a refusal.
+    // `refused` is the second argument of `then`, so that an error thrown by a handler does not count as a
+    // refusal.
     unawaited(
       connection
         .request(

@@ -1,6 +1,9 @@
 import type { Clock } from '../../platform/clock.ts';
 
-/** A worker's shards begin to end in order when the first of these parts of the lease is left. At the second, all signals abort. */
+/**
+ * Fractions of the lease. When `inOrder` is left, a worker begins to end its shards in order. When `atOnce`
+ * is left, it aborts all their signals.
+ */
 export const LEASE_RESERVE = { inOrder: 1 / 8, atOnce: 1 / 64 };
 
 /** One moment, read from both of the machine's clocks. */
@@ -9,7 +12,7 @@ export interface Moment {
   readonly wallMs: number;
 }
 
-/** How long a lease lasts, as the cluster says. */
+/** The terms of a lease, as the cluster has granted them. */
 export interface LeaseTerms {
   readonly leaseMs: number;
   /** How far the wall clock and the monotonic clock may drift apart during the lease. */
@@ -17,9 +20,9 @@ export interface LeaseTerms {
 }
 
 /**
- * A broker's right to serve as leader. It lasts `leaseMs` from the moment when the broker sent the last heartbeat that was
- * answered, by the broker's own monotonic clock. It ends early if the wall clock and the monotonic clock have drifted apart
- * by more than `marginMs`: the machine was asleep.
+ * A broker's right to serve as leader. It lasts `leaseMs` from when the broker sent the last heartbeat that
+ * was answered, by the broker's own monotonic clock. It ends early if the wall clock and the monotonic clock
+ * drift apart by more than `marginMs`, which means that the machine was suspended.
  */
 export class Lease {
   readonly #clock: Clock;
@@ -41,7 +44,10 @@ export class Lease {
     return { monotonicMs: this.#clock.now(), wallMs: this.#clock.wallNow() };
   }
 
-  /** Extends the lease: the heartbeat sent at that moment was answered. An old answer that arrives late shortens nothing. */
+  /**
+   * Extends the lease, because the heartbeat that was sent at `sentAt` has been answered. A late answer to an
+   * older heartbeat never shortens it.
+   */
   renew(sentAt: Moment, terms: LeaseTerms): void;
   /** @deprecated Pass the cluster's `leaseMs` and `marginMs` as `LeaseTerms`. */
   renew(sentAt: Moment, leaseMs: number): void;
@@ -53,7 +59,7 @@ export class Lease {
     this.#terms = terms;
   }
 
-  /** Ends the lease: its registration is over. */
+  /** Ends the lease, because its registration is over. A new registration can renew it again. */
   end(): void {
     this.#since = null;
   }

@@ -5,7 +5,10 @@ import type { LoadReportMessage } from '../../protocol/index.ts';
 
 /** A shard that this process serves. */
 export interface MeasuredShard {
-  /** The same object for as long as the process leads the shard without a break. */
+  /**
+   * Identifies the leadership. It must stay the same object for as long as the process leads the shard
+   * without a break.
+   */
   readonly leadership: object;
   readonly shard: string;
   readonly sizeBytes?: number | undefined;
@@ -25,7 +28,7 @@ interface LoadReporterOptions {
  */
 export class LoadReporter {
   readonly #options: LoadReporterOptions;
-  /** By leadership: the work since `#sinceMs`. */
+  /** The work that each leadership has counted since `#sinceMs`. */
   #counts = new Map<object, { amount: number }>();
   #sinceMs = 0;
   #intervalMs: number | undefined;
@@ -43,7 +46,10 @@ export class LoadReporter {
     if (count !== undefined) count.amount += amount;
   }
 
-  /** Takes `loadReportMs` of each heartbeat. Without it, the cluster takes no reports. */
+  /**
+   * Takes the report interval, `loadReportMs`, from each heartbeat's answer. Without one, the cluster wants
+   * no reports.
+   */
   beat(intervalMs: number | undefined): void {
     this.#intervalMs = intervalMs;
     if (!this.#timer.isSet) this.#turn();
@@ -61,7 +67,7 @@ export class LoadReporter {
     if (loads.length > 0) this.#options.send(loads).catch((error: unknown) => this.#failed(error));
   }
 
-  /** Ends the interval, and begins the next. */
+  /** Returns the rates of the interval that has just ended, and begins the next one. */
   #takeLoads(): LoadReportMessage[] {
     const nowMs = this.#options.clock.now();
     const seconds = (nowMs - this.#sinceMs) / 1_000;
@@ -78,7 +84,10 @@ export class LoadReporter {
     return loads;
   }
 
-  /** A report that was lost is not repeated: the next one is as good. */
+  /**
+   * Handles a failed report. A lost report is not repeated, since the next one replaces it. A refusal of the
+   * values is passed on once.
+   */
   #failed(error: unknown): void {
     if (!(error instanceof EvenkeelError) || error.code !== 'invalid_argument') return;
     if (error.message !== this.#refusal) this.#options.onRefused(error);

@@ -10,27 +10,39 @@ import type { Connecting } from '../connecting/connection-options.ts';
 import { readTokenWithin } from '../connecting/token-source.ts';
 import { BrokerConnection } from './broker-connection.ts';
 
-/** The time for a dial doubles whenever it runs out. Else a busy node would accept only clients that have given up. */
+/**
+ * The time limit of a dial, which doubles whenever it runs out. Otherwise a busy node would only ever accept
+ * clients that have already given up.
+ */
 export const CONNECT_TIMEOUT = { firstMs: 2_000, maxMs: 8_000 };
 const TOKEN_TIMEOUT_MS = 10_000;
 /** The waits between attempts to reach a node. */
 export const BACKOFF = { firstMs: 50, maxMs: 2_000 };
 
-/** What the owner of a reconnecting connection does. No callback is made for a connection that has ended. */
+/** The callbacks of a reconnecting connection. None is called for a connection that has already ended. */
 interface ConnectionHandlers {
-  /** A connection has opened: make the first requests. If this rejects, the connection is dropped. */
+  /**
+   * Called when a connection has opened, to make the first requests. If it rejects, the connection is
+   * dropped.
+   */
   readonly onOpen: (connection: BrokerConnection, endpoint: string) => Promise<void>;
   readonly onPush: (push: BrokerPush) => void;
-  /** The open connection has ended, whichever side ended it: forget what belongs to it. */
+  /** Called when the open connection has ended, whichever side ended it. */
   readonly onEnd: () => void;
-  /** An attempt has failed, or the node has closed the connection. The next attempt is already scheduled. */
+  /**
+   * Called when an attempt has failed, or the node has closed the connection. The next attempt is already
+   * scheduled.
+   */
   readonly onFailure: (failure: ConnectionFailure) => void;
 }
 
 export type ConnectionFailure =
   /** No connection opened. */
   | { readonly kind: 'dial'; readonly error: EvenkeelError }
-  /** `onOpen` rejected with this error. The owner knows of its other errors itself. */
+  /**
+   * `onOpen` rejected with this error. Failures of later requests are not reported here, since their callers
+   * see them.
+   */
   | { readonly kind: 'setup'; readonly error: EvenkeelError }
   | { readonly kind: 'lost'; readonly error: EvenkeelError; readonly closeCode: number };
 
@@ -56,9 +68,9 @@ export class ReconnectingConnection {
   readonly #backoff = new Backoff(BACKOFF);
   readonly #timer: ResettableTimer;
   #state: State = { name: 'idle' };
-  /** The endpoint of the next dial, counted on and on. */
+  /** The index of the endpoint to dial next. It only grows, and is taken modulo the number of endpoints. */
   #next: number;
-  /** How many dials have run out of time since a node accepted the owner. */
+  /** How many dials have timed out since `accepted` was last called. */
   #timeouts = 0;
 
   constructor(options: ReconnectingOptions, handlers: ConnectionHandlers) {
@@ -81,13 +93,13 @@ export class ReconnectingConnection {
     if (this.#state.name === 'idle') unawaited(this.#dial());
   }
 
-  /** The node has accepted the owner, so the pauses begin again at their shortest. */
+  /** Resets the backoff and the dial timeout. Call it once the node has accepted the first requests. */
   accepted(): void {
     this.#backoff.reset();
     this.#timeouts = 0;
   }
 
-  /** Drops the open connection, which is of no use, and dials the next node after a pause. */
+  /** Drops the open connection, and dials the next node after a pause. */
   drop(): void {
     if (this.current !== null) this.#dialAfter(this.#backoff.next(this.#options.random))?.terminate();
   }
@@ -102,7 +114,7 @@ export class ReconnectingConnection {
     this.#enter('closed')?.close(CLOSE.normal, reason);
   }
 
-  /** Returns the connection that was open, for the caller to end. */
+  /** Leaves the `open` state. Returns the connection that was open, which the caller must close. */
   #enter(name: 'waiting' | 'closed'): BrokerConnection | null {
     const connection = this.current;
     this.#state = { name };
@@ -130,7 +142,8 @@ export class ReconnectingConnection {
       socket = await net.connect(endpoint, { path: BROKER_PATH, subprotocol, ...limits });
     } catch (cause) {
       if (this.isClosed) return;
-      // A timer may fire a little early.
+      // A dial that took more than half of its limit counts as timed out, since a timer may fire a little
+      // early.
       if (clock.now() - beganAtMs > timeoutMs / 2) this.#timeouts++;
       this.#dialAfter(this.#backoff.next(random));
       this.#handlers.onFailure({ kind: 'dial', error: dialError(endpoint, cause) });

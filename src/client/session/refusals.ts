@@ -2,13 +2,13 @@ import type { EvenkeelError } from '../../errors.ts';
 
 /** What the broker knows about a `register` request that has failed. */
 export interface RegisterAttempt {
-  /** `new` had no incarnation; `resume` had one. */
+  /** `resume` if the request named an incarnation, and otherwise `new`. */
   readonly kind: 'new' | 'resume';
-  /** The store can list what it has, and has not just done so. */
+  /** Whether the store can list its contents, and has not just sent that list. */
   readonly canSendInventory: boolean;
-  /** This process has registered before, with the store id that it sends now. */
+  /** Whether this process has registered before, with the same store id as now. */
   readonly hadTheId: boolean;
-  /** An earlier registration of this process got no answer, so it may have been applied. */
+  /** Whether an earlier registration of this process got no answer, and so may have been applied. */
   readonly hasUnanswered: boolean;
 }
 
@@ -17,11 +17,14 @@ export type NextStep =
   | 'retry'
   /** The registration is over: register again on this connection, without an incarnation. */
   | 'register'
-  /** The same, because an unanswered registration of this process has made the newer incarnation. */
+  /**
+   * Register again without an incarnation, because the newer incarnation came from an unanswered registration
+   * of this process.
+   */
   | 'registerAfterOwn'
   /** Send the inventory, and then register without an incarnation. */
   | 'sendInventory'
-  /** Another process is this broker now: stop for good. */
+  /** Stop for good, because another process has registered as this broker. */
   | 'exit';
 
 /** Returns what a broker does after an error of `register`. The cases are the tables of docs/reference/protocol.md. */
@@ -29,7 +32,8 @@ export function stepAfter({ code, data }: EvenkeelError, attempt: RegisterAttemp
   const { kind, canSendInventory, hadTheId, hasUnanswered } = attempt;
   if (code === 'must_register' && kind === 'resume') return 'register';
   if (code === 'stale_incarnation' && kind === 'resume') return hasUnanswered ? 'registerAfterOwn' : 'exit';
-  // A process that has just started waits for its predecessor to go. A resume may have been overtaken by an older one.
+  // Only a process that had the id before exits here. A new process waits for its predecessor to go, and a
+  // resume may have been overtaken by an older one.
   if (code === 'broker_connected' && kind === 'new' && hadTheId) return 'exit';
   if (code === 'wrong_cluster' && data['reason'] === 'restored' && canSendInventory) return 'sendInventory';
   return 'retry';

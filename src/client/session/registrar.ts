@@ -9,7 +9,7 @@ import type { Lease } from './lease.ts';
 import { isStartUncounted, stepAfter, type RegisterAttempt } from './refusals.ts';
 import { UnansweredRegistrations } from './unanswered-registrations.ts';
 
-/** How often a replaced process tries to report its copies before it stops. */
+/** How often a replaced process tries to report its copies before it gives up and stops. */
 const REPORT_ATTEMPTS = 5;
 
 interface RegistrarOptions extends Pick<
@@ -23,17 +23,20 @@ interface RegistrarOptions extends Pick<
   readonly proofs?: () => Promise<object> | undefined;
   /** Returns whether the client still uses this connection. */
   readonly isCurrent: (connection: BrokerConnection) => boolean;
-  /** Called in the turn in which the state changes, so that no row is handled in between. */
+  /** Called synchronously with the change of state, so that no row is handled in between. */
   readonly onRegistered: (answer: BrokerAnswers['register'], resumed: boolean) => void;
-  /** Another process has registered as this broker. */
+  /** Called when another process has registered as this broker. */
   readonly onReplaced: () => void;
-  /** No further attempt may be made. */
+  /** Called with an error after which the broker must not try to register again. */
   readonly onFatal: (error: EvenkeelError) => void;
 }
 
 /**
+ * The state of the broker's registration.
+ *
  * - `unregistered`: the cluster has never accepted this process with its present store id.
- * - `registered`: the next `register` resumes `incarnation`. Rows before `revision` belong to an earlier incarnation.
+ * - `registered`: the next `register` resumes `incarnation`. Rows before `revision` belong to an earlier
+ *   incarnation.
  * - `ended`: the cluster has ended the registration, and the next `register` makes a new one.
  *
  * Invariant: the lease is valid only in `registered`, and only through a heartbeat of that incarnation.
@@ -42,16 +45,19 @@ type State =
   | { readonly name: 'unregistered' | 'ended' }
   | { readonly name: 'registered'; readonly incarnation: number; readonly revision: number };
 
-/** Makes and resumes the registration of one broker, over whichever connection its client has. */
+/** Makes and resumes the registration of one broker, over whichever connection its client has open. */
 export class Registrar {
   readonly #options: RegistrarOptions;
   readonly #unanswered: UnansweredRegistrations;
   #state: State = { name: 'unregistered' };
   #lineage: number | null = null;
-  /** The cluster has refused the last `register` for a reason that waiting does not change. */
+  /** Whether the cluster has refused the last `register` for a reason that waiting does not change. */
   #isRefused = false;
   #failedReports = 0;
-  /** The newest position that a row came from, in this process or an earlier one with this store. */
+  /**
+   * The newest position in the cluster's history that this process, or an earlier one with this store, has
+   * seen.
+   */
   #seen: HistoryPosition | null;
 
   constructor(options: RegistrarOptions) {
@@ -68,35 +74,41 @@ export class Registrar {
     return this.#state.name === 'registered' && this.#options.view.revision >= this.#state.revision;
   }
 
-  /** Whether the broker has stated `nonExclusive`, and nothing has told it that its registration is over. */
+  /** Whether the broker registered with `nonExclusive`, and has had no sign that its registration is over. */
   get mayServeWithoutLease(): boolean {
     return this.#options.nonExclusive === true && this.isViewCurrent && !this.#isRefused;
   }
 
-  /** The store has a new id. The cluster may still count the old session as connected: that must not pass for another process. */
+  /**
+   * Forgets the registration after the store has taken a new id. The cluster may still count the old session
+   * as connected, and its refusal must not be mistaken for another process.
+   */
   startOver(): void {
     this.#state = { name: 'unregistered' };
     this.#options.lease.end();
   }
 
-  /** A node has refused the broker's credentials before it could register. */
+  /** Records that a node has refused the broker's credentials before it could register. */
   turnedAway(): void {
     this.#isRefused = true;
   }
 
-  /** A node has closed the connection because a newer incarnation exists. */
+  /** Handles a node's closing of the connection because the broker has a newer incarnation. */
   superseded(): void {
     const { store } = this.#options;
     if (this.#unanswered.explainOne()) this.#end();
     else if (store?.replaced === undefined || store.hasRecords === false) this.#options.onReplaced();
     else {
-      // The broker serves no more. It reports its copies when the next connection refuses its resumption.
+      // The broker stops serving, but does not exit yet. It reports its copies when the next connection
+      // refuses to resume it.
       this.#isRefused = true;
       this.#options.lease.end();
     }
   }
 
-  /** Call this before the broker acts on the rows of a position. */
+  /**
+   * Records a position in the cluster's history. Call it before the broker acts on the rows of that position.
+   */
   see({ revision, stamp }: HistoryPosition): void {
     if (revision <= (this.#seen?.revision ?? 0)) return;
     this.#seen = { revision, ...(stamp !== undefined && { stamp }) };
@@ -106,7 +118,7 @@ export class Registrar {
   /**
    * Resumes the registration, or makes a new one. Returns `null` if the connection has ended meanwhile.
    *
-   * @param inventoryFor the lineage of the restored cluster that has just got the whole inventory
+   * @param inventoryFor The lineage of the restored cluster to which the whole inventory has just been sent.
    */
   async register(
     connection: BrokerConnection,
@@ -146,7 +158,8 @@ export class Registrar {
       return this.#refused(connection, error, {
         kind: resumes === null ? 'new' : 'resume',
         canSendInventory: inventoryFor === undefined && store?.inventory !== undefined,
-        // Without a store id, the other registration may be an earlier one of this process.
+        // Without a store id the broker never exits for this, since the other registration may be an earlier
+        // one of this same process.
         hadTheId: this.#state.name !== 'unregistered' && broker.storeId !== undefined,
         hasUnanswered: this.#unanswered.hasAny,
       });
@@ -165,7 +178,7 @@ export class Registrar {
     return answer;
   }
 
-  /** Stores the cluster's lineage, if it is new. The broker may get no row before that. */
+  /** Stores the cluster's lineage, if it is new. The broker must not receive any row before that. */
   async storeLineage(): Promise<void> {
     const { store } = this.#options;
     if (this.#lineage !== null && this.#lineage !== store?.lineage) await store?.join(this.#lineage);
@@ -220,7 +233,10 @@ export class Registrar {
     }
   }
 
-  /** The registration stays, although it is refused: if the connection ends meanwhile, the next attempt must not make a new one. */
+  /**
+   * Reports the copies of a process that has been replaced. The incarnation is kept, so that if the
+   * connection ends, the next attempt does not make a new registration.
+   */
   async #reportReplaced(connection: BrokerConnection): Promise<void> {
     const { registration, store, lease } = this.#options;
     lease.end();
@@ -231,21 +247,26 @@ export class Registrar {
       } catch (error) {
         const mayRetry = error instanceof EvenkeelError && error.retriable && this.incarnation !== null;
         if (mayRetry && ++this.#failedReports < REPORT_ATTEMPTS) throw error;
-        // The node is older, or the cluster does not answer. The copies stay in the store as they are.
+        // The node is too old for this request, or the cluster does not answer. The copies stay in the store
+        // as they are.
         return [];
       }
     });
   }
 
-  /** A cluster of another lineage has taken the store over, and its revisions have nothing to do with those seen before. */
+  /**
+   * Forgets the revisions seen so far. A cluster of another lineage has taken the store over, and its
+   * revisions are unrelated.
+   */
   #forgetHistory(): void {
     this.#seen = null;
     this.#options.view.startOver();
   }
 
   /**
-   * Stops for good if a new registration has an older revision than one seen before. A node of a release that ignores
-   * `seen` has accepted it, and each further attempt would bring its revision closer to passing for current.
+   * Stops for good if a new registration has an older revision than the broker has seen, so the cluster went
+   * back in time. Only nodes that ignore `seen` accept that. Retrying would be unsafe, since each attempt
+   * raises the revision until it looks current.
    */
   #checkNotBehind(revision: number): void {
     if (this.#seen === null || revision >= this.#seen.revision) return;
@@ -266,7 +287,7 @@ export class Registrar {
       return await store.count(starts);
     } catch (error) {
       if (!(error instanceof EvenkeelError) || error.code !== 'unknown_method') throw error;
-      // Such nodes never share a cluster with newer ones, so another endpoint does not help.
+      // The error is fatal, since nodes of that release never share a cluster with newer ones.
       throw this.#fatal(
         'upgrade_required',
         'the nodes run release 0.0.0, and this broker needs 0.1.0 or later: upgrade the nodes first (docs/guides/upgrade.md)',

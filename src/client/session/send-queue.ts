@@ -3,13 +3,13 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { SHARDS_PER_REQUEST } from './broker-connection.ts';
 
-/** The most requests without a response: a slow one must not delay the shards of the others. */
+/** The most requests in flight. Several are allowed, so that a slow one does not delay the other shards. */
 const MAX_REQUESTS = 8;
 const RETRY_MS = 100;
 
 /**
- * Sends one request for these shards, made from their state at this moment. Returns `null` if they have nothing to say. If
- * the promise rejects, the queue sends the shards again.
+ * Sends one request for these shards, built from their current state. Returns `null` if there is nothing to
+ * send. If the promise rejects, the queue sends the shards again.
  */
 type Send = (shards: readonly string[]) => Promise<unknown> | null;
 
@@ -19,7 +19,7 @@ export class SendQueue {
   readonly #clock: Clock;
   readonly #send: Send;
   readonly #waiting = new Set<string>();
-  /** While it is set, a request has just failed and nothing is sent. */
+  /** The pause after a failed request. Nothing is sent while it is set. */
   readonly #pause: ResettableTimer;
   #requests = 0;
   #isFlushDue = false;
@@ -37,7 +37,10 @@ export class SendQueue {
     this.flushSoon();
   }
 
-  /** Sends the shards that wait. Call it when the client has registered or resumed. */
+  /**
+   * Sends the waiting shards in the next turn of the event loop. Call it when the client has registered or
+   * resumed.
+   */
   flushSoon(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
@@ -63,7 +66,8 @@ export class SendQueue {
       await request;
     } catch {
       for (const shard of shards) this.#waiting.add(shard);
-      // A client that has stopped must leave no timer, and one that reconnects calls `flushSoon`.
+      // The retry timer is set only while the client is ready. A stopped client must leave no timer, and a
+      // reconnecting one calls `flushSoon`.
       if (this.#client.isReady) this.#pause.set(() => this.#flush(), RETRY_MS);
     }
     this.#requests--;

@@ -8,37 +8,53 @@ import { Backoff } from '../../platform/backoff.ts';
 import type { BrokerAnswers, WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerView } from './broker-view.ts';
 
-/** Below the 30 s after which Kubernetes kills a process, ms. */
+/**
+ * The default time for a hand-over at shutdown, ms. It is below the 30 s after which Kubernetes kills a
+ * process.
+ */
 const DEFAULT_TIMEOUT_MS = 20_000;
-/** How long a broker tries to tell the cluster that its lease has ended, ms. It covers an election. */
+/**
+ * How long a broker tries to tell the cluster that its lease has ended, ms. That is long enough for a Raft
+ * election.
+ */
 const FAREWELL_MS = 3_000;
-/** How long the last appends may take. Their shards take no others meanwhile, ms. */
+/** How long a shutdown waits for the appends under way, ms. No new appends are accepted meanwhile. */
 const QUIESCE_MS = 1_000;
 const RECHECK_MS = 10;
 const RETRY_MS = 100;
-/** The longest pause between two questions whether a worker is still needed, ms. Each is a line of the audit log. */
+/**
+ * The longest pause before a closing worker asks again whether it is still needed, ms. Each question adds a
+ * line to the audit log.
+ */
 const ASK_AGAIN_MS = 2_000;
 
-/** How a controlled shutdown runs. */
+/** The options of a controlled shutdown. */
 export interface CloseOptions {
   /** How long the hand-over may take: 0 to 300,000 ms, by default 20,000. Ending the lease takes up to 3 s more. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Called after the hand-over until it returns `true`, for `quiesceMs` at most. From its first call take no more appends, and
-   * return whether all have their answers. Then no append fails on a shard that could not be handed over.
+   * Called repeatedly after the hand-over until it returns `true`, for at most `quiesceMs`. From its first
+   * call on, accept no more appends, and return whether all have their answers. That way no append fails on a
+   * shard that could not be handed over.
    */
   readonly quiesce?: () => boolean;
-  /** 1,000 by default. */
+  /** How long `quiesce` is waited for, ms; 1,000 by default. */
   readonly quiesceMs?: number;
 }
 
-/** How a controlled shutdown went. */
+/** The result of a controlled shutdown. */
 export interface Closed {
   /** The shards that the broker still led at the end. They fail over if another copy is in sync. */
   readonly stillLed: readonly string[];
-  /** Whether the cluster has confirmed the end of the lease. If not, it may wait for its expiry. */
+  /**
+   * Whether the cluster has confirmed the end of the lease. If not, the cluster may wait for the lease to
+   * expire.
+   */
   readonly leaseEnded: boolean;
-  /** Present if waits were given up: an error for each, which says what it left undone. */
+  /**
+   * An error for each wait that was given up, which says what was left undone. It is absent if there were
+   * none.
+   */
   readonly gaveUp?: readonly EvenkeelError[];
 }
 
@@ -50,7 +66,10 @@ interface Session {
   hasLease(): boolean;
 }
 
-/** The two waits of a controlled shutdown (docs/reference/protocol.md). Each repeats its request, and has a time limit. */
+/**
+ * The two waits of a controlled shutdown: for the hand-over, and for the end of the lease
+ * (docs/reference/protocol.md). Each repeats its request, and has a time limit.
+ */
 export class Shutdown {
   /** An error for each wait that was given up. */
   readonly gaveUp: EvenkeelError[] = [];
@@ -58,7 +77,10 @@ export class Shutdown {
   readonly #session: Session;
   readonly #clock: Clock;
 
-  /** A worker that does not see the others cannot tell whether one can take its shards, so it goes by the node's word. */
+  /**
+   * Whether the node last said that this worker is still needed. A worker that does not watch the others
+   * cannot tell by itself whether one could take its shards.
+   */
   #isSaidToBeNeeded: boolean;
   readonly #pauses = new Backoff({ firstMs: RETRY_MS, maxMs: ASK_AGAIN_MS });
   #askAtMs = -Infinity;
@@ -143,12 +165,18 @@ export class Shutdown {
     return isTold;
   }
 
-  /** Without a connection and a lease, the broker serves nothing and can tell nobody. */
+  /**
+   * Whether the broker has neither a connection nor a lease. It then serves nothing and can notify nobody, so
+   * waiting is useless.
+   */
   get #isCutOff(): boolean {
     return !this.#session.isReady && !this.#session.hasLease();
   }
 
-  /** A hand-over in flight shows that the worker is needed, without a question. */
+  /**
+   * Whether to ask the node again if the worker is still needed. A hand-over in flight already shows that it
+   * is.
+   */
   #shouldAsk(): boolean {
     const rows = [...this.#session.view.assignments.values()];
     return (
@@ -156,7 +184,10 @@ export class Shutdown {
     );
   }
 
-  /** A node that does not say `needed` sends all brokers. */
+  /**
+   * Records the node's answer to `shutdown`. An older node omits `needed`, but it sends all brokers, so the
+   * worker can then judge by itself.
+   */
   #note({ needed = false }: BrokerAnswers['shutdown']): void {
     this.#isSaidToBeNeeded &&= needed;
     this.#askAtMs = this.#clock.now() + this.#pauses.next();
@@ -179,9 +210,10 @@ export class Shutdown {
   }
 
   /**
-   * Sends one request at a time until `isDone` or the limit. A request that hangs does not extend the limit.
+   * Repeats a request, one at a time, until `isDone` or the time limit. A request that hangs does not extend
+   * the limit.
    *
-   * @returns whether it is done.
+   * @returns Whether `isDone` held in time.
    */
   async #repeat(send: () => Promise<unknown>, isDone: () => boolean, limitMs: number): Promise<boolean> {
     const clock = this.#clock;

@@ -1,13 +1,14 @@
 import type { Clock } from '../../platform/clock.ts';
 
 /**
- * A registration without an answer may still be applied for this long: its node gives it 10 s, a stalled quorum more.
+ * How long an unanswered registration may still be applied. Its node gives it 10 s, and a stalled quorum can
+ * take longer.
  */
 const MAY_APPLY_MS = 60_000;
 
 /**
- * Registrations of this process whose answer never came. If the cluster knows a newer incarnation, one of them may have made
- * it, and no other process has taken this broker's place.
+ * The registrations of this process that never got an answer. If the cluster knows a newer incarnation, one
+ * of these may have created it, so that does not prove that another process has replaced this one.
  */
 export class UnansweredRegistrations {
   readonly #clock: Pick<Clock, 'now'>;
@@ -17,7 +18,10 @@ export class UnansweredRegistrations {
     this.#clock = clock;
   }
 
-  /** @returns when it was sent, which names it in `answered` */
+  /**
+   * Records that a registration is being sent.
+   * @returns The time, which identifies the registration in `answered`.
+   */
   sent(): number {
     const atMs = this.#clock.now();
     this.#sentAtMs.push(atMs);
@@ -28,12 +32,14 @@ export class UnansweredRegistrations {
     this.#sentAtMs = this.#sentAtMs.filter((atMs) => atMs !== sentAtMs);
   }
 
-  /** Whether one of them may have made a newer incarnation. */
+  /** Whether a recent unanswered registration may have created a newer incarnation. */
   get hasAny(): boolean {
     return this.#recent().length > 0;
   }
 
-  /** Like `hasAny`, and uses that registration up: each explains one incarnation only. */
+  /**
+   * Like `hasAny`, but also forgets the oldest such registration, since each explains only one incarnation.
+   */
   explainOne(): boolean {
     this.#sentAtMs = this.#recent();
     return this.#sentAtMs.shift() !== undefined;

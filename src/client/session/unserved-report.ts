@@ -8,15 +8,15 @@ import {
 
 /** A shard that this broker leads and does not serve. */
 export interface UnservedShard {
-  /** Its id. */
+  /** The shard's id. */
   readonly shard: string;
   readonly cause: ReportedCause;
   readonly forMs: number;
-  /** What its handler has thrown. Only the beginning of the first line is sent. */
+  /** What the shard's handler has thrown. Only the beginning of the first line is sent. */
   readonly error?: string | undefined;
 }
 
-/** Groups that are left for shards whose errors have no room: one for each cause. */
+/** How many groups of a report are reserved for shards whose error texts do not fit, one for each cause. */
 const GROUPS_WITHOUT_ERROR = 3;
 
 /** Returns the fields of a heartbeat that name these shards, within the limits of the protocol. */

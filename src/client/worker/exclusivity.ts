@@ -3,19 +3,25 @@ import type { WatchedAssignment } from '../../protocol/index.ts';
 import type { WorkerResource } from './options.ts';
 
 /**
- * Returns whether a worker tells the cluster that it understands `exclusive: false`. The statement covers all its resources,
- * so a worker that insists on an exclusive resource makes it only if it also asks for a non-exclusive one.
+ * Returns whether a worker tells the cluster that it understands `exclusive: false`. That statement covers
+ * all its resources. So a worker with `exclusive: true` on some resource makes it only if it also declares a
+ * non-exclusive one.
  */
 export function statesNonExclusive(resources: readonly WorkerResource[]): boolean {
   const declared = resources.map(({ exclusive }) => exclusive);
   return declared.includes(false) || !declared.includes(true);
 }
 
-/** Whether one resource of a worker is exclusive: what its rows say, and what the program has declared. */
+/**
+ * Tracks whether one resource of a worker is exclusive, from its rows and from what the program has declared.
+ */
 export class Exclusivity {
   readonly #resource: WorkerResource;
   readonly #onDiffers: (error: EvenkeelError) => void;
-  /** What the last row has said; before the first, what the program has declared. */
+  /**
+   * Whether the cluster has the resource as exclusive, according to the last row. Before the first row, the
+   * program's declaration counts.
+   */
   #inCluster: boolean;
   #hasReported = false;
 
@@ -35,7 +41,10 @@ export class Exclusivity {
     return this.#inCluster || this.#resource.exclusive === true;
   }
 
-  /** Call this with each row before its shard is served. */
+  /**
+   * Takes the setting from a row, and reports once if it differs from the declaration. Call it before the
+   * row's shard is served.
+   */
   see(row: WatchedAssignment): void {
     const { key, exclusive: declared = null } = this.#resource;
     this.#inCluster = row.exclusive !== false;

@@ -10,7 +10,7 @@ import type { Servers } from '../http/servers.ts';
 import type { WorkerSession } from './session.ts';
 import { timesOf } from './handler-times.ts';
 
-/** What `exitOnSignal` takes. */
+/** The options of `exitOnSignal`. */
 export interface ExitOptions {
   /** SIGTERM and SIGINT by default. */
   readonly signals?: readonly string[] | undefined;
@@ -20,15 +20,23 @@ export interface ExitOptions {
   readonly lingerMs?: number | undefined;
   /** How long the requests under way may take after that, ms; 15,000 by default. */
   readonly drainMs?: number | undefined;
-  /** Called last, for example to close a database or to flush a log. It has at least 4 s. */
+  /**
+   * Called just before the process exits, for example to close a database or to flush a log. It gets at least
+   * 4 s.
+   */
   readonly onExit?: (() => unknown) | undefined;
 }
 
 const MAX_WAIT_MS = 3_600_000;
-/** npm and other parents pass on a Ctrl-C that the process has got too. A signal that follows this soon is the same one, ms. */
+/**
+ * A second signal within this time is ignored, ms. npm and other parents pass on a Ctrl-C that the process
+ * has already received.
+ */
 const ECHO_MS = 100;
 const ON_EXIT_MS = 4_000;
-/** How long the process gets to end by itself, with its output flushed, before timers and sockets no longer keep it, ms. */
+/**
+ * How long the process may take to flush its output and end by itself, before `process.exit` is called, ms.
+ */
 const FLUSH_MS = 500;
 
 const RULES: Rules<ExitOptions> = {
@@ -44,7 +52,7 @@ const RULES: Rules<ExitOptions> = {
   onExit: FUNCTION,
 };
 
-/** The workers of this process that it waits for before it exits. */
+/** The workers of this process that must finish before it exits. */
 const awaited = new Set<object>();
 
 interface ExitHost<Name extends string, State> {
@@ -53,7 +61,7 @@ interface ExitHost<Name extends string, State> {
   readonly close: (saveForMs: number) => Promise<void>;
 }
 
-/** Ends the process in order, after a signal or once the worker has stopped for another reason. */
+/** Shuts the process down gracefully, after a signal or once the worker has stopped for another reason. */
 export function exitOnSignal<Name extends string, State>(
   host: ExitHost<Name, State>,
   options: ExitOptions,
@@ -91,11 +99,12 @@ async function endProcess<Name extends string, State>(
   } = session;
   const endMs = clock.now() + timesOf(session.options).closeMs + lingerMs + drainMs;
   const leftMs = (): number => Math.max(0, endMs - clock.now());
-  // Ctrl-C also ends the reader of a pipe, and a line of the log must not end the process before its save.
+  // Errors on the output streams are ignored. Ctrl-C also ends the reader of a pipe, and a log line must not
+  // crash the process before it has saved.
   for (const output of [process.stdout, process.stderr]) output.on('error', () => {});
   const { fronts } = servers;
   for (const front of fronts) front.stopKeepingConnections();
-  // Unsaved keys matter more than the requests that are passed on, so their saves may use the time of the drain.
+  // The saves may use up the time of the drain, since unsaved keys matter more than forwarded requests.
   await close(leftMs() - lingerMs);
   if ((await session.stopped) !== null) process.exitCode = 1;
   if (fronts.length > 0) await sleep(clock, Math.min(lingerMs, leftMs()));

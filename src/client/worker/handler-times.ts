@@ -1,6 +1,9 @@
 import type { WorkerOptions } from './options.ts';
 
-/** How long the hand-overs of `close` may take by default: the least, and what it allows beyond the handlers' times, ms. */
+/**
+ * Bounds for the default time of `close`, ms: the minimum, and the margin on top of the handlers' own time
+ * limits.
+ */
 const CLOSE_MS = { least: 20_000, spare: 5_000 };
 
 /** The time limits of a worker, ms. */
@@ -9,9 +12,9 @@ export interface WorkerTimes {
   readonly activateMs: number;
   readonly handOverMs: number;
   readonly saveMs: number;
-  /** From the start of a hand-over until the worker has given the shard up. */
+  /** The longest time from the start of a hand-over until the worker has given the shard up. */
   readonly releaseMs: number;
-  /** The default of `close`. */
+  /** The default time limit of `close`. */
   readonly closeMs: number;
 }
 

@@ -2,13 +2,14 @@ import { EvenkeelError } from '../../errors.ts';
 
 /** Lets the calls of each key take turns, in the order of their arrival. */
 export class KeyQueues {
-  /** By key that has a call under way: the calls that wait behind it. */
+  /** For each key with a call under way, the calls that wait behind it. */
   readonly #waiting = new Map<string, (() => void)[]>();
 
   /**
-   * Returns `null` if it is this call's turn, or else a promise of its turn. The turn lasts until `leave`.
+   * Returns `null` if the call may run at once, or else a promise that resolves at its turn. The turn lasts
+   * until `leave`.
    *
-   * @throws {EvenkeelError} `overloaded` if `maxQueued` calls of the key wait already.
+   * @throws {EvenkeelError} `overloaded` if `maxQueued` calls of the key already wait.
    */
   enter(key: string, maxQueued: number): Promise<void> | null {
     const waiting = this.#waiting.get(key);
@@ -27,7 +28,7 @@ export class KeyQueues {
     else next();
   }
 
-  /** Ends every wait at once. */
+  /** Wakes all waiting calls at once, and empties the queues. */
   dissolve(): void {
     for (const waiting of this.#waiting.values()) for (const wake of waiting) wake();
     this.#waiting.clear();

@@ -1,6 +1,9 @@
 import { setMaxListeners } from 'node:events';
 
-/** An `AbortController` that exists only once somebody asks for its signal, because a signal is slow to make and to abort. */
+/**
+ * An `AbortController` that is created only when its signal is first asked for, because signals are slow to
+ * create and to abort.
+ */
 export class LazySignal {
   #controller: AbortController | null = null;
   #isAborted = false;
@@ -9,7 +12,7 @@ export class LazySignal {
     return this.#isAborted;
   }
 
-  /** Takes any number of listeners. */
+  /** The signal. It accepts any number of listeners without a warning. */
   get signal(): AbortSignal {
     if (this.#controller === null) {
       this.#controller = new AbortController();

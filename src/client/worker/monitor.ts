@@ -5,9 +5,14 @@ import type { PendingSaves } from './keys/key-scope.ts';
 import { RequestCounts } from './request-counts.ts';
 
 /**
- * - `joining`: the worker has not had a lease yet. Only events show this state, because `joinCluster` resolves after it.
- * - `serving`: the worker may serve all its resources, whether or not it owns a shard. Exclusive ones need a lease.
- * - `withoutLease`: the cluster is out of reach or refuses the worker. It owns no exclusive shard, and keeps trying.
+ * What a worker is doing.
+ *
+ * - `joining`: the worker has not had a lease yet. Only events show this state, because `joinCluster`
+ *   resolves after it.
+ * - `serving`: the worker may serve all its resources, whether or not it owns a shard. Exclusive ones need a
+ *   lease.
+ * - `withoutLease`: the cluster is out of reach or refuses the worker. It owns no exclusive shard, and keeps
+ *   trying.
  * - `closing`: `close` is handing the shards over.
  * - `stopped`: the worker has closed, or another process has replaced it. This state is final.
  */
@@ -22,7 +27,10 @@ export type WorkerEvent<Name extends string = string> =
       readonly resource: Name;
       readonly shard: number;
       readonly epoch: number;
-      /** How long `onActivate` took; or how long the handlers and requests took to finish. */
+      /**
+       * For `activated`, how long `onActivate` took. For `released`, how long the handlers and requests took
+       * to finish.
+       */
       readonly durationMs: number;
     };
 
@@ -34,7 +42,7 @@ export interface WorkerMetric {
   readonly value: number;
 }
 
-/** By name, without its prefix. The name of a counter ends in `_total`. */
+/** The help text of each metric, keyed by its name without the prefix. A counter's name ends in `_total`. */
 const HELP = {
   has_lease: '1 while the worker has a lease, else 0',
   shards: 'Shards that the worker owns',
@@ -72,8 +80,8 @@ interface MonitorOptions<Name extends string> {
 }
 
 /**
- * Tells the program what its worker does, through errors, events and counts. It calls back in a task of its own, so that a
- * callback that throws leaves no step of the worker half done.
+ * Tells the program what its worker does, through errors, events and counts. Callbacks run in their own
+ * microtask, so one that throws cannot leave a step of the worker half done.
  */
 export class WorkerMonitor<Name extends string> {
   readonly requests = new RequestCounts();
@@ -106,7 +114,9 @@ export class WorkerMonitor<Name extends string> {
     return this.#counts.shards_acquired_total - this.#counts.shards_released_total;
   }
 
-  /** The last time that `onDeactivate` threw or did not return in time, or that keys were lost. */
+  /**
+   * The latest error that may have lost state: `onDeactivate` threw or timed out, or unsaved keys were lost.
+   */
   get lastFailedSave(): EvenkeelError | null {
     this.#reportLostKeys();
     return this.#lastFailedSave;
@@ -122,7 +132,7 @@ export class WorkerMonitor<Name extends string> {
     }));
   }
 
-  /** Takes the present state, and tells of it if it is new. */
+  /** Records the worker's state, and emits an event if it has changed. */
   stateIs(state: WorkerState): void {
     const previous = this.#state;
     if (state === previous) return;
@@ -202,7 +212,10 @@ export class WorkerMonitor<Name extends string> {
     this.#lastFailedSave = this.handlerFailed(shard, 'failed while it stopped, so state may be lost', cause);
   }
 
-  /** A store that fails hits many shards at once, so only the first is reported. */
+  /**
+   * Reports that a shard's saves are stuck. A failing store hits many shards at once, so only the first is
+   * reported.
+   */
   savesStuck({ resource, shard }: ShardAt<Name>, { keys, error }: PendingSaves): void {
     const message =
       `unload keeps failing for ${counted(keys, 'key')} of ${resource}/${shard}, and perhaps of other shards, ` +
@@ -215,7 +228,10 @@ export class WorkerMonitor<Name extends string> {
     this.#reportsStuckSaves = false;
   }
 
-  /** @param error - why the last call of `unload` has failed */
+  /**
+   * Records that a shard was lost with unsaved keys.
+   * @param error Why the last call of `unload` has failed.
+   */
   keysLost({ resource, shard }: ShardAt<Name>, keys: number, error: string | null): void {
     if (this.#lost === null) queueMicrotask(() => this.#reportLostKeys());
     this.#lost ??= { shards: [], error };
@@ -223,7 +239,10 @@ export class WorkerMonitor<Name extends string> {
     this.#lost.error ??= error;
   }
 
-  /** The end of a lease hits all shards at once, so only the first is reported. */
+  /**
+   * Reports that a shard was lost before `onDeactivate` had saved it. The end of a lease hits all shards at
+   * once, so only the first is reported.
+   */
   lostBeforeSave(shard: ShardAt<Name>): void {
     const when = 'before the worker lost the shard, so state may be lost, also of its other shards';
     const error = this.#unsaved(shard, when);

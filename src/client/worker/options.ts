@@ -29,8 +29,9 @@ export interface OwnedShard<Name extends string = string> {
   /** Aborts when the shard is handed over. If the resource is exclusive, it also aborts before the worker's lease ends. */
   readonly signal: AbortSignal;
   /**
-   * Always `true` if the resource is exclusive. Otherwise it says whether the worker has a lease and an open connection at
-   * the moment when you read it. That excludes nobody: during a failover, two workers can both be sure of one shard.
+   * Always `true` if the resource is exclusive. Otherwise it says whether the worker has a lease and an open
+   * connection at the moment when you read it. It does not guarantee exclusivity: during a failover, two
+   * workers can both be sure of one shard.
    */
   readonly sure: boolean;
 }
@@ -40,7 +41,10 @@ export interface ActiveShard<Name extends string = string, State = undefined> ex
   readonly state: State;
 }
 
-/** A shard as the work of `run` and `handle` gets it. Its `signal` lets the work finish during a hand-over. */
+/**
+ * A shard as the work of `run` and `handle` gets it. Its `signal` does not abort when a hand-over begins, so
+ * the work can finish.
+ */
 export interface ServedShard<Name extends string = string, State = undefined> extends ActiveShard<
   Name,
   State
@@ -59,9 +63,9 @@ export type Work<Name extends string, State, T> = (shard: ServedShard<Name, Stat
 
 export const DEFAULT_MAX_QUEUED = 100;
 
-/** What `run` takes. */
+/** The options of `run`. */
 export interface RunOptions {
-  /** The work begins only after that of the earlier ordered calls with the same key has returned. */
+  /** Whether the work waits until all earlier ordered calls with the same key have returned. */
   readonly ordered?: boolean | undefined;
   /** How many ordered calls of one key may wait; 100 by default. */
   readonly maxQueued?: number | undefined;
@@ -102,7 +106,7 @@ export interface NewShard<Name extends string = string, Prepared = unknown> exte
   readonly prepared?: Prepared;
 }
 
-/** What `joinCluster` takes. */
+/** The options of `joinCluster`. */
 export interface WorkerOptions<
   Name extends string = string,
   State = undefined,
@@ -154,13 +158,16 @@ export interface WorkerOptions<
   readonly timeoutMs?: number | undefined;
   /** The worker's rack or zone. */
   readonly zone?: string | undefined;
-  /** Its share of the shards, relative to the other workers: 1 to 1,000; 1 by default. */
+  /** The worker's share of the shards, relative to the other workers: 1 to 1,000; 1 by default. */
   readonly weight?: number | undefined;
-  /** What further constraints of its resources select it by. */
+  /** Labels by which the constraints of the resources can select this worker. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** With it, the worker joins no cluster of another id. */
+  /** If given, the worker refuses any cluster with another id. */
   readonly clusterId?: string | undefined;
-  /** `false`: after a crash, the shards wait for the lease. Set it if work can outlive the process, as in a child process. */
+  /**
+   * With `false`, the shards of a crashed worker move only once its lease has ended. Set that if work can
+   * outlive the process, as in a child process.
+   */
   readonly reportDeath?: boolean | undefined;
   /** Replaces the system's randomness. */
   readonly random?: Random | undefined;
@@ -199,7 +206,7 @@ const RULES: Rules<WorkerOptions> = {
 /** One entry of `resources`. */
 export interface WorkerResource<Name extends string = string>
   extends ReturnType<typeof resourceOf>, ResourceOptions {
-  /** As the options spell it. */
+  /** The resource's name as the options spell it. */
   readonly given: Name;
 }
 

@@ -14,52 +14,64 @@ import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers } fr
 import type { RequestOutcome } from './request-counts.ts';
 import { setScope, type Outcome, type RequestScope, type ScopedWork } from './scopes.ts';
 
-/** How often an ownership looks at the saves of `stateByKey` once they have passed its own time limit, ms. */
+/** How often an ownership polls the saves of `stateByKey` once they have outlasted its own time limit, ms. */
 const SAVES_POLL_MS = 250;
 
 export interface OwnershipHost<Name extends string, State> {
   readonly clock: Clock;
-  /** How many the resource has. */
+  /** How many shards the resource has. */
   readonly shards: number;
   readonly handOverMs: number;
   readonly saveMs: number;
   readonly activateMs: number;
   readonly handlers: ShardHandlers<Name, State>;
   readonly monitor: WorkerMonitor<Name>;
-  /** Of the shard's resource. */
+  /** The tracker of key loads for the shard's resource. */
   readonly keyLoads: KeyLoads;
-  /** Returns whether the worker may serve the shard, by the clock. If it may not, the host interrupts the ownership. */
+  /**
+   * Reads the clock, and returns whether the worker may still serve the shard. If not, the host interrupts
+   * the ownership.
+   */
   readonly confirmRight: () => boolean;
   readonly isSure: () => boolean;
 }
 
 interface OwnershipEvents {
-  /** `onActivate` or `onShard` has thrown before the end. The ownership is now ending. */
+  /** Called if `onActivate` or `onShard` throws while the shard is owned. The ownership is then ending. */
   readonly onFailed: (cause: unknown, ranMs: number) => void;
-  /** `onActivate` has not returned in time. The ownership is now ending. */
+  /** Called if `onActivate` has not returned in time. The ownership is then ending. */
   readonly onStuck: () => void;
-  /** The saves of `stateByKey` are stuck, or have outlasted `onDeactivate`. The ownership goes on with them. */
+  /**
+   * Called if the saves of `stateByKey` are stuck, or have outlasted `onDeactivate`. The ownership keeps
+   * saving.
+   */
   readonly onSavesLinger: () => void;
-  /** The phase is `ended`. */
+  /** Called once the phase is `ended`. */
   readonly onEnded: () => void;
 }
 
 /**
+ * The phases of an ownership, in order.
+ *
  * - `activating`: `onActivate` runs, and requests wait for it.
  * - `active`: `onShard` and requests run.
- * - `draining`: the shard's signal has aborted. The handlers and the requests under way have `handOverMs` to finish.
- * - `saving`: `onDeactivate` runs. It has `saveMs`, and what draining has left over. The saves of `stateByKey` have no such
- *   limit: they end when they succeed, when the next ownership takes their values, or when the shard is lost.
+ * - `draining`: the shard's signal has aborted. The handlers and the requests under way have `handOverMs` to
+ *   finish.
+ * - `saving`: `onDeactivate` runs. It has `saveMs`, and what draining has left over. The saves of
+ *   `stateByKey` have no such limit: they end when they succeed, when the next ownership takes their values,
+ *   or when the shard is lost.
  * - `ended`: only now may the shard get its next owner.
  *
- * Invariants: the phase only advances; a request begins only in `active`, with the right to serve; the signal of the
- * requests aborts before `saving`, and no request succeeds after that.
+ * Invariants: the phase only advances; a request begins only in `active`, with the right to serve; the signal
+ * of the requests aborts before `saving`, and no request succeeds after that.
  */
 type Phase = 'activating' | 'active' | 'draining' | 'saving' | 'ended';
 
-/** One unbroken time in which this worker owns a shard, with the handlers and requests that belong to it. */
+/**
+ * One unbroken period in which this worker owns a shard, with the handlers and requests that belong to it.
+ */
 export class Ownership<Name extends string, State> implements RequestScope {
-  /** What `owns` returns. It gets its `state` from `onActivate`. */
+  /** The shard as `owns` returns it. Its `state` is added once `onActivate` has returned. */
   readonly shard: OwnedShard<Name>;
   readonly #host: OwnershipHost<Name, State>;
   readonly #events: OwnershipEvents;
@@ -69,9 +81,12 @@ export class Ownership<Name extends string, State> implements RequestScope {
   readonly #serving = new LazySignal();
   /** Aborts when another worker may own the shard. */
   readonly #saving = new LazySignal();
-  /** The time limit of the phase. */
+  /** The timer for the time limit of the current phase. */
   readonly #limit: ResettableTimer;
-  /** An earlier limit: for the requests while the lease is ending, or for `onDeactivate` while the next ownership waits. */
+  /**
+   * The timer for a shorter limit: on the requests while the lease is ending, or on `onDeactivate` while the
+   * next ownership waits.
+   */
   readonly #hurry: ResettableTimer;
   /** Requests that wait for the end of `activating`. */
   readonly #waiting: (() => void)[] = [];
@@ -79,7 +94,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
   #queues: KeyQueues | null = null;
   #keyScope: KeyScope | null = null;
   #phase: Phase = 'activating';
-  /** Whether `onActivate` or `onShard` has not returned. */
+  /** Whether `onActivate` or `onShard` is still running. */
   #isInHandler = false;
   #requests = 0;
   #awaitsRequests = true;
@@ -97,7 +112,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
     this.#events = events;
     this.#limit = new ResettableTimer(host.clock);
     this.#hurry = new ResettableTimer(host.clock);
-    // Any number of requests may listen.
+    // The limit on listeners is lifted, since any number of requests may listen to the signal.
     setMaxListeners(0, this.#owning.signal);
     setScope(this.shard, this);
   }
@@ -135,7 +150,10 @@ export class Ownership<Name extends string, State> implements RequestScope {
     }));
   }
 
-  /** @param prepared what `onPrepare` has returned */
+  /**
+   * Calls `onActivate`, and then `onShard`.
+   * @param prepared What `onPrepare` has returned.
+   */
   start(prepared: unknown): void {
     this.#isInHandler = true;
     unawaited(this.#runHandlers(prepared === undefined ? this.shard : { ...this.shard, prepared }));
@@ -198,18 +216,22 @@ export class Ownership<Name extends string, State> implements RequestScope {
   }
 
   checkLease(): void {
-    // Without a lease, each question would make the host interrupt all shards again.
+    // The check is skipped once the shard is lost. Without a lease, each check would make the host interrupt
+    // all shards again.
     if (!this.#saving.isAborted) this.#host.confirmRight();
   }
 
-  /** Ends the ownership in order: `owns` and `run` refuse the shard from now on, and the work under way may finish. */
+  /**
+   * Ends the ownership gracefully. `owns` and `run` refuse the shard from now on, and the work under way may
+   * finish.
+   */
   end(): void {
     if (!this.isOwned) return;
     this.#enter('draining');
     this.#queues?.dissolve();
     this.#drainingAtMs = this.#host.clock.now();
     this.#limit.set(() => this.#drainTimedOut(), this.#host.handOverMs);
-    // The listeners of the signal come before `onDeactivate`.
+    // The hold makes the signal's listeners run before `onDeactivate`.
     const release = this.hold();
     this.#abort(this.#owning);
     release();
@@ -222,12 +244,15 @@ export class Ownership<Name extends string, State> implements RequestScope {
     for (const values of this.#keyScope?.values ?? []) values.stopWaiting();
   }
 
-  /** If the shard is leaving, it no longer waits for the loads of its keys. */
+  /** Fails the pending key loads of a shard that is leaving, so that the hand-over does not wait for them. */
   giveUpLoads(): void {
     if (this.#phase === 'draining') for (const values of this.#keyScope?.values ?? []) values.failLoads();
   }
 
-  /** The lease is ending. The save waits only this long for the requests. */
+  /**
+   * Speeds up a hand-over because the lease is ending. The save starts after `requestsMs`, even if requests
+   * are still running.
+   */
   hurry(requestsMs: number): void {
     for (const values of this.#keyScope?.values ?? []) values.hurry();
     if (this.#phase !== 'draining' || this.#hurry.isSet || this.#host.handlers.onDeactivate === undefined)
@@ -239,9 +264,12 @@ export class Ownership<Name extends string, State> implements RequestScope {
     }, requestsMs);
   }
 
-  /** Ends the ownership, and tells the work under way that another worker may own the shard at any moment. */
+  /**
+   * Ends the ownership at once, and aborts all signals, because another worker may own the shard at any
+   * moment.
+   */
   interrupt(): void {
-    // A listener of any signal must find that the shard is not owned.
+    // The ownership ends before any signal aborts, so that every listener finds the shard no longer owned.
     const release = this.hold();
     this.end();
     if (this.#needsSave && !this.#saving.isAborted) this.#reportLoss();
@@ -257,7 +285,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
     else if (this.#wholeState === undefined) monitor.lostBeforeSave(this.shard);
   }
 
-  /** The values of `stateByKey`, if the program keeps no other state for the shard. */
+  /** The values of `stateByKey`, if they are the shard's whole state. */
   get #wholeState(): ShardValues | undefined {
     return this.#keyScope?.values.find(({ state }) => state === this.#active.state);
   }
@@ -266,7 +294,10 @@ export class Ownership<Name extends string, State> implements RequestScope {
     return this.shard as ActiveShard<Name, State>;
   }
 
-  /** An `onActivate` that uses a key takes the unsaved values of the earlier ownership over, even if it then fails. */
+  /**
+   * Whether the ownership has anything to save. Even a failed `onActivate` may have: by using a key, it takes
+   * over the unsaved values of the earlier ownership.
+   */
   get #needsSave(): boolean {
     return this.#isActivated ? this.#host.handlers.onDeactivate !== undefined : this.pendingSaves !== null;
   }
@@ -276,7 +307,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
     const reload = (): void => {
       const values = this.#wholeState;
       if (values !== undefined) values.reload(key);
-      // The runner begins the next ownership, since the worker is still meant to serve the shard.
+      // Ending the ownership reloads the shard: the runner begins a new one, since the worker should still
+      // serve it.
       else this.end();
     };
     return withSure(
@@ -305,7 +337,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
       }
       this.#isActivated = true;
       for (const values of this.#keyScope?.values ?? []) values.activated();
-      // The shard has left without it, but the state must still be freed.
+      // The shard has left while `onActivate` was running, but the state that it returned must still be
+      // freed.
       if (this.#phase === 'ended' || this.isSaving) await this.#deactivate();
       else if (this.isOwned && confirmRight()) {
         this.#limit.clear();
@@ -358,7 +391,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
   #watchSaves(wasStuck: boolean): void {
     const { monitor, saveMs } = this.#host;
     const saves = this.pendingSaves;
-    // A program may have wrapped the handler of `stateByKey`, and its own part gets the usual time.
+    // The keys are saved. A program that wraps the handler of `stateByKey` now gets `saveMs` for its own
+    // part.
     if (saves === null) return this.#limit.set(() => this.#saveTimedOut(saveMs), saveMs);
     this.#limit.set(() => this.#watchSaves(wasStuck || saves.isStuck), SAVES_POLL_MS);
     if (!saves.isStuck || wasStuck) return;

@@ -13,7 +13,7 @@ interface PreparationsHost<Name extends string> {
   readonly onPrepare: (shard: IncomingShard<Name>) => unknown;
   /** Runs the task in a turn of the event loop in which no other shard starts. */
   readonly inOwnTurn: (task: () => void) => void;
-  /** The hand-over of this shard need not wait any longer. */
+  /** Called when the shard's preparation has ended, so that its hand-over need not wait any longer. */
   readonly onReady: (id: string) => void;
 }
 
@@ -22,14 +22,17 @@ interface Preparation {
   readonly moveStartedAtMs: number;
   readonly abort: AbortController;
   readonly limit: ResettableTimer;
-  /** `null` while the handler runs. A handler that has failed or taken too long leaves no value. */
+  /**
+   * The handler's result, or `null` while it runs. The value is `undefined` if the handler has failed or
+   * taken too long.
+   */
   outcome: { readonly value: unknown } | null;
 }
 
 /** Runs `onPrepare` for the shards that are on their way to this worker, and keeps each result until its shard is activated. */
 export class Preparations<Name extends string> {
   readonly #host: PreparationsHost<Name>;
-  /** By the id of the shard. */
+  /** The preparations, keyed by the shard's id. */
   readonly #preparations = new Map<string, Preparation>();
 
   constructor(host: PreparationsHost<Name>) {
@@ -44,7 +47,10 @@ export class Preparations<Name extends string> {
     return (this.#preparations.get(id)?.outcome ?? null) !== null;
   }
 
-  /** Acts on the row of a shard; `undefined` if the worker may not serve it. */
+  /**
+   * Starts or aborts a shard's preparation according to its row. `row` is `undefined` if the worker may not
+   * serve the shard.
+   */
   follow(
     id: string,
     row: WatchedAssignment | undefined,
@@ -61,7 +67,9 @@ export class Preparations<Name extends string> {
     if (incoming !== null) this.#begin(id, { ...incoming, from: row.leader }, move.startedAtMs);
   }
 
-  /** Returns what `onPrepare` has returned for the shard, once. A call that is still running is aborted. */
+  /**
+   * Returns and forgets what `onPrepare` has returned for the shard. A call that is still running is aborted.
+   */
   take(id: string): unknown {
     const preparation = this.#end(id);
     if (preparation?.outcome === null) preparation.abort.abort();

@@ -1,4 +1,4 @@
-/** What readiness reads of a worker's shards. */
+/** The facts about a worker's shards that decide its readiness. */
 interface Shards {
   readonly hasPassed: boolean;
   readonly hasNeverWorked: boolean;
@@ -6,10 +6,12 @@ interface Shards {
 }
 
 /**
- * Whether a member's probe passes. The phase only goes forward. A worker is `admitted` once its release has passed its trial, and its
- * rollout lets it in. If all its shards fail from the start, it is `failing` until one works or leaves. A release that
- * keeps its state by key may pass its trial before it has been asked for one. So a worker that has loaded no key is not ready while
- * its rollout is halted for failed loads, whatever its phase.
+ * Decides the answer of a worker's readiness probe. The phase only goes forward. A worker is `admitted` once
+ * its release has passed its trial and the rollout is not halted. If all its shards fail from the start, it
+ * is `failing` until one works or leaves.
+ *
+ * A release that keeps its state by key may pass its trial before it has loaded any key. So a worker without
+ * a loaded key is not ready while its rollout is halted for failed loads, whatever its phase.
  */
 export class Readiness {
   /** Whether the rollout of the worker's release is halted, as the cluster last said. */
@@ -22,7 +24,10 @@ export class Readiness {
     return (this.#phase === 'admitted' || this.#phase === 'ready') && !this.#isWithdrawn;
   }
 
-  /** Takes the answer to a heartbeat. A new Raft leader halts a rollout before it knows why, so the reason lasts as long as the halt. */
+  /**
+   * Records the rollout's state from a heartbeat's answer. A new Raft leader reports a halt before it knows
+   * the reason, so the reason is kept for as long as the halt lasts.
+   */
   noteVerdict({ halted, cannotLoad }: { readonly halted: boolean; readonly cannotLoad: boolean }): void {
     this.#isHalted = halted;
     this.#isHaltedByLoads = halted && (cannotLoad || this.#isHaltedByLoads);

@@ -6,7 +6,7 @@ export type RequestOutcome = 'succeeded' | 'failed' | 'skipped';
 /** Counts requests and hops for the next heartbeat. */
 export class RequestCounts {
   #counts = { ended: 0, failed: 0, receivedHops: 0 };
-  /** By owner. */
+  /** The failed attempts to forward a request, counted for each owner. */
   readonly #failedHops = new Map<string, number>();
 
   requestEnded(outcome: RequestOutcome): void {

@@ -1,26 +1,32 @@
-/** What a record reads of a shard's runner. */
+/** The facts about a shard's runner that a `ResourceRecord` needs. */
 interface Runner {
   readonly works: boolean;
   readonly isWanted: boolean;
   readonly isFailing: boolean | null;
 }
 
-/** How the shards of one resource have fared on this worker. It outlasts the shards, which leave once they fail. */
+/**
+ * Remembers whether the shards of one resource have worked on this worker. It outlasts the shards, which move
+ * away once they fail.
+ */
 export class ResourceRecord {
   readonly #runners: ReadonlyMap<number, Runner>;
-  /** At the last verdict, a shard failed and none worked. */
+  /** Whether a shard was failing, and none worked, at the last verdict. */
   #hasFailed = false;
 
   constructor(runners: ReadonlyMap<number, Runner>) {
     this.#runners = runners;
   }
 
-  /** Call this when a runner has a verdict. */
+  /** Updates the record. Call it whenever a runner has a new verdict. */
   note(): void {
     this.#hasFailed = this.#some(({ isFailing }) => isFailing === true) && !this.#some(({ works }) => works);
   }
 
-  /** Whether the resource has nothing against the worker's release: a shard has proved to work, or none was tried. */
+  /**
+   * Whether the worker's release passes its trial for this resource: a shard has proved to work, or none was
+   * tried.
+   */
   get hasPassed(): boolean {
     return (
       this.#some(({ isFailing }) => isFailing === false) ||

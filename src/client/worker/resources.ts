@@ -5,9 +5,9 @@ import type { Connecting } from '../connecting/connection-options.ts';
 import type { WorkerResource } from './options.ts';
 
 /**
- * Creates a resource for workers, unless another worker is faster.
+ * Creates a resource for workers. It is no error if another worker has just created it.
  *
- * @throws {EvenkeelError} `permission_denied` with the command that an operator must run
+ * @throws {EvenkeelError} `permission_denied`, with the command that an operator must run
  */
 export async function createResource(
   connecting: Connecting,

@@ -1,4 +1,4 @@
-// What the library's own parts get of an ownership, beyond what a program's handlers and work get.
+// The parts of an ownership that the library uses internally, and that a program's handlers do not see.
 import type { KeyScope } from './keys/key-scope.ts';
 import type { OwnedShard, ServedShard } from './options.ts';
 import type { RequestOutcome } from './request-counts.ts';
@@ -6,26 +6,38 @@ import type { RequestOutcome } from './request-counts.ts';
 /** What the work of a request has returned. */
 export interface Outcome<T> {
   readonly value: T;
-  /** The shard had stopped waiting for it, so its changes may be in no save. */
+  /**
+   * Whether the work returned only after the shard had stopped waiting for it, so that its changes may not
+   * have been saved.
+   */
   readonly isLate: boolean;
 }
 
-/** What a request needs that goes on after its work has returned, as one of HTTP does. */
+/**
+ * Lets a request keep its shard after its work has returned, as an HTTP response that is still streaming
+ * must.
+ */
 export interface RequestScope {
   /**
-   * Keeps the request open until the returned function is called, once.
+   * Keeps the request open until the returned function is called, which must happen exactly once.
    *
-   * @param onAbort is called when either of the request's signals has aborted. That is cheaper than two listeners.
+   * @param onAbort Is called when either of the request's signals aborts. That is cheaper than two listeners.
    */
   hold(onAbort?: () => void): () => void;
-  /** Reads the clock, and aborts the signals if the lease is over. Timers run late after a pause of the process. */
+  /**
+   * Aborts the signals if the lease is over. It reads the clock, since timers run late after a pause of the
+   * process.
+   */
   checkLease(): void;
 }
 
 /** What the work of one request gets beside its shard. */
 export interface RunningRequest {
   readonly scope: RequestScope;
-  /** Counts the request for the cluster. Only the first call counts, and the end of the work is one. */
+  /**
+   * Records the request's outcome for the next heartbeat. Only the first call counts, and the end of the work
+   * makes such a call itself.
+   */
   readonly count: (outcome: RequestOutcome) => void;
   /** Whether `stateByKey` is loading the request's key, or some work is using its value. */
   readonly isKeyInUse: () => boolean;
@@ -37,18 +49,24 @@ export type ScopedWork<Name extends string, State, T> = (
 ) => T | Promise<T>;
 
 interface ShardScope {
-  /** It is made when `stateByKey` first asks for it. */
+  /** The ownership's link to `stateByKey`. It is created on first use. */
   readonly keyScope: KeyScope;
 }
 
-/** By the signal of a shard, which survives any copy of the shard that a program makes. */
+/**
+ * The scope of each shard. The key is the shard's signal, which stays the same if a program copies the shard
+ * object.
+ */
 const scopes = new WeakMap<AbortSignal, ShardScope>();
 
 export function setScope({ signal }: OwnedShard, scope: ShardScope): void {
   scopes.set(signal, scope);
 }
 
-/** Returns `undefined` for a shard that a program has made up, as in a test. */
+/**
+ * Returns the key scope of a shard, or `undefined` for a shard that belongs to no worker, as in a program's
+ * tests.
+ */
 export function keyScopeOf({ signal }: OwnedShard): KeyScope | undefined {
   return scopes.get(signal)?.keyScope;
 }

@@ -37,11 +37,14 @@ import { timesOf } from './handler-times.ts';
 const DEFAULT_JOIN_MS = 10_000;
 /** How long a closing worker waits for a connection before it ends its shards by itself, ms. */
 const RECONNECT_MS = 500;
-/** A timer that is this late shows that the process did not run, ms. */
+/** A timer that fires this late shows that the event loop was blocked, ms. */
 const BLOCKED_MS = 250;
-/** Refusals that may pass while a worker joins: the process before it has just ended, or the cluster has just started. */
+/**
+ * The refusals that a joining worker retries. They may pass soon, if the previous process has just ended or
+ * the cluster has just started.
+ */
 const PASSING: ReadonlySet<ErrorCode> = new Set(['broker_connected', 'upgrade_required']);
-/** What a worker does without a lease, by how many of its resources need one. */
+/** The text that says what a worker does without a lease, depending on how many of its resources need one. */
 const WITHOUT_LEASE = {
   all: 'has stopped its shards and keeps trying',
   some: 'has stopped its exclusive shards, serves the others without being sure of them, and keeps trying',
@@ -69,19 +72,25 @@ export class WorkerSession<Name extends string, State> {
   readonly #client: BrokerClient;
   readonly #shards: WorkerShards<Name, State>;
   readonly monitor: WorkerMonitor<Name>;
-  /** Set if a running worker of the same resource had this one's address when it registered. */
+  /**
+   * The error that `serve` throws if another running worker of the resource had the same address at
+   * registration.
+   */
   addressConflict: EvenkeelError | null = null;
   readonly #loads: LoadReporter;
-  /** A worker that measures nothing must not report that its shards are idle. */
+  /**
+   * Whether the program has ever called `addLoad`. A worker that measures nothing must not report its shards
+   * as idle.
+   */
   #measuresLoad = false;
   readonly #joined: Promise<void>;
   #phase: Phase = { name: 'stopped' };
   #onStopped: (cause: EvenkeelError | null) => void = () => {};
-  /** Set while enough of the lease is left to serve. */
+  /** A timer that is set while enough of the lease is left to serve. */
   readonly #leaseTimer: ResettableTimer;
-  /** Set while enough of the lease is left to end shards in order. */
+  /** A timer that is set while enough of the lease is left to end the shards gracefully. */
   readonly #reserveTimer: ResettableTimer;
-  /** What has gone wrong since the last heartbeat. */
+  /** The last error since the last successful heartbeat. */
   #trouble: EvenkeelError | null = null;
   #isCreating = false;
   #hadLease = false;
@@ -129,7 +138,7 @@ export class WorkerSession<Name extends string, State> {
           this.#refused(error);
         },
         onRetry: (error) => {
-          // The registration may have ended on the way.
+          // The shards are checked again, since the failed attempt may have ended the registration.
           this.#update([]);
           if (this.#trouble?.retriable !== false) this.#trouble = error;
         },
@@ -173,7 +182,7 @@ export class WorkerSession<Name extends string, State> {
     return this.#client.failoverMs;
   }
 
-  /** Whether shards are loaded or saved, so that a change after a hand-over would be lost. */
+  /** Whether the program loads or saves its shards, so that a change after a hand-over would be lost. */
   get keepsState(): boolean {
     return this.options.onActivate !== undefined || this.options.onDeactivate !== undefined;
   }
@@ -255,13 +264,17 @@ export class WorkerSession<Name extends string, State> {
     });
   }
 
-  /** @param saveForMs - how long the saves of `stateByKey` may take, if that is longer than the hand-overs and one last save */
+  /**
+   * Hands the shards over, leaves the cluster, and waits for the handlers.
+   * @param saveForMs How long the saves of `stateByKey` may take, if that is longer than the hand-overs and
+   * one last save.
+   */
   async close(timeoutMs: number | undefined, saveForMs = 0): Promise<void> {
     if (this.#phase.name !== 'stopped') await this.#leave(timeoutMs, saveForMs);
     await this.#shards.idle();
   }
 
-  /** Stops at once, without a word to the cluster. */
+  /** Stops at once, without notifying the cluster. */
   stop(cause: EvenkeelError | null = null): void {
     this.#leaseTimer.clear();
     this.#reserveTimer.clear();
@@ -288,19 +301,21 @@ export class WorkerSession<Name extends string, State> {
     };
     this.#shards.close();
     this.#enter('closing');
-    // Without a node no shard can move, and the saves need what is left of the lease.
+    // If no node is reachable, the worker ends its shards early. They could not move anyway, and the saves
+    // need what is left of the lease.
     const alone = clock.setTimeout(() => {
       if (!this.#client.isReady && this.options.onDeactivate !== undefined) quiesce();
     }, RECONNECT_MS);
     try {
-      // Each shard ends the wait for its work itself, and reports it. Only the saves of `stateByKey` go on until the last moment.
+      // `quiesceMs` is unlimited, since each shard has its own time limits, and `quiesce` ends the wait for
+      // the saves of `stateByKey`.
       await this.#client.leave(false, { timeoutMs, quiesce, quiesceMs: Infinity });
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
       this.monitor.report(error);
     } finally {
       clock.clearTimeout(alone);
-      // The keys that are not saved by now are lost, and reported.
+      // Entering `stopped` drops the keys that are still unsaved, and reports them as lost.
       this.#enter('stopped');
       const { lastFailedSave } = this.monitor;
       this.stop(lastFailedSave === earlierFailure ? null : lastFailedSave);
@@ -391,7 +406,10 @@ export class WorkerSession<Name extends string, State> {
     }
   }
 
-  /** Ends `join` if waiting does not help. Later, the client keeps trying, and each cause is reported once. */
+  /**
+   * Handles a refusal. While joining, a permanent one rejects `join`. Later the client keeps trying, and each
+   * new cause is reported once.
+   */
   #failed(error: EvenkeelError): void {
     const isNew = this.#trouble === null || causeOf(error) !== causeOf(this.#trouble);
     this.#trouble = error;
@@ -413,7 +431,10 @@ function cutShort(shards: number, timeoutMs: number): EvenkeelError {
   return new EvenkeelError('deadline_exceeded', message);
 }
 
-/** A message may count down, such as the time for which a worker stays evicted. The cause is still the same. */
+/**
+ * Returns what identifies an error's cause. For `evicted` that is the code, since its message counts the
+ * remaining time down.
+ */
 function causeOf({ code, message }: EvenkeelError): string {
   return code === 'evicted' ? code : message;
 }

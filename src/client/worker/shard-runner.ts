@@ -8,25 +8,25 @@ import { TIMES } from '../../../placement/service/times.ts';
 
 /** After this many failures the worker asks the cluster to give the shard to another. */
 const FAILURES_PER_RELEASE = 3;
-/** How often `verify` looks whether an activation has ended, ms. */
+/** How often `verify` polls for the end of an activation, ms. */
 const ACTIVATION_POLL_MS = 100;
 
 export interface RunnerHost<Name extends string, State> extends OwnershipHost<Name, State> {
   /** Runs the task in a turn of the event loop in which no other shard starts. */
   readonly inOwnTurn: (task: () => void) => void;
-  /** An ownership has ended: nothing of it runs any more, or the wait for it is over. */
+  /** Called when an ownership has ended: nothing of it runs any more, or the wait for it has timed out. */
   readonly onIdle: () => void;
-  /** `isFailing` has a value that the cluster may not know. */
+  /** Called when `isFailing` has changed, so that the cluster can be told. */
   readonly onVerdict: () => void;
-  /** Returns what `onPrepare` has left for the next ownership. */
+  /** Returns what `onPrepare` has returned for the next ownership, and forgets it. */
   readonly takePrepared: () => unknown;
 }
 
 /**
- * Keeps one shard owned while the worker may serve it, and begins again after a failure.
+ * Keeps one shard owned while the worker may serve it, and starts a new ownership after a failure.
  *
- * Invariants: an ownership begins only after the one before it has ended, or has nothing left but saves of `stateByKey`; an ownership that is not ending has the epoch
- * that `serve` was last given.
+ * Invariants: an ownership begins only after the one before it has ended, or has nothing left but saves of
+ * `stateByKey`; an ownership that is not ending has the epoch that `serve` was last given.
  */
 export class ShardRunner<Name extends string, State> {
   readonly #resource: Name;
@@ -37,7 +37,10 @@ export class ShardRunner<Name extends string, State> {
   readonly #trial: ResettableTimer;
   #epoch: number | null = null;
   #ownership: Ownership<Name, State> | null = null;
-  /** An earlier ownership that is still saving keys. It ends when the next one has taken them over. */
+  /**
+   * An earlier ownership that is still saving keys. It ends when the next ownership has taken those keys
+   * over.
+   */
   #saver: Ownership<Name, State> | null = null;
   #lastEpoch: number | null = null;
   #isQueued = false;
@@ -45,7 +48,7 @@ export class ShardRunner<Name extends string, State> {
   #hasWorked = false;
   #lastRanMs = 0;
   #isFailing: boolean | null = null;
-  /** When it got this epoch, or when the present series of failures began, ms. */
+  /** When the runner got its epoch, or when the present series of failures began, ms. */
   #sinceMs = 0;
   #error = '';
 
@@ -70,7 +73,10 @@ export class ShardRunner<Name extends string, State> {
     return this.#saver?.pendingSaves ?? this.#ownership?.pendingSaves ?? null;
   }
 
-  /** Whether the handler keeps failing or has proved to work at this epoch; `null` if neither is known. */
+  /**
+   * The verdict at this epoch: `true` if the handler keeps failing, `false` if it has proved to work, and
+   * `null` if neither is known.
+   */
   get isFailing(): boolean | null {
     return this.#isFailing;
   }
@@ -85,12 +91,14 @@ export class ShardRunner<Name extends string, State> {
     return this.#hasWorked || this.works;
   }
 
-  /** Whether it was last told to serve the shard. */
+  /** Whether the runner has been told to serve the shard, and not to stop since. */
   get isWanted(): boolean {
     return this.#epoch !== null;
   }
 
-  /** Whether it was last told to serve the shard at this epoch, even if it has been stopped since. */
+  /**
+   * Whether this is the last epoch at which the runner was told to serve, even if it has been stopped since.
+   */
   hasServed(epoch: number): boolean {
     return this.#lastEpoch === epoch;
   }
@@ -104,9 +112,11 @@ export class ShardRunner<Name extends string, State> {
   }
 
   /**
-   * Watches whether the handler works: that of a shard that has failed, or of a release on trial.
+   * Starts to check that the handler works, for a shard that has failed before or a release on trial. The
+   * handler passes by running for a while without failing.
    *
-   * @param isAwaited if not, nobody waits for the verdict, so the handler must run as long as for a clean record
+   * @param isAwaited Whether the cluster waits for the verdict. If not, the handler must run longer, as long
+   * as it takes to clear its failures.
    */
   verify(isAwaited: boolean): void {
     if (this.#epoch === null || this.#isFailing === false) return;
@@ -124,7 +134,10 @@ export class ShardRunner<Name extends string, State> {
     );
   }
 
-  /** Serves the shard at this epoch, or with `null` hands it over. The shard is not owned at another epoch when this returns. */
+  /**
+   * Serves the shard at this epoch, or hands it over for `null`. When this returns, the shard is not owned at
+   * any other epoch.
+   */
   serve(epoch: number | null): void {
     if (epoch === this.#epoch) return;
     this.#turnTo(epoch);
@@ -132,7 +145,7 @@ export class ShardRunner<Name extends string, State> {
     this.#queueIfDue();
   }
 
-  /** Ends the shard in order while the lease runs out. Its requests get only this long. */
+  /** Ends the shard gracefully while the lease runs out. Its requests get only `requestsMs` to finish. */
   hurry(requestsMs: number): void {
     this.serve(null);
     this.#ownership?.hurry(requestsMs);
@@ -156,7 +169,8 @@ export class ShardRunner<Name extends string, State> {
     this.#lastEpoch = epoch ?? this.#lastEpoch;
     this.#sinceMs = this.#host.clock.now();
     this.#isFailing = null;
-    // A shard that returns must be reported as soon as the first time.
+    // The failures are reset, so that a shard which returns and fails again is reported as quickly as the
+    // first time.
     this.#failures = 0;
     this.#backoff.reset();
     this.#retry.clear();
@@ -168,7 +182,10 @@ export class ShardRunner<Name extends string, State> {
     return this.#epoch !== null && isFree && !this.#retry.isSet;
   }
 
-  /** Whether the shard is to be served again before its keys are saved: its move was called off, or the saves are stuck. */
+  /**
+   * Whether a new ownership may start before the old one has saved its keys, because the move was called off
+   * or the saves are stuck.
+   */
   get #mayOvertake(): boolean {
     const ending = this.#ownership;
     const saves = ending?.isSaving === true ? ending.pendingSaves : null;
@@ -185,7 +202,8 @@ export class ShardRunner<Name extends string, State> {
   #start(): void {
     const epoch = this.#epoch;
     this.#isQueued = false;
-    // After a pause of the process, this may run before the timer that notices the end of the lease.
+    // The lease is checked by the clock, since after a pause of the process this may run before the lease's
+    // timer.
     if (epoch === null || !this.#isDue || !this.#host.confirmRight()) return;
     const shard = { resource: this.#resource, shard: this.#shard, epoch };
     this.#saver ??= this.#ownership;
@@ -205,7 +223,10 @@ export class ShardRunner<Name extends string, State> {
     ownership.start(this.#host.takePrepared());
   }
 
-  /** Two more tries would take as long again, so this counts as failing at once. */
+  /**
+   * Handles an `onActivate` that has timed out. That counts as failing at once, since two more tries would
+   * each take as long.
+   */
   #stuck(): void {
     const { activateMs, onVerdict } = this.#host;
     this.#failed(`onActivate has not returned within ${activateMs} ms (activateMs)`, 0);

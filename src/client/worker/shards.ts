@@ -23,7 +23,7 @@ import { ResourceRecord } from './resource-record.ts';
 import { ShardRunner } from './shard-runner.ts';
 import { StartQueue } from './start-queue.ts';
 
-/** The part of an ending lease that requests may use. The rest is for the save. */
+/** The fraction of an ending lease that requests may use. The rest is for the save. */
 const REQUESTS_PART = 1 / 8;
 
 interface ShardsOptions<Name extends string, State> extends Omit<
@@ -34,23 +34,23 @@ interface ShardsOptions<Name extends string, State> extends Omit<
   readonly resources: readonly WorkerResource<Name>[];
   readonly client: BrokerClient;
   readonly prepareMs: number;
-  /** The lease has turned out to be over. The callback must change the permission. */
+  /** Called when the lease turns out to be over. The callback must update the permission. */
   readonly onLeaseOver: () => void;
-  /** Whether enough of a lease that is no longer renewed is left to end shards in order. */
+  /** Whether the lease is no longer being renewed, but enough of it is left to end shards gracefully. */
   readonly isLeaseEnding: () => boolean;
 }
 
 /** What the worker may do with the rows of its view. */
 export type Permission =
-  /** Nothing: they may be meant for an earlier registration. */
+  /** The worker must not act on the rows, since they may be meant for an earlier registration. */
   | 'outdated'
-  /** Confirm and drain them, but serve none: the lease is over, or about to be. */
+  /** The worker confirms and drains shards but serves none, since the lease is over or about to be. */
   | 'withoutLease'
-  /** The same, but serve those of non-exclusive resources. */
+  /** Like `withoutLease`, but the worker still serves the shards of non-exclusive resources. */
   | 'nonExclusiveOnly'
   | 'serving';
 
-/** A resource with the runners of the shards that the worker has led, by number. */
+/** A resource, with a runner for each shard that the worker has led, keyed by shard number. */
 interface Table<Name extends string, State> extends WorkerResource<Name> {
   readonly runners: Map<number, ShardRunner<Name, State>>;
   readonly exclusivity: Exclusivity;
@@ -61,11 +61,11 @@ interface Table<Name extends string, State> extends WorkerResource<Name> {
 /** Follows the rows that name a worker: confirms new shards, runs their handlers, and drains those that are fenced. */
 export class WorkerShards<Name extends string, State> {
   readonly #options: ShardsOptions<Name, State>;
-  /** By name as given, and by key. */
+  /** The table of each resource, under both its name as given and its key. */
   readonly #tables = new Map<string, Table<Name, State>>();
-  /** By the id of the shard. */
+  /** The runners, keyed by the shard's id. */
   readonly #runners = new Map<string, ShardRunner<Name, State>>();
-  /** By name: the ids of the shards whose name is not their id. */
+  /** The ids of renamed shards, keyed by their present names. */
   readonly #ids = new Map<string, string>();
   readonly #confirmations: SendQueue;
   readonly #drains: SendQueue;
@@ -116,12 +116,12 @@ export class WorkerShards<Name extends string, State> {
           });
   }
 
-  /** Whether no handler or request is waited for. */
+  /** Whether all ownerships have ended, so that no handler or request is waited for. */
   get isIdle(): boolean {
     return this.#options.monitor.openOwnerships === 0;
   }
 
-  /** Resolves once `isIdle` holds. For one caller. */
+  /** Resolves once `isIdle` holds. Only one caller may wait at a time. */
   idle(): Promise<void> {
     return new Promise((resolve) => {
       this.#onIdle = () => {
@@ -143,7 +143,10 @@ export class WorkerShards<Name extends string, State> {
     return this.#own !== undefined && this.#own.untried !== true;
   }
 
-  /** Whether all its shards fail, and none has ever worked here. A shard that has arrived failing does not count. */
+  /**
+   * Whether all the worker's shards fail, and none has ever worked here. At least one must have failed here
+   * first, since shards that arrive already failing prove nothing.
+   */
   get hasNeverWorked(): boolean {
     const { assignments } = this.#options.client.view;
     for (const row of assignments.values()) if (!isFailing(row)) return false;
@@ -162,7 +165,10 @@ export class WorkerShards<Name extends string, State> {
     return [...this.#tables.values()].flatMap(({ keyLoads }) => keyLoads.lastError ?? [])[0];
   }
 
-  /** The cluster has found that the worker cannot load keys. Loads that hang would only delay the move to a worker that can. */
+  /**
+   * Fails the pending key loads, after the cluster has found that this worker cannot load keys. Hanging loads
+   * would only delay the move to a worker that can.
+   */
   giveUpLoads(): void {
     for (const runner of this.#runners.values()) runner.giveUpLoads();
     for (const { keyLoads } of this.#tables.values()) keyLoads.noteBlame();
@@ -213,7 +219,7 @@ export class WorkerShards<Name extends string, State> {
     );
   }
 
-  /** Acts on the rows of these shards, or on all rows. A new permission concerns all. */
+  /** Acts on the rows of these shards, or on all rows. A change of the permission always affects all rows. */
   update(permission: Permission, shards: readonly string[] | 'all'): void {
     const isAll = shards === 'all' || permission !== this.#permission;
     this.#permission = permission;
@@ -223,12 +229,15 @@ export class WorkerShards<Name extends string, State> {
     for (const id of isAll ? all() : shards) this.#follow(id);
   }
 
-  /** A shard that arrives from now on is not loaded, because it will soon move on. With `onPrepare`, that may take long. */
+  /**
+   * Stops loading the shards that arrive from now on, since they will soon move on. A worker with `onPrepare`
+   * still loads them, because their next move may take long.
+   */
   close(): void {
     this.#isClosing = this.#preparations === null;
   }
 
-  /** Ends every ownership in order, and begins no other. */
+  /** Ends every ownership gracefully, and begins no new one. */
   quiesce(): void {
     if (this.#isQuiescing) return;
     this.#isQuiescing = true;
@@ -246,7 +255,8 @@ export class WorkerShards<Name extends string, State> {
     const seen = mayTake ? this.#options.client.view.assignments.get(id) : undefined;
     this.#preparations?.follow(id, seen, () => (seen && this.#placeOf(seen)) ?? null);
     const row = this.#led(id);
-    // A shard of a resource that the worker does not name is from an earlier process, and moves away.
+    // A shard of a resource that this worker does not name was assigned to an earlier process. It is not
+    // served, and will move away.
     const table = row && this.#tables.get(splitShard(row.name ?? id).resource);
     if (row !== undefined) table?.exclusivity.see(row);
     const runner = this.#runners.get(id);
@@ -254,7 +264,8 @@ export class WorkerShards<Name extends string, State> {
       !this.#isQuiescing &&
       (!this.#isClosing || (row !== undefined && runner?.hasServed(row.epoch) === true));
     if (row === undefined || table === undefined || !this.#stands(table)) {
-      // No other worker can have a shard that is parked, or for which the lease still lasts.
+      // A parked shard, or one whose lease still lasts, has no other owner yet, so it can end gracefully. Any
+      // other is interrupted.
       if (row === undefined && seen?.parked !== undefined && this.#permission === 'serving')
         runner?.serve(null);
       else if (row !== undefined && this.#options.isLeaseEnding())
@@ -269,11 +280,15 @@ export class WorkerShards<Name extends string, State> {
     if (row !== undefined && this.#verdictOn(row) !== null) this.#verdicts.add(id);
   }
 
-  /** Returns the report about a shard's handler, unless its row says the same. `release` is for clusters below version 4. */
+  /**
+   * Returns the report on whether a shard's handler works, or `null` if the row already says the same. The
+   * field `release` is for clusters below version 4.
+   */
   #verdictOn(row: WatchedAssignment): ShardReportMessage | null {
     const failing = this.#runners.get(row.shard)?.isFailing;
     if (failing === true && !isFailing(row)) return { ...reportOf(row), failing, release: true };
-    // The report ends the trial, so it waits until every resource has passed.
+    // During a trial, a success is reported only once every resource has passed, since that report ends the
+    // trial.
     const isNews =
       this.#own?.untried === true
         ? [...this.#tables.values()].every(({ record }) => record.hasPassed)
@@ -281,7 +296,10 @@ export class WorkerShards<Name extends string, State> {
     return failing === false && isNews ? { ...reportOf(row), failing } : null;
   }
 
-  /** Returns the row if this registration leads the shard. A new one is not in sync until the old lease is over. */
+  /**
+   * Returns the shard's row if this registration leads it. A new registration is not in the in-sync set until
+   * the old one's lease is over.
+   */
   #led(shard: string): WatchedAssignment | undefined {
     const { id, client } = this.#options;
     const row = this.#permission === 'outdated' ? undefined : client.view.assignments.get(shard);
@@ -299,14 +317,17 @@ export class WorkerShards<Name extends string, State> {
     throw new EvenkeelError('invalid_argument', `this worker works on ${known}, not on ${resource}`);
   }
 
-  /** Whether the permission lets the worker serve a resource. */
+  /** Whether the current permission lets the worker serve this resource. */
   #stands({ exclusivity }: Table<Name, State>): boolean {
     return (
       this.#permission === 'serving' || (this.#permission === 'nonExclusiveOnly' && !exclusivity.needsLease)
     );
   }
 
-  /** Timers run late after a pause of the process, so the permission may be out of date. This reads the clock. */
+  /**
+   * Whether the worker may serve the resource right now, by the clock. The permission may be stale, since
+   * timers run late after a pause of the process.
+   */
   #mayServe({ exclusivity }: Table<Name, State>): boolean {
     const { client } = this.#options;
     return client.hasLease() || (!exclusivity.needsLease && client.mayServeWithoutLease);

@@ -7,7 +7,7 @@ import { Queue } from '../../platform/queue.ts';
  */
 export class StartQueue {
   readonly #clock: Clock;
-  /** Invariant: a turn is scheduled exactly while this is not empty. */
+  /** The queued starts. A turn of the event loop is scheduled exactly while this is not empty. */
   readonly #starts = new Queue<() => void>();
 
   constructor(clock: Clock) {

@@ -97,8 +97,9 @@ export interface Worker<Name extends string = string, State = undefined> {
    */
   ownerOf(resource: Name, key: string): Owner | null;
   /**
-   * Counts work for the shard of a key, so that the cluster can level workers by load. It does no I/O, and ignores a key
-   * that this worker does not own. From the first call on, the worker reports each of its shards' work a second.
+   * Counts work for the shard of a key, so that the cluster can balance workers by load. It does no I/O, and
+   * ignores a key that this worker does not own. From the first call on, the worker reports the work per
+   * second of each of its shards.
    *
    * @param amount 0 or more, in a unit that all workers share; 1 by default.
    * @throws {EvenkeelError} `invalid_argument`
@@ -168,7 +169,7 @@ export async function joinCluster<Name extends string, State = undefined, Prepar
   return workerOf(options.id, session);
 }
 
-/** Returns the public face of a session that has joined. */
+/** Builds the public worker object around a session that has joined. */
 export function workerOf<Name extends string, State>(
   id: string,
   session: WorkerSession<Name, State>,

@@ -2,20 +2,32 @@ import type { Clock } from '../../../platform/clock.ts';
 import { AppendBacklog } from '../append-backlog.ts';
 
 export const DEFAULT_COPY_BYTES_PER_SECOND = 64 * 1024 * 1024;
-/** What may be on its way to one broker's copies out of sync. Its copies in sync wait behind that on the connection. */
+/**
+ * The most bytes in flight to one broker's out-of-sync copies. Records for its in-sync copies queue behind
+ * those on the same connection.
+ */
 const WINDOW_BYTES = 1024 * 1024;
-/** A read reserves at least this much, since the size of its records is only a guess. Less would also cut messages short. */
+/**
+ * The smallest reservation for a read, since the size of its records is only a guess. A smaller one would
+ * also make messages inefficiently short.
+ */
 const LEAST_BYTES = WINDOW_BYTES / 4;
 
 interface Destination {
   bytes: number;
-  /** The copies that wait for room, in the order of their turns. */
+  /** The callbacks of the copies that wait for room, in first-come order. */
   readonly waiting: Set<() => void>;
-  /** A copy that gets its turn may release bytes at once, which must not nest the turns of thousands. */
+  /**
+   * Guards against recursion: a copy that gets room may release bytes at once, which would nest the calls of
+   * thousands of copies.
+   */
   isGivingTurns?: boolean;
 }
 
-/** What all shards of a broker share when they send to copies that are out of sync: a rate, and a window for each destination. */
+/**
+ * The limits that all shards of a broker share when they send to out-of-sync copies: one byte rate, and a
+ * window of bytes in flight for each destination.
+ */
 export class CopyBudget {
   readonly bytesPerSecond: number;
   readonly appends = new AppendBacklog();
@@ -28,7 +40,10 @@ export class CopyBudget {
     this.bytesPerSecond = bytesPerSecond;
   }
 
-  /** Takes bytes of backlog from the rate. Returns how long they must wait for those that were taken before, ms. */
+  /**
+   * Charges bytes of backlog to the rate. Returns how long the sender must wait until the earlier charges are
+   * paid off, ms.
+   */
   spend(bytes: number): number {
     const nowMs = this.#clock.now();
     const dueAtMs = Math.max(nowMs, this.#spentUntilMs);
@@ -37,8 +52,9 @@ export class CopyBudget {
   }
 
   /**
-   * Takes room for `bytes` in a destination's window, and returns how much it got. If that is 0, it calls back once there is room. The
-   * window grows by what the producers have in flight, or they would crowd the copies out.
+   * Reserves room for `bytes` in a destination's window, and returns how much was granted. If that is 0,
+   * `onRoom` is called once there is room. The window grows with the producers' bytes in flight, which would
+   * otherwise crowd out the copies.
    */
   reserve(broker: string, bytes: number, onRoom: () => void): number {
     const destination = this.#destinations.get(broker) ?? { bytes: 0, waiting: new Set() };
@@ -49,7 +65,7 @@ export class CopyBudget {
     return reserved;
   }
 
-  /** @param bytes - negative if a message is larger than its reservation */
+  /** Gives reserved room back. `bytes` is negative if a message turned out larger than its reservation. */
   release(broker: string, bytes: number): void {
     const destination = this.#destinations.get(broker);
     if (destination === undefined || bytes === 0) return;

@@ -1,17 +1,23 @@
 /** The rates of a copy and of the producers are compared over at least this time, ms. */
 const WINDOW_MS = 500;
 /**
- * The steps by which producers give way: how long they pause for each ms that they run. The copy's rate, as a part of theirs,
- * decides on the next step.
+ * The steps by which producers are slowed down. `pause` is how long they pause for each ms that they run. The
+ * ratio of the copy's rate to theirs chooses the next step.
  */
 const STEPS = [
   { pause: 0, moreBelow: 1.3, lessAbove: Infinity },
   { pause: 0.5, moreBelow: 1, lessAbove: 2 },
   { pause: 1, moreBelow: 0, lessAbove: 1.6 },
 ] as const;
-/** A copy with less than this part of the producers' rate is stalled, and not crowded out. */
+/**
+ * A copy that reaches less than this fraction of the producers' rate counts as stalled, so slowing the
+ * producers would not help it.
+ */
 const LEAST_PART = 0.1;
-/** If its lag has grown through this much help, the copy itself is too slow. Producers then have a rest, ms. */
+/**
+ * If a copy's lag still grows after `helpMs` at the highest step, the copy itself is too slow. Producers then
+ * run unpaused for `restMs`.
+ */
 const TRIAL = { helpMs: 5_000, restMs: 30_000 };
 /** A copy that has not answered, or not gained, for this long is no longer waited for, ms. */
 const PATIENCE_MS = 10_000;
@@ -22,11 +28,16 @@ interface Ends {
   readonly atMs: number;
 }
 
-/** How a copy that is out of sync fares against the producers of its shard. */
+/**
+ * Tracks whether an out-of-sync copy gains on the producers of its shard, and decides how much the producers
+ * must pause for it.
+ */
 export class CatchUp {
   #since: Ends;
   #step = 0;
-  /** The last time without the most help, or at which that help had worked. */
+  /**
+   * The offsets at the last time when the step was below the highest, or the lag had shrunk at the highest.
+   */
   #trial: Ends;
   #restsUntilMs = -Infinity;
   #lowest: Ends;
@@ -37,7 +48,7 @@ export class CatchUp {
     this.#lowest = ends;
   }
 
-  /** The copy has acknowledged a message. */
+  /** Records the copy's progress after it has acknowledged a message, and adjusts the step. */
   note(ends: Ends, isThrottled: boolean): void {
     const { ofCopy, ofLeader, atMs } = ends;
     if (lagOf(ends) < lagOf(this.#lowest)) this.#lowest = ends;

@@ -10,34 +10,39 @@ export interface FollowRequest extends Digests {
   readonly incarnation: number;
   readonly end: number;
   readonly lastEpoch: number;
-  /** Absent if its storage or its release cannot trim. */
+  /** The offset of the copy's first record. It is absent if the copy's storage or release cannot trim. */
   readonly start?: number | undefined;
-  /** The most records that it takes in one message, if that is less than usual. */
+  /** The most records that the copy accepts in one message, if that is fewer than usual. */
   readonly maxRecords?: number;
-  /** Whether its release reads the message `acknowledged`. */
+  /** Whether the copy's release understands the message `acknowledged`. */
   readonly readsAcknowledged?: boolean;
-  /** Without it, records are sent at once. */
+  /** The shared connection at which senders queue. Without one, records are sent at once. */
   readonly link?: Link;
   readonly send: SendToCopy;
 }
 
 /**
- * - `continues`: the leader's log begins with the copy's
- * - `parts`: by their epochs, the logs have at most the records below `to` in common. The copy can check that by the digest
- * - `differs`: the logs have other records at the same epoch and offset, so they are of two histories
- * - `apart`: they have at most the records below `to` in common, and one of the logs has trimmed those
+ * The result of comparing a copy's log with the leader's.
+ *
+ * - `continues`: the copy's log is a prefix of the leader's.
+ * - `parts`: judged by epochs, the logs share at most the records below `to`. The copy can check those by the
+ *   digest.
+ * - `differs`: the logs have different records at the same epoch and offset, so they come from two histories.
+ * - `apart`: the logs share at most the records below `to`, and one of them has trimmed those.
  */
 export type Verdict =
   | { readonly kind: 'continues' | 'differs' }
   | { readonly kind: 'apart'; readonly to: number }
   | ({ readonly kind: 'parts'; readonly to: number; readonly lastEpoch?: number } & Digests);
 
-/** Compares the logs of copies with their leader's. Only the last request of each broker gets a verdict. */
+/**
+ * Compares the logs of copies with their leader's log. Only the latest request of each broker gets a verdict.
+ */
 export class Comparisons {
   readonly #log: ShardLog;
   readonly #reads: SyncTimes;
   readonly #onFailure: (error: unknown) => void;
-  /** By broker: the request that waits for a read of the leader's log. */
+  /** For each broker, the request that waits for a read of the leader's log. */
   readonly #open = new Map<string, FollowRequest>();
 
   constructor(log: ShardLog, reads: SyncTimes, onFailure: (error: unknown) => void) {
@@ -46,7 +51,10 @@ export class Comparisons {
     this.#onFailure = onFailure;
   }
 
-  /** Calls back at once if nothing has to be read. */
+  /**
+   * Compares the requesting copy's log with the leader's. `onVerdict` is called synchronously if no record
+   * has to be read.
+   */
   compare(request: FollowRequest, onVerdict: (verdict: Verdict) => void): void {
     const { broker, start = 0, end, digest, tail } = request;
     const to = this.#commonEnd(request);
@@ -67,20 +75,26 @@ export class Comparisons {
       .catch(this.#onFailure);
   }
 
-  /** Gives no verdict to the open requests that fit, and returns their brokers. */
+  /** Drops the open requests that match, without a verdict, and returns their brokers. */
   cancel(fits: (request: FollowRequest) => boolean = () => true): string[] {
     const brokers = [...this.#open.values()].filter(fits).map(({ broker }) => broker);
     for (const broker of brokers) this.#open.delete(broker);
     return brokers;
   }
 
-  /** Without a record in common, a copy can go on only if both logs begin at the same offset. */
+  /**
+   * Whether trims have left the logs too few common records to compare. With none in common, a copy can
+   * continue only if both logs begin at the same offset.
+   */
   #isApart(start: number, to: number): boolean {
     const own = this.#log.start;
     return to > start ? tailStart(start, to) < own : start !== own;
   }
 
-  /** Returns how far a copy's log matches the leader's, judged by the epoch of its last record; `end` if all of it does. */
+  /**
+   * Returns the offset up to which a copy's log may match the leader's, judged by the epoch of its last
+   * record. That is `end` if the whole log matches.
+   */
   #commonEnd({ start = 0, end, lastEpoch }: FollowRequest): number {
     const log = this.#log;
     if (end <= Math.max(start, log.start)) return end;

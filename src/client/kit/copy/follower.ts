@@ -13,12 +13,18 @@ import { RECORD_BYTES_PER_MESSAGE, RECORDS_PER_MESSAGE, type SendToCopy } from '
 import { Throttle, type Amount, type ThrottleOptions } from './throttle.ts';
 
 const WHOLE_MESSAGE: Amount = { records: RECORDS_PER_MESSAGE, bytes: RECORD_BYTES_PER_MESSAGE };
-/** A last gap that takes longer than this is closed only once it shrinks no further by itself, ms. */
+/**
+ * Producers are paused for a copy's last gap at once if its round trip is at most this long, ms. A slower
+ * copy must first have stopped gaining.
+ */
 const SHORT_PAUSE_MS = 250;
-/** A message without an answer gives its room back after this time, so that one hanging log holds up no other, ms. */
+/**
+ * An unanswered message releases its reservation after this time, so that one hanging log does not block the
+ * others, ms.
+ */
 const RESERVATION_MS = 10_000;
 
-/** What a follower uses of its shard's leadership. */
+/** What a `Follower` needs from the leadership of its shard. */
 export interface Leader extends ThrottleOptions {
   readonly log: ShardLog;
   /** Times the reads that followers wait for. */
@@ -27,13 +33,16 @@ export interface Leader extends ThrottleOptions {
   readonly onFailure: (error: unknown) => void;
   currentRow(): WatchedAssignment;
   acknowledged(): number;
-  /** Whether producers wait for the copy: it is required, or a fence waits for it. */
+  /** Whether appends wait for this copy, because it is required or a fence waits for it. */
   waitsFor(broker: string): boolean;
   recent(from: number, limit: number): readonly StoredRecord[] | null;
   take(event: InSyncEvent): void;
 }
 
-/** Sends a leader's records to one copy whose log it has compared, one message at a time. */
+/**
+ * The leader's side of one copy whose log has been compared. It sends records to that copy, one message at a
+ * time.
+ */
 export class Follower {
   readonly incarnation: number;
   readonly #broker: string;
@@ -43,19 +52,23 @@ export class Follower {
   readonly #link: Link | undefined;
   readonly #readsAcknowledged: boolean;
   readonly #expiry: ResettableTimer;
-  /** `null` while it is in sync. */
+  /** Tracks how the copy catches up. It is `null` while the copy is in sync. */
   #catchUp: CatchUp | null;
   #reservedBytes = 0;
   #send: SendToCopy | null;
   #end: number;
   /** The message that is being read, or has no answer yet. */
   #underWay: { readonly atMs: number; readonly logEnd: number; readonly isFree: boolean } | null = null;
-  /** How long its last message took, if that one reached the end of the log; ms. */
+  /**
+   * The round trip of the copy's last message, ms, or `null` unless that message reached the end of the log.
+   */
   #nearInMs: number | null = null;
 
   /** The acknowledged offset that the copy was last told. */
   #toldAcknowledged = 0;
-  /** Since when it has waited for the link without that time being taken off its lag, ms. */
+  /**
+   * Since when the copy has waited for the link, counting only time that has not been taken off its lag yet.
+   */
   #queuedSinceMs: number | null = null;
   readonly #sender: Sender = {
     onProgress: () => this.#excuseWait(),
@@ -89,12 +102,15 @@ export class Follower {
     this.#catchUp = new CatchUp({ ofCopy: end, ofLeader: leader.log.end, atMs: leader.clock.now() });
   }
 
-  /** `null` once its connection is closed. */
+  /** Sends a message to the copy. It is `null` once the copy's connection is closed. */
   get send(): SendToCopy | null {
     return this.#send;
   }
 
-  /** Returns what it needs from the producers. It asks for the last gap once for each answer, so a silent copy asks no more. */
+  /**
+   * Returns the pause that this copy needs from the producers, or `null`. The last gap is asked for once for
+   * each answer of the copy, so a silent copy stops asking.
+   */
   takeNeed(): Need | null {
     const roundTripMs = this.#nearInMs;
     this.#nearInMs = null;
@@ -105,7 +121,10 @@ export class Follower {
     return pausePart > 0 ? { kind: 'share', pausePart } : null;
   }
 
-  /** The offset from which a trim should leave the records, so that a copy that gains need not begin again. */
+  /**
+   * The offset from which a trim should keep the records, so that a copy which is catching up need not start
+   * over.
+   */
   get needsFrom(): number {
     return this.#catchUp?.gains(this.#leader.clock.now()) === true ? this.#end : Infinity;
   }
@@ -134,7 +153,10 @@ export class Follower {
     this.#endMessage();
   }
 
-  /** Tells the copy how far its records are acknowledged, unless it knows that, or learns it with the next records. */
+  /**
+   * Tells the copy how far its records are acknowledged, unless it already knows or will learn it with the
+   * next records.
+   */
   shareAcknowledged(): void {
     const end = Math.min(this.#leader.acknowledged(), this.#end);
     if (!this.#readsAcknowledged || this.#underWay !== null || end <= this.#toldAcknowledged) return;
@@ -163,8 +185,8 @@ export class Follower {
   };
 
   /**
-   * A copy does not lag while the link is busy with other shards. The wait is excused only after the link has moved, so that a
-   * follower that reads nothing leaves the in-sync set as soon as ever.
+   * Takes the wait for a busy link off the copy's lag. It is called only after the link has carried data, so
+   * a follower that reads nothing still leaves the in-sync set on time.
    */
   #excuseWait(): void {
     const [copy, nowMs] = [this.#broker, this.#leader.clock.now()];
@@ -174,7 +196,8 @@ export class Follower {
   }
 
   #isWorthAPause(roundTripMs: number): boolean {
-    // A copy that wakes from a stall answers a message that reached the end long ago.
+    // A copy that wakes from a stall answers an old message that reached the log's end back then. Its gap is
+    // too large for a pause.
     if (this.#leader.acknowledged() - this.#end > RECORDS_PER_MESSAGE) return false;
     return (
       roundTripMs <= SHORT_PAUSE_MS ||
@@ -182,7 +205,7 @@ export class Follower {
     );
   }
 
-  /** Returns how many of the bytes the destination's window has room for. */
+  /** Reserves room in the destination's window, and returns how many of the bytes fit. */
   #reserve(bytes: number): number {
     this.#reservedBytes = this.#leader.budget.reserve(this.#broker, bytes, this.sendNext);
     if (this.#reservedBytes > 0) this.#setReserved(this.#reservedBytes);
@@ -209,7 +232,7 @@ export class Follower {
 
   #deliver(found: readonly StoredRecord[]): void {
     const { shard, epoch } = this.#leader.currentRow();
-    // They are trimmed. The copy asks again, and learns where to begin.
+    // The records have been trimmed. After the refusal the copy asks again, and learns where to begin.
     if (found.length === 0) return this.#send?.({ type: 'refused', shard, epoch });
     if (this.#underWay?.isFree === false) {
       const bytes = bytesOf(found);

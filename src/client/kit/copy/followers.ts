@@ -4,14 +4,14 @@ import type { FollowRequest } from './comparisons.ts';
 import { Follower, type Leader } from './follower.ts';
 import type { Need } from './pacer.ts';
 
-/** A copy that was told to begin at the log's start finds that start unchanged for this long, ms. */
+/** After a copy is told to begin at the log's start, the leader does not trim for this long, ms. */
 const BEGINNING_MS = 5_000;
 
-/** The copies that follow one leadership, by broker. */
+/** The copies that follow one leadership, keyed by broker. */
 export class Followers {
   readonly #byBroker = new Map<string, Follower>();
   readonly #leader: Leader;
-  /** By broker: until when its copy is expected at the log's start. */
+  /** For each broker, until when trims wait for its copy to begin at the log's start. */
   readonly #beginning = new Map<string, number>();
 
   constructor(leader: Leader) {
@@ -38,14 +38,17 @@ export class Followers {
     }
   }
 
-  /** A copy that keeps failing to begin holds trims up only half of the time. */
+  /**
+   * Pauses trims until a copy has begun at the log's start. A copy that keeps failing blocks trims for at
+   * most half of the time.
+   */
   expectAtStart(broker: string): void {
     const nowMs = this.#leader.clock.now();
     if (nowMs > (this.#beginning.get(broker) ?? -Infinity) + BEGINNING_MS)
       this.#beginning.set(broker, nowMs + BEGINNING_MS);
   }
 
-  /** The offset from which copies that catch up still need the records. */
+  /** The lowest offset that any copy which is catching up still needs. */
   get needFrom(): number {
     const { clock, log } = this.#leader;
     if ([...this.#beginning.values()].some((untilMs) => clock.now() < untilMs)) return log.start;

@@ -4,9 +4,12 @@ import { ResettableTimer } from '../../../platform/resettable-timer.ts';
 
 /** A socket with this many unsent bytes takes no further records. */
 const FULL_BYTES = 4 * 1024 * 1024;
-/** A connection does not say when it has drained, so a full link is polled. `FULL_BYTES` last this long at 6 Gbit/s, ms. */
+/**
+ * How often a full link is polled, since a connection does not signal that it has drained, ms. Sending
+ * `FULL_BYTES` takes this long at 6 Gbit/s.
+ */
 const POLL_MS = 5;
-/** How often those who wait are told that the link moves, ms. */
+/** How often waiting senders are told that the link is making progress, ms. */
 const NEWS_EVERY_MS = 1_000;
 
 /** A shard that has records for the link. */

@@ -1,19 +1,25 @@
 import type { Clock } from '../../../platform/clock.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
 
-/** Producers run at least this long between two pauses for a backlog, ms. */
+/** Producers run at least this long between two pauses for a copy's backlog, ms. */
 const RUN_MS = 60;
 const MAX_PAUSE_MS = 250;
 /** A pause for the last gap lasts at most three round trips of the copy, within these bounds, ms. */
 const LAST_GAP_MS = { least: 250, most: 2_000 };
-/** If that was in vain, producers then run this many times as long. */
+/** After a pause that failed to close the last gap, producers run this many times as long as it lasted. */
 const REST_TIMES = 8;
 
-/** What the copies that are out of sync need from the producers. */
+/** The kind of pause that out-of-sync copies need from the producers. */
 export type Need =
-  /** It has all but the latest writes. It joins the in-sync set only at a moment when it lacks nothing. */
+  /**
+   * The copy lacks only the latest writes. It can join the in-sync set only at a moment when it lacks
+   * nothing.
+   */
   | { readonly kind: 'lastGap'; readonly copy: string; readonly roundTripMs: number }
-  /** It works, but producers leave it too little of the disk, the link or the CPU. A pause lasts this part of the run before it. */
+  /**
+   * The copy makes progress, but producers leave it too little of the disk, the link or the CPU. They pause
+   * for this fraction of the time that they ran.
+   */
   | { readonly kind: 'share'; readonly pausePart: number };
 
 interface Pause {
@@ -23,7 +29,10 @@ interface Pause {
   isCounting: boolean;
 }
 
-/** Pauses the writes of a shard for short times, so that its copies can catch up. No pause depends on such a copy to end. */
+/**
+ * Pauses the writes of a shard for short times, so that its copies can catch up. Every pause has a time
+ * limit, so a stuck copy cannot prolong it.
+ */
 export class Pacer {
   readonly #clock: Clock;
   readonly #timer: ResettableTimer;
@@ -37,7 +46,10 @@ export class Pacer {
     this.#runsSinceMs = clock.now();
   }
 
-  /** Returns the pause before the next write, if one is due. Call `update` afterwards. */
+  /**
+   * Returns a promise for the pause before the next write, or `null` if none is due. Call `update`
+   * afterwards.
+   */
   pauseFor(need: Need | null): Promise<void> | null {
     const nowMs = this.#clock.now();
     if (need === null) this.#runsSinceMs = nowMs;
@@ -52,8 +64,9 @@ export class Pacer {
   }
 
   /**
-   * @param isAcknowledged - whether the copies in sync have all records. A pause counts from then: until then they are as busy
-   *   as without it.
+   * Ends a pause whose copy has joined the in-sync set, or starts the pause's timer.
+   * @param isAcknowledged Whether the in-sync copies have all records. The timer starts only then, since
+   * until then the disks and links are still busy.
    */
   update(isAcknowledged: boolean, required: readonly string[]): void {
     const pause = this.#pause;

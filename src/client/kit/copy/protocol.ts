@@ -1,15 +1,42 @@
+/**
+ * The copying of records from a shard's leader to its followers.
+ *
+ * A record is acknowledged once every in-sync copy has it on disk. So after a change of leader, a copy may
+ * end with records that the new leader never got. Comparing lengths cannot find those, since two logs of one
+ * length may have different tails. Instead, each record carries the epoch of the leader that took it, and a
+ * copy names the epoch of its last record when it asks to follow. The leader knows where that epoch ends in
+ * its own log, and tells the copy to truncate there. This is Kafka's reconciliation by leader epoch
+ * (KIP-101). A digest of the last records also catches two leaders that used one epoch, as after a restore
+ * from a backup.
+ *
+ * Example, with the epoch of each record:
+ *
+ *   leader  1 1 1 3 3      copy  1 1 1 2
+ *
+ * 1. The copy sends `follow` with end 4 and last epoch 2.
+ * 2. The leader has nothing of epoch 2, and its later epochs begin at offset 3. It sends `truncate` to 3.
+ * 3. The copy cuts its last record, and sends `follow` with end 3 and last epoch 1. That matches.
+ * 4. The leader sends `records` from offset 3, and the copy answers each message with `ack` once it is
+ *    synced.
+ *
+ * `comparisons.ts` decides steps 2 and 3, `follower.ts` sends the records, and `sink.ts` is the copy's side.
+ * `../in-sync.ts` decides which copies an acknowledgement waits for.
+ */
 import type { Digests } from '../storage/digest.ts';
 
 /**
- * How followers copy from leaders, at `/copy` of the address named `copy`: MessagePack in binary frames. The follower
- * dials.
+ * The path at which followers dial their leaders, on the address named `copy`. Messages are MessagePack in
+ * binary frames.
  */
 export const COPY_PATH = '/copy';
 export const COPY_SUBPROTOCOL = 'evenkeel.copy.v1+msgpack';
-/** The name of this address in a broker's registration. */
+/** The name under which a broker registers its address for copying. */
 export const COPY_ADDRESS = 'copy';
 export const MAX_COPY_FRAME_BYTES = 8 * 1024 * 1024;
-/** The most records in one message. A saturated leader makes several whole writes during each round trip of a backlog. */
+/**
+ * The most records in one message. It covers several writes, since a busy leader makes that many during each
+ * round trip of a backlog.
+ */
 export const RECORDS_PER_MESSAGE = 8_000;
 /** The most bytes of records in one message. The rest of the frame is for its other fields. */
 export const RECORD_BYTES_PER_MESSAGE = MAX_COPY_FRAME_BYTES - 64 * 1024;
@@ -21,9 +48,12 @@ export type FollowMessage =
       readonly clusterId: string;
       readonly broker: string;
       readonly incarnation: number;
-      /** The follower reads frames that have a list of messages. Once it has got one, it sends such frames too. */
+      /**
+       * The follower can read frames that hold a list of messages. Once it has received such a frame, it
+       * sends them too.
+       */
       readonly lists?: true;
-      /** The follower reads the message `acknowledged`. */
+      /** The follower understands the message `acknowledged`. */
       readonly acknowledged?: true;
     }
   /** Asks for all records from `end` on. `lastEpoch` is the epoch of the record before `end`; 0 if there is none. */
@@ -33,7 +63,10 @@ export type FollowMessage =
       readonly epoch: number;
       readonly end: number;
       readonly lastEpoch: number;
-      /** Where its log begins. Absent: at 0, and it cannot begin anywhere else. */
+      /**
+       * The offset at which the follower's log begins. If absent, the log begins at 0 and cannot begin
+       * elsewhere.
+       */
       readonly start?: number;
     } & Digests)
   /** The follower has every record below `end` on disk. */
@@ -59,11 +92,17 @@ export type LeadMessage =
       readonly shard: string;
       readonly epoch: number;
       readonly to: number;
-      /** With the digests: of the leader's records below `to`. If the follower has that epoch there but another digest, it cuts nothing and asks from `to`. */
+      /**
+       * The epoch of the leader's record before `to`, sent together with the digests below `to`. A follower
+       * with the same epoch but another digest cuts nothing, and asks again from `to`.
+       */
       readonly lastEpoch?: number;
-      /** The logs have too little in common to be compared. The follower gives its whole log up, and begins at this offset. */
+      /**
+       * Set if the logs share too few records to be compared. The follower gives up its whole log, and begins
+       * again at this offset.
+       */
       readonly beginAt?: number;
-      /** The follower's log is of another history: it keeps all of it aside. */
+      /** Set if the follower's log comes from another history. The follower then sets its whole log aside. */
       readonly differs?: true;
     } & Digests)
   /** The broker does not lead the shard at that epoch: the follower asks again later. */

@@ -19,15 +19,21 @@ const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
 const CONNECT_TIMEOUT_MS = 2_000;
 /** Wait before the next attempt to reach a leader, and before a refused request is repeated, ms. */
 const RETRY_MS = 200;
-/** A copy often sees a new epoch a moment before its leader, so the wait after a refusal is short at first. */
+/**
+ * The backoff after a refusal. It starts short, since a copy often sees a new epoch just before its leader
+ * does.
+ */
 const AFTER_REFUSAL = { firstMs: 10, maxMs: RETRY_MS };
 
-/** How often a copy whose disk is full looks for room, ms. */
+/** How often a copy whose disk is full polls for free space, ms. */
 const SPACE_POLL_MS = 1_000;
-/** After this many looks it asks its leader all the same, because the leader may have trimmed all that the copy has. */
+/**
+ * After this many polls without free space, the copy asks its leader anyway. The leader may have trimmed
+ * everything that the copy has, which would free the space.
+ */
 const SPACE_POLLS = 30;
 
-/** A leader's word that a copy's log is not the beginning of its own. */
+/** A leader's message that a copy's log is not a prefix of the leader's, and must be cut. */
 export type Cut = Extract<LeadMessage, { type: 'truncate' }>;
 
 export interface CopySinkOptions {
@@ -39,7 +45,10 @@ export interface CopySinkOptions {
   readonly address: string;
   /** The number of this broker's registration. */
   readonly incarnation: number;
-  /** Gives up the records of a log from `to` on, unless `isFollowed` says that the leader's word no longer counts. */
+  /**
+   * Removes the records of a log from `to` on. It does nothing once `isFollowed` says that this leader is no
+   * longer followed.
+   */
   readonly cut: (log: ShardLog, cut: Cut, isFollowed: () => boolean) => Promise<void>;
   /** Whether the disk has no room for further records. */
   readonly lacksSpace?: () => boolean;
@@ -55,7 +64,10 @@ interface Followed {
   waitsForSpace?: boolean;
 }
 
-/** Copies every shard that one other broker leads, over one connection. It dials again until it is closed. */
+/**
+ * The follower's side of copying: it follows all shards that one other broker leads, over one connection. It
+ * redials until it is closed.
+ */
 export class CopySink {
   readonly #options: CopySinkOptions;
   readonly #followed = new Map<string, Followed>();
@@ -90,7 +102,7 @@ export class CopySink {
     this.#ask(log.shard, epoch);
   }
 
-  /** Whether the leader has compared the log with its own, and has found that it continues there. */
+  /** Whether the leader has compared this copy's log, and has found it to be a prefix of its own. */
   hasContinued(shard: string): boolean {
     return this.#followed.get(shard)?.hasContinued === true;
   }
@@ -144,7 +156,10 @@ export class CopySink {
     this.#timer = this.#options.clock.setTimeout(() => unawaited(this.#dial()), RETRY_MS);
   }
 
-  /** @param from where to ask from, if not from the log's end */
+  /**
+   * Sends a `follow` request for the shard.
+   * @param from The offset to ask from. Default: the log's end.
+   */
   #ask(shard: string, epoch: number, from?: number): void {
     const followed = this.#followed.get(shard);
     if (followed?.epoch !== epoch) return;
@@ -155,14 +170,14 @@ export class CopySink {
     const request = { type: 'follow', shard, epoch, end, lastEpoch, ...(log.canTrim && { start }) } as const;
     if (log.isEmpty) return this.#send(request);
     const connection = this.#connection;
-    // A new connection asks for every shard.
+    // Without a connection nothing is sent now. The next connection asks for every shard.
     if (connection === null) return;
     const send = (digests: Digests | null): void => {
       if (this.#followed.get(shard) !== followed || this.#connection !== connection) return;
       if (digests === null || log.end !== endBefore) this.#ask(shard, epoch);
       else this.#send({ ...request, ...digests });
     };
-    // If the disk failed, the store stops this broker.
+    // A failed read is ignored here, since the store stops the broker after a disk failure.
     log.digestsBefore(end).then(send, () => {});
   }
 
@@ -185,11 +200,12 @@ export class CopySink {
 
   #route(connection: Connection, message: LeadMessage): void {
     const followed = this.#followed.get(message.shard);
-    // The message is of an earlier epoch, or of a shard that this broker no longer follows here.
+    // Messages of an earlier epoch, or for a shard that is no longer followed here, are dropped.
     if (followed?.epoch !== message.epoch) return;
     this.#handle(connection, followed, message).catch(() => {
-      // If the disk failed, the store stops this broker. If the log was dropped, nothing is left to do. Otherwise the
-      // leader sent records that do not fit this log: on a new connection both sides compare their logs again.
+      // A disk failure stops the broker elsewhere, and a dropped log needs nothing. Any other error means
+      // that the records do not fit this log, so the connection is dropped and both sides compare their logs
+      // again.
       if (this.#followed.get(message.shard) === followed) connection.terminate();
     });
   }
@@ -218,7 +234,8 @@ export class CopySink {
         this.#options.onAcknowledged?.(log, Math.min(log.end, message.end));
         return;
       case 'truncate':
-        // The leader must see the difference itself, since it may still count this copy as in sync.
+        // If the digests differ, the copy asks again from `to`. The leader must see the difference itself,
+        // since it may still count this copy as in sync.
         if (await hasOtherRecords(log, message)) return this.#ask(shard, epoch, message.to);
         await this.#options.cut(log, message, () => !this.#closed && this.#followed.get(shard) === followed);
         this.#ask(shard, epoch);
@@ -229,8 +246,9 @@ export class CopySink {
   }
 
   /**
-   * Leaves out records for which the disk has no room. The leader gets no answer, and so takes the copy out of the in-sync set like
-   * any copy that lags. The message still shows that the log continues the leader's, and a trim needs that to make room.
+   * Skips records for which the disk has no room. The leader gets no answer, and so drops the copy from the
+   * in-sync set like any that lags. The message still proves that this log is a prefix of the leader's, which
+   * a trim needs in order to free space.
    */
   #passOver(followed: Followed, { from, acknowledged = 0 }: Extract<LeadMessage, { type: 'records' }>): void {
     if (from === followed.log.end) {
@@ -261,14 +279,14 @@ export class CopySink {
   }
 }
 
-/** Whether the records that a cut would leave have the leader's epoch, but not its content. */
+/** Whether the records that a cut would leave have the leader's epoch but different content. */
 async function hasOtherRecords(log: ShardLog, cut: Cut): Promise<boolean> {
   const { to, lastEpoch } = cut;
   if (to <= log.start || to > log.end || log.epochBefore(to) !== lastEpoch) return false;
   return differ((await log.digestsBefore(to)) ?? {}, cut);
 }
 
-/** Checks the fields that this file uses; throws if one is wrong. */
+/** Validates a message from the leader, as far as this file uses its fields. Throws if one is wrong. */
 function readLead(message: unknown): LeadMessage {
   const m = (typeof message === 'object' && message !== null ? message : {}) as Record<string, unknown>;
   const fits =

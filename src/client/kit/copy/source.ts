@@ -10,17 +10,17 @@ import { MAX_RECORDS_PER_APPEND } from '../storage/sizes.ts';
 
 const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
 /**
- * A follower that leaves this many bytes unread is disconnected. Records wait for the `Link`, but after a failover many shards may
- * read theirs from the storage at once, and send them together. So this is well above the appends that a broker works on.
+ * A follower that leaves this many bytes unread is disconnected. The limit is well above a broker's
+ * unanswered appends, because after a failover many shards may pass the `Link` and send at once.
  */
 const MAX_UNREAD_BYTES = 256 * 1024 * 1024;
 
 export interface CopySourceHost {
   readonly clusterId: string;
   readonly clock: Clock;
-  /** The shard, if this broker leads it and has opened it. */
+  /** Returns the shard, if this broker leads it and has opened it. */
   led(shard: string): LedShard | undefined;
-  /** The lowest incarnation of a broker that may copy; 0 if this one has seen none. */
+  /** Returns the lowest incarnation of the broker that may still copy, or 0 if none is known. */
   incarnationOf(broker: string): number;
   /** Returns why the other end of a connection may not copy as this broker, or `null`. */
   whyNotFrom?(connection: Connection, broker: string): string | null;
@@ -79,7 +79,8 @@ export class CopySource {
       this.close(CLOSE.protocol, 'the first message must be hello');
       return;
     }
-    // The follower may have registered again since its hello. This process then speaks for an older store.
+    // The follower may have registered again since its hello. The process on this connection is then
+    // outdated, and may have an older store.
     if (this.#isReplaced(broker, this.#incarnation)) return;
     const { shard } = message;
     const led = this.#host.led(shard);
@@ -97,7 +98,8 @@ export class CopySource {
           send: this.#outbox.send,
           link: this.#link,
           readsAcknowledged: this.#readsAcknowledged,
-          // Releases before 0.5.0 give a whole message to their storage.
+          // Followers before 0.5.0 pass a whole message to their storage, so they get no more records than
+          // one append may have.
           maxRecords: this.#outbox.readsLists ? Infinity : MAX_RECORDS_PER_APPEND,
         });
         return;
@@ -141,7 +143,7 @@ export class CopySource {
   }
 }
 
-/** Checks the fields that this file uses; throws if one is wrong. */
+/** Validates a message from the follower, as far as this file uses its fields. Throws if one is wrong. */
 function readFollow(message: unknown): FollowMessage {
   const m = (typeof message === 'object' && message !== null ? message : {}) as Record<string, unknown>;
   const text = (key: string): boolean => typeof m[key] === 'string';

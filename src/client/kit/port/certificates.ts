@@ -1,16 +1,20 @@
-// Whose certificates count at a broker's port. Each problem is in words that follow "the certificate".
+// Decides which certificates a broker's port accepts. Each problem is worded to follow "the certificate" in a
+// message.
 import type { Certificate } from '../../../platform/net/net.ts';
 import { namesIn, type CertifiedName } from '../../../platform/tls/names.ts';
 import { OPERATOR_ROLES } from '../../../protocol/index.ts';
 
 const KINDS: readonly string[] = ['broker', ...OPERATOR_ROLES];
 
-/** The first name of a broker or operator counts, as it does at a node. */
+/** Returns the first broker or operator that the certificate names. Nodes use the same rule. */
 export function ownerOf(certificate: Certificate, clusterId: string): CertifiedName | undefined {
   return namesIn(certificate, clusterId).find(({ kind }) => KINDS.includes(kind));
 }
 
-/** Returns why a certificate is not that of this broker, or without one, of any broker or operator; else `null`. */
+/**
+ * Returns why the certificate does not belong to `broker`, or `null` if it does. Without `broker`, any broker
+ * or operator is accepted.
+ */
 export function ownerProblem(certificate: Certificate, clusterId: string, broker?: string): string | null {
   const owner = ownerOf(certificate, clusterId);
   if (owner === undefined) return `names no broker or operator of cluster ${clusterId}`;

@@ -3,10 +3,13 @@ import type { Connection } from '../../../platform/net/net.ts';
 import type { DataHost } from '../data-api.ts';
 import { ownerOf } from './certificates.ts';
 
-/** The name under which a broker registers `/data` with TLS. So a client learns from the nodes that it must use TLS. */
+/** The name under which a broker registers `/data` with TLS. The name tells a client that it must use TLS. */
 export const DATA_TLS_ADDRESS = 'data-tls';
 
-/** Returns the host as far as the client's certificate opens it. Without one, the listener has allowed plain text. */
+/**
+ * Returns the data host, restricted to what the role in the client's certificate allows. A client without a
+ * certificate is unrestricted, since the listener has allowed plain text.
+ */
 export function dataHostFor({ handshake }: Connection, host: DataHost, clusterId: string): DataHost {
   if (!handshake?.certificate) return host;
   const role = ownerOf(handshake.certificate, clusterId)?.kind;

@@ -8,7 +8,9 @@ import type { CertificateMessage } from '../../../protocol/index.ts';
 import type { ReplicatedBrokerOptions } from '../broker-options.ts';
 import { ownerProblem } from './certificates.ts';
 
-/** A reason quotes the other end. */
+/**
+ * The longest reason that is logged. A reason quotes text from the other end, which could be of any length.
+ */
 const MAX_REASON_LENGTH = 300;
 
 type PortOptions = Pick<
@@ -16,13 +18,19 @@ type PortOptions = Pick<
   'id' | 'clusterId' | 'net' | 'clock' | 'log' | 'tlsDir' | 'copyTls'
 >;
 
-/** How a broker listens, and dials its leaders: with mutual TLS if it has keys. It logs why a connection is refused. */
+/**
+ * A broker's listener, and its connections to its leaders. Both use mutual TLS if the broker has keys. The
+ * port logs why a connection is refused.
+ */
 export class BrokerPort {
   readonly #options: PortOptions;
   readonly #refusals: RefusalLog;
-  /** By leader: the last connection with TLS. */
+  /** The latest TLS connection to each leader. */
   readonly #dialed = new Map<string, Connection>();
-  /** By leader: the failure that was logged since the last connection. */
+  /**
+   * For each leader, the failure that was logged since the last successful connection, so that it is not
+   * logged again.
+   */
   readonly #logged = new Map<string, string>();
   #keys: WatchedKeys | null = null;
 
@@ -40,7 +48,10 @@ export class BrokerPort {
     return { expiresAtMs, ...(problems.length > 0 && { problem: problems.join(', and ') }) };
   }
 
-  /** Throws what `listen` would about the keys. Opening a large storage first could take minutes. */
+  /**
+   * Throws the errors about keys that `listen` would throw. It runs first, since opening a large storage
+   * could take minutes.
+   */
   async checkKeys(): Promise<void> {
     const { tlsDir } = this.#options;
     if (tlsDir !== undefined) (await openKeys(tlsDir, this.#options)).stop();
@@ -67,7 +78,7 @@ export class BrokerPort {
           this.#logged.delete(leader);
           return connection;
         } catch (error) {
-          // A leader that does not answer is the nodes' to report.
+          // Only failed handshakes are logged. The nodes already report a leader that does not answer.
           if (
             error instanceof EvenkeelError &&
             'handshake' in error.data &&
@@ -82,7 +93,10 @@ export class BrokerPort {
     };
   }
 
-  /** Returns why a client may not copy as this broker, or `null`. Without a certificate, the listener has allowed plain text. */
+  /**
+   * Returns why a client may not copy as this broker, or `null`. A client without a certificate may, since
+   * the listener has allowed plain text.
+   */
   whyNotFrom({ handshake }: Connection, broker: string): string | null {
     if (!handshake?.certificate) return null;
     const problem = ownerProblem(handshake.certificate, this.#options.clusterId, broker);
@@ -98,7 +112,8 @@ export class BrokerPort {
     directory: string,
   ): Promise<Listener> {
     const keys = (this.#keys = await openKeys(directory, this.#options));
-    // Each follower dials again, and so checks its leader against the CAs that are left.
+    // When a CA is removed, the connections to leaders are dropped. Redialling checks each leader against the
+    // remaining CAs.
     keys.onDistrust(() => this.#dialed.forEach((connection) => connection.terminate()));
     const listener = await this.#options.net
       .listen(address, { routes, tls: this.#tls(keys), onRefused: (refused) => this.#refusals.note(refused) })
@@ -120,7 +135,7 @@ export class BrokerPort {
 }
 
 async function openKeys(directory: string, { id, clusterId, clock, log }: PortOptions): Promise<WatchedKeys> {
-  // Most programs that import the SDK need no TLS server.
+  // The module is loaded only here, since most programs that import the SDK need no TLS server.
   const watched = await import('../../../platform/tls/watched-keys.ts');
   try {
     return await watched.WatchedKeys.open({

@@ -1,11 +1,11 @@
 import type { ShardLog } from './shard-log.ts';
 
-/** How far a log had been acknowledged, with the epoch of the last of those records. */
+/** The offset below which a log was acknowledged, with the epoch of the last such record. */
 export type Mark = readonly [shard: string, resourceRevision: number, end: number, lastEpoch: number];
 
 /**
- * Remembers which records this broker, or a leader that it has followed, has acknowledged. A later leader lacks some of them only if its own directory
- * has gone back to a snapshot, which the cluster cannot always see.
+ * Remembers how far each log has been acknowledged, by this broker or by a leader that it followed. A later
+ * leader can lack such records only if its disk was rolled back, which the cluster cannot always see.
  */
 export class Acknowledged {
   readonly #marks: Map<string, Mark>;
@@ -14,14 +14,17 @@ export class Acknowledged {
     this.#marks = new Map(marks.map((mark) => [mark[0], mark]));
   }
 
-  /** Returns whether that is news. */
+  /** Records that the log is acknowledged below `end`. Returns whether that advanced the mark. */
   note(log: ShardLog, end: number): boolean {
     if (end <= this.endOf(log)) return false;
     this.#marks.set(log.shard, [log.shard, log.resourceRevision, end, log.epochBefore(end)]);
     return true;
   }
 
-  /** Returns 0 if the log has been replaced since. */
+  /**
+   * Returns the offset below which the log is known to be acknowledged, or 0 if the log has been replaced
+   * since.
+   */
   endOf(log: ShardLog): number {
     const [, resourceRevision, end = 0, lastEpoch] = this.#marks.get(log.shard) ?? [];
     const isSameLog = resourceRevision === log.resourceRevision && end <= log.end;

@@ -17,26 +17,33 @@ interface Saved extends Known {
   readonly acknowledged: readonly Mark[];
 }
 
-/** After this many heartbeats in a row, the watch has brought any deletion that the broker had missed. */
+/**
+ * After this many answered heartbeats in a row, the watch has delivered any deletion that the broker had
+ * missed.
+ */
 const BEATS_TO_CATCH_UP = 10;
 
 /**
- * The note `catalog`: the brokers and resources that this broker last knew. Its logs show neither empty shards nor other
- * brokers, and a cluster that was restored from an older backup needs both. Without the note, the logs alone count. The note
- * also names the logs that have lately taken records without a lease, and says how far logs were acknowledged.
+ * The storage's note `catalog`, with the brokers and resources that this broker last knew. A cluster that was
+ * restored from an older backup needs both, and the logs show neither empty shards nor other brokers. The
+ * note also names the logs that have lately taken records without a lease, and how far each log was
+ * acknowledged.
  */
 export class Catalog {
   readonly #storage: BrokerStorage;
   readonly #queue = new SerialQueue();
-  /** By the id of a resource: its name in the view, if that differs. */
+  /** The current name of each renamed resource, keyed by the resource's id. */
   readonly #names = new Map<string, string>();
-  /** By shard: the `resourceRevision` of a log that has taken records without a lease. */
+  /** The logs that have taken records without a lease: the `resourceRevision` for each shard. */
   readonly #unleased: Map<string, number>;
   #beatsSinceUnleased = 0;
   readonly #acknowledged: Acknowledged;
-  /** The view, while a name or an unleased log is not saved yet. */
+  /**
+   * The view to save before the next change of a log, or `null`. It is set while a new name or an unleased
+   * log is unsaved.
+   */
   #dueIn: BrokerView | null = null;
-  /** Counts the changes that the view's revision does not show. */
+  /** Counts the changes to the note that do not raise the view's revision. */
   #changes = 0;
   #savedVersion = '';
   #saved = '';
@@ -51,7 +58,10 @@ export class Catalog {
     return new Catalog(storage, await load(storage));
   }
 
-  /** Call this before an append without a lease. The cluster may have deleted the resource, unknown to this broker. */
+  /**
+   * Marks a log as written without a lease. Call it before such an append, since the cluster may have deleted
+   * the resource without this broker knowing.
+   */
   noteUnleased(view: BrokerView, log: LogId): void {
     this.#beatsSinceUnleased = 0;
     if (this.isUnleased(log)) return;
@@ -64,7 +74,7 @@ export class Catalog {
     return this.#unleased.get(shard) === resourceRevision;
   }
 
-  /** The next save has it. */
+  /** Records how far the log is acknowledged. The next save writes that to the note. */
   noteAcknowledged(log: ShardLog, end: number): void {
     if (this.#acknowledged.note(log, end)) this.#changes++;
   }
@@ -81,7 +91,7 @@ export class Catalog {
     this.#changes++;
   }
 
-  /** Call this before the broker acts on the rows of an update. */
+  /** Notes the resources that an update has renamed. Call it before the broker acts on the update's rows. */
   notice(view: BrokerView, update: ViewUpdate): void {
     for (const shard of update.kind === 'all' ? view.assignments.keys() : update.shards) {
       const row = view.assignments.get(shard);
@@ -95,12 +105,17 @@ export class Catalog {
     }
   }
 
-  /** Returns a promise if the next change of a log must wait for the note: a restore must find a new name beside the records. */
+  /**
+   * Returns a promise if the note must be saved before the next change of a log. A restore must find a
+   * resource's new name beside its records.
+   */
   beforeChange(): Promise<void> | null {
     return this.#dueIn && this.save(this.#dueIn);
   }
 
-  /** Writes what the view shows, if that has changed. If the write fails, the next call tries again. */
+  /**
+   * Writes the note from the view, if its content has changed. If the write fails, the next call tries again.
+   */
   save(view: BrokerView): Promise<void> {
     return this.#queue.run(async () => {
       const versionNow = (): string => `${view.revision} ${this.#changes}`;
@@ -154,7 +169,7 @@ async function load(storage: BrokerStorage): Promise<Saved> {
         acknowledged: [...acknowledged].filter((mark): mark is Mark => Array.isArray(mark)),
       };
   } catch {
-    // The note is missing or damaged.
+    // The note is missing or damaged, and counts as empty.
   }
   return { brokers: [], resources: [], unleased: [], acknowledged: [] };
 }
@@ -182,19 +197,19 @@ function knownIn({ brokers, assignments }: BrokerView): Known {
   const present = [...brokers.values()].filter(
     ({ lifecycle, labels }) => lifecycle !== 'left' && !hasWorkerLabel(labels),
   );
-  // A broker that has left may have the last copy in sync.
+  // Brokers in an in-sync set are included even if they have left, since one may have the last in-sync copy.
   const inSync = [...assignments.values()].flatMap((row) => row.inSync);
   const ids = new Set([...present.map(({ id }) => id), ...inSync]);
   return { brokers: [...ids], resources: merged(resources) };
 }
 
-/** Returns the least that a shard shows of its resource. */
+/** Returns the smallest resource that could contain this shard. */
 function resourceOf(shard: string, resourceRevision: number): InventoryResource {
   const { resource, number } = splitShard(shard);
   return { id: resource, resourceRevision, shards: number + 1, replicationFactor: 1 };
 }
 
-/** Returns one item for each creation of a resource, with the highest counts. */
+/** Merges the items that describe the same creation of a resource, and keeps the highest counts. */
 function merged(resources: readonly InventoryResource[]): InventoryResource[] {
   const byCreation = new Map<string, InventoryResource>();
   for (const next of resources) {

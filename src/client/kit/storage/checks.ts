@@ -22,7 +22,7 @@ export interface StorageCheck {
   readonly run: () => Promise<void>;
 }
 
-/** What `storageChecks` takes. */
+/** The options of `storageChecks`. */
 export interface StorageCheckOptions {
   /** Prepares an empty place, such as a temporary directory. Returns a function that makes a storage on that place. */
   readonly prepare: () => Awaitable<() => BrokerStorage>;
@@ -85,7 +85,7 @@ class Trial {
       return second;
     };
     const opening = openSecond();
-    // An `open` that waits gets the lock when the check ends, and must give it back too.
+    // An `open` that waits gets the lock when the check ends, so that second storage must be closed too.
     const closed = opening.then((second) => second.close?.()).catch(() => {});
     const isLocked = await within(
       createSystemClock(),
@@ -106,7 +106,10 @@ class Trial {
     return log;
   }
 
-  /** Restarts, and compares the logs that have records with the expected ones, which are in the order of their shards. */
+  /**
+   * Restarts the storage, and compares its non-empty logs with the expected ones, which must be sorted by
+   * shard.
+   */
   async expectAfterRestart(...expected: (readonly [LogId, readonly StoredRecord[]])[]): Promise<void> {
     await this.restart();
     const found = this.found.filter(({ end }) => end > 0).sort((a, b) => (a.shard < b.shard ? -1 : 1));
@@ -125,7 +128,7 @@ type Checks = Readonly<Record<string, (trial: Trial) => Promise<void>>>;
 
 const A: LogId = { shard: 'stream:orders/1', resourceRevision: 7 };
 const B: LogId = { shard: 'stream:orders/10', resourceRevision: 7 };
-/** Ids that a careless mapping to file names confuses or cannot read back. */
+/** Shard ids that a careless mapping to file names would confuse, or could not read back. */
 const AWKWARD = [
   'cache:a/b/0',
   'stream:A/b/0',
@@ -196,7 +199,7 @@ const CHECKS: Checks = {
   },
 };
 
-/** Trims one log and lets another begin late. Returns whether the storage can trim. */
+/** Trims one log, and makes another begin at a late offset. Returns whether the storage can trim. */
 async function trimmedLogs(trial: Trial): Promise<boolean> {
   const log = await trial.filled(A, some(40, 1));
   if (log.trim === undefined) return false;
@@ -213,7 +216,8 @@ async function trimmedLogs(trial: Trial): Promise<boolean> {
 
 const DURABLE_CHECKS: Checks = {
   async 'a storage that is open cannot be opened a second time'(trial) {
-    // Without `close`, only the end of the process could release a lock, and no other check could restart the storage.
+    // A storage without `close` is not checked. Its lock would last until the process ends, and no other
+    // check could restart it.
     if (trial.storage.close === undefined) return;
     ok(
       await trial.isLocked(),

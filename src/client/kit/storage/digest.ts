@@ -1,18 +1,22 @@
 import { createHash } from 'node:crypto';
 import type { StoredRecord } from './storage.ts';
 
-/** A digest covers this many records before its offset. Both brokers must agree on that, so it never changes. */
+/**
+ * How many records before an offset a digest covers. Both brokers must agree on the number, so it must never
+ * change.
+ */
 export const LAST_RECORDS = 16;
 const DIGEST_CHARS = 22;
 
-/** Evidence of what a log has below an offset (docs/internals/histories.md). */
+/** Hashes that let two brokers compare their logs below an offset (docs/internals/histories.md). */
 export interface Digests {
   /**
-   * Of its last records, and of the first record of its last epoch: if two leaders wrote at one epoch, their logs differ at least
-   * there. Absent if some of those are trimmed, and before release 0.4.0.
+   * The hash of the last records and of the first record of the last epoch. If two leaders wrote at one
+   * epoch, their logs differ at least in that first record. It is absent if some of those records are
+   * trimmed, and before release 0.4.0.
    */
   readonly digest?: string | undefined;
-  /** Of its last records alone. Absent before release 0.5.0. */
+  /** The hash of the last records alone. It is absent before release 0.5.0. */
   readonly tail?: string | undefined;
 }
 
@@ -21,7 +25,11 @@ export function tailStart(start: number, end: number): number {
   return Math.max(start, end - LAST_RECORDS);
 }
 
-/** @param epochStart the offset of the first record that has the epoch of the record before `end`; `null` if it may be trimmed */
+/**
+ * Computes the digests of a log below `end`.
+ * @param epochStart The offset at which the last epoch before `end` begins, or `null` if that record may be
+ * trimmed.
+ */
 export async function digestsOf(
   read: (from: number, count: number) => Promise<readonly StoredRecord[]>,
   {
@@ -41,7 +49,7 @@ export async function digestsOf(
   };
 }
 
-/** Whether two logs are known to have other records. */
+/** Whether two sets of digests prove that their logs have different records. */
 export function differ(a: Digests, b: Digests): boolean {
   return (['digest', 'tail'] as const).some(
     (form) => a[form] !== undefined && b[form] !== undefined && a[form] !== b[form],

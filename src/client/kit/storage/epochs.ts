@@ -27,7 +27,7 @@ export function epochsFrom(epochs: EpochStarts, start: number, end: number): Epo
   return [[epochBefore(epochs, start + 1), start], ...epochs.filter(([, offset]) => offset > start)];
 }
 
-/** Finds the epochs of a log by binary search, since they never decrease. */
+/** Finds where each epoch of a log begins. Epochs never decrease, so a binary search does that. */
 export async function searchEpochs(
   end: number,
   epochAt: (offset: number) => Promise<number>,

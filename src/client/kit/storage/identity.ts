@@ -5,15 +5,15 @@ import { SerialQueue } from './serial-queue.ts';
 
 const STORE_ID_WORDS = 4;
 
-/** The note `identity`. */
+/** The content of the storage's note `identity`. */
 export interface Identity {
   readonly clusterId: string;
   readonly broker: string;
-  /** Random; made with the store. */
+  /** A random id that is created together with the store. */
   readonly storeId: string;
   /** How many registrations this store has been used for. */
   readonly starts: number;
-  /** Of the cluster whose rows the records follow. Absent before the first registration. */
+  /** The lineage of the cluster that the records belong to. It is absent before the first registration. */
   readonly lineage?: number;
 }
 
@@ -27,8 +27,8 @@ export interface StoreOwner {
 type Notes = Pick<BrokerStorage, 'load' | 'save'>;
 
 /**
- * Which broker owns a store, and the store id and count that the broker registers with. The count increases before each
- * registration, so an older copy of the store shows a count that was used already.
+ * The owner of a store, and the store id and start count with which the broker registers. The count rises
+ * before each registration, so a store that was rolled back shows a count that the cluster has already seen.
  */
 export class StoreIdentity {
   /** Called when the store takes a new id. */
@@ -73,12 +73,15 @@ export class StoreIdentity {
     return { storeId, starts };
   }
 
-  /** Reverts the last count after a refused registration, which changed nothing: the next one uses the same number. */
+  /**
+   * Undoes the last increase of the count after a refused registration, so that the next registration uses
+   * the same number.
+   */
   async takeBack(): Promise<void> {
     await this.#replace((was) => ({ ...was, starts: was.starts - 1 }));
   }
 
-  /** Takes a new store id: copies registered under the old one no longer count as in sync. */
+  /** Takes a new store id. Copies that were registered under the old id no longer count as in sync. */
   async renew(): Promise<void> {
     this.onRenewal();
     await this.#replace((was) => ({ ...was, storeId: newStoreId(this.#random), starts: 0 }));
@@ -119,7 +122,7 @@ function parse(text: string): Identity {
     const identity = JSON.parse(text) as Identity;
     if (typeof identity.storeId === 'string' && Number.isSafeInteger(identity.starts)) return identity;
   } catch {
-    // The error below covers this too.
+    // Invalid JSON gets the same error as wrong fields, below.
   }
   throw new EvenkeelError(
     'corrupt',

@@ -3,13 +3,19 @@ import type { HistoryPosition } from '../../../protocol/index.ts';
 import type { BrokerStorage } from './storage.ts';
 import { SerialQueue } from './serial-queue.ts';
 
-/** The note `seen`: the newest position in the cluster's history under which the store was written. */
+/**
+ * The content of the storage's note `seen`: the newest position in the cluster's history that the broker has
+ * seen.
+ */
 export interface StoredPosition {
   readonly lineage: number;
   readonly position: HistoryPosition;
 }
 
-/** Keeps the last position seen, so that no record on disk is newer than the position beside it. */
+/**
+ * Stores the last position that the broker has seen in the cluster's history. It is saved before the logs
+ * change, so no record on disk is newer than the stored position.
+ */
 export class Seen {
   readonly #storage: BrokerStorage;
   readonly #queue = new SerialQueue();
@@ -27,7 +33,7 @@ export class Seen {
     this.#newest = this.#saved;
   }
 
-  /** A position counts only in the lineage that it came from. */
+  /** Returns the newest position, or `null` if that came from another lineage. */
   in(lineage: number | null): HistoryPosition | null {
     return this.#newest?.lineage === lineage ? this.#newest.position : null;
   }

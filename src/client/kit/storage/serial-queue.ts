@@ -1,4 +1,4 @@
-/** Runs tasks one after the other, also after one has failed. */
+/** Runs tasks one after the other. A failed task does not stop the later ones. */
 export class SerialQueue {
   #last: Promise<void> = Promise.resolve();
 

@@ -5,7 +5,10 @@ import type { Awaitable, EpochStarts, FoundLog, LogStorage, StoredRecord } from 
 import { SerialQueue } from './serial-queue.ts';
 import { bytesOf, fitting, MAX_RECORDS_PER_APPEND } from './sizes.ts';
 
-/** For a storage that reads only by count. The next records may be much larger than the last. */
+/**
+ * The most records in one read from a storage that cannot limit a read by bytes. The next records may be much
+ * larger than the last.
+ */
 const RECORDS_PER_READ = 256;
 
 export interface ShardLogHost {
@@ -13,11 +16,14 @@ export interface ShardLogHost {
   beforeChange(): Promise<void> | null;
   /** Makes a call of the storage, now or in a later turn of the event loop. Without it, calls are made at once. */
   readonly call?: (<T>(call: () => Awaitable<T>) => Awaitable<T>) | undefined;
-  /** The storage has failed, so the broker must stop. Returns the error to throw. */
+  /** Reports a failure of the storage, which stops the broker. Returns the error to throw. */
   fail(error: unknown): Error;
 }
 
-/** One shard's records in the storage. Changes run one after the other, and count once they are synced. */
+/**
+ * One shard's records in the storage. Changes run one after the other, and become visible only once they are
+ * synced.
+ */
 export class ShardLog {
   readonly shard: string;
   readonly resourceRevision: number;
@@ -31,7 +37,10 @@ export class ShardLog {
   #isDropped = false;
   /** The mean size of the records that `readFitting` has read last. */
   #recordBytes = Infinity;
-  /** The last digest. A hand-over asks for the same one several times. */
+  /**
+   * The digests that were computed last. They are cached because a hand-over asks for the same ones several
+   * times.
+   */
   #digest: { readonly from: number; readonly end: number; readonly digests: Digests } | null = null;
 
   constructor({ shard, resourceRevision, log, start, end, epochs }: Required<FoundLog>, host: ShardLogHost) {
@@ -82,9 +91,10 @@ export class ShardLog {
   }
 
   /**
-   * Returns the digests of the records below `end`, of which there must be one. `null`: the log was cut or trimmed meanwhile.
+   * Returns the digests of the records below `end`, of which there must be at least one. Returns `null` if
+   * the log was cut or trimmed meanwhile.
    *
-   * @param start - where the copy begins whose log is compared.
+   * @param start The first offset of the other copy, whose log is being compared.
    */
   async digestsBefore(end: number, start = this.#start): Promise<Digests | null> {
     const from = tailStart(start, end);
@@ -104,9 +114,9 @@ export class ShardLog {
   }
 
   /**
-   * Resolves with the log's new end once the records are on disk. Epochs never decrease.
+   * Appends records, and resolves with the log's new end once they are on disk. Epochs must not decrease.
    *
-   * @param check - runs when their turn comes, and throws if they are no longer wanted.
+   * @param check Runs just before the write, and throws if the records are no longer wanted.
    */
   append(records: readonly StoredRecord[], check?: () => void): Promise<number> {
     return this.#inTurn(() => {
@@ -116,8 +126,9 @@ export class ShardLog {
   }
 
   /**
-   * Appends records that belong at `from`. If the log does not end there when their turn comes, it writes nothing and
-   * resolves with `null`: earlier records, or the same ones sent twice, were still being written.
+   * Appends records that belong at offset `from`. If the log ends elsewhere by then, it writes nothing and
+   * resolves with `null`. That happens when earlier records, or a duplicate of these, were still being
+   * written.
    */
   appendAt(from: number, records: readonly StoredRecord[]): Promise<number | null> {
     return this.#inTurn(() => (this.#end === from ? this.#append(records) : Promise.resolve(null)));
@@ -132,7 +143,7 @@ export class ShardLog {
     return this.#read(from, limit, (count) => readExactly(this.shard, this.#storage, from, count));
   }
 
-  /** Like `read`, for at most `maxBytes` or one record. */
+  /** Like `read`, but stops at `maxBytes`. It returns at least one record, even a larger one. */
   async readFitting(from: number, limit: number, maxBytes: number): Promise<readonly StoredRecord[]> {
     const readSome = this.#storage.readSome?.bind(this.#storage);
     const some =
@@ -158,15 +169,16 @@ export class ShardLog {
   }
 
   /**
-   * Gives up the records below an offset. A log without records begins there.
+   * Gives up the records below an offset. An empty log then begins at that offset.
    *
-   * @param startOf - returns that offset when its turn comes.
+   * @param startOf Returns the offset. It is called once the earlier changes have ended.
    */
   trim(startOf: () => number): Promise<void> {
     return this.#queue.run(async () => {
       const start = this.#isDropped ? 0 : startOf();
       if (start <= this.#start) return;
-      // Before the change, so that no read begins on records that are being removed.
+      // The start moves before the storage is changed, so that no read begins on records that are being
+      // removed.
       this.#start = start;
       this.#end = Math.max(this.#end, start);
       this.#epochs = epochsFrom(this.#epochs, start, this.#end);
@@ -222,7 +234,10 @@ export class ShardLog {
     return this.#end;
   }
 
-  /** Comes before the change, so that no read begins on records that are being removed. */
+  /**
+   * Moves the log's end back in memory. That comes before the storage is changed, so that no read begins on
+   * records that are being removed.
+   */
   #cut(end: number): void {
     this.#truncations++;
     this.#digest = null;
@@ -255,7 +270,10 @@ export class ShardLog {
   }
 }
 
-/** @throws `corrupt` if the storage returns another number of records. */
+/**
+ * Reads exactly `count` records.
+ * @throws `corrupt` if the storage returns another number of records.
+ */
 export async function readExactly(
   shard: string,
   storage: LogStorage,

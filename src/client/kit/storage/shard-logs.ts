@@ -9,19 +9,19 @@ type LogsStorage = Pick<BrokerStorage, 'create' | 'dropped' | 'restore'>;
 export interface ShardLogsOptions extends Pick<ShardLogHost, 'call'> {
   /** Returns a promise if something must be stored before the next change of a log. */
   readonly beforeChange?: () => Promise<void> | null;
-  /** Called once, before the call that failed rejects. */
+  /** Called once, at the first failure of the storage, before the failed call rejects. */
   readonly onFailure?: (error: Error) => void;
 }
 
 /**
- * The logs that a broker has in use, one for each shard. After the first failure, and after `close`, it changes none: a
- * storage that went on after a failed write could lose the records behind it.
+ * The logs that a broker has in use, one for each shard. After the first failure or after `close`, no log is
+ * changed any more. A storage that went on after a failed write could lose the later records.
  */
 export class ShardLogs {
   readonly #storage: LogsStorage;
   readonly #host: ShardLogHost;
   readonly #logs = new Map<string, ShardLog>();
-  /** By shard: the last creation, drop or restore under way. The next one waits for it. */
+  /** For each shard, the last creation, drop or restore that is under way. The next one waits for it. */
   readonly #underWay = new Map<string, Promise<unknown>>();
   #ended: Error | null = null;
 
@@ -43,7 +43,7 @@ export class ShardLogs {
     for (const log of found) this.#adopt(log);
   }
 
-  /** The shards that it has a log of. */
+  /** The shards for which the broker has a log. */
   get shards(): readonly string[] {
     return [...this.#logs.keys()];
   }
@@ -66,7 +66,10 @@ export class ShardLogs {
     return this.#storage.dropped ?? [];
   }
 
-  /** Returns the shard's log, or a new one. A log of another creation of its resource is dropped first. */
+  /**
+   * Returns the shard's log, and creates it if needed. A log from an earlier creation of the resource is
+   * dropped first.
+   */
   async openShard(shard: string, resourceRevision: number): Promise<ShardLog> {
     const known = this.#logs.get(shard);
     if (known?.resourceRevision === resourceRevision) return known;
@@ -90,10 +93,10 @@ export class ShardLogs {
   }
 
   /**
-   * Takes the shard's log that was set aside last back into use, unless the shard has a log with records.
+   * Restores the shard's log that was set aside last, unless the shard already has a log with records.
    *
-   * @param resourceRevision - only a log of this creation of the resource.
-   * @returns whether it did.
+   * @param resourceRevision If given, only a log from this creation of the resource is restored.
+   * @returns Whether a log was restored.
    */
   async undrop(shard: string, resourceRevision?: number): Promise<boolean> {
     const id = this.dropped.findLast(
@@ -134,7 +137,10 @@ export class ShardLogs {
   }
 }
 
-/** Searches a log for its epochs, unless its storage knows them. */
+/**
+ * Completes a found log with the offsets at which its epochs begin. They are searched for if the storage does
+ * not report them.
+ */
 export async function withEpochs(found: FoundLog): Promise<Required<FoundLog>> {
   const { shard, resourceRevision, log, start = 0, end } = found;
   const epochAt = async (offset: number): Promise<number> =>

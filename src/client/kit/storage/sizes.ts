@@ -1,10 +1,13 @@
 import type { StoredRecord } from './storage.ts';
 
-/** The most records in one append, of a producer and to a storage. */
+/** The most records in one append, both from a producer and to a storage. */
 export const MAX_RECORDS_PER_APPEND = 1_000;
 /** A consumer's read ends before the record that would take it beyond this size. */
 export const MAX_BYTES_PER_READ = 8 * 1024 * 1024;
-/** What a record takes beside its payload, in a message or on a disk. So limits in bytes also hold for empty records. */
+/**
+ * The bytes that are counted for each record beside its payload, so that byte limits also bound empty
+ * records.
+ */
 const RECORD_OVERHEAD_BYTES = 32;
 
 export function bytesOf(records: readonly StoredRecord[]): number {

@@ -19,7 +19,10 @@ export class StorageTurns {
     this.#clock = clock;
   }
 
-  /** Makes the call at once, unless earlier calls have used up this turn. Calls keep their order. */
+  /**
+   * Makes the call at once, or in a later turn if earlier calls have blocked for too long. Calls keep their
+   * order.
+   */
   readonly run = <T>(call: () => Awaitable<T>): Awaitable<T> => {
     if (!this.#isYielding) return this.#timed(call);
     return new Promise<T>((resolve, reject) =>

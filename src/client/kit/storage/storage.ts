@@ -5,22 +5,22 @@ export type Awaitable<T> = T | Promise<T>;
 
 /** One record of a shard. */
 export interface StoredRecord {
-  /** The epoch of the leader that took it. */
+  /** The epoch of the leader that accepted the record. */
   readonly epoch: number;
   readonly payload: Uint8Array;
 }
 
-/** Names a log. A storage has at most one log of a shard in use. */
+/** Identifies a log. A storage has at most one log of a shard in use. */
 export interface LogId {
   /** The id of the shard, such as `stream:orders/3`. No rename changes it. */
   readonly shard: string;
-  /** Differs if the resource was deleted and created again. */
+  /** Tells the creations of a resource apart. It changes if the resource is deleted and created again. */
   readonly resourceRevision: number;
 }
 
 /** A log that is set aside. */
 export interface DroppedLog extends LogId {
-  /** It was dropped with `keep`. The cluster's health lists such logs until they are deleted. */
+  /** Whether the log was dropped with `keep`. The cluster's health lists such logs until they are deleted. */
   readonly kept?: boolean | undefined;
   /** The offset of its first record; 0 by default. */
   readonly start?: number | undefined;
@@ -37,7 +37,10 @@ export interface LogStorage {
   append(records: readonly StoredRecord[]): Awaitable<unknown>;
   /** Returns `count` records from an offset on. The kit asks only for records that exist. */
   read(from: number, count: number): Awaitable<readonly StoredRecord[]>;
-  /** Like `read`, but it may stop once it has about `maxBytes`. With it, a backlog takes one read for each message. */
+  /**
+   * Like `read`, but it may stop once it has about `maxBytes`. With this method, the kit needs only one read
+   * for each message of a backlog.
+   */
   readSome?(from: number, count: number, maxBytes: number): Awaitable<readonly StoredRecord[]>;
   /** Removes the records from offset `end` on. */
   truncate(end: number): Awaitable<unknown>;
@@ -48,27 +51,33 @@ export interface LogStorage {
   trim?(start: number): Awaitable<unknown>;
   /** About how many bytes the records take, if that is known. With it, the cluster prefers to copy small shards. */
   readonly sizeBytes?: number | undefined;
-  /** It was dropped with `keep`, is back in use, and has taken no record since. The kit then keeps it again rather than cut it. */
+  /**
+   * Whether the log was dropped with `keep`, has been restored, and has taken no record since. The kit then
+   * sets it aside again in place of cutting it.
+   */
   readonly wasKept?: boolean | undefined;
   /** Makes every change so far survive a power cut. Leave it out only if each change does that by itself. */
   sync?(): Awaitable<unknown>;
   /**
-   * Takes the log out of use, durably: `open` no longer finds it. Set it aside for a while before you delete it.
+   * Takes the log out of use, durably: `open` no longer finds it. Set it aside for a while before you delete
+   * it.
    *
-   * @param keep - only an operator may delete it: it may have acknowledged records that no other copy has.
-   * @param isUnclaimed - it is kept because the cluster was restored, and has no shard that could take it.
+   * @param keep Whether only an operator may delete the log, since it may have acknowledged records that no
+   * other copy has.
+   * @param isUnclaimed Whether the log is kept because the cluster was restored from a backup, and has no
+   * shard for it.
    */
   drop(keep: boolean, isUnclaimed?: boolean): Awaitable<unknown>;
 }
 
-/** A log that a storage has. */
+/** A log that `open` or `restore` has found in the storage. */
 export interface FoundLog extends LogId {
   readonly log: LogStorage;
   /** The offset of its first record; 0 by default. */
   readonly start?: number;
   /** The offset after its last record. */
   readonly end: number;
-  /** Without this, the kit searches the records for it. */
+  /** Where each epoch begins. If it is left out, the kit searches the records for that. */
   readonly epochs?: EpochStarts;
 }
 
@@ -81,7 +90,10 @@ export interface FoundLog extends LogId {
  */
 export type DiskSpace = 'ok' | 'low' | 'full' | 'exhausted';
 
-/** The texts that the kit keeps beside the logs: the store's id, the last revision seen, and what a restore needs. */
+/**
+ * The names of the small texts, called notes, that the kit stores beside the logs: the store's id, the last
+ * revision seen, and what a restore needs.
+ */
 export type NoteName = 'identity' | 'seen' | 'catalog';
 
 /**
@@ -104,18 +116,33 @@ export interface BrokerStorage {
   /** Frees what the storage holds open, such as files and connections. */
   close?(): Awaitable<unknown>;
 
-  /** Makes `seen` part of the next change of any log. Without this, the kit saves it before that change. */
+  /**
+   * Stores the note `seen` as part of the next change of any log. Without this method, the kit saves the note
+   * separately before that change.
+   */
   stage?(name: 'seen', text: string): void;
   /** The logs that are set aside and that `restore` can return, the oldest first. */
   readonly dropped?: readonly DroppedLog[];
-  /** Takes the newest such log back into use, durably, because an operator has adopted it. `null`: it is gone. */
+  /**
+   * Takes the newest set-aside log with this id back into use, durably, because an operator has adopted it.
+   * Returns `null` if the log is gone.
+   */
   restore?(id: LogId): Awaitable<FoundLog | null>;
-  /** Called with each heartbeat, unless it still runs, and never while the cluster refuses the broker. Delete old logs here. */
+  /**
+   * Called with each heartbeat, unless the last call still runs, and never while the cluster refuses the
+   * broker. Delete old logs here.
+   */
   upkeep?(): Awaitable<unknown>;
   /** Called with each heartbeat. The cluster moves leaderships away from a disk that is not `ok`. */
   health?(): DiskHealth;
-  /** Called before each heartbeat: the disk space that new copies may take, as `upkeep` has last measured it. `null`: unknown. */
+  /**
+   * Called before each heartbeat. Returns the disk space that new copies may take, as `upkeep` last measured
+   * it, or `null` if that is unknown.
+   */
   freeBytes?(): number | null;
-  /** Called before each write and heartbeat, so it must do no I/O. Without it, the space is `low` while `freeBytes` is 0 or less. */
+  /**
+   * Returns how much room is left. It is called before each write and heartbeat, so it must do no I/O.
+   * Without it, the space is `low` while `freeBytes` is 0 or less.
+   */
   space?(): DiskSpace;
 }

@@ -16,7 +16,10 @@ export interface Store {
   close(): Promise<void>;
 }
 
-/** @throws what the storage throws, `wrong_directory` or `corrupt`. The storage is then closed. */
+/**
+ * Opens the storage, and loads its notes and logs.
+ * @throws What the storage throws, `wrong_directory` or `corrupt`. The storage is then closed.
+ */
 export async function openStore(
   storage: BrokerStorage,
   owner: StoreOwner & { readonly clock: Clock },
@@ -47,7 +50,7 @@ export async function openStore(
   }
 }
 
-/** Returns what the cluster needs to know about a store. */
+/** Adapts a store to the `StoreCount` with which the broker registers. */
 export function storeCountOf(
   { identity, seen, records }: Store,
   restoring: Pick<StoreCount, 'inventory' | 'keep' | 'replaced'>,

@@ -7,7 +7,10 @@ import { firstLineOf } from '../../session/unserved-report.ts';
 
 /** How many failed keys are remembered. More would not change any verdict. */
 const MOST_FAILED_KEYS = 1_000;
-/** A load counts as failed once it has used this part of its time. A trial cannot wait for the whole. */
+/**
+ * A load counts as failed once it has used this fraction of its time limit. A release's trial cannot wait for
+ * the whole limit.
+ */
 const LATE_PART = 0.3;
 
 /** One call of `load`. */
@@ -18,12 +21,18 @@ interface KeyLoad {
   readonly limitMs: number;
 }
 
-/** How the loads of one resource's keys fare on this worker. The cluster compares that with the other workers. */
+/**
+ * Tracks the successes and failures of loading one resource's keys on this worker. The cluster compares them
+ * with those of the other workers.
+ */
 export class KeyLoads {
   readonly #clock: Clock;
   /** The loads that are under way and not late yet, the oldest first. */
   readonly #pending = new Set<KeyLoad>();
-  /** By key: its first failed load since the last success. Keys of shards that have left are forgotten. */
+  /**
+   * For each key, its first failed load since the last success of any key. Keys of shards that have left are
+   * forgotten.
+   */
   readonly #failedKeys = new Map<string, KeyLoad>();
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
@@ -47,7 +56,10 @@ export class KeyLoads {
     return this.#lastSuccess !== null;
   }
 
-  /** Whether the worker has tried to load keys without any success so far, so that its trial must go on. */
+  /**
+   * Whether loads have been tried without any success, and it is too early to pass the worker or too many
+   * keys have failed. Its trial must then go on.
+   */
   get isInDoubt(): boolean {
     if (this.hasLoaded || this.#firstLoadAtMs === null) return false;
     this.#noteLateLoads();
@@ -55,7 +67,7 @@ export class KeyLoads {
     return isTooEarly || this.#failedKeys.size >= FAILED_KEYS.few;
   }
 
-  /** Returns the functions that record how the load has ended. */
+  /** Records the start of a load. Returns the functions that record how it ends. */
   begin(attempt: Omit<KeyLoad, 'beganAtMs'>): { succeeded(): void; failed(cause: unknown): void } {
     const load = { ...attempt, beganAtMs: this.#clock.now() };
     this.#firstLoadAtMs ??= load.beganAtMs;
@@ -63,12 +75,15 @@ export class KeyLoads {
     return { succeeded: () => this.#succeeded(load), failed: (cause) => this.#failed(load, cause) };
   }
 
-  /** The cluster has blamed the worker. If its loads are only slow, the next try must show that, so they get their whole time. */
+  /**
+   * Called when the cluster has blamed this worker for its loads. From now on a load gets its whole time
+   * limit, so that a merely slow store can pass the next trial.
+   */
   noteBlame(): void {
     if (this.hasTried) this.#latePart = 1;
   }
 
-  /** The shard has left this worker, or begins again. */
+  /** Forgets the pending and failed loads of a shard that has left this worker or is restarting. */
   forgetShard(shard: number): void {
     this.#noteLateLoads();
     for (const load of this.#pending) if (load.shard === shard) this.#pending.delete(load);

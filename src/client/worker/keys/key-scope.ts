@@ -3,20 +3,20 @@ import type { KeyLoads } from './key-loads.ts';
 /** The values of a shard that are still to be saved. */
 export interface PendingSaves {
   readonly keys: number;
-  /** Whether the saves have made no progress for `handOverMs` and `saveMs` together. */
+  /** Whether the saves have made no progress for as long as `handOverMs` and `saveMs` together. */
   readonly isStuck: boolean;
   /** Why the last call of `unload` has failed; `null` if none has. */
   readonly error: string | null;
 }
 
-/** What an ownership needs of the values that one `stateByKey` keeps for it. */
+/** The values that one `stateByKey` keeps for a shard, as the shard's `Ownership` sees them. */
 export interface ShardValues {
   /** What `onActivate` has returned. */
   readonly state: unknown;
-  /** How many values would be lost with the shard. */
+  /** How many values would be lost if the shard were lost now. */
   readonly unsavedKeys: number;
   readonly pendingSaves: PendingSaves | null;
-  /** `onActivate` has returned, so `onDeactivate` will be called. */
+  /** Called once `onActivate` has returned, which means that `onDeactivate` will be called. */
   activated(): void;
   /** Saves all values, as `onDeactivate` does. */
   close(signal: AbortSignal): Promise<void>;
@@ -26,33 +26,39 @@ export interface ShardValues {
   readonly saved: Promise<void>;
   /** Ends the loads under way with an error. */
   failLoads(): void;
-  /** The lease is ending, so no save may wait for its turn. */
+  /** Starts all saves at once, without waiting in the queue, because the lease is ending. */
   hurry(): void;
   reload(key: string): void;
   isInUse(key: string): boolean;
 }
 
-/** What the values of a shard need of its ownership. */
+/** The shard's `Ownership`, as the values of `stateByKey` see it. */
 export interface KeyScopeHost {
-  /** The same object for all ownerships of one shard on one worker. */
+  /** Identifies the shard on this worker. It is the same object for all ownerships of that shard. */
   readonly place: object;
   readonly loads: KeyLoads;
   readonly handOverMs: number;
-  /** `handOverMs` and `saveMs` together. */
+  /** The sum of `handOverMs` and `saveMs`. */
   readonly releaseMs: number;
   /** The signal that `onDeactivate` will get. */
   readonly saveSignal: AbortSignal;
-  /** Reads the clock, and aborts the signals if the lease is over. Timers run late after a pause of the process. */
+  /**
+   * Aborts the signals if the lease is over. It reads the clock, since timers run late after a pause of the
+   * process.
+   */
   readonly checkLease: () => void;
   readonly hasKey: (key: string) => boolean;
   readonly reloadShard: () => void;
 }
 
-/** Connects one ownership with the values of `stateByKey`. A program may combine several of those in its own handlers. */
+/**
+ * Connects one ownership with the values of `stateByKey`. A program may combine several `stateByKey` in its
+ * own handlers.
+ */
 export class KeyScope {
   readonly host: KeyScopeHost;
   readonly values: ShardValues[] = [];
-  /** By key: how many requests are under way. */
+  /** How many requests are under way for each key. */
   readonly #requests = new Map<string, number>();
 
   constructor(host: KeyScopeHost) {
@@ -69,7 +75,10 @@ export class KeyScope {
     return worst === undefined ? null : { ...worst, keys: all.reduce((sum, { keys }) => sum + keys, 0) };
   }
 
-  /** @param by - 1 when a request begins, and -1 when it ends */
+  /**
+   * Counts a request for a key.
+   * @param by 1 when the request begins, and -1 when it ends.
+   */
   countRequest(key: string, by: 1 | -1): void {
     const count = (this.#requests.get(key) ?? 0) + by;
     if (count === 0) this.#requests.delete(key);

@@ -10,7 +10,10 @@ interface Load<Value> {
   readonly limitMs: number;
   readonly call: () => Value | Promise<Value>;
   readonly onLoaded: () => void;
-  /** @param isOwnFault - `false` if `failLoad` has ended the load */
+  /**
+   * Called when the load fails.
+   * @param isOwnFault `false` if the load was ended from outside, by `failLoad`.
+   */
   readonly onFailed: (cause: unknown, isOwnFault: boolean) => void;
 }
 
@@ -21,23 +24,31 @@ export class KeyValue<Value> {
   readonly epoch: number;
   /** Aborts when the value is forgotten. */
   readonly done = new LazySignal();
-  /** Limits the load, and later the wait of `reload()` for the users. */
+  /** The timer for the load's time limit, and later for how long `reload()` waits for the value's users. */
   readonly timer: ResettableTimer;
-  /** Rejects if the load fails, and resolves if it succeeds or the value is forgotten. `null` after a success. */
+  /**
+   * The pending load, or `null` after a success. It rejects if the load fails, and resolves if it succeeds or
+   * the value is forgotten.
+   */
   loading: Promise<void> | null = null;
-  /** Ends the load with this error; `null` after a success. */
+  /** Ends the pending load with an error. It is `null` after a success. */
   failLoad: ((cause: unknown) => void) | null = null;
   /** Set once the load has succeeded. */
   value!: Value;
-  /** How many calls of `use` are at work on the value. */
+  /** How many calls of `use` are working on the value. */
   users = 0;
-  /** A request for another key has used the value, so a `reload()` of any key may mean this one. */
+  /**
+   * Whether a request for another key has used this value. A `reload()` of any key may then mean this one.
+   */
   isShared = false;
-  /** After `reload()`, no further work begins on the value. */
+  /** Whether `reload()` has marked the value, so that no further work begins on it. */
   isStale = false;
-  /** `reload()` has named this very key, so its value is given up if it cannot be unloaded. */
+  /**
+   * Whether `reload()` was called for exactly this key. The value is then dropped even if it cannot be
+   * unloaded.
+   */
   isDistrusted = false;
-  /** Set while the value is to be unloaded. */
+  /** The unloading of the value, while one is queued or under way. */
   unloading: Unloading | null = null;
   readonly #clock: Clock;
   readonly #waiters: (() => void)[] = [];
@@ -57,7 +68,7 @@ export class KeyValue<Value> {
     return this.isLoaded && !this.isStale && this.unloading?.freezesValue !== true;
   }
 
-  /** Begins the load. Once the value is forgotten, the outcome of the call no longer counts. */
+  /** Begins the load. Its result is ignored if the value has been forgotten meanwhile. */
   load({ limitMs, call, onLoaded, onFailed }: Load<Value>): void {
     this.loading = new Promise((resolve, reject) => {
       const fail = (cause: unknown, isOwnFault = true): void => {

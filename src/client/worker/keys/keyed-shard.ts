@@ -6,11 +6,11 @@ import type { KeyedState } from './options.ts';
 import { ShardKeys, type Holder, type KeysHost } from './shard-keys.ts';
 
 export interface KeyedHost<Value> extends KeysHost<Value> {
-  /** By the place of a shard: the values that an earlier ownership is still saving. */
+  /** The values that an earlier ownership is still saving, keyed by the shard's `place`. */
   readonly closing: WeakMap<object, ShardKeys<Value>>;
 }
 
-/** The way to a shard's values during one ownership. */
+/** Gives one ownership access to its shard's values. */
 export class KeyedShard<Value> implements ShardValues {
   readonly state: KeyedState<Value> = { use: (key, work) => this.#use(key, work) };
   readonly #host: KeyedHost<Value>;
@@ -70,12 +70,15 @@ export class KeyedShard<Value> implements ShardValues {
     await Promise.race([this.saved, new Promise<void>((resolve) => (this.stopWaiting = resolve))]);
   }
 
-  /** The values, unless a later ownership has taken them. */
+  /** The shard's values, or `null` if a later ownership has taken them over. */
   get #held(): ShardKeys<Value> | null {
     return this.#opened?.holder === this.#holder ? this.#opened : null;
   }
 
-  /** Values that are still being saved are taken over only now. If `onActivate` fails, they stay with the earlier ownership. */
+  /**
+   * Returns the shard's values, and takes over those that an earlier ownership is still saving. It is called
+   * lazily, so that they stay with that ownership if `onActivate` fails.
+   */
   #open(): ShardKeys<Value> {
     if (this.#opened !== null) return this.#opened;
     const place = this.#scope?.host.place;
@@ -102,7 +105,8 @@ export class KeyedShard<Value> implements ShardValues {
       this.#checkOpen();
       return await work(value.value);
     } finally {
-      // The close has stopped waiting for this work, and no longer counts it.
+      // After the shard has closed, the value is not given back, since the close has already reset its count
+      // of users.
       if (!this.#isClosed) keys.giveBack(value);
     }
   }

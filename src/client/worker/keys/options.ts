@@ -9,7 +9,7 @@ import type { OwnedShard } from '../options.ts';
  */
 export type KeyShard = Pick<OwnedShard, 'resource' | 'shard' | 'epoch' | 'signal'>;
 
-/** What `stateByKey` takes. */
+/** The options of `stateByKey`. */
 export interface StateByKeyOptions<Value> {
   /** Loads a key at its first use. Claim it with the `epoch`, so that the store can refuse the writes of earlier owners. */
   readonly load: (key: string, shard: KeyShard) => Value | Promise<Value>;
@@ -23,7 +23,10 @@ export interface StateByKeyOptions<Value> {
   readonly unload?: ((key: string, value: NoInfer<Value>, shard: KeyShard) => unknown) | undefined;
   /** How long a value stays loaded after its last use, ms; 60,000 by default. */
   readonly idleMs?: number | undefined;
-  /** The most values in the worker; 10,000 by default. The one that has been idle longest makes room. */
+  /**
+   * The most values that the worker keeps loaded; 10,000 by default. At the limit, the value that has been
+   * idle longest is unloaded.
+   */
   readonly maxKeys?: number | undefined;
   /** Gets the failures of `unload` for idle values. By default they are written to standard error. */
   readonly onError?: ((error: EvenkeelError) => void) | undefined;

@@ -7,20 +7,23 @@ interface Used {
   readonly users: number;
 }
 
-/** The values that must be saved before their shard can move. It judges whether those saves make progress. */
+/**
+ * The values that must be saved before their shard can move. The class also judges whether those saves make
+ * progress.
+ */
 export class OwedSaves<Value extends Used> {
   readonly #clock: Clock;
   readonly #queue: SaveQueue;
   readonly #patienceMs: number;
-  /** By value: when its save last failed, or became due, ms. */
+  /** For each value, when its save last failed or became due, ms. */
   readonly #triedAtMs = new Map<Value, number>();
   /** When the last of these saves succeeded, or when they became due, ms. */
   #progressAtMs = 0;
-  /** Whether one value has kept failing for all of `patienceMs`, with no progress since. */
+  /** Whether some value has kept failing for all of `patienceMs`, with no progress since. */
   #hasKeptFailing = false;
   #error: string | null = null;
 
-  /** @param patienceMs - how long the saves may go without progress */
+  /** @param patienceMs How long the saves may go without progress before they count as stuck. */
   constructor(clock: Clock, queue: SaveQueue, patienceMs: number) {
     this.#clock = clock;
     this.#queue = queue;
@@ -38,12 +41,13 @@ export class OwedSaves<Value extends Used> {
   get pending(): PendingSaves | null {
     const nowMs = this.#clock.now();
     let keys = 0;
-    // Only another hand-over can save a value that is in use without a break, so such a value must not prevent one for ever.
+    // A value that is in constant use stops counting after a while. Only a new hand-over can save it, so it
+    // must not block that hand-over for ever.
     for (const [{ users }, triedAtMs] of this.#triedAtMs)
       if (users === 0 || nowMs - triedAtMs < TIMES.lastRetryMs) keys++;
     if (keys === 0) return null;
     const isOverdue = (atMs: number): boolean => nowMs - atMs >= this.#patienceMs;
-    // A shard that only waits for its turn is not stuck while the saves of other shards succeed.
+    // A shard whose saves only wait in the queue is not stuck, as long as the saves of other shards succeed.
     const isStuck =
       isOverdue(this.#progressAtMs) && (this.#hasKeptFailing || isOverdue(this.#queue.lastSavedAtMs));
     return { keys, isStuck, error: this.#error };
@@ -53,16 +57,16 @@ export class OwedSaves<Value extends Used> {
     return this.#triedAtMs.has(value);
   }
 
-  /** A hand-over begins. */
+  /** Marks these values as due for a save, because a hand-over begins. */
   begin(values: Iterable<Value>): void {
     this.#noteProgress();
     for (const value of values) this.#triedAtMs.set(value, this.#progressAtMs);
   }
 
   /**
-   * A save has failed. The value is owed from now on, if it was not yet.
+   * Records a failed save. The value counts as owed from now on.
    *
-   * @param forMs - since the first try to save the value
+   * @param forMs The time since the first try to save the value.
    */
   failed(value: Value, error: string, forMs: number): void {
     if (this.isEmpty) this.#progressAtMs = this.#clock.now() - forMs;

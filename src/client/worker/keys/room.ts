@@ -3,23 +3,23 @@ import type { Clock } from '../../../platform/clock.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
 import type { KeyValue } from './key-value.ts';
 
-/** How long a request waits for one value to be unloaded before it tries another as well, ms. */
+/** How long a request waits for one value to be unloaded before it starts to unload another as well, ms. */
 const EVICTION_MS = 1_000;
-/** A request gives up once this many values have failed to make room for it. */
+/** A request that needs room gives up once this many values have failed to unload. */
 const MOST_FAILED_EVICTIONS = 3;
 
-/** Begins to unload an idle value. If `isUrgent`, it does not wait for its turn. */
+/** Begins to unload an idle value. With `isUrgent`, the unload skips the queue of saves. */
 type Evict = (isUrgent: boolean) => void;
 
 /** Counts the values of all shards of a worker against `maxKeys`, and evicts the idle ones. */
 export class Room<Value> {
-  /** The values of the shards that are open. */
+  /** How many values the open shards have. */
   count = 0;
   readonly #clock: Clock;
   readonly #maxKeys: number;
   readonly #idleMs: number;
   readonly #timer: ResettableTimer;
-  /** The value that has been idle longest comes first. */
+  /** The idle values, with the one that has been idle longest first. */
   readonly #idle = new Map<KeyValue<Value>, { readonly dueAtMs: number; readonly evict: Evict }>();
   /** The values whose unloading has begun. */
   readonly #evicting = new Map<KeyValue<Value>, Evict>();
@@ -41,19 +41,19 @@ export class Room<Value> {
     if (!this.#timer.isSet) this.#timer.set(() => this.#evictDue(), this.#idleMs);
   }
 
-  /** The value is being unloaded for another reason, and makes room once it is gone. */
+  /** Records that the value is being unloaded for another reason, and will free its room. */
   markLeaving(value: KeyValue<Value>): void {
     this.#idle.delete(value);
     this.#evicting.set(value, () => {});
   }
 
-  /** The value is in use or gone, or its shard has closed. */
+  /** Takes a value off the lists, because it is in use or gone, or its shard has closed. */
   unmarkIdle(value: KeyValue<Value>): void {
     this.#idle.delete(value);
     this.#evicting.delete(value);
   }
 
-  /** A timer that waits for nothing would keep the process alive. */
+  /** Stops the idle timer if no value is idle, since the timer would keep the process alive. */
   stopTimerIfUnneeded(): void {
     if (this.#idle.size === 0) this.#timer.clear();
   }

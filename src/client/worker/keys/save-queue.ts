@@ -4,9 +4,12 @@ import type { Clock } from '../../../platform/clock.ts';
 const CONCURRENCY = { first: 32, most: 1_024 };
 /** At this many saves a second, the limit is not raised any further. */
 const ENOUGH_PER_SECOND = 1_000;
-/** A higher limit has paid off if it has raised the rate by this factor. */
+/** The limit is doubled again only if the last doubling has raised the rate by this factor. */
 const GAIN = 1.25;
-/** The limit is not raised once a round takes this long. Behind a pool, twice as many saves would come near their time limit, ms. */
+/**
+ * The limit is not raised once a round takes this long, ms. Behind a connection pool, twice as many saves
+ * would come near their time limit.
+ */
 const SLOW_ROUND_MS = 4_000;
 
 /**
@@ -21,7 +24,9 @@ export class SaveQueue {
   readonly #waiting = new Set<() => void>();
   readonly #running = new Set<() => void>();
   #limit = CONCURRENCY.first;
-  /** A round lasts until as many saves have succeeded as may run at once. */
+  /**
+   * The current round of measuring. A round ends after as many successful saves as the limit allows at once.
+   */
   #round = { beganAtMs: 0, saved: 0 };
   #bestPerSecond = 0;
   #isStarting = false;
@@ -36,7 +41,7 @@ export class SaveQueue {
     return this.#lastSavedAtMs;
   }
 
-  /** Calls `save` now, or once it is its turn. It counts until `leave`. */
+  /** Calls `save` now, or once its turn comes. The save occupies a slot until `leave` is called. */
   enter(save: () => void): void {
     if (this.#running.size + this.#waiting.size === 0) {
       this.#limit = CONCURRENCY.first;
@@ -47,7 +52,7 @@ export class SaveQueue {
     this.#startNext();
   }
 
-  /** Ends the turn of a save, or its wait. */
+  /** Frees the slot of a running save, or removes a waiting one. */
   leave(save: () => void): void {
     this.#waiting.delete(save);
     if (this.#running.delete(save)) this.#startNext();
@@ -64,7 +69,10 @@ export class SaveQueue {
     this.#round = { beganAtMs: nowMs, saved: 0 };
   }
 
-  /** A save may leave as soon as it is called. This loop then starts the next one, so the stack does not grow. */
+  /**
+   * Starts waiting saves up to the limit. A save may call `leave` at once, so the flag keeps that from
+   * recursing.
+   */
   #startNext(): void {
     if (this.#isStarting) return;
     this.#isStarting = true;

@@ -11,7 +11,9 @@ import type { Room } from './room.ts';
 import type { SaveQueue } from './save-queue.ts';
 import { Unloading } from './unloading.ts';
 
-/** How long a call of `unload` may take for a shard that a program has made up, as in a test, ms. */
+/**
+ * How long a call of `unload` may take for a shard that belongs to no worker, as in a program's tests, ms.
+ */
 const UNSCOPED_UNLOAD_MS = 10_000;
 
 /** What all shards of one `stateByKey` share. */
@@ -23,7 +25,10 @@ export interface KeysHost<Value> extends Pick<StateByKeyOptions<Value>, 'load' |
   readonly queue: SaveQueue;
 }
 
-/** The ownership that has the values at present. A shard that a program has made up has no `scope`. */
+/**
+ * The ownership that currently has the values. A shard that belongs to no worker, as in a test, has no
+ * `scope`.
+ */
 export interface Holder {
   readonly shard: OwnedShard;
   readonly scope: KeyScopeHost | undefined;
@@ -46,7 +51,7 @@ export class ShardKeys<Value> {
   #holder: Holder;
   #isOpen = true;
   #isHurried = false;
-  /** Settles the promise of `close`. */
+  /** Resolves or rejects the promise that `close` has returned. */
   #closing: { resolve(): void; reject(cause: unknown): void } | null = null;
 
   constructor(host: KeysHost<Value>, holder: Holder) {
@@ -68,7 +73,7 @@ export class ShardKeys<Value> {
     return this.#owed.pending;
   }
 
-  /** How long a request may wait for its key to be unloaded, or for room, ms. */
+  /** How long a request may wait for its key to finish unloading, or for room, ms. */
   get waitMs(): number {
     return Math.max(this.#host.loadMs, this.#unloadMs);
   }
@@ -98,14 +103,14 @@ export class ShardKeys<Value> {
     });
   }
 
-  /** Work begins on a value. */
+  /** Records that work begins on a value, which keeps it loaded. */
   take(value: KeyValue<Value>): void {
     value.users++;
     this.#host.room.unmarkIdle(value);
     if (!this.#owed.has(value)) value.stopUnloading();
   }
 
-  /** Work on a value has returned. */
+  /** Records that work on a value has returned. The last user makes the value idle, or starts its unload. */
   giveBack(value: KeyValue<Value>): void {
     if (--value.users > 0 || value.done.isAborted) return;
     if (value.isStale || this.#owed.has(value)) this.#unload(value, value.isStale);
@@ -117,14 +122,16 @@ export class ShardKeys<Value> {
     const { scope } = this.#holder;
     const own = this.#values.get(key);
     if (own !== undefined) own.isDistrusted = true;
-    // A load under way may have read the store before the change that the caller knows of.
+    // A load under way is marked stale too, since it may have read the store before the change that prompted
+    // the reload.
     if (own?.isLoaded === false) own.isStale = true;
     for (const value of this.#loaded) {
       if (value.isStale || (value.key !== key && !value.isShared)) continue;
       value.isStale = true;
       this.#host.room.markLeaving(value);
       if (value.users === 0) this.#unload(value, true);
-      // Work that keeps its value, such as an open socket, ends only when its shard does.
+      // Work that keeps its value, such as an open socket, ends only with its shard. So the whole shard is
+      // reloaded if the value is still in use after `handOverMs`.
       else value.timer.set(() => value.users > 0 && scope?.reloadShard(), scope?.handOverMs ?? 0);
     }
   }
@@ -141,7 +148,7 @@ export class ShardKeys<Value> {
     for (const { unloading } of this.#owed.values) unloading?.callNow();
   }
 
-  /** Saves all values. Resolves once none is left, or another ownership has reopened them. */
+  /** Saves all values. Resolves once all are saved, or another ownership has reopened them. */
   close(): Promise<void> {
     this.#stopUse();
     this.#owed.begin(this.#values.values());
@@ -170,7 +177,10 @@ export class ShardKeys<Value> {
     return [...this.#values.values()].filter(({ isLoaded }) => isLoaded);
   }
 
-  /** The shard no longer waits for its work. A value that is still loading has no changes, and is dropped. */
+  /**
+   * Closes the values to further use, and stops counting their users. A value that is still loading has no
+   * changes, and is dropped.
+   */
   #stopUse(): void {
     const { room } = this.#host;
     if (!this.#isOpen) return;
@@ -186,7 +196,10 @@ export class ShardKeys<Value> {
     this.#holder.scope?.loads.forgetShard(this.#holder.shard.shard);
   }
 
-  /** @param isUrgent - somebody waits for the unload, so it does not wait for its turn */
+  /**
+   * Starts to unload a value.
+   * @param isUrgent Whether a request waits for the unload, so that it skips the queue.
+   */
   #unload(value: KeyValue<Value>, isUrgent: boolean): void {
     const { clock, queue, unload } = this.#host;
     if (unload === undefined) return this.#forget(value);
@@ -196,7 +209,7 @@ export class ShardKeys<Value> {
       limitMs: this.#unloadMs,
       mayCall: () => value.users === 0,
       call: async (aborted) => {
-        // The program's code must not run inside the loop of the queue.
+        // This yields first, so that the program's `unload` does not run inside the queue's loop.
         await Promise.resolve();
         this.#holder.scope?.checkLease();
         if (!value.done.isAborted) await unload(value.key, value.value, this.#keyShard(value, aborted));
@@ -208,20 +221,23 @@ export class ShardKeys<Value> {
     else value.unloading.enqueue();
   }
 
-  /** @param forMs - since the first call of `unload` for the value */
+  /**
+   * Decides what becomes of a value whose `unload` has failed.
+   * @param forMs The time since the first call of `unload` for the value.
+   */
   #unloadFailed(value: KeyValue<Value>, cause: unknown, forMs: number): void {
     const isOverdue = this.#isOpen && forMs >= this.#unloadMs;
-    // A value that `reload()` may not have meant is served again, rather than lost.
+    // A value that was only reloaded as a precaution is served again, in preference to losing it.
     if (isOverdue && !value.isDistrusted) value.isStale = false;
     if (!this.#isOpen && this.#holder.scope === undefined) {
-      // No worker would ever end the tries.
+      // Without a worker nothing would ever end the retries, so `close` rejects.
       this.#closing?.reject(cause);
       this.#forget(value);
     } else if (isOverdue && value.isDistrusted) {
       this.#report('which is loaded again all the same, so state may be lost', cause);
       this.#forget(value);
     } else if (this.#owed.has(value) || !value.isStale) {
-      // An idle value that cannot be saved would stop a move too, so the cluster hears of it now.
+      // An idle value that cannot be saved would also block a move, so it is reported to the cluster now.
       if (!this.#owed.has(value)) this.#report('which stays loaded', cause);
       this.#owed.failed(value, describeThrown(cause), forMs);
     }

@@ -8,7 +8,10 @@ import { STATE_BY_KEY_RULES, type KeyedState, type StateByKeyOptions } from './o
 import { Room } from './room.ts';
 import { SaveQueue } from './save-queue.ts';
 
-/** The property by which `onDeactivate` finds the shard of a state. It survives a copy of the state that a program makes. */
+/**
+ * The property by which `onDeactivate` finds the shard behind a state. It survives if the program copies the
+ * state by spreading it.
+ */
 const SHARD = Symbol('evenkeel keys');
 
 /**
@@ -47,7 +50,7 @@ function hostFor<Value>(options: StateByKeyOptions<Value>): KeyedHost<Value> {
   return {
     clock,
     loadMs,
-    // A program may have written the two as methods.
+    // `load` and `unload` are bound, since a program may have written them as methods that use `this`.
     load: options.load.bind(options),
     unload: options.unload?.bind(options),
     onError: options.onError ?? print,

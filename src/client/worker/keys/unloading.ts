@@ -5,9 +5,15 @@ import { unawaited } from '../../../platform/unawaited.ts';
 import { LazySignal } from '../lazy-signal.ts';
 import type { SaveQueue } from './save-queue.ts';
 
-/** The pause between two calls for one value, ms. A failed call keeps its turn in the queue for the first of them. */
+/**
+ * The backoff between two calls of `unload` for one value, ms. A failed call keeps its slot in the queue for
+ * `firstMs` of that.
+ */
 const RETRY = { firstMs: 100, maxMs: 1_000 };
-/** After a call has succeeded, earlier calls that still run get this long to return. They could overwrite a later change, ms. */
+/**
+ * After a call has succeeded, how long earlier calls that are still running get to return, ms. They could
+ * overwrite a later change.
+ */
 const STRAGGLERS_MS = 2_000;
 
 interface UnloadingOptions {
@@ -15,11 +21,14 @@ interface UnloadingOptions {
   readonly queue: SaveQueue;
   /** How long one call may take, ms. */
   readonly limitMs: number;
-  /** Returns `false` while the value is in use. The unloading then rests until the next `enqueue`. */
+  /** Returns `false` while the value is in use. The unloading then pauses until the next `enqueue`. */
   readonly mayCall: () => boolean;
   readonly call: (aborted: LazySignal) => Promise<unknown>;
   readonly onSaved: () => void;
-  /** @param forMs - since the first call began */
+  /**
+   * Called after each failed call.
+   * @param forMs The time since the first call began.
+   */
   readonly onFailed: (cause: unknown, forMs: number) => void;
 }
 
@@ -27,7 +36,7 @@ interface UnloadingOptions {
 export class Unloading {
   readonly #options: UnloadingOptions;
   readonly #backoff = new Backoff(RETRY);
-  /** The time limit of the phase. */
+  /** The timer that ends the current phase. */
   readonly #timer: ResettableTimer;
   /** The calls that have not returned, including those that have passed their time limit. */
   readonly #calls = new Set<LazySignal>();
@@ -39,19 +48,19 @@ export class Unloading {
     this.#timer = new ResettableTimer(options.clock);
   }
 
-  /** Whether a change of the value might miss the save, so that the value must not be used. */
+  /** Whether the value must not be used, because a change now might miss the save. */
   get freezesValue(): boolean {
     return this.#calls.size > 0 || this.#phase === 'saved';
   }
 
-  /** Asks for a turn in the queue, unless a call is under way or planned. */
+  /** Queues a call of `unload`, unless one is under way or scheduled. */
   enqueue(): void {
     if (this.#phase !== 'resting') return;
     this.#phase = 'queued';
     this.#options.queue.enter(this.#call);
   }
 
-  /** Makes the next call without waiting for a turn or for the end of a pause. */
+  /** Makes the next call at once, skipping the queue and any pause. */
   callNow(): void {
     if (this.#phase !== 'resting' && this.#phase !== 'queued' && this.#phase !== 'pausing') return;
     this.#options.queue.leave(this.#call);
@@ -88,7 +97,10 @@ export class Unloading {
     );
   };
 
-  /** A call counts even after its time limit, because the value has been frozen since it began. */
+  /**
+   * Handles a successful call. It counts even after its time limit, because the value has been frozen since
+   * the call began.
+   */
   #succeeded(call: LazySignal): void {
     const { queue, onSaved } = this.#options;
     this.#calls.delete(call);
@@ -114,7 +126,8 @@ export class Unloading {
     const { clock, queue, onFailed } = this.#options;
     const restMs = this.#backoff.next() - RETRY.firstMs;
     this.#phase = 'pausing';
-    // A store that refuses at once would otherwise get every waiting save within a moment.
+    // The slot is kept for a moment after a failure. Otherwise a store that refuses at once would be hit by
+    // all waiting saves together.
     this.#timer.set(() => {
       queue.leave(this.#call);
       this.#timer.set(() => {

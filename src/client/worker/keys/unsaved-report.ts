@@ -3,9 +3,11 @@ import { firstLineOf } from '../../session/unserved-report.ts';
 import type { PendingSaves } from './key-scope.ts';
 
 /**
- * Returns what a heartbeat says about the shards whose keys are still to be saved, or `null` if there are none.
+ * Returns what a heartbeat says about the shards whose keys are still to be saved, or `null` if there are
+ * none.
  *
- * @param mayKeepShards - `false` for a worker that must exit. Its hand-overs go on until its time is over.
+ * @param mayKeepShards `false` for a worker that must exit. It reports no shard as stuck, so that its
+ * hand-overs go on until its time is over.
  */
 export function unsavedReport(
   shards: Iterable<readonly [id: string, saves: PendingSaves]>,
