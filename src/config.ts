@@ -24,8 +24,8 @@ export interface ServeConfig extends ListenerConfig {
   readonly nodeId: string;
   readonly clusterId: string;
   /**
-   * Peer address (`host:port`) by node id, including this node. After the first boot the log
-   * defines the members, and these addresses are tried if its own fail.
+   * The peer address (`host:port`) of each node, including this one. After the first boot the log defines the
+   * members, and these addresses are only a fallback.
    */
   readonly members: ReadonlyMap<string, string>;
   /** The address for brokers, RPC and HTTP. */
@@ -35,14 +35,14 @@ export interface ServeConfig extends ListenerConfig {
   /** With less free space than this on its disk, a node reports trouble. */
   readonly diskReserveBytes: number;
   readonly initialClusterState: 'new' | 'existing';
-  /** Holds the cluster at this version from the node's start, as `cluster version hold` does. */
+  /** Keeps the cluster at this version from the node's start, as `cluster version hold` does. */
   readonly holdClusterVersion?: number | undefined;
   readonly logLevel: LogLevel;
   readonly raft: { readonly heartbeatMs: number; readonly electionTimeoutMs: number };
   readonly broker: BrokerTimings;
   /** Who may call the node. By default everybody. */
   readonly access?: AccessConfig;
-  /** Size of the state above which nothing may enlarge it. The default, 400 MiB, is also the most. */
+  /** The state's size above which no command may enlarge it. The default, 400 MiB, is also the maximum. */
   readonly maxStateBytes?: number;
 }
 
@@ -60,7 +60,7 @@ export interface ServeOption {
 }
 
 const MAX_MS = 3_600_000;
-/** The placeholders of values in which white space may be meant. */
+/** Matches the placeholders of options whose values may contain meaningful white space. */
 const FREE_TEXT = /^(?:dir|path|name)/;
 
 export const SERVE_OPTIONS: readonly ServeOption[] = [
@@ -309,7 +309,7 @@ function valueOf(
   const flag = flags[option.key];
   if (typeof flag === 'string') return usualForm(option, flag);
   if (typeof flag === 'boolean') return String(flag);
-  // Templates leave a variable empty where they have no value for it.
+  // An empty variable counts as unset, since templates leave a variable empty when they have no value for it.
   const variable = usualForm(option, environment[option.environment] ?? '');
   const value = variable || (option.fallback ?? (option.value === null ? '' : null));
   if (value === null)
@@ -331,7 +331,10 @@ function checkRelations(config: ServeConfig): void {
   checkWithFlags(() => checkTimings(config.broker), {});
 }
 
-/** Runs a check whose errors name fields, and names their flags instead. `keys` has those that differ from the field. */
+/**
+ * Runs a check, and rewrites the field names in its errors as flags. `keys` maps the fields whose option has
+ * another name.
+ */
 function checkWithFlags(check: () => unknown, keys: Readonly<Record<string, string>>): void {
   try {
     check();
@@ -358,7 +361,10 @@ function checkLoopback({ listen, peerListen, tls, access }: ServeConfig): void {
   }
 }
 
-/** The items of a list stand between commas or on lines of their own. A template may leave a comma at the end. */
+/**
+ * Splits a list at commas and line ends. Empty items are dropped, since a template may leave a trailing
+ * comma.
+ */
 function itemsOf(text: string): string[] {
   return text
     .split(/[,\n]/)

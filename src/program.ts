@@ -15,7 +15,7 @@ export async function run(): Promise<never> {
     },
   ]);
   const code = await runProgram(program, process.argv, environment);
-  // Output to a pipe may still be under way: exit once it is written.
+  // The process exits only once its output is written, since output to a pipe is asynchronous.
   process.exitCode = code;
   await environment.flush();
   process.exit(code);

@@ -20,7 +20,7 @@ import { didYouMean } from './platform/text/similar.ts';
 import { unknownVariables } from './platform/process/variables.ts';
 import { startNode, type RunningNode } from './server.ts';
 
-/** The node stopped itself because of a failed disk or a broken invariant. */
+/** The exit code of a node that has stopped itself, because of a failed disk or a broken invariant. */
 const EXIT_STOPPED_ITSELF = 70;
 
 /** The signal that told the node to stop. */
@@ -57,7 +57,10 @@ function configOf(command: CliCommand, flags: Readonly<Record<string, unknown>>)
   }
 }
 
-/** A mistyped variable would leave its option at the default without a word, and so a node without TLS. */
+/**
+ * Returns a warning for each unknown `EVENKEEL_` variable. A mistyped one would silently leave its option at
+ * the default, for example a node without TLS.
+ */
 function variableWarnings(): string[] {
   const known = [...SERVE_OPTIONS.map(({ environment }) => environment), ...CLIENT_VARIABLES];
   return unknownVariables(process.env, known).map(
@@ -95,7 +98,8 @@ async function serve(config: ServeConfig, environment: CliEnvironment): Promise<
   });
   const hasAuditFile = (config.access?.auditLog?.path ?? '-') !== '-';
   if (config.tls !== undefined || hasAuditFile) {
-    // Tools that renew keys or rotate logs send SIGHUP, and mean no stop. A failed start is reported below.
+    // SIGHUP reloads the keys and does not stop the node, since tools that renew keys or rotate logs send it.
+    // A failed start is reported below.
     const reload = (): void => void starting.then((node) => node.reloadKeys()).catch(() => {});
     process.removeAllListeners('SIGHUP').on('SIGHUP', reload);
   }
@@ -122,7 +126,7 @@ async function serve(config: ServeConfig, environment: CliEnvironment): Promise<
   return node.gaveUp === null ? 0 : exitOf(node.gaveUp);
 }
 
-/** A node that the group has removed or replaced stops too, with the exit code of that error. */
+/** Returns the exit code for the error that has stopped the node, such as its removal from the group. */
 function exitOf(error: Error): number {
   return error instanceof EvenkeelError ? ERRORS[error.code].exit : EXIT_STOPPED_ITSELF;
 }

@@ -77,7 +77,10 @@ export interface NodeOptions {
   readonly planner?: (state: StateView, feed: ChangeFeed, clock: Clock) => PlannerHost;
   /** Metrics of the process, shown with the node's own. Give them only if the node is alone in its process. */
   readonly processMetrics?: ProcessMetrics;
-  /** `false`: leases keep their length while the node lacks CPU. For tests that count on it. Default: `true`. */
+  /**
+   * With `false`, leases keep their length while the node lacks CPU, for tests that rely on that. Default:
+   * `true`.
+   */
   readonly longLeases?: boolean;
   /** Handles the buttons that the console shows under `evenkeel dev`. */
   readonly demo?: Demo | undefined;
@@ -91,8 +94,8 @@ export interface NodeOptions {
     stateMachine(machine: StateMachine, view: StateView): StateMachine;
   };
   /**
-   * The node cannot continue: a write failed, its data are damaged, or it was removed from the cluster. End the process
-   * with the exit code that `ERRORS` has for the error's code.
+   * Called if the node cannot continue: a write failed, its data are damaged, or it was removed from the
+   * cluster. End the process with the exit code that `ERRORS` has for the error's code.
    */
   onFatal(error: Error): void;
 }
@@ -108,9 +111,13 @@ export interface RunningNode extends DeprecatedNames {
   metricsText?(): Promise<string>;
   /** Reads the TLS files now, and logs the outcome. The node also does that within a second of a change. */
   reloadKeys(): Promise<void>;
-  /** Transfers the leadership if it has it, sends its clients to other nodes and closes everything. */
+  /**
+   * Transfers the leadership if this node has it, sends its clients to other nodes, and closes everything.
+   */
   stop(): Promise<void>;
-  /** The error of a transfer that `stop` has given up, if other voters stay behind without a leader. */
+  /**
+   * The error of a leadership transfer that `stop` gave up on, if that left other voters without a leader.
+   */
   readonly gaveUp: EvenkeelError | null;
 }
 
@@ -164,7 +171,7 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
   });
   if (directory.wasMigrated) logger.info({ dataDir }, 'migrated the data directory of release 0.0.0');
   let storage: RaftStorage | null = directory.storage;
-  // The storage must be closed here until Raft owns it.
+  // Until Raft owns the storage, a failed start must close it here.
   stoppers.add(() => storage?.close());
   const clientNet = waitingForOwnName(options.net, clock, (reason) => logger.warn({}, reason));
   const early = new ConsoleFiles({ isDemo: options.demo !== undefined });
@@ -189,7 +196,8 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
   storage = null;
   stoppers.add(() => {
     const stopped = raft.stop();
-    // Raft waits for its last write. It has stopped first, so it does not take the failure of that write for a fatal error.
+    // Writes that wait on lost files are failed, since Raft waits for its last write. Raft has begun to stop,
+    // so it does not treat that as fatal.
     directory.loss?.release();
     return stopped;
   });
@@ -281,7 +289,8 @@ async function build(options: NodeOptions, clocks: WallClocks, stoppers: Stopper
       health.isDraining = true;
       const others = successors(raft);
       const error = await handOver({ raft, clock }, logger, others);
-      // If all nodes stop together, nobody is left to miss a leader.
+      // A failed transfer is reported only if another node is still connected. If all stop together, none
+      // misses a leader.
       if (others.some((id) => peers.isConnected(id))) gaveUp = error;
       await stoppers.run();
     },
@@ -310,7 +319,8 @@ function startSurfaces(
   cpu.start();
   stoppers.add(() => cpu.stop());
   node.serve('node.cpu', async () => cpu.status);
-  // Raft and its sockets may use every turn. All other sliced work shares the turns.
+  // Raft and its sockets may use every turn of the event loop. All other sliced work takes turns, one slice
+  // at a time.
   const shared = onePerTurn(clock);
   const planner = options.planner?.(node.state, node.feed, shared) ?? new InlinePlanner(node.state);
   const control = new Control({

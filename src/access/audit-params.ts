@@ -5,7 +5,9 @@ const SECRET_KEY = /token|secret|password|authorization|verifier/i;
 const MAX_KEYS = 32;
 const MAX_KEY_CHARS = 64;
 const MAX_DEPTH = 3;
-/** One parameter as JSON. A long one cannot crowd out those that name the target of the call. */
+/**
+ * The longest JSON of one parameter, so that a long one cannot crowd out those that name the call's target.
+ */
 const MAX_PARAM_CHARS = 1_024;
 const MAX_PARAMS_CHARS = 4_096;
 
@@ -28,7 +30,7 @@ export function auditedRequest(method: string, params: unknown): string {
   return withoutSecrets(`"method":${name},"params":{${shown.join(',')}},"requestId":${requestId}`);
 }
 
-/** Returns the JSON of a value, without what is too long or too deep. */
+/** Returns the JSON of a value, with placeholders for the parts that are too long or nested too deeply. */
 function pruned(value: unknown, depth: number): string {
   if (typeof value === 'string')
     return value.length > MAX_PARAM_CHARS ? '"[too long]"' : JSON.stringify(value);
@@ -45,8 +47,8 @@ function pruned(value: unknown, depth: number): string {
 }
 
 /**
- * Returns the JSON of each field.
- * @param depth of the fields' values
+ * Returns the JSON of each field of an object, with secrets redacted.
+ * @param depth How deeply the fields' values are nested.
  */
 function fieldsOf(from: object, depth: number): Map<string, string> {
   const keys = Object.keys(from);

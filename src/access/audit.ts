@@ -2,10 +2,13 @@ import type { Clock } from '../platform/clock.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import { auditedRequest } from './audit-params.ts';
 
-/** The lines that a node keeps in memory for `audit.tail`. */
+/** How many lines a node keeps in memory for `audit.tail`. */
 export const AUDIT_TAIL_LINES = 1_000;
 const STRANGER_TAIL_LINES = 100;
-/** Far less than the smallest audit file, which rotates between two writes. */
+/**
+ * The most lines in one write. That is far less than the smallest audit file, which can rotate only between
+ * writes.
+ */
 const MAX_LINES_PER_WRITE = 32;
 
 /** Takes the lines of the audit log. `write` gets whole lines, and may throw. */
@@ -23,13 +26,13 @@ export interface AuditedRequest {
 
 interface AuditEvent extends AuditedRequest {
   readonly principal: string | null;
-  /** A name can be used again after a revocation; the id tells the tokens apart. */
+  /** The id of the caller's token. It tells tokens apart, since a name can be reused after a revocation. */
   readonly tokenId?: string | undefined;
   readonly address: string;
   /** `ok`, or the code of the error. */
   readonly result: string;
   readonly revision: number;
-  /** For a failed login: how many the address has had in this minute. */
+  /** For a failed login, how many failures the address has had in this minute. */
   readonly failures?: number;
 }
 
@@ -51,11 +54,14 @@ interface AuditOptions {
 
 /** The record of who did what through this node, a JSON line for each event (docs/guides/secure.md). */
 export class AuditLog {
-  /** Lines that the sink did not take. */
+  /** How many lines the sink has failed to take. */
   lost = 0;
   readonly #options: AuditOptions;
   readonly #recent: AuditRecord[] = [];
-  /** Apart, so that they push out no line of a principal. */
+  /**
+   * The recent events of callers without a principal. They are kept apart, so that they cannot push out the
+   * lines of known callers.
+   */
   readonly #ofStrangers: AuditRecord[] = [];
   #unwritten: string[] = [];
   #sequence = 0;
@@ -75,7 +81,8 @@ export class AuditLog {
     if (recent.push(record) > (principal === null ? STRANGER_TAIL_LINES : AUDIT_TAIL_LINES)) recent.shift();
     if (this.#options.sink === null) return;
     const waiting = this.#unwritten.push(this.#format(record));
-    // Calls that were applied together end together, and share a write. It runs before the first of them is answered.
+    // Calls that were applied together finish together, so they share one write. The microtask runs before
+    // the first of them is answered.
     if (result !== 'ok' || waiting >= MAX_LINES_PER_WRITE) this.#write();
     else if (waiting === 1) queueMicrotask(() => this.#write());
   }
@@ -97,7 +104,10 @@ export class AuditLog {
     return `${head.slice(0, -1)},${request},${outcome.slice(1)}`;
   }
 
-  /** A full disk under the audit log must not stop failovers, so the node continues. */
+  /**
+   * Writes the pending lines. A failure only loses them, since a full disk under the audit log must not stop
+   * failovers.
+   */
   #write(): void {
     const { sink, logger } = this.#options;
     const lines = this.#unwritten;

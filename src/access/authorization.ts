@@ -10,27 +10,34 @@ import { ANONYMOUS, grants, unauthenticated, type Need, type Principal } from '.
 import { noQuota, type Quota } from './quota.ts';
 import type { TokenKeeper } from './token-keeper.ts';
 
-/** For the pace, a denial counts as this many requests: it writes to the audit log, whatever the role. */
+/**
+ * A denial is charged to the rate limit as this many requests, since it writes to the audit log whatever the
+ * role.
+ */
 const DENIAL_COST = 20;
 
 /** The outcome of a login, for one WebSocket or one HTTP request. Every request goes through `require`. */
 export interface Authorization {
-  /** `null` if the login failed. */
+  /** The caller, or `null` if the login failed. */
   readonly principal: Principal | null;
   readonly quota: Quota;
-  /** Returns why the caller may do nothing now, or `null`. */
+  /** Returns the error that refuses all of the caller's requests now, or `null`. */
   refusal(): EvenkeelError | null;
   /**
-   * Lets a request through, or records its denial.
-   * @param reach asked only if a limited role has to do. Without it, the request concerns the whole cluster
-   * @throws EvenkeelError the refusal, or `permission_denied` with the missing role in `data.role`
+   * Lets a request through, or records its denial and throws.
+   * @param reach Returns the resources that the request touches. It is called only for a limited role.
+   * Without it, the request concerns the whole cluster.
+   * @throws EvenkeelError The refusal, or `permission_denied` with the missing role in `data.role`
    */
   require(need: Need, request: AuditedRequest, reach?: () => Reach): void;
-  /** Whether this node is behind, so that it may not know of a revocation. If so, a write needs `readBarrier`. */
+  /**
+   * Whether this node is behind the log, and so may not know of a revocation. If so, a write must first pass
+   * `readBarrier`.
+   */
   mayBeRevoked(): boolean;
   /** Waits like `ControlNode.readBarrier`, and rejects if the credentials have lapsed by then. */
   readBarrier(deadlineMs: number): Promise<void>;
-  /** Records a write. `result` is `ok` or the code of its error. */
+  /** Records a write in the audit log. `result` is `ok`, or the code of its error. */
   record(request: AuditedRequest, result: string, revision?: number): void;
   /** Call this once, when the connection or the request has ended. */
   close(): void;
@@ -97,7 +104,10 @@ export function grantedAuthorization(
   };
 }
 
-/** An authorization that refuses everything. It records the method of its first request, or that it had none. */
+/**
+ * Returns an authorization that refuses everything. It audits only its first request, or `connect` if it
+ * closes without one.
+ */
 export function refusedAuthorization(
   { node, audit }: AuthorizationHost,
   {

@@ -5,17 +5,20 @@ import { BEARER_SUBPROTOCOL_PREFIX } from '../protocol/index.ts';
 import { parseRights } from './limited-role.ts';
 import type { Principal } from './principal.ts';
 
-/** What a caller has shown. A token counts before a certificate. */
+/** The credentials that a caller has presented. A token takes precedence over a certificate. */
 export interface Credentials {
   /** The caller's IP address. */
   readonly address: string;
   /** A token of this cluster or a JWT, not checked yet. */
   readonly token: string | null;
-  /** The principal that its verified certificate names. */
+  /** The principal that the caller's verified certificate names. */
   readonly certified: Principal | null;
 }
 
-/** Reads the credentials of a request or an upgrade. The URL never counts: proxies log it. */
+/**
+ * Reads the credentials of a request or an upgrade. A token in the URL is never accepted, since proxies log
+ * URLs.
+ */
 export function credentialsOf({ host, headers, certificate }: Handshake, clusterId: string): Credentials {
   const offered = headers['sec-websocket-protocol']?.split(',').map((name) => name.trim());
   const token =
@@ -27,7 +30,10 @@ export function credentialsOf({ host, headers, certificate }: Handshake, cluster
   return { address: host, token: token ?? null, certified };
 }
 
-/** The first name `evenkeel://<cluster>/<role>/<name>` counts, which may end in `@<resources>`. A member's certificate has none. */
+/**
+ * Returns the principal from the certificate's first name of the form `evenkeel://<cluster>/<role>/<name>`,
+ * which may end in `@<resources>`. A member's certificate has no such name.
+ */
 function principalOf(certificate: Certificate, clusterId: string): Principal | null {
   const { expiresAtMs } = certificate;
   for (const { kind, name, limit } of namesIn(certificate, clusterId)) {

@@ -3,19 +3,25 @@ import { sleep } from '../platform/waits.ts';
 
 /** Failures are counted for this long, and then from 0 again. */
 export const FAILURE_WINDOW_MS = 60_000;
-/** Failures of an address that are refused without a delay. */
+/** How many failures of an address in one window are refused without a delay. */
 const FREE_FAILURES = 5;
 const FIRST_DELAY_MS = 50;
 const MAX_DELAY_MS = 1_000;
-/** Further addresses share one count. */
+/** The most addresses that are counted separately. Further addresses share one count. */
 export const MAX_ADDRESSES = 10_000;
-/** Further refusals are sent at once: each that waits keeps a request in memory. */
+/**
+ * The most refusals that are delayed at a time. Further ones are sent at once, since each delayed one keeps a
+ * request in memory.
+ */
 export const MAX_DELAYED = 1_024;
-/** The most failures of a window in the audit log, so that strangers cannot rotate the history away quickly. */
+/**
+ * The most failures of one window that go into the audit log, so that strangers cannot quickly rotate its
+ * history away.
+ */
 export const AUDITED_FAILURES = { perAddress: 20, perNode: 100 };
 
 export interface FailedLogin {
-  /** How many the address has had in this window. */
+  /** How many failures the address has had in this window. */
   readonly failures: number;
   readonly isAudited: boolean;
 }

@@ -73,7 +73,10 @@ export const accessFlags = z.object({
 });
 type AccessFlags = z.output<typeof accessFlags>;
 
-/** @throws EvenkeelError `invalid_argument` if the options contradict each other */
+/**
+ * Builds the access configuration from the flags of `serve`.
+ * @throws EvenkeelError `invalid_argument` if the options contradict each other
+ */
 export function accessConfigOf(flags: AccessFlags, hasTls: boolean): AccessConfig {
   const jwt = jwtOf(flags);
   const hasLogins = jwt !== null || flags.adminVerifierFile !== '';
@@ -106,7 +109,10 @@ function jwtOf({
   throw new EvenkeelError('invalid_argument', 'JWTs need all of --jwt-issuer, --jwt-audience and --jwt-keys');
 }
 
-/** An attacker who can change the keys on their way can sign any role. */
+/**
+ * Whether the JWT keys come from a file, an HTTPS URL or a loopback address. An attacker who can change the
+ * keys in transit could sign any role.
+ */
 function isSafeSource(text: string): boolean {
   if (!text.includes('://')) return true;
   if (!URL.canParse(text)) return false;

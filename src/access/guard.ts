@@ -24,7 +24,7 @@ import { mintToken } from './token.ts';
 
 /** How often open connections are checked for credentials that were revoked or have expired. */
 const CHECK_MS = 250;
-/** With every Nth check, uses of tokens are written and idle quotas forgotten. */
+/** Every this many checks, the guard also writes the tokens' last uses, and forgets idle quotas. */
 const CHECKS_PER_UPKEEP = 20;
 
 export interface GuardOptions {
@@ -37,7 +37,7 @@ export interface GuardOptions {
   readonly adminVerifier?: () => string;
   readonly verifyJwt?: JwtVerifier;
   readonly auditSink?: AuditSink;
-  /** Stands for a caller that needs no login. By default such a caller may do everything. */
+  /** The principal for callers that need no login. By default such a caller may do everything. */
   readonly anonymous?: Principal;
 }
 
@@ -87,7 +87,10 @@ export class Guard {
     return mintToken(this.#options.random);
   }
 
-  /** @param from the handshake, or just the address of a connection that has none */
+  /**
+   * Reads a caller's credentials.
+   * @param from The handshake, or only the address if the connection has none.
+   */
   credentialsOf(from: Handshake | string): Credentials {
     if (typeof from === 'string') return { address: from, token: null, certified: null };
     return credentialsOf(from, this.#options.node.clusterId);
@@ -106,8 +109,9 @@ export class Guard {
   }
 
   /**
-   * Checks credentials. If they fail, it resolves late, with an authorization that refuses everything.
-   * @param onLapse called if they are revoked or expire before the authorization is closed
+   * Checks credentials. After a failure it resolves with a delay, and with an authorization that refuses
+   * everything.
+   * @param onLapse Is called if the credentials are revoked or expire before the authorization is closed.
    */
   async login(credentials: Credentials, onLapse: (lapse: EvenkeelError) => void): Promise<Authorization> {
     const { address } = credentials;

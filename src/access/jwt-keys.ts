@@ -23,7 +23,9 @@ export interface Surroundings {
 /** Throws if the text is not a JSON Web Key Set. */
 type ParseKeys = (text: string) => JWTVerifyGetKey;
 
-/** The keys of a JWT issuer, from a file or a URL. While they cannot be read, the last ones stay in use. */
+/**
+ * The keys of a JWT issuer, from a file or a URL. While they cannot be read, the last good keys stay in use.
+ */
 export class IssuerKeys {
   readonly #source: string;
   readonly #isUrl: boolean;
@@ -32,7 +34,7 @@ export class IssuerKeys {
   #keys: JWTVerifyGetKey | null = null;
   #readAtMs = -Infinity;
   #reading: Promise<void> | null = null;
-  /** Null unless the last attempt to read them failed. */
+  /** The current failure to read the keys, or `null` if the last attempt succeeded. */
   #outage: { readonly reason: string; readonly backoff: Backoff; readonly retryAtMs: number } | null = null;
 
   private constructor(source: string, parse: ParseKeys, around: Surroundings) {
@@ -43,7 +45,8 @@ export class IssuerKeys {
   }
 
   /**
-   * Reads a file now, and a URL at the first login: a node must start while the issuer is down.
+   * Reads a key file at once, but a URL only at the first login, since a node must be able to start while the
+   * issuer is down.
    * @throws EvenkeelError `invalid_argument` if the file cannot be read
    */
   static async open(source: string, parse: ParseKeys, around: Surroundings): Promise<IssuerKeys> {
@@ -57,10 +60,14 @@ export class IssuerKeys {
     return keys;
   }
 
-  /** Returns the key that a JWT names. Rejects with `unavailable` if the issuer may have it but cannot be asked. */
+  /**
+   * Returns the key that a JWT names. Rejects with `unavailable` if the key is unknown and the issuer cannot
+   * be reached.
+   */
   async find(...jwt: Parameters<JWTVerifyGetKey>): Promise<Awaited<ReturnType<JWTVerifyGetKey>>> {
     const refreshed = this.#refresh(this.#isUrl ? KEY_URL_MAX_AGE_MS : KEY_FILE_MAX_AGE_MS);
-    // An issuer that is known to be down must not delay logins.
+    // A login waits for the refresh only if no outage is known, so that an issuer that is down does not delay
+    // logins.
     if (this.#keys === null || this.#outage === null) await refreshed;
     if (this.#keys === null) throw unavailable();
     try {
@@ -73,7 +80,10 @@ export class IssuerKeys {
     return this.#keys(...jwt);
   }
 
-  /** Reads the keys if they are this old, unless it is too soon after a failure. Never rejects. */
+  /**
+   * Reads the keys again if they are older than `maxAgeMs`, unless it is too soon after a failure. It never
+   * rejects.
+   */
   async #refresh(maxAgeMs: number): Promise<void> {
     const nowMs = this.#around.clock.now();
     if (nowMs - this.#readAtMs < maxAgeMs || nowMs < (this.#outage?.retryAtMs ?? -Infinity)) return;
@@ -103,7 +113,7 @@ export class IssuerKeys {
   }
 }
 
-/** Follows no redirect: it could lead to a URL without TLS. */
+/** Downloads the key set. Redirects are not followed, since one could lead to a URL without TLS. */
 async function download(url: string): Promise<Uint8Array> {
   const response = await fetch(url, {
     headers: { accept: 'application/json, application/jwk-set+json' },
@@ -117,7 +127,10 @@ async function download(url: string): Promise<Uint8Array> {
   throw new Error(`HTTP status ${response.status}${redirect}`);
 }
 
-/** `fetch` says only "fetch failed". The reason is in the cause. */
+/**
+ * Returns the underlying reason of an error. `fetch` itself says only "fetch failed", and puts the reason
+ * into `cause`.
+ */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ');

@@ -5,7 +5,7 @@ import { isRole } from './principal.ts';
 
 type Claims = Readonly<Record<string, unknown>>;
 
-/** A broker's role whose id is the value of a claim, and its limit. */
+/** Matches a broker's role whose id comes from a claim, as in `broker:{CLAIM}`, with an optional limit. */
 const BROKER_BY_CLAIM = /^broker:\{(.+)\}(@.*)?$/;
 
 /**
@@ -27,8 +27,8 @@ export function parseRoleMap(text: string): RoleRule[] | string {
 }
 
 /**
- * Returns the strongest operator's role that the claim with the roles or a rule gives, or else the first broker's role.
- * Limited roles add to it. `sharedRole`: a rule gives the subject this one of many brokers' roles.
+ * Returns the rights that a JWT's claims give: the strongest operator role, or else the first broker role,
+ * plus any limited roles. `sharedRole` is set if a rule has given the subject one of many brokers' roles.
  */
 export function rightsOf(
   claims: Claims,
@@ -53,7 +53,7 @@ export function rightsOf(
 }
 
 function matches({ claim, value }: RoleRule, claims: Claims): boolean {
-  // Many issuers let a user type any address.
+  // An unverified email address matches no rule, since many issuers let a user enter any address.
   if (claim === 'email' && textsOf(claims['email_verified']).includes('false')) return false;
   const found = textsOf(claimAt(claims, claim));
   const isScope = claim === 'scope' || claim === 'scp';

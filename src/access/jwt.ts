@@ -9,21 +9,27 @@ import { unauthenticated, type Principal } from './principal.ts';
 /** By how much the clocks of the issuer and of a node may differ, for `exp` and `nbf`. */
 export const JWT_CLOCK_SKEW_MS = 30_000;
 const MAX_JWT_CHARS = 16 * 1024;
-/** Signatures by a private key only (RFC 8725, 3.1). */
+/** The accepted algorithms, which are all asymmetric signatures (RFC 8725, 3.1). */
 const ALGORITHMS = 'RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519'.split(' ');
-/** OpenID Connect Core 1.0, section 2. */
+/** The form of a valid subject (OpenID Connect Core 1.0, section 2). */
 const SUBJECT = /^[ -~]{1,255}$/;
-/** An issuer signs these with the same keys (RFC 8725, 3.11). */
+/**
+ * The types of JWT that are not for logging in, although an issuer signs them with the same keys (RFC 8725,
+ * 3.11).
+ */
 const NOT_FOR_LOGIN = /^(?:application\/)?(?:logout|secevent|token-introspection)\+jwt$/i;
 
 type Jose = typeof joseModule;
 
-/** Rejects with `unauthenticated`, or with `unavailable` if the issuer's keys cannot be read. */
+/**
+ * Verifies a JWT, and returns its principal. Rejects with `unauthenticated`, or with `unavailable` if the
+ * issuer's keys cannot be read.
+ */
 export type JwtVerifier = (jwt: string) => Promise<Principal>;
 
 /** @throws EvenkeelError `invalid_argument` if the file of keys cannot be read */
 export async function createJwtVerifier(config: JwtConfig, around: Surroundings): Promise<JwtVerifier> {
-  // Most nodes, and all other commands, never load it.
+  // `jose` is loaded only here, since most nodes and all other commands do not need it.
   const jose = await import('jose');
   const parse = (text: string): JWTVerifyGetKey => jose.createLocalJWKSet(parseJson(text));
   const keys = await IssuerKeys.open(config.keys, parse, around);
@@ -49,13 +55,14 @@ export async function createJwtVerifier(config: JwtConfig, around: Surroundings)
     if (NOT_FOR_LOGIN.test(String(protectedHeader.typ)))
       throw unauthenticated(`a JWT of the type ${protectedHeader.typ} is not meant for a login`);
     const { sharedRole, ...rights } = rightsOf(payload, config);
-    // Brokers that share a service account must not share the limits of one principal.
+    // A shared role becomes part of the name, so that brokers with one service account do not share the
+    // limits of one principal.
     const name = sharedRole === null ? `jwt:${sub}` : `jwt:${sub}/${sharedRole}`;
     return { name, ...rights, expiresAtMs: exp * 1_000 + JWT_CLOCK_SKEW_MS, tokenId: null };
   };
 }
 
-/** A JWT without `kid` may fit several keys. */
+/** Verifies a JWT. One without `kid` may match several keys, which are then tried in turn. */
 async function verify(
   jose: Jose,
   jwt: string,
@@ -77,7 +84,10 @@ async function verify(
   }
 }
 
-/** The parser's own message would quote the text, which may be a secret in the wrong file. */
+/**
+ * Parses a key set. The parser's own error is replaced, since it would quote the text, which may be a secret
+ * in the wrong file.
+ */
 function parseJson(text: string): JSONWebKeySet {
   try {
     return JSON.parse(text) as JSONWebKeySet;

@@ -45,7 +45,9 @@ export function hasRole(rights: Rights | null, role: PrincipalRole): boolean {
   return rights !== null && (rights.role === role || limitedFor(rights, role).length > 0);
 }
 
-/** Returns a key, or the beginning of keys and a `*`. */
+/**
+ * Parses one resource pattern into a key, or a key prefix followed by `*`. Returns `null` if it is invalid.
+ */
 function patternOf(text: string): string | null {
   const isPrefix = text.endsWith('*');
   // A prefix is valid if a name can begin with it.

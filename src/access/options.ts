@@ -1,4 +1,7 @@
-/** `accept` checks credentials, but lets a caller without any do everything. It is a step of a rolling change. */
+/**
+ * The values of `--auth`. `accept` checks credentials, but lets a caller without any do everything, as a step
+ * in a rolling change.
+ */
 export const AUTH_MODES = ['off', 'accept', 'require'] as const;
 
 /** Who may call a node, and how much (docs/guides/secure.md). */
@@ -9,9 +12,9 @@ export interface AccessConfig {
   readonly jwt: JwtConfig | null;
   /** Whether `/metrics` needs no credentials. */
   readonly openMetrics: boolean;
-  /** The pace of one principal on this node; 0: any. */
+  /** The most requests a second that one principal may send to this node, or 0 for no limit. */
   readonly requestsPerSecond: number;
-  /** `path` is a file, or `-` for standard output. */
+  /** The audit log, or `null` for none. `path` is a file, or `-` for standard output. */
   readonly auditLog: { readonly path: string; readonly maxBytes: number } | null;
 }
 
@@ -23,11 +26,11 @@ export interface JwtConfig {
   readonly keys: string;
   /** The name of the claim with the roles, or a path to it such as `realm_access.roles`. */
   readonly rolesClaim: string;
-  /** Further roles, for issuers whose JWTs cannot name them. */
+  /** Rules that give further roles, for issuers whose JWTs cannot name roles themselves. */
   readonly roleMap?: readonly RoleRule[];
 }
 
-/** Gives a role to each JWT whose claim is this value, or a list with it. */
+/** Gives a role to each JWT whose claim equals this value, or is a list that contains it. */
 export interface RoleRule {
   /** A name or a path, like `rolesClaim`. */
   readonly claim: string;
@@ -36,7 +39,7 @@ export interface RoleRule {
   readonly role: string;
 }
 
-/** Everybody may do everything. */
+/** The configuration without access control, in which everybody may do everything. */
 export const OPEN_ACCESS: AccessConfig = {
   mode: 'off',
   adminVerifierFile: null,

@@ -34,8 +34,8 @@ export async function prepareAccess(
 }
 
 /**
- * Returns a function that gives the last valid content of the file. Each call also starts to read the file again, so
- * that a new token needs no restart, and a disk that hangs delays no login.
+ * Returns a function that gives the last valid content of the verifier file. Each call also starts a new read
+ * in the background. So a new token needs no restart, and a hanging disk delays no login.
  */
 async function followVerifier(path: string, disk: Disk): Promise<() => string> {
   let verifier = await readVerifier(path, disk);
@@ -62,7 +62,10 @@ async function readVerifier(path: string, disk: Disk): Promise<string> {
   );
 }
 
-/** Lines that wait in memory for a slow reader of standard output, at most. Further ones are lost. */
+/**
+ * The most bytes of audit lines that wait in memory for a slow reader of standard output. Further lines are
+ * lost.
+ */
 const MAX_UNREAD_BYTES = 16 * 1024 * 1024;
 
 /** @throws EvenkeelError `invalid_argument` if the file cannot be opened */
@@ -77,7 +80,7 @@ function openAuditSink({ path, maxBytes }: NonNullable<AccessConfig['auditLog']>
 }
 
 function openStandardOutput(): AuditSink {
-  // `write` throws a failure. Without a listener, its event would also end the process.
+  // The listener keeps a failed write from ending the process. `write` reports the failure by throwing.
   const ignore = (): void => {};
   process.stdout.on('error', ignore);
   return { write: toStandardOutput, close: () => void process.stdout.off('error', ignore) };

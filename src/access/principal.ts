@@ -11,12 +11,15 @@ export interface LimitedRole {
 
 /** A caller that has proven who it is. */
 export interface Principal {
-  /** `token:<name>`, `cert:<role>/<name>` or `jwt:<subject>`. Limits, sessions and the audit log go by it. */
+  /**
+   * The principal's name: `token:<name>`, `cert:<role>/<name>` or `jwt:<subject>`. Limits, sessions and the
+   * audit log use it.
+   */
   readonly name: string;
-  /** Its role for the whole cluster. `null`: it has only limited ones, or its JWT names none. */
+  /** The principal's role for the whole cluster, or `null` if it has only limited roles or none. */
   readonly role: PrincipalRole | null;
   readonly limited?: readonly LimitedRole[];
-  /** Ms since 1970; `null`: never. */
+  /** When the credentials expire, in ms since 1970, or `null` for never. */
   readonly expiresAtMs: number | null;
   /** The id of its token in the replicated state, if it has one. */
   readonly tokenId: string | null;
@@ -25,7 +28,7 @@ export interface Principal {
 /** The caller of a node that asks for no credentials. It may do everything. */
 export const ANONYMOUS: Principal = { name: 'anonymous', role: null, expiresAtMs: null, tokenId: null };
 
-/** What a request needs: a role, the role of some broker, or any role. */
+/** The role that a request needs: a particular role, that of any broker, or any role at all. */
 export type Need = PrincipalRole | 'broker' | 'any';
 
 export function isRole(text: string): text is PrincipalRole {

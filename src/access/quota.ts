@@ -13,40 +13,50 @@ export const QUOTAS = {
 } as const;
 type Counted = keyof typeof QUOTAS;
 
-/** A new incarnation rewrites every assignment of its broker. */
+/** The rate limit on a principal's registrations, each of which rewrites every assignment of its broker. */
 export const REGISTRATIONS = { perSecond: 0.5, burst: 10 };
-/** Proposals of a paced principal on their way through the log. Another principal's write waits behind no more. */
+/**
+ * The most proposals that a rate-limited principal may have in the log at once. Another principal's write
+ * waits behind no more than that.
+ */
 export const PROPOSAL_WINDOW = 16;
 
-/** A connection to which the node has written. */
+/** A client's connection, with the bytes that the client has not read yet. */
 export interface ClientConnection {
   unreadBytes(): number;
   /** Ends the connection and frees those bytes at once. */
   drop(): void;
 }
 
-/** The share of one principal in one node. */
+/** The limits on what one principal may use of one node. */
 export interface Quota {
   /**
-   * Counts something until the returned function is called, once or more often.
+   * Counts a use against its limit until the returned function is called. Calling that function again does
+   * nothing.
    * @throws EvenkeelError with the code of `QUOTAS` if the principal has reached the limit
    */
   take(what: Counted, amount?: number): () => void;
-  /** Every message passes here. `null`: at any pace. */
+  /** The rate limit that every message of the principal passes, or `null` for none. */
   readonly throttle: Throttle | null;
-  /** Every proposal passes here. `null`: any number at once. */
+  /** The limit on the principal's concurrent proposals, or `null` for none. */
   readonly proposals: Semaphore | null;
   /** @throws EvenkeelError `overloaded` if the principal registers too often */
   register(): void;
-  /** Work on the whole state passes here before it joins the node's queue, so that principals take turns. */
+  /**
+   * A gate that work on the whole state passes before it joins the node's queue, so that principals take
+   * turns.
+   */
   readonly turns: Semaphore;
-  /** Each adds and removes itself. */
+  /** The principal's connections. Each connection adds and removes itself. */
   readonly readers: Set<ClientConnection>;
 }
 
 function releaseNothing(): void {}
 
-/** For callers that cannot be told apart. The limits of the node and of each connection still apply. */
+/**
+ * Returns a quota without limits, for callers that cannot be told apart. The limits of the node and of each
+ * connection still apply.
+ */
 export function noQuota(): Quota {
   return {
     take: () => releaseNothing,
@@ -77,7 +87,7 @@ export class PrincipalQuota implements Quota {
     this.#registrations = new RateLimiter(clock, REGISTRATIONS);
   }
 
-  /** Whether it is like a new one, and so can be forgotten. */
+  /** Whether the quota is unused and fully paid, so that it can be forgotten. */
   get isIdle(): boolean {
     const isPaid = this.throttle?.isIdle !== false && this.#registrations.isPaid;
     return isPaid && Object.values(this.#used).every((used) => used === 0);
@@ -99,8 +109,9 @@ export class PrincipalQuota implements Quota {
   }
 
   /**
-   * Drops the connections with the most unread bytes while the principal is over its limit: errors, short answers and
-   * pushes are never refused. One connection may be beyond the limit, as `take` allows.
+   * Drops the connections with the most unread bytes while the principal is over its limit. That is needed
+   * because errors, short answers and pushes are never refused. One connection may exceed the limit, as
+   * `take` allows.
    */
   dropSlowReaders(): void {
     if (this.readers.size < 2) return;

@@ -5,7 +5,7 @@ export class RateLimiter {
   readonly #clock: Clock;
   readonly #unitMs: number;
   readonly #burstMs: number;
-  /** When everything charged so far is paid for. */
+  /** The time at which everything charged so far is paid off. */
   #paidAtMs = -Infinity;
 
   constructor(clock: Clock, { perSecond, burst }: { perSecond: number; burst: number }) {

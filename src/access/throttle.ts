@@ -1,22 +1,28 @@
 import type { Clock } from '../platform/clock.ts';
 import { RateLimiter } from './rate-limiter.ts';
 
-/** Requests that pass without a wait after a quiet time. */
+/** How many requests may pass without a wait after a quiet time. */
 export const REQUEST_BURST = 250;
 /** This many bytes of a message count as one more request. */
 export const BYTES_PER_REQUEST = 4_096;
-/** On a node that is too slow for the pace, this keeps the turns of the event loop short for everybody else. */
+/**
+ * The most requests of one principal in one turn of the event loop. That keeps turns short for everybody else
+ * on a node that cannot keep up with the rate.
+ */
 export const REQUESTS_PER_TURN = 8;
 /** For a watch that starts in the past, this many revisions count as one more request, up to a limit. */
 const REVISIONS_PER_REQUEST = 10;
 const MAX_REPLAY_COST = 100;
 
-/** Lets the messages of one principal through in order: at a pace, and a few in each turn of the event loop. */
+/**
+ * Lets the messages of one principal through in order, at a limited rate and only a few in each turn of the
+ * event loop.
+ */
 export class Throttle {
   readonly #clock: Clock;
   readonly #pace: RateLimiter;
   readonly #onWait: () => void;
-  /** With the cost of each. */
+  /** The callbacks of the waiting messages, each with its cost. */
   readonly #waiting = new Map<() => void, number>();
   #inTurn = 0;
   #isWaking = false;
@@ -48,7 +54,7 @@ export class Throttle {
     this.#waiting.delete(later);
   }
 
-  /** Charges for work that is worth further requests. Later messages wait for it. */
+  /** Charges for extra work, counted in requests. Later messages wait until it is paid off. */
   charge(requests: number): void {
     this.#pace.charge(requests);
     this.#inTurn += requests;

@@ -6,7 +6,7 @@ import { parseRights } from './limited-role.ts';
 import { unauthenticated, type Principal } from './principal.ts';
 import { idOfToken, idOfVerifier, verifies } from './token.ts';
 
-/** The state has the last use of a token to about this precision, so that few uses cost an entry. */
+/** The precision to which the state records a token's last use, so that few uses cost a log entry. */
 export const LAST_USE_STEP_MS = 60_000;
 const DEADLINE_MS = 2_000;
 
@@ -15,7 +15,7 @@ export class TokenKeeper {
   readonly #node: ControlNode;
   readonly #clock: Clock;
   readonly #adminVerifier: (() => string) | null;
-  /** Ids whose last use in the state is out of date. */
+  /** The ids of the tokens whose last use in the state is out of date. */
   readonly #used = new Set<string>();
   #lastCatchUp: Promise<unknown> = Promise.resolve();
   #nextCatchUp: Promise<void> | null = null;
@@ -33,7 +33,8 @@ export class TokenKeeper {
   async identify(token: string): Promise<Principal> {
     const id = idOfToken(token);
     if (id === null) throw unauthenticated('the token is malformed: it must be evk_<id>_<secret>');
-    // Another node may have made it a moment ago.
+    // An unknown token may have just been created through another node, so this node first catches up with
+    // the log.
     if (!this.#node.state.tokens.has(id)) await this.#catchUp();
     const row = this.#node.state.tokens.get(id);
     const rights = parseRights(row?.role ?? '');
@@ -52,7 +53,10 @@ export class TokenKeeper {
     if (this.#clock.wallNow() - lastMs >= LAST_USE_STEP_MS) this.#used.add(id);
   }
 
-  /** Writes what the state lacks. If it rejects, the next call tries again. */
+  /**
+   * Proposes the first admin token and the recent uses of tokens, if the state lacks them. After a failure,
+   * the next call tries again.
+   */
   async flush(): Promise<void> {
     await this.#addAdminToken();
     const ids = [...this.#used].slice(0, MAX_TOKENS_PER_ENTRY);
@@ -62,7 +66,10 @@ export class TokenKeeper {
     for (const id of ids) this.#used.delete(id);
   }
 
-  /** Resolves once the state has every token made before the call. Any number of callers share one round. */
+  /**
+   * Resolves once the state has every token that was created before the call. Concurrent callers share one
+   * read barrier.
+   */
   #catchUp(): Promise<void> {
     if (this.#nextCatchUp !== null) return this.#nextCatchUp;
     const round = this.#lastCatchUp.then(async () => {

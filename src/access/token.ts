@@ -1,9 +1,14 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Random } from '../platform/random.ts';
 
-/** `evk_<id>_<secret>`. The prefix lets secret scanners find a token. The id is public. */
+/**
+ * Matches a token, `evk_<id>_<secret>`. The prefix lets secret scanners find tokens, and the id is public.
+ */
 const TOKEN = /^evk_([0-9a-f]{16})_[0-9a-f]{64}$/;
-/** `sha256:<id>:<salt>:<hash>`. A secret of 256 random bits cannot be guessed, so the hash need not be slow. */
+/**
+ * Matches a verifier, `sha256:<id>:<salt>:<hash>`. A fast hash is enough, since a secret of 256 random bits
+ * cannot be guessed.
+ */
 const VERIFIER = /^sha256:([0-9a-f]{16}):([0-9a-f]{32}):([0-9a-f]{64})$/;
 
 /**

@@ -1,4 +1,5 @@
-// Epochs come from the time of their entry, because a counter goes back with the state (docs/internals/histories.md).
+// Epochs are derived from the time of their log entry, because a counter would go back if the state were
+// restored (docs/internals/histories.md).
 import { reopened, splitShard } from '../../placement/model/index.ts';
 import { COUNTS_PER_MS, MAX_KEPT_COUNTER, MAX_RAISED_EPOCH, type CommandOf } from '../command/index.ts';
 import { inShardOrder, type ClusterState } from '../state/index.ts';
@@ -6,10 +7,10 @@ import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { FINDS_PER_WRITE, rewrite } from './row.ts';
 
 /**
- * Returns the least epoch that an entry may open. A clock that is centuries ahead counts for nothing, or it would use the
- * counters up.
+ * Returns the lowest epoch that an entry may open. A clock that is centuries ahead is ignored, since it would
+ * use up the counters.
  *
- * @param wallMs the time of the entry, ms since 1970
+ * @param wallMs The time of the entry, in ms since 1970.
  */
 export function epochFloorAt(wallMs: number): number {
   const floor = wallMs * COUNTS_PER_MS;
@@ -24,7 +25,10 @@ export function widenEpochs(state: ClusterState): Outcome {
   return done({});
 }
 
-/** Each leader opens its shard again, as after a registration. A shard without a leader gets the epoch with its next one. */
+/**
+ * Raises the epochs of shards above a number. Each leader opens its shard again, as after a registration. A
+ * shard without a leader gets the higher epoch with its next leader.
+ */
 export function* raiseEpochs(
   state: ClusterState,
   { above, resources }: CommandOf<'raiseEpochs'>,

@@ -15,7 +15,7 @@ export function growthProblem(
   bytes: number,
 ): Outcome | null {
   const maxBytes = Math.min(state.maxBytes ?? Infinity, MAX_STATE_BYTES);
-  // The history has its own limit, and an operator cannot shrink it.
+  // The history is not counted, since it has its own limit and an operator cannot shrink it.
   const planned = state.bytes - (state.history?.bytes ?? 0) + state.unplacedShards * SHARD_BYTES;
   if (bytes <= 0 || planned + bytes <= maxBytes) return null;
   return refuse(

@@ -33,7 +33,7 @@ import { evidenceOf, newCreatedRevision } from './resource.ts';
 
 type Rows = Pick<ImportPart, 'brokers' | 'resources' | 'assignments'>;
 
-/** Keeps one part of an import. Readers do not see its rows until the import is committed. */
+/** Stages one part of an import. Readers do not see its rows until the import is committed. */
 export function importPart(state: ClusterState, { type: _type, ...part }: CommandOf<'importPart'>): Outcome {
   const full = growthProblem(state, `part ${part.part} of import ${part.importId}`, bytesOf(part));
   if (full !== null) return full;
@@ -88,17 +88,18 @@ export function* importCommit(state: ClusterState, command: CommandOf<'importCom
   if (refusal !== null) return refusal;
   const times = new ImportedTimes(yield* fileTime(rows, command.timeMs), state.timeMs);
   state.imports.drop(importId);
-  // All at once, or the history would list their ends in the order of a map.
+  // The stops are cleared together. Ending them one by one would record their ends in the order of a map.
   if (state.stops.length > 0) state.setStops([]);
   if (recovers !== undefined) state.noteOrigin({ recovers });
   yield* clear(state, kept);
   putBrokers(state, rows, times);
   yield* putResources(state, rows);
   yield* putAssignments(state, rows, { times, kept, isRecovery: recovers !== undefined });
-  // A file of an earlier release cannot have this key, and must not turn it on.
+  // `balanceTotals` stays off if the file does not mention it, since a file of an earlier release cannot have
+  // that key.
   const keepsOff = state.policy.balanceTotals === false && command.policy.balanceTotals === undefined;
   state.setPolicy(keepsOff ? policyRow({ ...command.policy, balanceTotals: false }) : command.policy);
-  // One event stands for all that the rows have caused.
+  // The planner's events for the single rows are replaced by one event, `imported`.
   state.answerEvents(state.appliedIndex);
   state.noteEvent({ event: 'imported' });
   if (stops.length > 0)
@@ -107,7 +108,10 @@ export function* importCommit(state: ClusterState, command: CommandOf<'importCom
   return done({ brokers: brokers.length, resources: resources.length, assignments: assignments.length });
 }
 
-/** Committed rows are larger than staged ones, and shards without an assignment will get one. */
+/**
+ * Checks that the state has room for the committed import. Committed rows are larger than staged ones, and
+ * shards without an assignment will get one.
+ */
 function sizeProblem({ imports, maxBytes }: ClusterState, importId: string, rows: Rows): Outcome | null {
   const { brokers, resources, assignments } = rows;
   const unplaced = resources.reduce((sum, { shards }) => sum + shards, 0) - assignments.length;
@@ -130,10 +134,12 @@ function recoveryProblem(kept: ReadonlySet<string>, { assignments }: Rows): Outc
     : null;
 }
 
-/** Deletes all but the `kept` resources. If there are any, the brokers stay too, and keep their leases. */
+/**
+ * Deletes all resources but the `kept` ones. If any are kept, the brokers stay too, and keep their leases.
+ */
 function* clear(state: ClusterState, kept: ReadonlySet<string>): Sliced<void> {
   for (const row of state.assignments.list()) {
-    // Writing a row again tells its brokers the `minInSync` of the file.
+    // The row of a kept shard is written again, which tells its brokers the file's `minInSync`.
     if (kept.has(splitShard(row.shard).resource)) state.putAssignment(withAim(row, undefined));
     else state.deleteAssignment(row.shard);
     yield;
@@ -192,15 +198,18 @@ function* putAssignments(
   { times, kept, isRecovery }: { times: ImportedTimes; kept: ReadonlySet<string>; isRecovery: boolean },
 ): Sliced<void> {
   const given = rows.assignments.map((row) => row.generation);
-  // A lost cluster may have used every epoch up to now. Those of the file are in the records, so they count in any case.
+  // A lost cluster may have used every epoch up to now. The file's epochs are already in the records, so the
+  // new ones must exceed those too.
   const ofLostCluster = isRecovery ? Math.max(highest(given), state.epochFloor - 1) : 0;
   const generations = rebase(Math.max(state.maxGeneration, ofLostCluster), given);
-  // Aims belong to a layout of the old cluster, and past failures to brokers that have not registered here yet.
+  // Aims and past failures are not imported. They belong to the old cluster's layout, and to brokers that
+  // have not registered here yet.
   for (const row of rows.assignments) {
     yield;
     const { shard, move, home } = row;
     if (kept.size > 0 && kept.has(splitShard(shard).resource)) continue;
-    // The fields are named, because V8 is several times slower at spreading a row and adding to it.
+    // The fields are listed one by one, because V8 is several times slower at spreading a row and adding to
+    // it.
     const imported = {
       shard,
       leader: row.leader,
@@ -221,16 +230,17 @@ function* putAssignments(
       decision: null,
     } as const;
     const stored = withMeasures(home === undefined ? imported : { ...imported, home }, row);
-    // The row begins one epoch after its newest copy, whose length the file does not tell.
+    // The shard resumes one epoch after its newest copy. The file does not give that copy's length, so the
+    // end is the highest possible.
     const resumed = { epoch: imported.epoch, lastEpoch: Math.max(0, row.epoch - 1), end: MAX_KEPT_COUNTER };
     state.putAssignment(isRecovery && hasFeature(state, 'evidence') ? { ...stored, resumed } : stored);
   }
 }
 
 /**
- * Returns a function that maps a generation or incarnation of the file to one of this cluster. A new cluster keeps
- * the numbers of the file, unless they are close to the limit. Any other cluster gives every row the first number
- * that it has not used yet, so that no broker or watcher takes an imported row for one that it has seen.
+ * Returns a function that maps a generation or incarnation of the file to one of this cluster. A new cluster
+ * keeps the file's numbers, unless they are close to the limit. Any other cluster gives every row its first
+ * unused number, so that no broker or watcher mistakes an imported row for one that it has seen.
  */
 function rebase(used: number, given: readonly number[]): (value: number) => number {
   return used === 0 && highest(given) <= MAX_KEPT_COUNTER ? (value) => value : () => used + 1;
@@ -257,7 +267,10 @@ function* resourcesWithRecords(state: ClusterState): Sliced<Set<string>> {
   return keys;
 }
 
-/** Refuses a file that has no place for all records of the `kept` resources, or for the brokers that stay. */
+/**
+ * Refuses a file that cannot hold all records of the `kept` resources, or that leaves no room for the brokers
+ * that stay.
+ */
 function keptProblem(state: ClusterState, kept: ReadonlySet<string>, file: ClusterRows): Outcome | null {
   if (kept.size === 0) return null;
   const given = new Map(file.resources.map((row) => [resourceKey(row), row]));
@@ -308,7 +321,10 @@ export class ImportedTimes {
     this.#latestMs = nowMs + modeChangeFields.forMs.max;
   }
 
-  /** Only the end of a broker's mode lies ahead. It stays within the time that an operator may give. */
+  /**
+   * Converts one time of the file. Only the end of a broker's mode lies in the future, and it is capped at
+   * the longest mode that an operator may set.
+   */
   at(fileMs: number): number {
     return Math.min(Math.max(0, fileMs + this.#shiftMs), this.#latestMs);
   }

@@ -14,7 +14,7 @@ import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
 import { FINDS_PER_WRITE } from './row.ts';
 
-/** Keeps one part of a layout. The last part has the header, and makes all parts visible at once. */
+/** Stages one part of a layout. The last part has the header, and makes all parts visible at once. */
 export function* layoutPart(state: ClusterState, { part, aims, last }: CommandOf<'layout'>): Sliced<Outcome> {
   if (part === 0) state.dropLayoutParts();
   const expected = state.layoutParts.rows.size;
@@ -23,7 +23,8 @@ export function* layoutPart(state: ClusterState, { part, aims, last }: CommandOf
   if (last === null) return done({ part });
   const outcome = yield* commit(state, last.header);
   if (outcome.ok) state.answerEvents(last.answers);
-  // After a rename that the layout has not seen, its aims may have reached the shards of another resource.
+  // If a resource was renamed after the layout was made, its aims may have landed on another resource's
+  // shards. So a new layout is requested.
   const isMisaimed = aims.length > 0 && state.events.some(({ cause }) => cause.event === 'resource_renamed');
   if (outcome.ok && isMisaimed) state.noteEvent({ event: 'aim_missed' });
   state.dropLayoutParts();
@@ -65,7 +66,7 @@ function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
   return done({ id });
 }
 
-/** Lets the optional moves of the layout that stands start. */
+/** Approves the current layout, which lets its optional moves start. */
 export function approveLayout(state: ClusterState, { id }: CommandOf<'approveLayout'>): Outcome {
   const { layout } = state;
   const refusal = verdictRefusal(state, id);
@@ -99,7 +100,7 @@ export function rebalance(state: ClusterState): Outcome {
   if (layout === null || state.assignments.size === 0)
     return refuse('refused', 'no shard is placed yet, so there is nothing to balance');
   state.noteEvent({ event: 'rebalance' });
-  // The leader starts a pass when something changes.
+  // The layout is written again unchanged, because the leader starts a pass only when the state changes.
   state.setLayout(layout);
   return done({ id: layout.id + 1 });
 }
@@ -108,7 +109,10 @@ function aimedRows(state: ClusterState): Sliced<AssignmentRow[]> {
   return inShardOrder(state.aimed.list(), FINDS_PER_WRITE);
 }
 
-/** Returns whether the row changed. Its generation stays: no report or step depends on an aim. */
+/**
+ * Sets a row's aim, and returns whether the row changed. The generation stays, since no report or step
+ * depends on an aim.
+ */
 function setAim(state: ClusterState, row: AssignmentRow, aim: Aim | undefined, homed = row): boolean {
   const next = withAim(homed, aim);
   if (homed === row && JSON.stringify(next.aim) === JSON.stringify(row.aim)) return false;

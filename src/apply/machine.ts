@@ -50,7 +50,7 @@ import { once, openSession } from './session.ts';
 import { createToken, revokeToken, useTokens } from './token.ts';
 import { evictBroker, readmitBroker } from './brokers/eviction.ts';
 
-/** After about this many rows, and at most twice as many, `apply` returns so that other work can run. */
+/** `apply` returns after about this many rows, and at most twice as many, so that other work can run. */
 export const ROWS_PER_SLICE = 200;
 
 /**
@@ -87,7 +87,7 @@ export class Machine implements StateMachine {
       let step = running.next();
       while (step.done !== true) {
         rows += 1;
-        // A short entry is always finished: there is no frozen view for it.
+        // Only an entry for which the view is frozen can pause. A short entry is always finished at once.
         if (rows >= ROWS_PER_SLICE && this.isPartWay) {
           this.#running = running;
           return results;
@@ -96,7 +96,7 @@ export class Machine implements StateMachine {
       }
       rows += 1;
       results.push(step.value);
-      // Return after a long entry, so that a snapshot can be taken before the next.
+      // `apply` returns after a long entry, so that a snapshot can be taken before the next one.
       if (begun !== null) return results;
     }
     return results;
@@ -148,7 +148,7 @@ export class Machine implements StateMachine {
     const state = this.#state;
     if (entry.kind !== 'command') {
       state.begin(entry.index, 0);
-      // A term begins with a no-op: no leader will finish what the last one has begun.
+      // A no-op begins a new term, so the parts of the last leader's unfinished layout are dropped.
       if (entry.kind === 'noop') state.dropLayoutParts();
       state.end();
       return null;
@@ -164,7 +164,8 @@ export class Machine implements StateMachine {
     state.begin(entry.index, timeMs);
     state.maxBytes = maxStateBytes;
     state.epochFloor = hasClockEpochs(state) ? epochFloorAt(wallMs) : 0;
-    // Check the term before the session: a refused command has not run, so its retry must not get a stored answer.
+    // The term is checked before the session. A command that is refused for its term has not run, so no
+    // answer must be stored for its retry.
     const result =
       inTerm === null || inTerm === entry.term
         ? yield* once(state, request, () => run(state, command))
@@ -176,12 +177,17 @@ export class Machine implements StateMachine {
   }
 }
 
-/** Not `{ ...set, history }`: in Node 20 that gives every set a hidden class of its own. */
+/**
+ * Adds history rows to a change set. The fields are listed, because in Node 20 `{ ...set, history }` gives
+ * every set its own hidden class.
+ */
 function withHistory(set: ChangeSet, history: readonly HistoryRow[]): ChangeSet {
   return history.length === 0 ? set : { revision: set.revision, changes: set.changes, history };
 }
 
-/** Returns how many rows a command may touch. Before a long one, the view of the readers is frozen. */
+/**
+ * Returns how many rows a command may touch. The readers' view is frozen before a command that touches many.
+ */
 function rowsOf(state: ClusterState, command: Command): number {
   switch (command.type) {
     case 'registerBroker':
@@ -264,8 +270,8 @@ function* run(state: ClusterState, command: Command): Sliced<CommandResult> {
 }
 
 /**
- * Refuses commands that write assignments once generations have reached their limit: a snapshot could not be read
- * past it.
+ * Refuses commands that write assignments once generations have reached their limit, since a snapshot with
+ * higher ones could not be read.
  */
 function generationsProblem(state: ClusterState, { type }: Command): Problem | null {
   if (state.maxGeneration < MAX_COUNTER || !WRITES_ASSIGNMENTS.has(type)) return null;

@@ -1,6 +1,6 @@
 import type { ErrorCode } from '../errors.ts';
 
-/** The outcome of a command: a value, or the reason why it wrote nothing. */
+/** The outcome of a command: a value, or the reason why the command wrote nothing. */
 export type Outcome =
   | { readonly ok: true; readonly value: unknown }
   | { readonly ok: false; readonly code: ErrorCode; readonly message: string };

@@ -4,7 +4,10 @@ import type { ClusterState } from '../state/index.ts';
 import { done, refuse, type Outcome } from './outcome.ts';
 import { rewrite, servedBefore } from './row.ts';
 
-/** Takes a shard from its worker, and gives it to no other. The row goes on naming that worker, but not as in sync. */
+/**
+ * Takes a shard from its worker, and gives it to no other. The row still names that worker as leader, but not
+ * as in sync.
+ */
 export function parkShard(
   state: ClusterState,
   { shard, reason, crashes, on, forMs }: CommandOf<'parkShard'>,
@@ -13,7 +16,7 @@ export function parkShard(
   if (row === undefined) return noRow(shard);
   if (!hasWorkerLabel(state.resources.get(splitShard(shard).resource)?.constraints?.brokers))
     return refuse('refused', `${shard} is a shard of brokers, and only the shards of workers can be parked`);
-  // The decision of an operator stands.
+  // An automatic parking does not replace one that is already in place, such as an operator's.
   if (row.parked !== undefined && forMs !== null) return done({ shard });
   const { leader, inSync } = row;
   const owner = state.brokers.get(leader);
@@ -35,8 +38,8 @@ export function parkShard(
 }
 
 /**
- * Lets a parked shard have an owner again. A process that served it when it was parked may not have heard of that, so
- * while that process runs, it gets the shard back.
+ * Lets a parked shard have an owner again. If the process that served it still runs, that process gets it
+ * back, since it may never have learnt of the parking.
  */
 export function unparkShard(
   state: ClusterState,

@@ -24,7 +24,7 @@ import { cut, done, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { resourceOf } from './resource.ts';
 import { keepsDrained, servedBefore } from './row.ts';
 
-/** The later steps of a move keep the decision that started it. */
+/** The steps that continue a move. They keep the decision that started the move. */
 const LATER_STEPS: readonly PlacementRow['step'][] = ['fence', 'cutOver', 'seat', 'drop', 'abandon'];
 
 /** Writes the planned rows in order. Each is written unchanged or refused, and has its own result. */
@@ -75,7 +75,8 @@ function writeRow(state: ClusterState, row: PlacementRow, decision: Decision): R
   const written = writeStep(current, row, state);
   const next = byHand ? withAim(written, undefined) : written;
   state.noteEvent(stepEvent(current, next, row.step, byHand, state.brokers.get(next.leader)));
-  // A layout that is being made counts on its own promotions.
+  // Only a promotion made outside any layout asks for a new layout. One that is being made already allows for
+  // its own promotions.
   if (row.rule === WITHOUT_LAYOUT) state.noteEvent({ event: 'leader_needed', shard });
   const stored = {
     drained: current !== undefined && current.drained && keepsDrained(current, next),
@@ -85,7 +86,7 @@ function writeRow(state: ClusterState, row: PlacementRow, decision: Decision): R
   };
   const isAfterAbandonment = current === undefined && resource.abandoned === true;
   const resumed = isAfterAbandonment ? { epoch: next.epoch, lastEpoch: 0, end: 0 } : current?.resumed;
-  // V8 is several times slower at spreading a row and adding to it.
+  // `Object.assign` is used because V8 is several times slower at spreading a row and adding to it.
   state.putAssignment(Object.assign({}, next, stored, resumed && { resumed }));
   return { shard, result: 'accepted', detail: '' };
 }
@@ -105,7 +106,10 @@ function servedAfter(current: AssignmentRow | undefined, next: Assignment): Serv
   return next.leader === current.leader ? current.served : servedBefore(current);
 }
 
-/** Returns the decision of a row. If that of the row before is equal, as for new shards, they share it. */
+/**
+ * Returns the decision to store with a row. Equal decisions of consecutive rows, as for new shards, share one
+ * object.
+ */
 function decisionOf(state: ClusterState, row: PlacementRow, before: Decision | undefined): Decision {
   const { step, reason, rule } = row;
   const detail = cut(row.detail, MAX_DETAIL_CHARS);

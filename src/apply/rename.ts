@@ -31,7 +31,8 @@ export function* renameResource(
 /** Writes a resource and its rows under a name that is free. */
 export function* moveToName(state: ClusterState, before: ResourceRow, name: string): Sliced<void> {
   const after = renamed(before, name);
-  // A step or a report for an earlier shard of this name may still be on its way. Its generation must not fit.
+  // The rows get a generation that was never used, so that a late step or report for an earlier shard of this
+  // name is refused.
   const generation = state.maxGeneration + 1;
   state.putResource(after, before);
   for (let number = 0; number < before.shards; number++) {

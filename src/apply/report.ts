@@ -99,7 +99,7 @@ function reportShard(state: ClusterState, broker: string, reported: Reported): R
   const drained = row.drained || reported.drained;
   const change = synced(row, named, state.timeMs);
   if (change === null) {
-    // `drained` alone needs no new generation: no conditional write depends on it.
+    // A change of `drained` alone needs no new generation, since no conditional write depends on it.
     if (drained !== row.drained) state.putAssignment({ ...row, drained });
     return accepted(shard);
   }
@@ -116,12 +116,13 @@ function reportHandler(state: ClusterState, row: AssignmentRow, fails: boolean):
   if (!fails) trustRelease(state, worker);
   if (fails && !isFailing(row)) {
     const failed = failedOnLeader(row, servingIn(state));
-    // In earlier versions, a shard's first failure always counts against its worker.
+    // Before the cluster version with containment, a shard's first failure always damps its worker.
     if (failed.on.length === 1 && !hasFeature(state, 'containment')) damp(state, worker);
     rewrite(state, { ...row, failed }, {});
   } else if (!fails && before !== undefined) {
     rewrite(state, working, {});
-    // It has moved for its failure. If no worker is damped for that, nothing else would ask for a layout.
+    // The shard works after it has moved for a failure. This event asks for a new layout, which nothing else
+    // would do if no worker was damped.
     if (!before.on.includes(leader) && hasFeature(state, 'containment'))
       state.noteEvent({ event: 'aim_missed', shard });
   }
@@ -129,9 +130,9 @@ function reportHandler(state: ClusterState, row: AssignmentRow, fails: boolean):
 }
 
 /**
- * Returns why a leader may not report itself out of sync, or `null` if it may. A leader does so when it opens a shard
- * and finds a copy in sync with more records than its own. One of those copies then becomes leader, so the report
- * must not add other copies.
+ * Returns why a leader may not report itself out of sync, or `null` if it may. A leader does that when it
+ * finds an in-sync copy with more records than its own. One of those copies then becomes leader, so the
+ * report must not add other copies.
  */
 function selfReportedOutProblem(row: AssignmentRow, named: ReadonlySet<string>): string | null {
   if (named.size === 0) return 'no copy would be in sync';
@@ -152,7 +153,8 @@ function currentRow(
   if (row.generation !== generation) {
     return { shard, result: 'stale', detail: `it is at generation ${row.generation}, not ${generation}` };
   }
-  // The leader came back with a new store. It stays the named leader until another copy is promoted.
+  // A leader that is not in sync has come back with a new store. It stays the named leader until another copy
+  // is promoted, but may not report.
   if (!row.inSync.includes(broker)) {
     return { shard, result: 'not_leader', detail: `${broker} has no copy of it in sync` };
   }

@@ -60,7 +60,7 @@ function growthOf({ before, after }: ResourceChange): number {
   return Math.max(0, longer) + (after.shards - (before?.shards ?? 0)) * SHARD_BYTES;
 }
 
-/** Measures only the fields that differ. */
+/** Returns by how many bytes a change grows a resource. Only the fields that differ are measured. */
 function bytesAdded(before: Resource, after: Resource): number {
   let bytes = 0;
   for (const key of RESOURCE_KEYS) {
@@ -84,7 +84,7 @@ function* write(state: ClusterState, { action, before, after }: ResourceChange):
       });
       return;
     case 'alter':
-      // V8 is several times slower at spreading two objects into one.
+      // `Object.assign` is used because V8 is several times slower at spreading two objects into one.
       state.putResource(Object.assign(evidenceOf(before), after));
       if (after.minInSync !== before.minInSync || after.exclusive !== before.exclusive)
         yield* resend(state, before);
@@ -103,7 +103,10 @@ export function* removeResource(state: ClusterState, resource: Resource): Sliced
   state.deleteResource(resourceKey(resource));
 }
 
-/** Returns the fields of a row that say where its records come from. No change of its settings touches them. */
+/**
+ * Returns the fields of a resource that identify the history of its records. A change of settings must keep
+ * them.
+ */
 export function evidenceOf({
   createdRevision,
   namedAt,
@@ -117,7 +120,10 @@ export function newCreatedRevision(state: ClusterState): number {
   return state.appliedIndex + (state.origin.createdFloor ?? 0);
 }
 
-/** Brokers watch only assignments, and learn a setting of the resource with each of its rows. */
+/**
+ * Writes all rows of a resource again. Brokers watch only assignments, and learn the resource's settings from
+ * its rows.
+ */
 function* resend(state: ClusterState, resource: ResourceRow): Sliced<void> {
   for (let number = 0; number < resource.shards; number++) {
     const row = state.assignments.get(shardKey(resource, number));

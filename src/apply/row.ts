@@ -5,7 +5,7 @@ import type { Sliced } from './outcome.ts';
 /** Finding or sorting this many rows takes as long as writing one. */
 export const FINDS_PER_WRITE = 10;
 
-/** The changes of one row. They include the fields that only a live cluster has, not the simulated one. */
+/** The changes to one row, including the fields that only a live cluster has and a simulated one lacks. */
 export type RowPatch = RowChange & Partial<Pick<AssignmentRow, 'drained' | 'stagedIncarnation' | 'served'>>;
 
 /** Writes a changed row at the next generation. With `opensEpoch` it also starts a new epoch. */
@@ -20,8 +20,8 @@ export function rewrite(
 }
 
 /**
- * Whether the fenced leader's report that it has drained is still valid: the fence is the same, and its destination
- * in sync.
+ * Whether a fenced leader's report that it has drained still holds after the change. It does if the fence is
+ * the same, and the destination is in sync.
  */
 export function keepsDrained(row: Assignment, next: Assignment): boolean {
   return (
@@ -47,7 +47,9 @@ export function* rowsOn(state: ClusterState, broker: string): Sliced<AssignmentR
   return yield* inShardOrder(found, FINDS_PER_WRITE);
 }
 
-/** Returns `served` for a row that gets a new leader process, which has not served the shard yet. */
+/**
+ * Returns the value of `served` for a row whose leader is a new process that has not served the shard yet.
+ */
 export function servedBefore({ served }: AssignmentRow): Served {
   return served === 'never' ? 'never' : 'before';
 }

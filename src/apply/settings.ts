@@ -28,13 +28,16 @@ export function raiseVersion(state: ClusterState, { to }: CommandOf<'raiseVersio
     const policy = policyAfterRise(state, to);
     state.setClusterVersion(to);
     if (policy !== state.policy) state.setPolicy(policy, { keepsLayout: true });
-    // The history of a new cluster does not begin with this.
+    // The rise is left out of the history of a new cluster, which has no event yet.
     if (state.history.size > 0) state.markRevision();
   }
   return done({ version: state.clusterVersion });
 }
 
-/** An upgrade alone must give up no zone. So a cluster that has zones and shards takes `balanceTotals` only when asked. */
+/**
+ * Returns the policy after the cluster's version rises. A cluster that has zones and shards keeps
+ * `balanceTotals` off, since an upgrade alone must not give up any zone.
+ */
 export function policyAfterRise(state: ClusterState, to: number): Policy {
   const brings = hasFeature({ clusterVersion: to }, 'balancedTotals') && !hasFeature(state, 'balancedTotals');
   const isInUse = state.assignments.size > 0 && [...state.brokers.values()].some(({ zone }) => zone !== null);
@@ -56,7 +59,10 @@ export function cancelMoves(state: ClusterState, command: CommandOf<'cancelMoves
   return setStops(state, command, withCancellation(state.stops, command));
 }
 
-/** It also works while the state is full: an operator must always be able to stop moves. */
+/**
+ * Writes the list of pauses and cancellations. It works even while the state is full, since an operator must
+ * always be able to stop moves.
+ */
 function setStops(state: ClusterState, { scope, name }: Scope, stops: readonly Stop[]): Outcome {
   if (scope === 'broker' && !state.brokers.has(name)) return refuse('not_found', noneNamed('broker', name));
   if (scope === 'resource' && !state.resources.has(name))

@@ -6,7 +6,7 @@ import { noneNamed } from '../errors.ts';
 /** Adds a token, and deletes those that expired long ago. It also works while the state is full. */
 export function createToken(state: ClusterState, { token, keepsExpired }: CommandOf<'createToken'>): Outcome {
   const { id, name, bootstrap, createdAtMs } = token;
-  // Every node proposes the bootstrap token.
+  // A repeated bootstrap token is no error, since every node proposes it.
   if (bootstrap && state.tokens.has(id)) return done({ id });
   if (state.tokens.has(id) || named(state, name) !== undefined) {
     return refuse('already_exists', `the token ${name} exists: choose another name, or revoke it first`);
@@ -16,7 +16,7 @@ export function createToken(state: ClusterState, { token, keepsExpired }: Comman
     ({ expiresAtMs }) =>
       mayDelete && expiresAtMs !== null && expiresAtMs + EXPIRED_TOKEN_KEPT_MS < createdAtMs,
   );
-  // A bootstrap token is the way back in, so it always fits.
+  // The limit does not apply to a bootstrap token, which is how a locked-out operator gets back in.
   if (!bootstrap && state.tokens.size - old.length >= MAX_TOKENS) {
     return refuse('limit_exceeded', `the cluster has ${MAX_TOKENS} tokens, its limit: revoke some first`);
   }

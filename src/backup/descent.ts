@@ -1,9 +1,12 @@
-// Whether one backup continues another (docs/internals/histories.md).
+// Decides whether one backup continues the history of another (docs/internals/histories.md).
 import type { HistoryRow, StateView } from '../state/index.ts';
 
 type Event = Pick<HistoryRow, 'id' | 'revision' | 'wallMs' | 'event'>;
 
-/** What places a state in a history. It is small beside the state, so that many backups can be compared. */
+/**
+ * The facts that locate a state within a cluster's history. They are much smaller than the state, so that
+ * many backups can be compared.
+ */
 export interface Descent {
   readonly revision: number;
   readonly origin: StateView['origin'];
@@ -11,7 +14,7 @@ export interface Descent {
   readonly isBlank: boolean;
   /** The events that the state still has, by id. */
   readonly events: ReadonlyMap<number, Event>;
-  /** Its last event, and its last major one, which later states keep for longer. */
+  /** The state's last event, and its last major event, which later states keep for longer. */
   readonly lastEvents: readonly Event[];
   readonly lastId: number;
 }
@@ -30,29 +33,37 @@ export function descentOf({ revision, origin, history, brokers, resources }: Sta
   };
 }
 
-/** Whether `later` has gone through all that `earlier` had, so that a backup of it can take the other's place. */
+/**
+ * Whether `later` has gone through the whole history of `earlier`, so that a backup of `later` can replace
+ * one of `earlier`.
+ */
 export function continues(later: Descent, earlier: Descent): boolean {
   const { lineage } = earlier.origin;
   if (earlier.isBlank) return true;
   if (later.revision < earlier.revision || later.lastId < earlier.lastId) return false;
-  // Nodes that have gone back begin with an election, at a revision that the first history has used otherwise.
+  // If the next event has an older revision, the nodes went back in time and reused revisions, so the
+  // histories differ.
   if ((later.events.get(earlier.lastId + 1)?.revision ?? Infinity) < earlier.revision) return false;
-  // A cluster gets its lineage from its first broker. A state names the lineage before its last restore, and no earlier one.
+  // The lineages must be related, unless that cannot be seen: a cluster has none before its first broker, and
+  // a state remembers only the lineage before its last restore.
   const restores = [...later.events.values()].filter(
     ({ id, event }) => event === 'restored' && id > earlier.lastId,
   );
   if (lineage !== undefined && restores.length < 2 && !areRelated(later, earlier)) return false;
   const last = earlier.lastEvents.find(({ id }) => later.events.has(id));
-  // The history no longer reaches that far.
+  // The later history no longer reaches back to the earlier one's last events, so only the lineages can be
+  // compared.
   if (last === undefined) return lineage === undefined || areRelated(later, earlier);
   const same = later.events.get(last.id);
   return same?.revision === last.revision && same.wallMs === last.wallMs;
 }
 
 /**
- * Whether an operator has restored or rebuilt `later` from some state of the cluster of `earlier`, perhaps an older one.
+ * Whether `later` was restored or rebuilt from some state of the cluster of `earlier`, perhaps from an older
+ * one.
  *
- * @param nowMs when `later` was backed up. A lineage is the time of its restore, so one after that comes from a wrong clock
+ * @param nowMs When `later` was backed up. A lineage is the time of a restore, so a lineage after `nowMs`
+ * comes from a wrong clock.
  */
 export function isRestoredFrom(later: Descent, earlier: Descent, nowMs = Infinity): boolean {
   const { lineage } = earlier.origin;

@@ -15,9 +15,12 @@ import {
   type ClusterState,
 } from '../state/index.ts';
 
-/** The number in the first line. Every client that stores a backup must know it, so a higher one ends old backup jobs. */
+/**
+ * The version in a backup's first line. Every client that stores a backup must know it, so raising it would
+ * break old backup jobs.
+ */
 const FRAME = 1;
-/** `format` of the JSON. Only a reader that needs the whole state must know it. */
+/** The version in the field `format` of the JSON. Only a reader that needs the whole state must know it. */
 const FORMAT = 2;
 const MAGIC = 'evenkeel-backup';
 const DIGEST_BYTES = 32;
@@ -25,11 +28,11 @@ const NEWLINE = 0x0a;
 
 const headerSchema = z.object({
   clusterId: z.string(),
-  /** The member whose state it is. */
+  /** The member whose state was backed up. */
   member: z.string(),
   /** The release that wrote the file. */
   release: z.string(),
-  /** Ms since 1970. */
+  /** When the backup was made, in ms since 1970. */
   createdAtMs: z.int(),
   term: z.int(),
   /** The peer addresses of the group, by member. */
@@ -42,7 +45,7 @@ const wholeSchema = z.object({ snapshot: z.array(z.string()) });
 
 export type BackupHeader = Readonly<z.infer<typeof headerSchema>>;
 
-/** A backup whose digest is right. */
+/** A decoded backup whose digest has been checked. */
 export interface Backup {
   readonly header: BackupHeader;
   readonly state: ClusterState;
@@ -106,7 +109,10 @@ export function decodeBackup(file: Buffer, source: string): Backup {
   return { header, state: decodeSnapshot(Buffer.concat(parts)) };
 }
 
-/** Like `decodeBackup`, but of a newer release's backup it returns the part that all releases know. Never restore that. */
+/**
+ * Like `decodeBackup`, but for a backup from a newer release it returns the part that all releases can read.
+ * That part must never be restored.
+ */
 export function decodeKnownPart(file: Buffer, source: string): Backup {
   try {
     return decodeBackup(file, source);

@@ -34,7 +34,8 @@ export async function restoreDirectory(backup: Backup, founder: Founder, place: 
   try {
     await opened.storage.load();
     const group = { state, term: backup.header.term + 1, address: founder.address };
-    // A node with a log and without `group.json` refuses to start, so an interruption between the two does no harm.
+    // An interruption between these two writes is harmless, since a node with a log but no `group.json`
+    // refuses to start.
     await writeLog(opened, group, place);
     await writeGroupFile(opened, group, place);
   } finally {
@@ -74,11 +75,14 @@ export async function recoverDirectory(
 interface NewGroup {
   readonly state: ClusterState;
   readonly term: number;
-  /** The peer address of its only member. */
+  /** The peer address of the group's only member. */
   readonly address: string;
 }
 
-/** Keeps the node from starting until `group.json` is written again: it would take old members for those of the new log. */
+/**
+ * Marks `group.json` so that the node cannot start until it is written again. Otherwise the node would take
+ * the old members for members of the new log.
+ */
 async function markRecovering({ disk, directory }: Place): Promise<void> {
   const path = join(directory, 'group.json');
   const group = await readGroup(disk, path);
@@ -108,7 +112,7 @@ async function writeLog(
   });
 }
 
-/** Gives the group a new id, so members of the old one are refused. */
+/** Writes `group.json` with a new group id, so that members of the old group are refused. */
 async function writeGroupFile(
   { identity: { memberId: id, directoryId } }: DataDirectory,
   { state, address }: NewGroup,

@@ -7,9 +7,9 @@ import { sleep } from '../platform/waits.ts';
 import { VERSION } from '../version.ts';
 import { backupParts } from './file.ts';
 
-/** A chunk ends with the part that passes this size. */
+/** A chunk ends with the part that takes it past this size. */
 const CHUNK_BYTES = 256 * 1024;
-/** Each backup keeps the rows of its moment in memory. */
+/** The most backups that may be open at once, since each keeps the rows of its moment in memory. */
 const MAX_OPEN_BACKUPS = 4;
 /** A backup that is not read for this long is dropped, ms. */
 const IDLE_MS = 60_000;
@@ -25,7 +25,10 @@ interface OpenBackup {
   /** The last chunk is kept, so that a retry gets it again. */
   last: { readonly number: number; readonly chunk: Promise<Chunk> } | null;
   isDone: boolean;
-  /** Whether the client says when it has stored the file. Otherwise the backup counts once it is sent. */
+  /**
+   * Whether the client will confirm that it has stored the file. Otherwise the backup counts as made once it
+   * is sent.
+   */
   readonly willConfirm: boolean;
   timer: Timer | null;
 }
@@ -38,7 +41,7 @@ interface OpenBackup {
  */
 export function serveBackups(node: ControlNode, machine: Machine, clock: Clock): () => void {
   const open = new Map<number, OpenBackup>();
-  // An id of an earlier process must not fit.
+  // Ids start at the wall time, so that an id from an earlier process matches no backup of this one.
   let lastId = Math.floor(clock.wallNow());
   let lastSentId: number | null = null;
   const drop = (id: number): void => {
@@ -100,7 +103,8 @@ export function serveBackups(node: ControlNode, machine: Machine, clock: Clock):
     return chunk;
   });
   node.serve('backup.confirm', async ({ backupId }) => {
-    // Storing may take longer than a backup stays open.
+    // The last backup sent can be confirmed after it has been dropped, since storing it may take longer than
+    // it stays open.
     const isWhole = open.get(backupId)?.isDone ?? backupId === lastSentId;
     if (!isWhole)
       throw new EvenkeelError(

@@ -10,23 +10,24 @@ import { upgradeNodeDirectory } from '../upgrade/index.ts';
 import { VERSION } from '../version.ts';
 import { backupParts } from './file.ts';
 
-/** A node's data directory, and what working on it needs. */
+/** A node's data directory, with the disk, randomness and time that working on it needs. */
 export interface Place {
   readonly disk: Disk;
   readonly random: Random;
   readonly directory: string;
   /** Now, ms since 1970. */
   readonly wallMs: number;
-  /** The size in which the members exchange snapshots, if it is not Raft's default. */
+  /** The size of the chunks in which members exchange snapshots, if it is not Raft's default. */
   readonly snapshotChunkBytes?: number | undefined;
 }
 
 /**
- * Returns a backup file of a stopped node. It includes the end of the log that the node did not know to be committed:
- * the others may have acknowledged it.
+ * Returns a backup file of a stopped node. It includes the end of the log that the node did not know to be
+ * committed, since the others may have acknowledged it.
  *
- * @param place with a disk that drops all writes, unless the directory may be migrated
- * @throws EvenkeelError `not_found`, `directory_in_use`, and whatever keeps a node from starting on the directory
+ * @param place Its disk should drop all writes, unless the directory may be migrated.
+ * @throws EvenkeelError `not_found`, `directory_in_use`, and whatever keeps a node from starting on the
+ * directory
  */
 export async function backupOfDirectory(place: Place): Promise<Buffer> {
   const opened = await openNode(place);
@@ -48,7 +49,7 @@ export async function openNode(place: Place): Promise<DataDirectory> {
   return openDataDirectory({ ...place, ...found.identity, upgrade: upgradeNodeDirectory });
 }
 
-/** Loads the storage, and applies its whole log. */
+/** Loads the storage, applies its whole log, and returns a backup file of the resulting state. */
 export async function backupOf({ storage, identity }: DataDirectory, place: Place): Promise<Buffer> {
   const { hardState, snapshot, entries } = await storage.load();
   const group = await readGroup(place.disk, join(place.directory, 'group.json'));

@@ -20,13 +20,13 @@ export class Retention {
       const until = this.#storage.offsetOfLast(shardId, this.#maxBytes);
       if (until <= start) continue;
       this.#busy.add(shardId);
-      // If the disk fails, the store stops the broker.
+      // A failed trim needs no handling here, since the store stops the broker after a disk failure.
       const end = (): boolean => this.#busy.delete(shardId);
       this.#trim(broker, shardId, start, until).then(end, end);
     }
   }
 
-  /** Appends take their turns between the steps. */
+  /** Trims a copy in small steps, so that appends can run in between. */
   async #trim(broker: ReplicatedBroker, shardId: string, start: number, until: number): Promise<void> {
     for (let at = start; at < until;) {
       at = Math.min(until, at + DELETES_PER_WRITE);

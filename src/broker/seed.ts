@@ -9,7 +9,8 @@ export async function seed({ shard, append }: OpenedShard, records: number): Pro
     try {
       await append(Array.from({ length: count }, (_, i) => Buffer.from(`${shard} ${at + i}`)));
     } catch {
-      // The shard moved to another leader, which has the acknowledged records.
+      // Seeding ends at the first failure. The shard has then moved to another leader, which has the
+      // acknowledged records.
       return;
     }
   }

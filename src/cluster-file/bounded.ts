@@ -2,15 +2,15 @@ import * as z from 'zod';
 import { checkLength, checkLengths, MAX_ITEMS } from '../platform/encoding/lengths.ts';
 import { ownValue } from '../platform/encoding/own-value.ts';
 
-/** More than a message shows. Rows after this many problems are not read. */
+/** Parsing stops after this many problems, which is more than a message shows. */
 const MAX_ISSUES = 20;
-/** In a list or map up to this length, every item may have its problem listed. */
+/** A list or map up to this length is parsed whole, so each of its items may add a problem. */
 const SHORT = 32;
 
 type Parse = (schema: z.ZodType, value: unknown) => z.ZodSafeParseResult<unknown>;
 type Container = Record<PropertyKey, unknown>;
 
-/** A list of rows, of which the schema of the whole gets only the first. */
+/** A list of rows. The overall schema sees only its first row, and the others are parsed one by one. */
 interface Rows {
   readonly path: readonly PropertyKey[];
   readonly schema: z.ZodType;
@@ -20,13 +20,14 @@ interface Rows {
 }
 
 /**
- * Parses a value from outside with work that its limits bound. zod alone lists every problem of every row, which takes
- * seconds for a megabyte of `{}`. So all lengths are checked first, and rows are parsed one by one until a few have failed.
+ * Parses untrusted input in bounded time. zod alone lists every problem of every row, which takes seconds for
+ * a megabyte of `{}`. So all lengths are checked first, and rows are parsed one by one until a few have
+ * failed.
  *
- * @param name what a message calls the value
- * @param parse `safeParse` with the caller's options
- * @throws EvenkeelError `limit_exceeded` if a list of rows exceeds the `max` of its schema, or any other list or map has
- *   more than `MAX_ITEMS`
+ * @param name What a message calls the value.
+ * @param parse `safeParse` with the caller's options.
+ * @throws EvenkeelError `limit_exceeded` if a list of rows exceeds the `max` of its schema, or any other list
+ * or map has more than `MAX_ITEMS`
  */
 export function parseBounded<T extends z.ZodType>(
   schema: T,
@@ -83,7 +84,7 @@ function withFirstRows(
     }
     return copy;
   }
-  // Nothing reads the items of an ignored value.
+  // The lengths inside an ignored value are not checked, since nothing reads its items.
   if (!(schema instanceof z.ZodUnknown)) checkLengths(value, name, path);
   return value;
 }

@@ -12,7 +12,7 @@ import { deployAmong } from '../../placement/service/index.ts';
 import { inShardOrder, type AssignmentRow, type BrokerRow, type StateView } from '../state/index.ts';
 import { aimCheck } from './aims.ts';
 
-/** Rows that one step copies: about a millisecond. */
+/** How many rows one step of the export copies, which takes about a millisecond. */
 const ROWS_PER_STEP = 2_000;
 
 /**
@@ -25,7 +25,8 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
   const taken = state.assignments.list();
   const standing = { layout: state.layout, events: state.events };
   const rows = {
-    // The leader may not have ended a mode yet whose time is over. No file may have one.
+    // Modes whose time is over are left out. The leader may not have ended them yet, but a file with one is
+    // invalid.
     brokers: [...state.brokers.values()].map((row) => afterEndedModes([row], nowMs)[0] ?? row),
     resources: [...state.resources.values()],
     assignments: [],
@@ -37,14 +38,16 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
     yield* some(taken, ({ aim, move }) => aim !== undefined || move !== null),
   );
   if (layout !== undefined) {
-    // An import refuses a file with an aim that contradicts its rows, but can make a layout of its own.
+    // If any aim contradicts its rows, the layout is left out. An import would refuse such a file, but can
+    // make its own layout.
     const problemOf = aimCheck({ ...rows, layout });
     if (yield* some(taken, (row) => problemOf(withAim(row, row.aim)) !== null)) layout = undefined;
   }
   const isDeploying = deployAmong(rows.brokers, nowMs) !== null;
   const timed =
     isDeploying || rows.brokers.some(hasTimes) || rows.stops.length > 0 || (yield* some(taken, isTimed));
-  // The mark matters only during a deploy, and release 0.3.0 reads no file that has it.
+  // The field `redeployed` is exported only during a deploy, since release 0.3.0 cannot read a file that has
+  // it.
   const brokers = isDeploying ? rows.brokers : rows.brokers.map(({ redeployed: _over, ...row }) => row);
   const file = clusterFile({ timeMs: timed ? nowMs : undefined, layout, ...rows, brokers });
   const assignments: Assignment[] = [];
@@ -56,8 +59,8 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
 }
 
 /**
- * Whether the planner compares a time in this row with the current time. Only then does the file need `timeMs`, so
- * exports of a balanced cluster stay equal.
+ * Whether the planner compares a time in this broker's row with the current time. Only then does the file
+ * need `timeMs`, so that repeated exports of a quiet cluster are equal.
  */
 function hasTimes(row: BrokerRow): boolean {
   return (
@@ -65,7 +68,7 @@ function hasTimes(row: BrokerRow): boolean {
   );
 }
 
-/** The same for an assignment. */
+/** Whether the planner compares a time in this assignment with the current time. */
 function isTimed({ move, failures, inSync, replicas }: AssignmentRow): boolean {
   return move !== null || failures !== undefined || inSync.length < replicas.length;
 }

@@ -1,4 +1,4 @@
-/** What `evenkeel/cluster-file` exports. The other rooms import `index.ts`, which has more. */
+/** The exports of `evenkeel/cluster-file`. Other folders of the source import `index.ts`, which has more. */
 export type { ClusterFile } from '../../placement/model/index.ts';
 export type { SimEvent, WhatIfEvent } from '../../placement/index.ts';
 export { EvenkeelError } from '../errors.ts';

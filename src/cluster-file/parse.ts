@@ -59,7 +59,10 @@ export function readClusterFile(
   return clusterFile(file);
 }
 
-/** The answer of `GET /v1/export` has the file in `cluster`, and that of JSON-RPC in `result.cluster`. */
+/**
+ * Unwraps a cluster file from an API answer. `GET /v1/export` has it in `cluster`, and JSON-RPC in
+ * `result.cluster`.
+ */
 function withoutEnvelope(json: unknown, name: string): unknown {
   if (typeof json !== 'object' || json === null || 'version' in json) return json;
   if ('error' in json)
@@ -71,7 +74,9 @@ function withoutEnvelope(json: unknown, name: string): unknown {
   return typeof answer === 'object' && answer !== null && 'cluster' in answer ? answer.cluster : json;
 }
 
-/** Checks a value of a file, which may be written in any of the usual forms. */
+/**
+ * Validates a value of a file, and accepts the other usual ways to write it, such as `"5m"` for milliseconds.
+ */
 export function safeRead<T extends z.ZodType>(
   schema: T,
   value: unknown,
@@ -81,7 +86,8 @@ export function safeRead<T extends z.ZodType>(
 }
 
 function parseUsualForms(schema: z.ZodType, value: unknown): z.ZodSafeParseResult<unknown> {
-  // Options slow every row down, and only a refusal needs them.
+  // The value is first parsed without options. They slow every row down, and only an error message needs
+  // them.
   const plain = schema.safeParse(value);
   if (plain.success) return plain;
   const options = {
@@ -141,14 +147,17 @@ function rangeText(issue: z.core.$ZodRawIssue): string | undefined {
   return undefined;
 }
 
-/** What other systems call our keys. */
+/** The names that other systems use for our keys, so that an error can suggest the right one. */
 const SYNONYMS = new Map([
   ['shards', ['partitions']],
   ['replicationFactor', ['replicas']],
   ['zone', ['rack']],
 ]);
 
-/** Names the key that was probably meant. Advice to remove a misspelled key would lose its setting. */
+/**
+ * Returns the message for an unknown key, with the key that was probably meant. Advice to remove a misspelled
+ * key would lose its setting.
+ */
 function unknownKeysText(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.code !== 'unrecognized_keys') return undefined;
   const known = Object.keys((issue.inst as z.ZodObject).shape).filter((key) => !IGNORED_KEYS.includes(key));

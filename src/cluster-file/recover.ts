@@ -21,7 +21,7 @@ import type { StoreReport } from './store-report.ts';
 export interface RecoveredCluster extends ClusterFile {
   readonly brokers: readonly ImportedBroker[];
   readonly resources: readonly ImportedResource[];
-  /** The lineage of the lost cluster; 0 if no broker knows it. */
+  /** The lineage of the lost cluster, or 0 if no broker knows it. */
   readonly recovers: number;
 }
 
@@ -34,11 +34,12 @@ interface Found {
 }
 
 /**
- * Corrects an export of any age by what the stopped brokers have (docs/guides/recovery.md).
+ * Rebuilds a cluster file from an export of any age and the contents of the stopped brokers' disks
+ * (docs/guides/recovery.md).
  *
- * @param lost the brokers of the file whose directories are gone
- * @throws EvenkeelError `invalid_argument` if the reports are incomplete or of two clusters, or if the file has no shard
- * for some records
+ * @param lost The brokers of the file whose directories are gone.
+ * @throws EvenkeelError `invalid_argument` if the reports are incomplete or of two clusters, or if the file
+ * has no shard for some records
  */
 export function recoverCluster(
   file: ClusterFile,
@@ -93,8 +94,8 @@ function rowOf(copies: readonly Copy[], count: number, led: string | undefined):
 }
 
 /**
- * Takes the lost copies out of the row of a shard that no report has records of. If only lost brokers had it in sync,
- * the row stays, and the shard waits for an operator.
+ * Removes the lost brokers from the row of a shard that no report has records for. If only lost brokers were
+ * in sync, the row stays as it is, and the shard waits for an operator.
  */
 function withoutLost(row: Assignment, lost: ReadonlySet<string>): Assignment {
   const inSync = row.inSync.filter((id) => !lost.has(id));
@@ -116,7 +117,10 @@ function withoutLost(row: Assignment, lost: ReadonlySet<string>): Assignment {
   };
 }
 
-/** By the id of the resource. A broker that was down may still have logs of a creation that an operator has deleted. */
+/**
+ * Returns the copies of each resource's newest creation, keyed by the resource's id. A broker that was down
+ * may still have logs of a deleted creation.
+ */
 function newestCopies(reports: readonly StoreReport[]): Map<string, Found> {
   const found = new Map<string, Found>();
   const copies = reports.flatMap(({ id, content }) => content.logs.map((log) => ({ ...log, broker: id })));
@@ -133,13 +137,15 @@ function newestCopies(reports: readonly StoreReport[]): Map<string, Found> {
   return found;
 }
 
-/** A broker that was down at the export gets the same time to start as the others. */
+/**
+ * Marks a broker as live, so that one that was down at the export gets the same time to start as the others.
+ */
 function awaitingRegistration(broker: Broker): Broker {
   if (broker.evicted !== undefined) return broker;
   return { ...withoutCondition(broker), lifecycle: broker.drain ? 'draining' : 'live', downSinceMs: null };
 }
 
-/** A lost broker gets nothing until it registers. */
+/** Marks a lost broker as down, so that it gets no shards until it registers. */
 function down(broker: Broker, timeMs: number | undefined): Broker {
   if (!isServing(broker)) return broker;
   return { ...withoutCondition(broker), lifecycle: 'down', downSinceMs: timeMs ?? broker.registeredAtMs };
@@ -170,7 +176,10 @@ function lineageOf(reports: readonly StoreReport[]): number {
   );
 }
 
-/** Disks do not show empty shards, and the number of shards decides where a key goes. So an operator has to give it. */
+/**
+ * Throws if the disks have records of shards that the file lacks. The operator must then give the number of
+ * shards, since disks do not show empty shards and that number decides where keys go.
+ */
 function checkCovered(file: ClusterFile, found: ReadonlyMap<string, Found>): void {
   const counts = new Map(file.resources.map((resource) => [resourceId(resource), resource.shards]));
   const lacking = [...found].flatMap(([id, { shards }]) => {

@@ -12,7 +12,7 @@ const fileSchema = z.strictObject({
   resources: z.array(z.strictObject(inputSchemas(newResourceFields, FILE_VALUES))).max(MAX_RESOURCE_CHANGES),
 });
 
-/** What `resource list` and `resource show` print, and what the API answers them. */
+/** A resource as `resource list` and `resource show` print it, or as the API returns it. */
 const row = z
   .looseObject({ resourceRevision: z.int() })
   .transform((fields) =>
@@ -36,9 +36,10 @@ export interface ListedResource {
  * @throws EvenkeelError `invalid_argument` or `limit_exceeded`, with the line of the first problem
  */
 export function parseResourceFile(text: string, name: string): ListedResource[] {
-  // JSON is YAML too, and only this parser tells the line of each resource.
+  // JSON is parsed as YAML too, since only the YAML parser gives the line of each resource.
   const documents = parseYaml(text, name);
-  // With `--prune`, the empty output of a program that failed would delete everything.
+  // An empty file is refused. With `--prune`, the empty output of a failed program would otherwise delete
+  // everything.
   if (documents.length === 0)
     throw invalid(name, 'the file is empty; for no resources, write `resources: []`');
   return documents.flatMap(resourcesIn);
@@ -66,7 +67,7 @@ function resourcesIn({ value, placeOf }: YamlDocument): ListedResource[] {
   const answered = answerSchema.safeParse(value).data;
   const file = answered === undefined ? value : { resources: answered };
   const { data, error } = safeRead(fileSchema, file, placeOf([]));
-  // A misspelled key also makes the right one missing.
+  // An unknown key is reported first, since a misspelled key also makes the right one count as missing.
   const issue = error?.issues.find(({ code }) => code === 'unrecognized_keys') ?? error?.issues[0];
   if (issue !== undefined) {
     const path = [...issue.path, ...(issue.code === 'unrecognized_keys' ? issue.keys.slice(0, 1) : [])];

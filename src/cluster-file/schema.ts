@@ -61,7 +61,7 @@ export const brokerSchema = z
 
 export const resourceSchema: z.ZodType<Resource> = z.strictObject(fileFields(resourceFields));
 
-/** Exports from before there were layouts have these keys. */
+/** Keys that old exports have, from before there were layouts. They are ignored. */
 export const IGNORED_KEYS: readonly string[] = ['moved', 'phase', 'phaseOf'];
 const ignored = z.unknown().optional();
 
@@ -87,7 +87,8 @@ export const assignmentSchema = z
           : {
               ...move,
               from: move.from ?? (move.role === 'leader' ? row.leader : null),
-              // A destination that is still out of sync is being copied to.
+              // If the file does not say whether the move copies data, it does if its destination is still
+              // out of sync.
               copied: move.copied ?? !inSync.includes(move.to),
             },
       ...(aim === undefined ? {} : { aim }),
@@ -101,7 +102,7 @@ export const assignmentSchema = z
 
 const { shape: policyShape } = rowSchema(policyFields, FILE_VALUES);
 
-/** Some settings of the policy. */
+/** The schema for a subset of the policy's settings. */
 export const policyPatchSchema = z
   .strictObject(policyShape)
   .partial()

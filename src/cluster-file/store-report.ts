@@ -24,7 +24,7 @@ const reportSchema = z.object({
   content: contentSchema.nullable(),
 });
 
-/** What the data directory of a stopped broker has. */
+/** The contents of a stopped broker's data directory, as `evenkeel doctor` reports them. */
 export interface StoreReport {
   readonly id: string;
   readonly content: z.output<typeof contentSchema>;

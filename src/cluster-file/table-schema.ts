@@ -32,7 +32,7 @@ export function rowSchema<T extends FieldTable>(
   return z.strictObject(Object.fromEntries(fields) as SchemasOf<T>);
 }
 
-/** The same, but a field with a default may be left out. */
+/** The schema of each field as an input, where a field with a default may be left out. */
 type InputsOf<T> = {
   readonly [K in keyof T]: T[K] extends { default: unknown }
     ? z.ZodDefault<z.ZodType<ValueOf<T[K]>, ValueOf<T[K]>>>

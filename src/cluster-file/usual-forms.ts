@@ -7,7 +7,7 @@ type Container = Record<PropertyKey, unknown>;
 /** Keys that a file may have for other programs, or to hold YAML anchors. */
 export const EXTENSION_KEY = /^(?:x-|\$schema$)/;
 
-/** Taking one of these for empty could lose records, so the file must say `[]`. */
+/** The lists that must be written as `[]` to be empty. Reading a null as empty could lose records here. */
 const NEVER_IMPLIED = new Set<unknown>(['brokers', 'resources', 'replicas', 'inSync']);
 
 const BOOLEANS = new Map([
@@ -16,16 +16,18 @@ const BOOLEANS = new Map([
 ]);
 
 /**
- * Rewrites what a schema has refused, if it is only another way to write a valid value: `"5m"` for milliseconds, a
- * number in quotes, `yes` for true, a choice in another letter case, an empty list or map as null, or an extension key.
- * Working from the refusals costs a large export nothing.
+ * Rewrites the values that a schema has refused but that are only other spellings of valid ones: `"5m"` for
+ * milliseconds, a number in quotes, `yes` for true, a choice in another letter case, null for an empty list
+ * or map, or an extension key. Working from the refusals costs a valid export nothing.
  *
- * @returns a copy of the value, or undefined if there is nothing to rewrite
+ * @returns A copy of the value, or undefined if there is nothing to rewrite.
  */
 export function inUsualForm(value: unknown, issues: readonly Issue[]): unknown {
   const root: Container = { value };
   const copies = new Set<unknown>();
-  /** Returns the list or object at a path. It and those above it are copies, which may be changed. */
+  /**
+   * Returns the list or object at a path. It and its parents are copied first, so that they may be changed.
+   */
   const copyAt = (path: readonly PropertyKey[]): Container => {
     let container = root;
     for (const key of path) {
@@ -58,7 +60,10 @@ function usualValue(issue: Issue): unknown {
   return issue.expected === 'record' || issue.expected === 'object' ? {} : undefined;
 }
 
-/** Templates put every value in quotes, and YAML 1.1 has more words for true and false. */
+/**
+ * Returns the value that a text stands for. Templates put every value in quotes, and YAML 1.1 has more words
+ * for true and false.
+ */
 function meaningOf(text: string, issue: Issue): unknown {
   const word = text.toLowerCase();
   if (issue.code === 'invalid_value')

@@ -8,7 +8,7 @@ export type Batchable = CommandOf<keyof Batch['commands'][number]>;
 
 /** The result of one command of a batch. The value of the entry is a list of these. */
 export type BatchedResult =
-  /** `changes` is the number of the entry's changes that this command made. */
+  /** `changes` is how many of the entry's changes this command has made. */
   | { readonly ok: true; readonly value: unknown; readonly changes: number }
   | { readonly ok: false; readonly code: ErrorCode; readonly message: string };
 

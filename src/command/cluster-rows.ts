@@ -31,7 +31,7 @@ export function clusterProblem(rows: ClusterRows): Problem | null {
   return next.value;
 }
 
-/** Does the same, but pauses after every row. */
+/** Like `clusterProblem`, but yields after every row, so that it can run in slices. */
 export function* clusterProblems(rows: ClusterRows): Generator<void, Problem | null, void> {
   const brokers = new Set<string>();
   for (const broker of rows.brokers) {
@@ -72,7 +72,10 @@ export function* clusterProblems(rows: ClusterRows): Generator<void, Problem | n
   );
 }
 
-/** Finds a mode that is over at the time of its file, ms. Most likely its author took `untilMs` for a duration. */
+/**
+ * Finds a broker's mode that has already ended at the file's time. Most likely the author mistook `untilMs`
+ * for a duration.
+ */
 export function endedModeProblem(brokers: readonly Broker[], timeMs: number): Problem | null {
   for (const broker of brokers) {
     const mode = MODES.find((name) => (broker[name]?.untilMs ?? Infinity) <= timeMs);

@@ -20,7 +20,7 @@ export function decodeCommand(data: Uint8Array): CommandEnvelope {
   return envelope !== undefined && checked.delete(data) ? envelope : readEntry(unpack(data));
 }
 
-/** What `checkEntry` has read, until the entry is applied. */
+/** The entries that `checkEntry` has decoded, kept until they are applied. */
 const checked = new WeakMap<Uint8Array, CommandEnvelope>();
 
 /** Throws if `decodeCommand` would. It keeps the result, so that the member that proposes an entry reads it only once. */

@@ -3,19 +3,19 @@
  * before an entry is proposed and again when it is applied. The error message names the limit.
  */
 
-/** Rows in one placement entry. */
+/** The most rows in one placement entry. */
 export const MAX_PLACEMENT_ROWS = 500;
 export const MAX_PLACEMENT_ENTRY_BYTES = 256 * 1024;
-/** The limit for every other entry. */
+/** The most bytes in any entry other than a placement or a layout. */
 export const MAX_ENTRY_BYTES = 1024 * 1024;
-/** Shards in one report or confirm. */
+/** The most shards in one report or confirmation. */
 export const MAX_REPORT_SHARDS = 10_000;
-/** Commands that share one entry. */
+/** The most commands that share one entry. */
 export const MAX_BATCHED_COMMANDS = 200;
-/** Shards in one entry of loads and sizes. */
+/** The most shards in one entry of loads and sizes. */
 export const MAX_MEASURED_SHARDS = 500;
 
-/** Resources that one command creates, alters and deletes. */
+/** The most resources that one command creates, alters and deletes. */
 export const MAX_RESOURCE_CHANGES = 10_000;
 export const MAX_SELECTOR_CHARS = 1_024;
 
@@ -23,28 +23,39 @@ export const MAX_BROKERS = 4_096;
 export const MAX_RESOURCES = 100_000;
 export const MAX_SHARDS = 1_000_000;
 
-/** The labels as JSON in UTF-8. */
+/** The most bytes of a row's labels, as JSON in UTF-8. */
 export const MAX_LABELS_BYTES = 4 * 1024;
-/** The reason for a broker's maintenance or cordon, in UTF-8. */
+/** The most bytes, in UTF-8, of the reason for a broker's maintenance or cordon. */
 export const MAX_MODE_REASON_BYTES = 256;
 export const MAX_ADDRESSES = 16;
 export const MAX_ADDRESS_BYTES = 256;
 export const MAX_STORE_ID_BYTES = 128;
-/** The detail of a decision. A longer one is cut. */
+/** The most characters in the detail of a decision. A longer one is cut. */
 export const MAX_DETAIL_CHARS = 1_024;
 
-/** An unused cluster keeps imported generations and incarnations up to here. That leaves as much again to count. */
+/**
+ * The highest generation or incarnation that an import into an unused cluster keeps. That leaves as many
+ * numbers again for counting.
+ */
 export const MAX_KEPT_COUNTER = 2 ** 51;
-/** No cluster counts this fast. It is twice the rate of release 0.2.0, whose restores could begin ahead of their clock. */
+/**
+ * How far counters advance for each ms of wall time. No cluster counts this fast. It is twice the rate of
+ * release 0.2.0, whose restores could begin ahead of their clock.
+ */
 export const COUNTS_PER_MS = 200;
-/** Epochs can be raised this far, which is the year 2286 by the clock. Later restores need the rest. */
+/**
+ * The highest number to which epochs can be raised, which is the year 2286 by the clock. Later restores need
+ * the numbers above it.
+ */
 export const MAX_RAISED_EPOCH = 2e15;
 
 export const MAX_IMPORT_PARTS = 10_000;
 
-/** Two for each broker, so that all can be replaced at once, and some for people. */
+/**
+ * The most tokens. That allows two for each broker, so that all can be rotated at once, and some for people.
+ */
 export const MAX_TOKENS = 10_000;
-/** Tokens whose use one entry notes. */
+/** The most tokens whose use one entry records. */
 export const MAX_TOKENS_PER_ENTRY = 500;
 /** An expired token stays in the list at least this long, so that an operator can see why a client is refused. */
 export const EXPIRED_TOKEN_KEPT_MS = 7 * 24 * 3_600_000;
@@ -55,8 +66,8 @@ export const EXPIRED_TOKEN_KEPT_MS = 7 * 24 * 3_600_000;
  */
 export const MAX_STATE_BYTES = 400 * 1024 * 1024;
 /**
- * The size up to which new shards are still placed. Their resource was accepted, counting `SHARD_BYTES` for
- * each shard.
+ * The state's size up to which new shards are still placed. It is above `MAX_STATE_BYTES`, since their
+ * resource was already accepted on an estimate.
  */
 export const MAX_PLACED_STATE_BYTES = 448 * 1024 * 1024;
 /** The size of a shard's row with three copies, its decision, and names of usual length. */

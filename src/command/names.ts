@@ -58,7 +58,10 @@ export function parseResource(text: string): { kind: ResourceKind; name: string 
   return { kind: match?.[1] === 'cache' ? 'cache' : 'stream', name };
 }
 
-/** Whether the text is printable ASCII, as most is. Then it has no `textProblem`, and nobody need word one. */
+/**
+ * Whether the text is printable ASCII, as most is. Such text has no `textProblem`, so callers can skip that
+ * check.
+ */
 export function isPlainText(text: string): boolean {
   return /^[ -~]*$/.test(text);
 }
@@ -68,7 +71,7 @@ export function isPlainText(text: string): boolean {
  * @returns what is wrong, or null
  */
 export function textProblem(what: string, text: string): string | null {
-  // UTF-8 has no form for it, so the log would get another character.
+  // Half of a surrogate pair has no UTF-8 form, so the log would store another character.
   if (/\p{Surrogate}/u.test(text))
     return `${what} ${quote(text)} has half of a surrogate pair: send whole characters`;
   return UNPRINTABLE.test(text)

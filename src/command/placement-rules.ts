@@ -7,14 +7,14 @@ import {
 } from '../../placement/model/index.ts';
 import { idProblem } from './names.ts';
 
-/** Where the copies and the leaders of a resource may be. The policy has only `leaderZones`. */
+/** The rules on where a resource's copies and leaders may be. The cluster's policy has only `leaderZones`. */
 type Rules = Pick<Resource, 'constraints' | 'leaderZones'>;
 
 const MAX_ZONES = resourceSettings.leaderZones.max;
 /** The most labels or zones that a message lists. */
 const MAX_LISTED = 10;
 
-/** Returns why rules are malformed, empty or contradict each other in any cluster, or null. */
+/** Returns why the rules are malformed, empty or contradictory whatever the cluster, or `null`. */
 export function rulesProblem({ constraints, leaderZones }: Rules): string | null {
   if (!constraints && !leaderZones) return null;
   const { brokers = {}, notBrokers = {}, zones, notZones } = constraints ?? {};
@@ -38,8 +38,8 @@ export function rulesProblem({ constraints, leaderZones }: Rules): string | null
 }
 
 /**
- * Returns why rules would do nothing among these brokers, or leave no broker at all; else null. Brokers that are down
- * count, so that an outage refuses no change.
+ * Returns why the rules would have no effect on these brokers, or would allow no broker at all; otherwise
+ * `null`. Brokers that are down count, so that an outage blocks no change.
  */
 export function idleRulesProblem(rules: Rules, all: readonly Broker[]): string | null {
   const { brokers = {}, notBrokers = {}, zones = [], notZones = [] } = rules.constraints ?? {};

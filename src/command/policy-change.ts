@@ -18,7 +18,7 @@ export function changedPolicy(
   return idlePolicyRefusal(patch, brokers.values()) ?? patched(policy, patch);
 }
 
-/** Refuses leader zones that none of these brokers has. */
+/** Returns a refusal if the policy names leader zones that none of these brokers is in. */
 export function idlePolicyRefusal(patch: Partial<Policy>, brokers: Iterable<Broker>): Refusal | null {
   const idle = patch.leaderZones ? idleRulesProblem(patch, [...brokers]) : null;
   return idle === null ? null : invalid(`policy leaderZones: ${idle}`);

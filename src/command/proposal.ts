@@ -1,6 +1,6 @@
 import { EvenkeelError } from '../errors.ts';
 import { quote } from './names.ts';
-/** A request of a session. `requestId` writes it as `<session>:<n>`. */
+/** Identifies a request within a session. The parameter `requestId` writes it as `<session>:<n>`. */
 export interface RequestRef {
   readonly session: number;
   readonly n: number;
@@ -9,10 +9,10 @@ export interface RequestRef {
 }
 
 export interface ProposeOptions {
-  /** Relative to the call. */
+  /** How long the proposal may take, counted from the call, ms. */
   readonly deadlineMs: number;
   readonly request?: RequestRef;
-  /** Who asks, for the history. Absent: the cluster itself. */
+  /** The principal that asks, for the history. It is absent if the cluster itself decides. */
   readonly by?: string;
   /**
    * Propose only if this node is the leader in this term; otherwise fail with `no_leader`. The command is

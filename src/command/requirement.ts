@@ -15,7 +15,10 @@ export function requirementOf(command: Command): Requirement {
   return isRaised ? { version: versionOf('workers'), what: 'a resource for workers' } : requirement;
 }
 
-/** No field is new here, but an earlier release would refuse what this one creates. */
+/**
+ * Whether the command creates a resource for workers. That uses no new field, but an earlier release would
+ * refuse it.
+ */
 function createsForWorkers(command: Command): boolean {
   if (command.type === 'createResource') return isForWorkers(command.resource);
   return command.type === 'applyResources' && command.resources.some(isForWorkers);

@@ -184,7 +184,10 @@ export function altering(before: ResourceRow, patch: ResourcePatch): ResourceCha
   return { action: 'alter', before, after: withoutUnused(Object.assign({}, before, patch, { labels })) };
 }
 
-/** Gives a resource exactly these settings. Only `protected` and `exclusive` stay unless they are named: no omission may undo those. */
+/**
+ * Gives a resource exactly these settings. Only `protected` and `exclusive` keep their values when omitted,
+ * since an omission must not undo those.
+ */
 export function replacing(before: ResourceRow, wanted: Resource): ResourceChange {
   const kept = Object.entries(before).filter(
     ([key]) => key === 'protected' || key === 'exclusive' || !Object.hasOwn(resourceSettings, key),
@@ -207,15 +210,19 @@ export function countChanges(
   return { created: count('create'), altered: count('alter'), deleted: count('delete') };
 }
 
-/** Whether the resource would be as it is. */
+/** Whether the change would leave the resource as it is. */
 export function changesNothing({ before, after }: ResourceChange): boolean {
   return before !== null && after !== null && JSON.stringify(withoutUnused(before)) === JSON.stringify(after);
 }
 
-/** Returns a function that says why a change is refused, or null. The limits of the cluster are not its concern. */
+/**
+ * Returns a function that says why a change is refused, or `null`. It does not check the limits of the
+ * cluster.
+ */
 export function changeChecker(state: ResourceState): (change: ResourceChange) => Refusal | null {
   const { brokers } = state;
-  // Many resources have the same rules, and each check reads every broker.
+  // Accepted rules are remembered, since many resources have the same rules and each check reads every
+  // broker.
   let accepted: Set<string> | undefined;
   return (change) => {
     const key = keyOfChange(change);
@@ -243,7 +250,8 @@ export function changeChecker(state: ResourceState): (change: ResourceChange) =>
     const rules = rulesText(after);
     if (problem !== null || rules === NO_RULES) return problem;
     if (accepted?.has(rules) === true || rules === rulesText(before ?? {})) return null;
-    // Its workers cannot register before it exists.
+    // A resource for workers is not checked against the brokers, since its workers cannot register before it
+    // exists.
     const idle = isForWorkers(after) ? null : idleRulesProblem(after, [...brokers.values()]);
     if (idle !== null) return invalid(`${key}: ${idle}`);
     (accepted ??= new Set()).add(rules);
@@ -257,7 +265,10 @@ export function protectionRefusal(resource: Resource | undefined, act: FinalAct)
   return message === null ? null : { code: 'refused', message };
 }
 
-/** Equal settings have one form: ordered, and without the optional ones that are switched off. */
+/**
+ * Returns a resource in its canonical form: with ordered keys, and without the optional settings that are
+ * switched off.
+ */
 function withoutUnused(resource: Resource): Resource {
   const row: { -readonly [K in keyof Resource]: Resource[K] } = resourceRow(resource);
   if (row.protected === false) delete row.protected;

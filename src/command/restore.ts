@@ -21,7 +21,10 @@ export function isAbsent(broker: Broker & Pick<BrokerRow, 'imported'>): boolean 
   return broker.imported && (isServing(broker) || broker.lifecycle === 'down');
 }
 
-/** Returns the brokers that may have a newer copy of any shard than those reported so far, sorted. */
+/**
+ * Returns the brokers that a restored cluster still waits for, sorted. Each may have a newer copy of any
+ * shard than those reported so far.
+ */
 export function awaitedBrokers(state: Pick<StateView, 'brokers' | 'clusterVersion'>): string[] {
   const awaitsWorkers = !hasFeature(state, 'evidence');
   return [...state.brokers.values()]
@@ -31,8 +34,8 @@ export function awaitedBrokers(state: Pick<StateView, 'brokers' | 'clusterVersio
 }
 
 /**
- * Returns why no name may be given and no shard added now, or `null`. An awaited broker may have a stream of that name, or
- * records of that shard, and the new one would hide them.
+ * Returns why no resource may be created, renamed or enlarged now, or `null`. An awaited broker may have a
+ * stream of that name or records of that shard, which the new one would hide.
  */
 export function awaitedProblem(
   state: Pick<StateView, 'brokers' | 'clusterVersion' | 'origin'>,

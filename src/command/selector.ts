@@ -9,10 +9,10 @@ const PRESENCE = /^(!?)([^\s=!]+)$/;
 type Test = (labels: Resource['labels']) => boolean;
 
 /**
- * Checks a selector such as `team=web,env!=test,backup,!legacy`. An empty one is refused: it is most often a variable
- * that was not set.
+ * Checks a selector such as `team=web,env!=test,backup,!legacy`. An empty one is refused, since it usually
+ * comes from an unset variable.
  *
- * @returns what is wrong, or null
+ * @returns What is wrong, or `null`.
  */
 export function selectorProblem(selector: string): string | null {
   if (selector.length > MAX_SELECTOR_CHARS) return `a selector has at most ${MAX_SELECTOR_CHARS} characters`;
@@ -22,7 +22,10 @@ export function selectorProblem(selector: string): string | null {
     : `${quote(bad)} is not a valid selector: write key=value, key!=value, key or !key, joined by commas`;
 }
 
-/** Returns whether a resource is selected: it must meet every term. An invalid term selects nothing. */
+/**
+ * Returns a function that tests whether a resource meets every term of the selection. An invalid term selects
+ * nothing.
+ */
 export function selects({ kind, selector }: Selection): (resource: Resource) => boolean {
   const tests = selector?.split(',').map(testOf) ?? [];
   return (resource) =>

@@ -11,7 +11,7 @@ export function since<const T extends FieldTable>(version: number, fields: T): T
   return { ...fields, [SINCE]: version };
 }
 
-/** The cluster version that a command needs, and the part of it that is the reason. */
+/** The cluster version that a command needs, and the part of the command that needs it. */
 export interface Requirement {
   readonly version: number;
   /** The type of the command, or the path of a field, such as `setPolicy.patch.paused`. */

@@ -37,22 +37,25 @@ export type { CommandResult } from '../state/index.ts';
 /** The highest version of an entry. A member stops applying when it meets a higher one (hazard 36). */
 export const COMMAND_VERSION = CLUSTER_VERSIONS.max;
 
-/** The payload of one log entry: a MessagePack map. */
+/** The payload of one log entry, which is stored as a MessagePack map. */
 export interface CommandEnvelope {
   /** The cluster version that a member must speak to apply the entry. */
   readonly version: number;
   /** Cluster time at the proposer, in ms. Applying the entry advances the state's time to it, never back. */
   readonly timeMs: number;
-  /** Ms since 1970 by the leader's clock. The history and new epochs use it. */
+  /** The leader's wall time, in ms since 1970. The history and new epochs use it. */
   readonly wallMs?: number;
-  /** Who asked for the command. Absent: the cluster decided it. */
+  /** The principal that asked for the command. It is absent if the cluster decided it. */
   readonly by?: string;
   /**
    * Identifies a client's request, so that a retry has no second effect: it gets the stored result of
    * (session, n).
    */
   readonly request: RequestRef | null;
-  /** The term the command was decided in. It is applied only if its entry has that term; null: in any term. */
+  /**
+   * The term in which the command was decided. The command is applied only if its entry has that term. `null`
+   * allows any term.
+   */
   readonly inTerm: number | null;
   /**
    * The leader's limit on the size of the state, if it is below `MAX_STATE_BYTES`. The entry carries it, so that all
@@ -88,7 +91,7 @@ const reportedFields = {
   generation: counter,
   inSync: { type: 'list', of: broker, nullable: true },
   drained: flag,
-  /** Whether its handler keeps failing, or works. Absent: the leader does not say. */
+  /** Whether the shard's handler keeps failing, or works. It is absent if the leader does not say. */
   failing: { ...flag, optional: true, since: versionOf('failingWorkers') },
 } as const satisfies FieldTable;
 
@@ -102,7 +105,10 @@ export const resourcePatchFields = patchOf({ ...resourceSettings, labels: { type
 
 export interface ResourcePatch extends RowOf<typeof resourcePatchFields> {}
 
-/** The resources of a kind whose labels fit a selector (`selector.ts`). `null`: of any kind, with any labels. */
+/**
+ * Selects the resources of a kind whose labels fit a selector (`selector.ts`). `null` allows any kind, or any
+ * labels.
+ */
 const selection = {
   type: 'record',
   of: { kind: { ...kind, nullable: true }, selector: { ...text, nullable: true } },
@@ -129,7 +135,7 @@ const resumedFields = {
   expectedGeneration: counter,
   replicas: { type: 'list', of: broker },
   inSync: { type: 'list', of: broker },
-  /** How many the leader has, and the epoch of the last. */
+  /** How many records the new leader has. `lastEpoch` is the epoch of its last record. */
   records: counter,
   lastEpoch: { ...counter, optional: true, since: versionOf('evidence') },
 } as const satisfies FieldTable;
@@ -137,13 +143,16 @@ const resumedFields = {
 const SINGLE_COMMANDS = {
   registerBroker: {
     broker: { type: 'record', of: registrationFields },
-    /** Becomes the lineage of a cluster that has none. */
+    /** The lineage that the cluster takes if it has none yet. */
     lineage: { ...counter, optional: true },
-    /** Cluster time of the last sign of life of the process that it replaces, if that is not declared gone, in ms. */
+    /**
+     * The cluster time at which the replaced process was last heard, ms. It is given only if that process has
+     * not been declared down.
+     */
     silentSinceMs: { ...counter, optional: true, since: versionOf('failingWorkers') },
-    /** The worker that has crashed, and whose place it takes. */
+    /** The crashed worker whose place this one takes. */
     follows: { ...broker, optional: true, since: versionOf('failingWorkers') },
-    /** The worker reports when a shard works, so its release can be tried. */
+    /** Whether the worker reports when a shard works, so that its release can be put on trial. */
     trials: { ...flag, optional: true, since: versionOf('containment') },
   },
   setLifecycle: {
@@ -153,13 +162,15 @@ const SINGLE_COMMANDS = {
     lifecycle: { type: 'oneOf', of: ['down', 'left', 'live'], added: { live: versionOf('revivals') } },
     /** Cluster time of the broker's last sign of life, in ms. */
     silentSinceMs: counter,
-    /** Other brokers that missed their lease, so that shards they lead acknowledge nothing. Absent: none. */
+    /** Other brokers that have missed their lease, so that the shards they lead acknowledge nothing. */
     unheard: { type: 'list', of: broker, optional: true },
-    /** The broker fell silent without notice, which counts towards damping. */
+    /** Whether the broker fell silent without notice, which counts towards damping. */
     unplanned: { ...flag, optional: true },
-    /** The broker has said that it serves nothing any more. */
+    /** Whether the broker has said that it serves nothing any more. */
     leaseEnded: { ...flag, optional: true },
-    /** It has not stopped cleanly, but its lease is known to be over (docs/internals/crashes.md). */
+    /**
+     * Set if the broker did not stop cleanly, but its lease is known to be over (docs/internals/crashes.md).
+     */
     leaseOver: {
       type: 'record',
       of: { proof: { type: 'oneOf', of: ['died', 'restarted', 'ranOut'] }, error: text },
@@ -167,7 +178,7 @@ const SINGLE_COMMANDS = {
       since: versionOf('quickFailovers'),
     },
   },
-  /** It has no effect but its event. */
+  /** Records that a broker's process stalled. The only effect is an event in the history. */
   noteStall: since(versionOf('quickFailovers'), { broker, stalledMs: counter }),
   /** What a broker's process says about itself. */
   setCondition: {
@@ -179,7 +190,10 @@ const SINGLE_COMMANDS = {
   },
   evictBroker: {
     broker,
-    /** The incarnation that the Raft leader found unresponsive; null: an operator asks. */
+    /**
+     * The incarnation that the Raft leader found unresponsive, or `null` if an operator asks for the
+     * eviction.
+     */
     unresponsive: { ...counter, nullable: true },
     /** Evicts the broker even if shards depend on it. */
     force: flag,
@@ -193,7 +207,7 @@ const SINGLE_COMMANDS = {
     storeId: { type: 'text', nullable: true },
     refusal: { type: 'record', of: refusalFields },
   }),
-  /** A process has found another in its place, and sets these copies aside before it exits. */
+  /** Records that a process has been replaced by another, and sets these copies aside before it exits. */
   noteReplaced: since(versionOf('replacedStores'), {
     broker,
     storeId: text,
@@ -209,7 +223,7 @@ const SINGLE_COMMANDS = {
     /** Shortens the damping of a worker that fails. */
     forMs: { ...counter, optional: true, since: versionOf('backOff') },
   }),
-  /** `forMs` is `null` if an operator asks. */
+  /** Parks a shard. `forMs` is `null` if an operator asks, and the parking then has no end. */
   parkShard: since(versionOf('containment'), {
     shard,
     reason: text,
@@ -240,7 +254,10 @@ const SINGLE_COMMANDS = {
   /** Decided assignments, at most 500 rows and 256 KiB per entry. Each row is written or refused on its own. */
   placement: {
     rows: { type: 'list', of: { type: 'record', of: placementFields } },
-    /** A shard whose move an operator cancels by these rows. If they are written, it does not start again. */
+    /**
+     * The shard whose move an operator cancels with these rows. If they are written, that move does not start
+     * again.
+     */
     cancels: { ...shard, optional: true },
   },
   /** One part of a layout, within the limits of a placement entry. Only the last has `last` (`DecidedLayout`). */
@@ -253,21 +270,27 @@ const SINGLE_COMMANDS = {
     },
   },
   approveLayout: { id: counter },
-  /** `null`: whichever layout stands. */
+  /** Discards the optional moves of the layout with this id, or of the current layout for `null`. */
   discardLayout: { id: { ...counter, nullable: true } },
   rebalance: {},
-  /** Only adds to the history. Raft's own entries have no time, no principal, and not the name of their leader. */
+  /**
+   * Adds an event of the Raft group to the history. Raft's own entries cannot do that: they have no time,
+   * principal or leader's name.
+   */
   noteGroup: { event: { type: 'oneOf', of: GROUP_EVENTS }, member: { type: 'id' }, term: counter },
-  /** Every member has stated that it speaks this cluster version. */
+  /** Raises the cluster's version, once every member has stated that it speaks the new one. */
   raiseVersion: { to: counter },
-  /** An operator agrees to epochs from the clock. */
+  /** Switches to epochs that come from the clock, with an operator's consent. */
   widenEpochs: since(versionOf('epochControl'), {}),
   /** Gives shards an epoch above this one: those of the `resources` (`null`: all), and every new shard. */
   raiseEpochs: since(versionOf('epochControl'), {
     above: counter,
     resources: { type: 'list', of: text, nullable: true },
   }),
-  /** Lets the Raft leader grant leases that are longer than usual, and end before this cluster time. It never falls. */
+  /**
+   * Lets the Raft leader grant leases that are longer than usual, if they end before this cluster time. The
+   * time never decreases.
+   */
   allowLongLeases: since(versionOf('longLeases'), { untilMs: counter }),
   setPause: pauseFields,
   cancelMoves: { ...scopeFields, scope: { type: 'oneOf', of: ['all', 'broker', 'resource'] } },
@@ -281,7 +304,10 @@ const SINGLE_COMMANDS = {
     incarnation: counter,
     shards: { type: 'list', of: { type: 'record', of: { shard, generation: counter } } },
   },
-  /** One part of the loads and sizes that the Raft leader has smoothed. The `last` asks for a layout if it has a load. */
+  /**
+   * One part of the loads and sizes that the Raft leader has smoothed. The `last` part asks for a new layout
+   * if it has a load.
+   */
   setMeasures: since(versionOf('measures'), {
     shards: { type: 'list', of: { type: 'record', of: measuredFields } },
     last: flag,
@@ -295,9 +321,9 @@ const SINGLE_COMMANDS = {
     broker,
     incarnation: counter,
     expectedGeneration: counter,
-    /** What is lost, for people. */
+    /** A description of what is lost, for people to read. */
     loss: text,
-    /** Where the copy ends; 0 and 0 if that is not known. */
+    /** Where the copy ends. Both numbers are 0 if that is not known. */
     copy: {
       type: 'record',
       of: { lastEpoch: counter, end: counter },
@@ -308,9 +334,9 @@ const SINGLE_COMMANDS = {
   /** One part of what a broker has from before a restore (`Inventory`). */
   takeInventory: since(versionOf('restore'), {
     broker,
-    /** It has returned without its records. */
+    /** Whether the broker has returned without its records. */
     isEmpty: flag,
-    /** The backup has seen all that the broker has seen. */
+    /** Whether the backup has seen all that the broker has seen. */
     isBehind: { ...flag, optional: true, since: versionOf('evidence') },
     /** The newest revision that the broker has seen. */
     seenRevision: { ...counter, optional: true, since: versionOf('evidence') },
@@ -340,22 +366,27 @@ const SINGLE_COMMANDS = {
     policy: { type: 'record', of: policyFields },
     overwrite: flag,
     stops: { type: 'list', of: { type: 'record', of: stopFields }, optional: true },
-    /** Resources that may have records keep their rows. Without it, brokers delete all their records. */
+    /**
+     * Whether resources that may have records keep their rows. Otherwise brokers delete all their records.
+     */
     keepsRecords: { ...flag, optional: true },
     /** The lineage of the lost cluster whose stores the rows describe. */
     recovers: { ...counter, optional: true },
   },
   /** Discards the parts of the import. */
   abortImport: { importId: text },
-  /** `owner` is the principal. Absent without access control. */
+  /** Opens a session. `owner` is the principal, and is absent without access control. */
   openSession: { owner: { ...text, optional: true } },
   createToken: {
     token: { type: 'record', of: tokenFields },
-    /** No second clock confirms its time, so that time does not show which tokens have expired. */
+    /**
+     * Set if no second clock confirms the token's creation time. That time then cannot be trusted to delete
+     * expired tokens.
+     */
     keepsExpired: { ...flag, optional: true, since: versionOf('confirmedTime') },
   },
   revokeToken: { name: text },
-  /** `atMs` is ms since 1970. */
+  /** Records the last use of tokens. `atMs` is in ms since 1970. */
   useTokens: { ids: { type: 'list', of: text }, atMs: counter },
 } as const satisfies Readonly<Record<string, FieldTable>>;
 
@@ -386,8 +417,8 @@ export type Command = {
 export type CommandOf<T extends Command['type']> = Extract<Command, { type: T }>;
 
 /**
- * Clients' commands that add something. They are refused while the disks of the members are nearly full, so that the
- * cluster's own entries, and those by which an operator helps it, fit for longer.
+ * The clients' commands that add something. They are refused while the members' disks are nearly full, which
+ * leaves room for the cluster's own entries and for an operator's repairs.
  */
 export const CAN_WAIT: ReadonlySet<Command['type']> = new Set<Command['type']>([
   'createResource',

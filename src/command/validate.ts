@@ -227,7 +227,8 @@ export function labelsProblem(what: string, labels: Readonly<Record<string, stri
         ? null
         : (textProblem(`${what}: label`, key) ?? textProblem(`${what}: label ${quote(key)} with`, value));
     if (bad !== null) return invalid(bad);
-    // Without control characters, a UTF-16 unit takes at most three bytes in JSON. Six are quotes and signs.
+    // This is an upper bound: without control characters, a UTF-16 unit takes at most three bytes in JSON.
+    // Quotes and punctuation take six.
     mostBytes += 3 * (key.length + value.length) + 6;
   }
   if (mostBytes <= limits.MAX_LABELS_BYTES) return null;
@@ -315,7 +316,7 @@ function selectionProblem(selection: Selection | null): Problem | null {
   return selector === null ? null : wrap(selectorProblem(selector));
 }
 
-/** Checks the rows one by one. The commit checks them together. */
+/** Checks the items of an inventory's part one by one. */
 function inventoryProblem(part: Extract<Command, { type: 'takeInventory' }>): Problem | null {
   const { broker, brokers, resources, copies } = part;
   const longest = Math.max(brokers.length, resources.length, copies.length);

@@ -11,8 +11,8 @@ export function isForWorkers({ constraints }: Constrained): boolean {
 }
 
 /**
- * Returns why a resource for workers cannot be so, or null. Workers map keys by the number of shards that they name, so
- * while that number changed, two of them could own one key.
+ * Returns why a change to a resource for workers is invalid, or `null`. Its number of shards cannot change,
+ * since workers map keys by that number, and two of them could own one key meanwhile.
  */
 export function workerResourceProblem(before: Resource | null, after: Resource): string | null {
   const was = before !== null && isForWorkers(before);

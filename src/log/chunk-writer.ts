@@ -7,9 +7,12 @@ import { encodeChunk, encodeSnapshotRecord, type SnapshotRecord } from './record
 interface ChunkWriterOptions {
   readonly store: KeyValueStore;
   readonly record: SnapshotRecord;
-  /** The data are a peer's. The store remembers how far they have come, so that a restart can continue. */
+  /**
+   * Whether the data come from a peer. The store then records how far they have come, so that a restart can
+   * resume.
+   */
   readonly isReceived: boolean;
-  /** The data are complete (true) or deleted (false). */
+  /** Called when the snapshot's data are complete (`isWhole`) or have been deleted. */
   readonly onChange: (record: SnapshotRecord, isWhole: boolean) => void;
 }
 

@@ -25,7 +25,7 @@ export class CoveredEntries {
     await this.skipMissing(store, base);
   }
 
-  /** The keys whose deletions have been taken. */
+  /** The range of keys whose deletions have been handed out. */
   get deleted(): KeyRange {
     return { gte: entryKey(0), lt: entryKey(this.#first) };
   }
@@ -35,7 +35,10 @@ export class CoveredEntries {
     return this.#first <= base;
   }
 
-  /** Moves on to the next stored entry. A snapshot from a peer may cover millions of entries that this member never had. */
+  /**
+   * Skips ahead to the next entry that is really stored. A snapshot from a peer may cover millions of entries
+   * that this member never had.
+   */
   async skipMissing(store: KeyValueStore, base: number): Promise<void> {
     const [row] = await store.range({ gte: entryKey(this.#first), lt: entryKey(base + 1), limit: 1 });
     this.#first = Math.max(this.#first, row === undefined ? base + 1 : readEntryIndex(row[0]));

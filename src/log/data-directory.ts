@@ -13,14 +13,20 @@ import { LossWatch } from './loss-watch.ts';
 import { Mark } from './mark.ts';
 import { decodeBootCount, encodeBootCount } from './records.ts';
 
-/** Increases when anything in the directory changes its form (docs/reference/formats.md). */
+/**
+ * The newest format of the directory. It rises whenever anything in the directory changes its form
+ * (docs/reference/formats.md).
+ */
 const FORMAT_VERSION = 2;
 const VOID = 'void';
 
 const identitySchema = z.strictObject({
   clusterId: z.string(),
   memberId: z.string(),
-  /** Random, created once. A member is identified by (member id, directory id). */
+  /**
+   * A random id that is created with the directory. A member is identified by its member id and this id
+   * together.
+   */
   directoryId: z.string(),
 });
 const identityFileSchema = z.strictObject({
@@ -41,7 +47,7 @@ export interface UpgradeParts {
   readonly store: KeyValueStore;
   readonly mark: Mark;
   readonly formatVersion: number;
-  /** Gives the directory today's number, so that earlier releases refuse it. */
+  /** Writes the current format number, so that earlier releases refuse the directory. */
   raiseFormat(): Promise<void>;
 }
 
@@ -64,17 +70,17 @@ export interface DataDirectory {
   readonly bootCount: number;
   /** Whether the directory had a term, a log or a snapshot when it was opened. */
   readonly hasState: boolean;
-  /** Whether this start has migrated it. */
+  /** Whether this start has migrated the directory from an earlier format. */
   readonly wasMigrated: boolean;
   readonly storage: LogStorage;
-  /** Absent if the disk cannot track files. */
+  /** Watches for the loss of the directory's files. It is absent if the disk cannot track files. */
   readonly loss: LossWatch | undefined;
   /**
    * Reads the files of the open store.
    * @throws EvenkeelError `corrupt`, with the name of a damaged file
    */
   check(): Promise<void>;
-  /** Refuses every later start on this directory: `old_directory` with this text, which says what to do. */
+  /** Marks the directory as void, so that every later start fails with `old_directory` and this text. */
   makeVoid(reason: string): Promise<void>;
 }
 
@@ -112,7 +118,10 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
   }
 }
 
-/** The disk says what is wrong with the store; `damaged` adds what it means for the member. */
+/**
+ * Opens the store. A `corrupt` error from the disk gets advice on what the operator should do about the
+ * member.
+ */
 async function openStore(options: DataDirectoryOptions, first: boolean): Promise<KeyValueStore> {
   const { disk, directory, syncs } = options;
   try {
@@ -263,8 +272,8 @@ function wrongDirectory(directory: string, belongsTo: string): EvenkeelError {
 }
 
 /**
- * Makes the directory void if the group has excluded it as an older copy. Each start raises its boot count, so after a
- * few restarts it would pass for the newest.
+ * Marks the directory as void if the group has excluded it as an older copy. Each start raises its boot
+ * count, so after a few restarts it could otherwise pass for the newest.
  */
 export async function voidIfOld(
   directory: DataDirectory,

@@ -3,10 +3,10 @@ import { asError } from '../platform/thrown.ts';
 import type { LossWatch } from './loss-watch.ts';
 
 /**
- * A store that writes nothing after its first failure. LevelDB may confirm a write that follows a failed one and lose
- * it, so a write under way at that moment fails too.
+ * A store that writes nothing after its first failure. LevelDB may confirm a write that follows a failed one
+ * and then lose it, so a write under way at that moment fails too.
  *
- * Once the store's files are lost, writes neither succeed nor fail: `LossWatch` says why.
+ * Once the store's files are lost, writes neither succeed nor fail. `LossWatch` explains why.
  */
 export class GuardedStore implements KeyValueStore {
   readonly #store: KeyValueStore;
@@ -40,7 +40,10 @@ export class GuardedStore implements KeyValueStore {
     return this.#failure === null && this.#loss?.isLost !== true;
   }
 
-  /** Throws the first failure, or waits if the files are lost. A failed write may be the first sign of that loss. */
+  /**
+   * Refuses a write: it throws the first failure, or waits for ever if the files are lost. It checks the
+   * files first, since a failed write may be the first sign of their loss.
+   */
   async refuse(): Promise<never> {
     if (this.#loss !== undefined && (await this.#loss.check()) !== null) await this.#loss.hold();
     throw this.#failure ?? new Error('the store is writable');

@@ -8,18 +8,21 @@ import {
   type Identity,
 } from './data-directory.ts';
 
-/** What a sound data directory of a member has. */
+/** The contents of a member's data directory that has passed its checks. */
 export interface MemberContent {
-  /** How often the member was started on it. */
+  /** How often the member has been started on this directory. */
   readonly starts: number;
   readonly term: number;
   readonly votedFor: string | null;
   /** The newest snapshot; null if there is none. */
   readonly snapshot: { readonly index: number; readonly bytes: number } | null;
-  /** Entries after the snapshot. */
+  /** How many entries follow the snapshot. */
   readonly entries: number;
   readonly lastIndex: number;
-  /** An earlier release wrote it. Snapshot and entries are those that the migration at the next start leaves. */
+  /**
+   * Set if an earlier release wrote the directory. The snapshot and entries are then those that the next
+   * start's migration would leave.
+   */
   readonly migrates?: true;
 }
 
@@ -52,7 +55,7 @@ export async function inspectDataDirectory(
         const index = snapshot?.meta.index ?? 0;
         if (snapshot !== null) await checkData(storage, snapshot, directory);
         return {
-          // This inspection counted as a start.
+          // Opening the directory for this inspection counted as a start, which is taken off again.
           starts: bootCount - 1,
           term: hardState.term,
           votedFor: hardState.votedFor,
@@ -68,7 +71,10 @@ export async function inspectDataDirectory(
   };
 }
 
-/** Reads all data of a snapshot. The storage checks each chunk, and this the whole. */
+/**
+ * Reads all data of a snapshot, and checks its overall size and checksum. The storage checks each chunk by
+ * itself.
+ */
 async function checkData(storage: RaftStorage, snapshot: Snapshot, directory: string): Promise<void> {
   let offset = 0;
   let crc = 0;

@@ -17,10 +17,10 @@ export const HARD_STATE_KEY = Uint8Array.of('h'.charCodeAt(0));
 export const SNAPSHOT_KEY = Uint8Array.of('p'.charCodeAt(0));
 export const RECEIVED_KEY = Uint8Array.of('r'.charCodeAt(0));
 
-/** Greater than every key of the store. */
+/** A key that is greater than every key of the store. */
 export const END_KEY = Uint8Array.of(0x7f);
 
-/** Greater than every entry's key. */
+/** A key that is greater than every entry's key. */
 export const ENTRIES_END = Uint8Array.of(ENTRY + 1);
 export function entryKey(index: number): Uint8Array {
   const key = Buffer.allocUnsafe(9);
@@ -48,7 +48,7 @@ export function writeUint64(buffer: Buffer, value: number, offset: number): void
   buffer.writeUInt32BE(value % TWO_POW_32, offset + 4);
 }
 
-/** Damaged bytes may give more than a safe integer: check the checksum first. */
+/** Reads a 64-bit number. Check the checksum first, since damaged bytes may give more than a safe integer. */
 export function readUint64(buffer: Buffer, offset: number): number {
   return buffer.readUInt32BE(offset) * TWO_POW_32 + buffer.readUInt32BE(offset + 4);
 }

@@ -20,16 +20,16 @@ import { decodeEntry, decodeHardState, encodeEntry, encodeHardState } from './re
 import { SnapshotStore } from './snapshot-store.ts';
 
 const NEW_HARD_STATE: HardState = { term: 0, votedFor: null, commit: 0 };
-/** Entries per read while loading. */
+/** How many entries are read at a time while the log is loaded. */
 const LOAD_PAGE = 1_000;
 
 export interface LogStorageOptions {
   readonly store: KeyValueStore;
   readonly mark: Mark;
   readonly loss?: LossWatch | undefined;
-  /** Named in error messages. */
+  /** The directory's path, for error messages. */
   readonly directory: string;
-  /** Runs after the store is closed. Releases the directory's lock. */
+  /** Is called after the store has closed, to release the directory's lock. */
   readonly onClosed: () => Promise<void>;
 }
 
@@ -75,7 +75,8 @@ export class LogStorage implements RaftStorage {
     await this.#covered.load(this.#store, tail.base);
     this.#tail = tail;
     this.#storedBase = tail.base;
-    // An earlier process may have deleted much without getting the space back.
+    // The deleted ranges are compacted now, since an earlier process may have deleted much without getting
+    // the space back.
     this.#store.reclaim(this.#covered.deleted);
     this.#store.reclaim(this.#snapshots.deleted);
     return { hardState: this.#hardState, snapshot, entries };
@@ -107,12 +108,15 @@ export class LogStorage implements RaftStorage {
   }
 
   readChunk(snapshot: Snapshot, offset: number): Promise<Uint8Array | null> {
-    // A chunk that is missing would count as damage, and stop the member.
+    // After the files are lost, no chunk is read. A missing chunk would count as damage, and stop the member.
     if (this.#options.loss?.isLost === true) return Promise.resolve(null);
     return this.#snapshots.readChunk(snapshot, offset);
   }
 
-  /** Deletes the entries that the snapshot covers, if no write has come to do that since the last call. Call it regularly. */
+  /**
+   * Deletes the entries that the snapshot covers. Writes do that in passing, so this acts only if there was
+   * none since the last call. Call it regularly.
+   */
   async tidy(): Promise<void> {
     if (this.#hasWrittenSinceTidy) this.#hasWrittenSinceTidy = false;
     else await (this.#tidying ??= this.#deleteCovered().finally(() => (this.#tidying = null)));
@@ -146,7 +150,8 @@ export class LogStorage implements RaftStorage {
     const { mark } = this.#options;
     this.#check(batch, tail);
     const lowered = this.#loweredMark(batch, tail);
-    // Synced, because a mark ahead of the store looks like lost data. Other writes start in this turn, before it applies.
+    // A lowered mark is synced before the write, because a mark ahead of the store would look like lost data.
+    // A write that lowers nothing starts without waiting.
     if (lowered !== null) await mark.set(lowered);
     const operations = this.#snapshots.replace(batch.snapshot, batch.pinned);
     const changesSnapshots = operations.length > 0;
@@ -183,7 +188,10 @@ export class LogStorage implements RaftStorage {
     }
   }
 
-  /** Returns the mark without the entries that the batch removes; `null` if it covers none of them. */
+  /**
+   * Returns the mark lowered to before the entries that the batch removes, or `null` if the mark covers none
+   * of them.
+   */
   #loweredMark(batch: StorageWrite, tail: LogTail): MarkValue | null {
     const { snapshot, entries } = batch;
     let keep = tail.lastIndex;
@@ -279,8 +287,8 @@ export class LogStorage implements RaftStorage {
 }
 
 /**
- * Entries after the snapshot stay only if the log has the snapshot's last entry with the same term (paper,
- * section 7).
+ * Whether the entries after a new snapshot stay. They do only if the log has the snapshot's last entry with
+ * the same term (Raft paper, section 7).
  */
 function keepsRest(tail: LogTail, snapshot: Snapshot): boolean {
   const { index, term } = snapshot.meta;

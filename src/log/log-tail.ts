@@ -18,7 +18,10 @@ export class LogTail {
     return this.#base + this.#terms.length;
   }
 
-  /** @param index in `(base, lastIndex]` */
+  /**
+   * Returns the term and checksum of an entry.
+   * @param index Must be above `base`, and at most `lastIndex`.
+   */
   at(index: number): { term: number; crc: number } {
     const offset = index - this.#base - 1;
     const term = this.#terms[offset];

@@ -21,13 +21,16 @@ export class LossWatch {
     return this.#loss !== null;
   }
 
-  /** Looks at the files. Returns which one is gone or replaced, or `null`. A loss is final, even if the files come back. */
+  /**
+   * Checks the files, and returns which one is gone or replaced, or `null`. A loss is final, even if the
+   * files come back.
+   */
   async check(): Promise<string | null> {
     const found = this.#loss ?? (await this.#tracker.findLoss());
     return (this.#loss ??= found);
   }
 
-  /** Waits until `release`, and then rejects. */
+  /** Returns a promise that never resolves. It rejects once `release` is called. */
   hold(): Promise<never> {
     return new Promise((_, reject) => {
       this.#held.push(reject);

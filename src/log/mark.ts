@@ -4,7 +4,7 @@ import { TwoSlotFile } from '../platform/disk/two-slot-file.ts';
 import { asError } from '../platform/thrown.ts';
 import { readUint64, writeUint64 } from './keys.ts';
 
-/** The state a member had reached. Its store must never be found with less. */
+/** How far a member's store had got. A store that is later found with less has lost data. */
 export interface MarkValue {
   readonly boot: number;
   readonly term: number;
@@ -16,11 +16,14 @@ export interface MarkValue {
 }
 
 const PAYLOAD_BYTES = 244;
-/** The vote follows the numbers: its length in one byte, then its text. */
+/**
+ * The offset of the vote in the mark's payload. The vote is stored as its length in one byte, and then its
+ * text.
+ */
 const VOTE_AT = 8 * 4 + 4;
-/** A member id is one name segment: at most 128 bytes. */
+/** The room for the vote. A member's id has at most 128 bytes, so it fits. */
 const MAX_VOTE_BYTES = PAYLOAD_BYTES - VOTE_AT - 1;
-/** One in this many raises is synced. A power cut may lose those in between. */
+/** One in this many raises of the mark is synced. A power cut may lose those in between. */
 const SYNC_EVERY = 256;
 
 const ZERO: MarkValue = { boot: 0, term: 0, votedFor: null, lastIndex: 0, lastTerm: 0, lastCrc: 0 };
@@ -51,8 +54,8 @@ export class Mark {
   }
 
   /**
-   * Returns null if neither slot is valid.
-   * @param isNew the file is new, so its slots may be empty
+   * Opens the mark file. Returns `null` if neither of its slots is valid.
+   * @param isNew Whether the file is new, so that its slots may be empty.
    */
   static async open(disk: Disk, path: string, isNew: boolean): Promise<Mark | null> {
     const { file, newest } = await TwoSlotFile.open(disk, path, PAYLOAD_BYTES);
@@ -68,7 +71,7 @@ export class Mark {
     return this.#value;
   }
 
-  /** The error of the first failed write. The mark is not written again after it. */
+  /** The error of the first failed write. The mark is never written again after that. */
   get failure(): Error | null {
     return this.#failure;
   }
@@ -124,7 +127,7 @@ export class Mark {
 
 /**
  * Compares a store with its mark.
- * @returns what the store has lost, or null
+ * @returns What the store has lost, or `null`.
  */
 export function missingFrom(
   mark: MarkValue,

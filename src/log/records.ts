@@ -7,14 +7,20 @@ import { readUint64, writeUint64 } from './keys.ts';
  * the wrong key is noticed too. Decoders return null for anything damaged.
  */
 const CRC_BYTES = 4;
-/** The checksum of the previous entry, index and term (eight bytes each), and the kind. */
+/**
+ * The size of an entry's header: its own checksum, that of the previous entry, index and term (eight bytes
+ * each), and the kind.
+ */
 const ENTRY_HEADER_BYTES = CRC_BYTES + 4 + 8 + 8 + 1;
 const CHUNK_HEADER_BYTES = CRC_BYTES + 8 + 8;
 const HARD_STATE_HEADER_BYTES = CRC_BYTES + 8 + 8;
 const SNAPSHOT_HEADER_BYTES = CRC_BYTES + 8 + 8 + 8 + 8 + 4 + 4 + 8 + 4;
 const KINDS: readonly EntryKind[] = ['noop', 'command', 'config'];
 
-/** An entry and the checksum of the previous one. This chain reveals an older entry that reappeared. */
+/**
+ * An entry with its checksum and that of the previous entry. The chain of checksums reveals an old entry that
+ * has reappeared.
+ */
 export interface StoredEntry {
   readonly entry: Entry;
   readonly crc: number;
@@ -23,7 +29,7 @@ export interface StoredEntry {
 
 /** Describes a snapshot and how much of its data is stored. */
 export interface SnapshotRecord {
-  /** Names its chunks in the store. */
+  /** The id under which the snapshot's chunks are stored. */
   readonly id: number;
   readonly snapshot: Snapshot;
   /** The size of all chunks but the last; 0 without data. */
@@ -42,7 +48,9 @@ export function encodeEntry(entry: Entry, previousCrc: number): { value: Buffer;
   return { value, crc: seal(value) };
 }
 
-/** The returned data is a view of `bytes`. */
+/**
+ * Decodes an entry, or returns `null` if it is damaged. The entry's data are a view of `bytes`, not a copy.
+ */
 export function decodeEntry(bytes: Uint8Array): StoredEntry | null {
   const value = unseal(bytes, ENTRY_HEADER_BYTES);
   const kind = KINDS[value?.[24] ?? KINDS.length];
@@ -120,7 +128,7 @@ export function encodeSnapshotRecord({ id, snapshot, chunkBytes, stored }: Snaps
 export function decodeSnapshotRecord(bytes: Uint8Array): SnapshotRecord | null {
   const value = unseal(bytes, SNAPSHOT_HEADER_BYTES);
   if (value === null) return null;
-  // `encodeSnapshotRecord` wrote it and the checksum is right, so it is the JSON of a Configuration.
+  // The JSON needs no validation, since `encodeSnapshotRecord` wrote it and the checksum is right.
   const configuration = JSON.parse(value.toString('utf8', SNAPSHOT_HEADER_BYTES)) as Configuration;
   return {
     id: readUint64(value, 4),

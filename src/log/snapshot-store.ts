@@ -4,7 +4,7 @@ import { ChunkWriter, deletionsOf } from './chunk-writer.ts';
 import { chunkKey, RECEIVED_KEY, SNAPSHOT_KEY } from './keys.ts';
 import { decodeChunk, decodeSnapshotRecord, encodeSnapshotRecord, type SnapshotRecord } from './records.ts';
 
-/** Rows that are read at once, to delete them. */
+/** How many orphaned chunks are read at a time in order to delete them. */
 const ORPHANS_PER_READ = 4;
 
 interface SnapshotStoreOptions {
@@ -14,13 +14,16 @@ interface SnapshotStoreOptions {
 }
 
 /**
- * The data of snapshots, each under an id of its own. A snapshot becomes the current one when a write of the log names
- * its record, so a crash leaves either the old one or the new one, and all of it.
+ * Stores the data of snapshots, each under its own id. A snapshot becomes the current one when a write of the
+ * log names its record. So a crash leaves either the old snapshot or the new one, and always a whole one.
  */
 export class SnapshotStore {
   readonly #options: SnapshotStoreOptions;
   #current: SnapshotRecord | null = null;
-  /** Snapshots with all their data: the current one, earlier ones that peers fetch, and newer ones. */
+  /**
+   * The complete snapshots: the current one, earlier ones that peers are fetching, and newer ones that are
+   * not installed yet.
+   */
   #whole: SnapshotRecord[] = [];
   #received: ChunkWriter | null = null;
   #lastId = 0;
@@ -29,7 +32,10 @@ export class SnapshotStore {
     this.#options = options;
   }
 
-  /** Returns the current snapshot. Deletes all data but its own and those of an interrupted transfer. */
+  /**
+   * Returns the current snapshot. It deletes all snapshot data except those of that snapshot and of an
+   * interrupted transfer.
+   */
   async load(): Promise<Snapshot | null> {
     const current = await this.#load(SNAPSHOT_KEY);
     const received = await this.#load(RECEIVED_KEY);
@@ -63,7 +69,8 @@ export class SnapshotStore {
   async receive(snapshot: Snapshot): Promise<SnapshotWriter> {
     const before = this.#received;
     if (before !== null && isSameSnapshot(before.record.snapshot, snapshot)) return before;
-    // A whole one may be installed already and wait to be written. `replace` deletes it once nobody needs it.
+    // An earlier transfer that is complete is not discarded, since it may be installed and wait to be
+    // written. `replace` deletes it later.
     if (before !== null && !this.#whole.includes(before.record)) await before.discard();
     this.#received = this.#writer(this.#newRecord(snapshot), true);
     return this.#received;
@@ -75,7 +82,7 @@ export class SnapshotStore {
     if (record === undefined || offset >= snapshot.bytes || offset % record.chunkBytes !== 0) return null;
     const value = await this.#options.store.get(chunkKey(record.id, offset));
     const data = value === null ? null : decodeChunk(value, record.id, offset);
-    // It may have been deleted while it was read.
+    // A missing chunk is no damage if the snapshot was deleted during the read.
     if (data !== null || this.#find(snapshot) === undefined) return data;
     throw this.#options.damaged(`the snapshot at ${snapshot.meta.index} is damaged at byte ${offset}`);
   }
@@ -95,7 +102,7 @@ export class SnapshotStore {
     }
     const index = this.#current?.snapshot.meta.index ?? 0;
     const received = this.#received?.record;
-    // Either it is the current one now, or the log has passed it: there is nothing left to continue.
+    // A received snapshot that is now current, or that the log has passed, has no transfer left to resume.
     if (received !== undefined && received.snapshot.meta.index <= index) {
       this.#received = null;
       operations.push({ type: 'delete', key: RECEIVED_KEY });
@@ -141,7 +148,7 @@ export class SnapshotStore {
     return record;
   }
 
-  /** Deletes chunks whose ids are in `[from, to)`: a crash left them. */
+  /** Deletes the chunks of snapshots with ids in `[from, to)`, which a crash has left behind. */
   async #removeOrphans(from: number, to: number): Promise<void> {
     const { store } = this.#options;
     for (;;) {

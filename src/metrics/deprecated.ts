@@ -1,6 +1,9 @@
 import { gauge, type Metric } from './metric.ts';
 
-/** The names that release 0.0.0 gave to two gauges. Prometheus keeps `_total` for counters. */
+/**
+ * The names that release 0.0.0 gave to two gauges. They are deprecated because Prometheus reserves `_total`
+ * for counters.
+ */
 export const DEPRECATED_METRICS: readonly Metric[] = [
   gauge(
     'placement_leader_spread_total',
@@ -14,5 +17,5 @@ export const DEPRECATED_METRICS: readonly Metric[] = [
   ),
 ];
 
-/** By `percentile` of the event loop's delay: the `quantile` under which release 0.0.0 showed it. */
+/** Maps each `percentile` label of the event loop's delay to the `quantile` label that release 0.0.0 used. */
 export const QUANTILES = { '50': '0.5', '99': '0.99', '99.9': '0.999', '100': '1' } as const;

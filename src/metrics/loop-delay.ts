@@ -2,19 +2,25 @@ import { createHistogram, performance, type Histogram } from 'node:perf_hooks';
 
 /** The period of the timer whose delay is measured. */
 export const LOOP_RESOLUTION_MS = 10;
-/** The period while the process is idle. Waking it a hundred times a second would cost more than all its work. */
+/**
+ * The timer's period while the process is idle. Waking an idle process a hundred times a second would cost
+ * more than all its work.
+ */
 const IDLE_RESOLUTION_MS = 100;
-/** The process is idle if it has used less than this share of a core in the last `LOOK_BACK_MS`. */
+/** The process counts as idle if it has used less than this share of a core in the last `LOOK_BACK_MS`. */
 const IDLE_CPU_SHARE = 0.1;
 const LOOK_BACK_MS = 500;
-/** At least as long as the usual scrape intervals, so that every scraper sees every stall. */
+/**
+ * How long delays are kept. That is at least as long as usual scrape intervals, so that every scraper sees
+ * every stall.
+ */
 const WINDOW_MS = 60_000;
 const NS_PER_MS = 1e6;
 
 /**
- * Measures the delay of a timer, until the process ends. Two histograms record it, in ns and with `LOOP_RESOLUTION_MS`
- * added. They are emptied in turn by the clock, never by a reader.
- * @returns a function that gives the older one, which covers the last one to two minutes
+ * Measures the delay of a timer until the process ends. Two histograms record it, in ns and with
+ * `LOOP_RESOLUTION_MS` added. They are emptied in turn by the clock, and never by a reader.
+ * @returns A function that gives the older histogram, which covers the last one to two minutes.
  */
 export function watchLoopDelay(): () => Histogram {
   let older = createHistogram();

@@ -3,7 +3,9 @@ import type { ControlNode } from '../node/index.ts';
 import type { ChangeSet } from '../state/index.ts';
 
 export const MS_PER_SECOND = 1_000;
-/** For work that takes between a fraction of a millisecond and a deadline. Seconds. */
+/**
+ * The histogram buckets, in seconds, for work that takes between a fraction of a millisecond and a deadline.
+ */
 export const LATENCY_BUCKETS = [0.000_1, 0.000_3, 0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10];
 
 export type Labels = Readonly<Record<string, string>>;
@@ -12,15 +14,18 @@ export type Reading = number | readonly (readonly [Labels, number])[];
 
 /** What docs/reference/metrics.md says of a metric. */
 export interface Described {
-  /** Without `evenkeel_`. */
+  /** The metric's name, without the prefix `evenkeel_`. */
   readonly name: string;
   readonly type: 'gauge' | 'counter' | 'histogram';
   readonly help: string;
-  /** The values of each label. Every combination starts at 0. Empty if the cluster decides them, like ids. */
+  /**
+   * The known values of each label. Every combination starts at 0. The list is empty for values that depend
+   * on the cluster, such as ids.
+   */
   readonly labels?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Another part of the node has the value, and each scrape reads it. */
+/** A metric whose value another part of the node keeps, and that each scrape reads. */
 interface Read extends Described {
   readonly type: 'gauge' | 'counter';
   read(scrape: Scrape): Reading;
@@ -35,7 +40,7 @@ interface Counted extends Described {
 /** Sorts durations into buckets. `follow` is called once, at the start. */
 interface Timed extends Described {
   readonly type: 'histogram';
-  /** Seconds. */
+  /** The upper bounds of the buckets, in seconds. */
   readonly buckets: readonly number[];
   follow(sources: Sources, observe: (tookMs: number, labels?: Labels) => void): void;
 }
@@ -77,7 +82,10 @@ export function knownSeries({ labels = {} }: Described): Labels[] {
   );
 }
 
-/** Passes on changes while this node leads, so that they count once in the cluster, and not when a log is replayed. */
+/**
+ * Passes changes to the listener only while this node leads, so that each counts once in the cluster, and not
+ * again when a log is replayed.
+ */
 export function onLeaderChanges(node: ControlNode, listener: (set: ChangeSet) => void): void {
   node.feed.subscribe(
     node.feed.revision,

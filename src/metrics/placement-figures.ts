@@ -43,7 +43,10 @@ interface MoveCount {
   count: number;
 }
 
-/** Counting walks every assignment, so it runs in slices, and only after the state has changed. */
+/**
+ * Returns the figures about placement. Counting visits every assignment, so it runs in slices, and only after
+ * the state has changed.
+ */
 export const placementFigures = perRevisionInSlices(takeFigures);
 
 async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFigures> {

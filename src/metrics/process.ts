@@ -5,10 +5,13 @@ import { LOOP_RESOLUTION_MS, watchLoopDelay } from './loop-delay.ts';
 import { MS_PER_SECOND, type Described } from './metric.ts';
 
 const NS_PER_MS = 1e6;
-/** For the timer of prom-client's own measurement, which cannot be turned off. */
+/** A very long period for prom-client's own measurement of the event loop, which cannot be turned off. */
 const UNUSED_RESOLUTION_MS = 3_600_000;
 
-/** The gauges of the event loop that prom-client resets at each scrape, and what each shows of our histogram, in ns. */
+/**
+ * The event loop gauges that prom-client would reset at each scrape, each with the statistic of our histogram
+ * that replaces it, in ns.
+ */
 const LAG_GAUGES: Readonly<Record<string, (loop: Histogram) => number>> = {
   min: (loop) => loop.min,
   max: (loop) => loop.max,
@@ -52,7 +55,7 @@ export function createProcessMetrics(node: string): ProcessMetrics {
     exposition: () => {
       const loop = recentDelays();
       for (const percentile of labels.percentile) {
-        // The histogram measures the time between two runs of a timer, including the timer's own period.
+        // The timer's own period is subtracted, since the histogram has the whole time between two runs.
         const lateMs = loop.percentile(Number(percentile)) / NS_PER_MS - LOOP_RESOLUTION_MS;
         const seconds = Math.max(0, lateMs) / MS_PER_SECOND;
         delay.set({ percentile }, seconds);

@@ -43,7 +43,7 @@ export interface StorageFigures {
 export interface Sources {
   readonly node: ControlNode;
   readonly control: {
-    /** Counted since the process started. */
+    /** The planner's passes, counted since the process started. */
     readonly stats: PassStats;
     /** Null if this node is not the leader or has not planned yet. */
     readonly lastPlan: LastPlan | null;
@@ -64,7 +64,10 @@ interface Probe {
   readonly status: NodeStatus | null;
 }
 
-/** The sources, and the figures that take time to get. One scrape gets them once. */
+/**
+ * The sources of the metrics, together with the figures that take time to get. A scrape gets each figure
+ * once.
+ */
 export interface Scrape extends Sources {
   readonly peers: readonly Probe[];
   readonly usedBytes: number;
@@ -72,14 +75,14 @@ export interface Scrape extends Sources {
   /** The shards that are not served. */
   readonly causes: readonly CauseCount[];
   readonly failing: readonly CheckName[];
-  /** By broker. Empty unless this node is the Raft leader. */
+  /** The disk space and certificate of each broker. The map is empty unless this node is the Raft leader. */
   readonly vitals: ReadonlyMap<string, BrokerVitals>;
   readonly raft: RaftStatusView;
 }
 
 export async function scrape(sources: Sources): Promise<Scrape> {
   const { node, storage, clock } = sources;
-  // First and alone: the counting below would add to the round trips.
+  // The peers are probed first, since the counting below would add to their round trips.
   const others = node.raftStatus().members.filter(({ id }) => id !== node.nodeId);
   const [observed, peers] = await Promise.all([
     askObservations(node, PROBE_MS),
@@ -97,7 +100,7 @@ export async function scrape(sources: Sources): Promise<Scrape> {
 
 async function listVitals(node: ControlNode): Promise<readonly BrokerVitals[]> {
   if (node.leadership().leaderId !== node.nodeId) return [];
-  // A leadership that ends during the scrape leaves the series to the next leader.
+  // If the leadership ends during the scrape, these series are left out, and the next leader reports them.
   const concerns = await node.askLeader('cluster.concerns', {}, PROBE_MS).catch(() => null);
   return concerns?.vitals ?? [];
 }

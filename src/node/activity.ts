@@ -20,18 +20,21 @@ interface Events {
 /** A watch that this node serves. */
 export interface OpenWatch {
   readonly surface: 'admin' | 'broker';
-  /** Every change up to this revision was sent. */
+  /** The revision up to which every change has been sent to the watcher. */
   readonly sentRevision: number;
 }
 
-/** The parts of a node report their work here, and the metrics listen. Nothing is decided by it. */
+/** The events by which the parts of a node report their work to the metrics. No decision depends on them. */
 export class Activity extends EventEmitter<Events> {
   readonly watches = new Set<OpenWatch>();
   /** When this process last sent the end of a backup, ms since 1970; 0 if it never did. */
   lastBackupAtMs = 0;
 }
 
-/** Reports how some work ends. Returns the same promise, so that its caller continues in the same turn. */
+/**
+ * Reports how some work ends. It returns the original promise, so that the caller's continuation is not
+ * delayed.
+ */
 export function reported<T>(work: Promise<T>, report: (ending: Ending) => void): Promise<T> {
   work.then(
     () => report('ok'),

@@ -14,13 +14,19 @@ import type {
   RequestCountsMessage,
 } from '../protocol/index.ts';
 
-/** A number that the Raft leader gives to each session of a broker. The newer session has the higher term, then `n`. */
+/**
+ * Identifies a broker's session, as the Raft leader numbers it. Of two sessions, the newer has the higher
+ * term, or else the higher `n`.
+ */
 export interface SessionRef {
   readonly term: number;
   readonly n: number;
-  /** The broker understands `exclusive: false`. Each request repeats this, so a new Raft leader learns it too. */
+  /**
+   * Set if the broker understands `exclusive: false`. Each request repeats this, so that a new Raft leader
+   * learns it too.
+   */
   readonly nonExclusive?: true;
-  /** The token of its process, by which a successor can prove its death. */
+  /** The token of the broker's process, with which a successor can prove that process dead. */
   readonly process?: string;
 }
 
@@ -29,21 +35,21 @@ export interface OffsetReport {
   readonly shard: string;
   readonly generation: number;
   readonly leaderOffset: number;
-  /** By broker id. */
+  /** The end of each follower's log, keyed by broker. */
   readonly followers: Readonly<Record<string, number>>;
 }
 
 export interface RegisterParams {
   readonly broker: BrokerRegistration;
-  /** The registration to resume; `null`: a new one. */
+  /** The incarnation to resume, or `null` for a new registration. */
   readonly incarnation: number | null;
   /** The lineage of the cluster that the broker last registered with. */
   readonly lineage?: number;
   /** The newest position that the broker has seen in that lineage. */
   readonly seen?: HistoryPosition;
-  /** Whether its store has records. Absent: it does not say. */
+  /** Whether the broker's store has records. It is absent if the broker does not say. */
   readonly hasRecords?: boolean;
-  /** The lineage of the restored cluster to which it has just sent its whole inventory. */
+  /** The lineage of the restored cluster to which the broker has just sent its whole inventory. */
   readonly inventoryFor?: number;
   /** The highest epoch that this process has seen. */
   readonly highestEpoch?: number;
@@ -53,21 +59,24 @@ export interface RegisterParams {
   readonly revivable?: true;
   /** The worker reports when a shard works while its own row has `untried`. */
   readonly trials?: true;
-  /** The token of this process, and that of a dead one whose lock it has. */
+  /** The token of this process. `predecessor` is that of a dead process whose lock this one has taken. */
   readonly process?: string;
   readonly predecessor?: string;
-  /** Its credentials are limited to resources, so its refusal says nothing about the whole cluster. */
+  /**
+   * Set if the broker's credentials are limited to some resources, so that its refusal says nothing about the
+   * whole cluster.
+   */
   readonly isLimited?: true;
 }
 
-/** The copies of a process that has found another in its place. */
+/** The copies of a broker's process that has been replaced by another. */
 export interface ReplacedParams {
   readonly broker: string;
   readonly storeId: string;
   readonly copies: readonly DiscardMessage[];
 }
 
-/** One part of an inventory, and the store that it is of. */
+/** One part of an inventory, and the store that it describes. */
 export interface InventoryParams extends Inventory {
   readonly broker: string;
   readonly storeId: string;
@@ -79,7 +88,7 @@ export interface InventoryParams extends Inventory {
 /** A broker that was refused because the cluster does not know its records. */
 export interface RefusedBroker {
   readonly broker: string;
-  /** Completes a sentence that begins with the broker. */
+  /** The reason, worded to complete a sentence that begins with the broker's id. */
   readonly why: string;
   /** `data.reason` of the refusal. A leader of release 0.2.0 does not tell it. */
   readonly reason?: string;
@@ -95,7 +104,7 @@ export interface RegisterAnswer {
   readonly lifecycle: Lifecycle;
   readonly revision: number;
   readonly sharesAddressWith?: string;
-  /** For the node that has the connection. It is not sent to the broker. */
+  /** The session, for the node that has the broker's connection. It is not sent to the broker. */
   readonly session: SessionRef;
 }
 
@@ -112,7 +121,7 @@ export interface HeartbeatParams extends SessionParams {
   readonly freeBytes?: number;
   readonly diskSpace?: 'low' | 'full';
   readonly certificate?: CertificateMessage;
-  /** Its process has not run for this long, which has cost it its lease. */
+  /** How long the broker's process was paused, if that has cost it its lease, ms. */
   readonly stalledMs?: number;
   readonly requests?: RequestCountsMessage;
   readonly keyLoads?: readonly KeyLoadsMessage[];
@@ -134,7 +143,7 @@ export interface HeartbeatAnswer {
 }
 
 export interface ShardReportParams extends OffsetReport {
-  /** `null`: unchanged. */
+  /** The new in-sync set, or `null` if it is unchanged. */
   readonly inSync: readonly string[] | null;
   readonly drained: boolean;
   readonly release?: true;
@@ -187,7 +196,10 @@ export interface BrokerServices {
   'broker.leave': (params: LeaveParams) => Promise<LeaveAnswer>;
   'broker.shutdown': (params: ShutdownParams) => Promise<{ readonly revision: number }>;
   'broker.refused': (params: Record<string, never>) => Promise<readonly RefusedBroker[]>;
-  /** `byBroker`: the node did not close the connection itself. `diedOf`: the error of the broker's last message. */
+  /**
+   * Reports that a broker's connection has ended. `byBroker` is set if the node did not close it, and
+   * `diedOf` is the error in the broker's last message.
+   */
   'broker.disconnected': (
     params: SessionParams & { readonly byBroker?: true; readonly diedOf?: string },
   ) => Promise<Record<string, never>>;

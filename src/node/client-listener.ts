@@ -18,7 +18,7 @@ export interface Surfaces {
   readonly http: (request: IncomingMessage, response: ServerResponse) => void;
 }
 
-/** The handlers once there are some, and until then the reason why not. */
+/** The handlers of the node, or until they exist the reason why the node does not serve yet. */
 interface Serving {
   surfaces: Surfaces | null;
   waitsFor: string;
@@ -27,7 +27,10 @@ interface Serving {
 /** May serve a request while the node is starting. Resolves with whether it has. */
 type EarlyHandler = (request: IncomingMessage, response: ServerResponse) => Promise<boolean>;
 
-/** A synchronous WebSocket library replies to pings only inside a call. It gets as long as a slow reader. */
+/**
+ * How long a client may leave pings unanswered, ms. A synchronous WebSocket library answers them only inside
+ * a call, so it gets as long as a slow reader.
+ */
 const CLIENT_SILENCE_MS = 30_000;
 
 /**
@@ -86,7 +89,7 @@ export class ClientListener {
     return new ClientListener(listener, serving);
   }
 
-  /** As bound, `host:port`. */
+  /** The bound address, `host:port`. */
   get address(): string {
     return this.#listener.address;
   }

@@ -1,6 +1,9 @@
 import type { Clock } from '../platform/clock.ts';
 
-/** How often a follower asks the leader for the cluster time, ms. It trusts the leader to live this long after an answer. */
+/**
+ * How often a follower asks the leader for the cluster time, ms. It also assumes that the leader lived at
+ * most this long after its last answer.
+ */
 export const ASK_TIME_EVERY_MS = 1_000;
 
 /** A cluster time, and what this member's monotonic clock showed at that moment. */
@@ -20,9 +23,12 @@ interface Reading {
 export class ClusterTime {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #appliedMs: () => number;
-  /** Where this member's time as leader began; `null` while it does not lead. */
+  /** The reading at which this member began to lead, or `null` while it does not lead. */
   #base: Reading | null = null;
-  /** The last leader's time. It counts only while the applied time is still `appliedMs`: a later entry knows better. */
+  /**
+   * The time last heard from the leader. It counts only while the applied time is still `appliedMs`, since a
+   * later entry has a better one.
+   */
   #heard: (Reading & { readonly appliedMs: number }) | null = null;
 
   /** `appliedMs` returns the highest time in the applied state. */
@@ -48,18 +54,21 @@ export class ClusterTime {
     this.#heard = { ...this.#readingOf(clusterMs), appliedMs: this.#appliedMs() };
   }
 
-  /** Forgets what was heard. Call it when another member begins to lead: its time may be behind that of the last one. */
+  /**
+   * Forgets the time that was heard. Call it when another member begins to lead, since that one's time may be
+   * behind the last leader's.
+   */
   forget(): void {
     this.#heard = null;
   }
 
-  /** Whole ms. */
+  /** Returns the cluster time, in whole ms. */
   nowMs(): number {
     const appliedMs = this.#appliedMs();
     if (this.#base === null) return appliedMs;
     const nowMs = this.#base.clusterMs + this.#sinceMs(this.#base);
     if (appliedMs <= nowMs) return nowMs;
-    // An entry carried a later time. Continue from there instead of standing still until the clock reaches it.
+    // An entry has carried a later time, so the clock continues from there and does not stand still.
     this.#base = this.#readingOf(appliedMs);
     return appliedMs;
   }

@@ -9,13 +9,16 @@ import type { ClockStatus } from './clocks/wall-clocks.ts';
 export interface ControlNode {
   readonly nodeId: string;
   readonly clusterId: string;
-  /** Set if the state is that of this cluster file. There is no Raft group then, and nothing can be written. */
+  /**
+   * The path of the cluster file, if the state comes from one. There is then no Raft group, and nothing can
+   * be written.
+   */
   readonly file?: string;
   /** This node's applied state. It may be behind the leader's. */
   readonly state: StateView;
   readonly feed: ChangeFeed;
   readonly activity: Activity;
-  /** The size of the state above which this node, as leader, lets nothing enlarge it. */
+  /** The state's size above which this node, as leader, refuses every command that enlarges it. */
   readonly maxStateBytes: number;
   leadership(): LeaderStatus;
   /**
@@ -61,14 +64,14 @@ export interface ControlNode {
 export interface LeaderStatus {
   readonly term: number;
   readonly leaderId: string | null;
-  /** This node is the leader and has applied the first entry of its term. */
+  /** Whether this node is the leader, and has applied the first entry of its term. */
   readonly established: boolean;
 }
 
 export interface GroupMember {
   readonly id: string;
   readonly address: string;
-  /** The id of its data directory. */
+  /** The id of the member's data directory. */
   readonly directory: string;
   readonly voter: boolean;
 }
@@ -77,7 +80,7 @@ export interface WaitingMember {
   readonly id: string;
   readonly address: string;
   readonly directory: string;
-  /** True if a member has this id: then its data directory was lost. */
+  /** Whether a member already has this id, which means that it has lost its data directory. */
   readonly isMember: boolean;
   readonly waitingMs: number;
 }
@@ -92,6 +95,6 @@ export interface RaftStatusView {
   readonly members: readonly GroupMember[];
   /** Processes that wait to become members, sorted by id. */
   readonly applicants: readonly WaitingMember[];
-  /** A leader is known, and this node has applied everything that it knows to be committed. */
+  /** Whether a leader is known, and this node has applied everything that it knows to be committed. */
   readonly ready: boolean;
 }

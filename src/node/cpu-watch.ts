@@ -3,21 +3,33 @@ import type { Logger } from '../platform/logging/logger.ts';
 import { LATE_TURN_MS } from '../platform/net/limits/one-per-turn.ts';
 import { ResettableTimer } from '../platform/resettable-timer.ts';
 
-/** No multiple of the 100 ms in which Linux limits a container, or every sample would fall on the same part of them. */
+/**
+ * The time between two samples, ms. It is not a multiple of the 100 ms in which Linux throttles a container,
+ * or all samples would hit the same phase.
+ */
 export const SAMPLE_EVERY_MS = 430;
-/** About ten seconds. A single stall, however long, is one sample. */
+/**
+ * How many samples are kept, which covers about ten seconds. A single stall is one sample, however long it
+ * is.
+ */
 export const SAMPLES = 24;
-/** A shortage begins when this part of the samples is late, and ends below the second. */
+/**
+ * A shortage of CPU begins when the first fraction of the samples is late, and ends when fewer than the
+ * second are.
+ */
 const LATE_PART = { begins: 0.5, ends: 0.25 };
-/** Two harmful samples at most this many apart are a shortage too: leases would end before half of the samples were late. */
+/**
+ * Two harmful samples at most this many samples apart also count as a shortage. Leases would otherwise end
+ * before half of the samples were late.
+ */
 const HARMFUL_APART = 2;
 
-/** `harmful`: late while heartbeats were slow. */
+/** The result of one sample. `harmful` means that the timer was late while heartbeats were slow. */
 type Sample = 'onTime' | 'late' | 'harmful';
 
 /** Whether a member's main thread gets the CPU that its work needs. */
 export interface CpuStatus {
-  /** The part of the latest timers that ran late, from 0 to 1. */
+  /** The fraction of the latest timers that ran late, from 0 to 1. */
   readonly latePart: number;
   readonly isShort: boolean;
 }
@@ -28,7 +40,7 @@ export class CpuWatch {
   readonly #logger: Logger;
   readonly #timer: ResettableTimer;
   readonly #areHeartbeatsSlow: (lateMs: number) => boolean;
-  /** The latest, the oldest first. */
+  /** The latest samples, the oldest first. */
   readonly #samples: Sample[] = [];
   #status: CpuStatus = { latePart: 0, isShort: false };
 

@@ -5,7 +5,10 @@ import { unawaited } from '../platform/unawaited.ts';
 import { ASK_TIME_EVERY_MS } from './cluster-time.ts';
 import type { LocalNode } from './local-node.ts';
 
-/** A new leader is asked soon and often, because it answers only once it is established. */
+/**
+ * The pauses between questions to a new leader. They start short, because a leader answers only once it is
+ * established.
+ */
 const BACKOFF = { firstMs: 50, maxMs: ASK_TIME_EVERY_MS };
 
 /**
@@ -25,7 +28,7 @@ export function followLeaderTime(node: LocalNode): () => void {
       const clusterMs = await node.askLeader('cluster.time', {}, ASK_TIME_EVERY_MS);
       if (term === followedTerm) time.hear(clusterMs);
     } catch (error) {
-      // The next question follows anyway.
+      // A failure is ignored, since the next question follows anyway.
       if (!(error instanceof EvenkeelError)) throw error;
     }
   };

@@ -26,7 +26,10 @@ export interface LocalNodeOptions {
   readonly feed: ChangeFeed;
   readonly maxStateBytes: number | undefined;
   readonly clocks?: WallClocks;
-  /** Whether the files of its data directory are gone. The member then applies no further entry. */
+  /**
+   * Returns whether the files of the member's data directory are gone. The member then applies no further
+   * entry.
+   */
   readonly hasLostFiles?: () => boolean;
   readonly peers: PeerCaller;
   readonly logger: Logger;
@@ -91,7 +94,8 @@ export class LocalNode implements ControlNode {
 
   async #confirm(deadlineMs: number, waitForApply: boolean): Promise<void> {
     const { raft, hasLostFiles } = this.#options;
-    // A member without files would wait in vain. It serves the read if it is up to date, so that `backup` works.
+    // A member without files can never catch up, so it does not wait. It still serves the read if it is up to
+    // date, so that `backup` works.
     const cannotCatchUp = waitForApply && hasLostFiles?.() === true;
     try {
       const index = await raft.readBarrier(this.clock.now() + deadlineMs, waitForApply && !cannotCatchUp);
@@ -101,7 +105,7 @@ export class LocalNode implements ControlNode {
           `${this.nodeId} has lost its files, and is behind: ask another node`,
         );
     } catch (error) {
-      // `outcome_unknown` is for writes. A read without a quorum has had no effect.
+      // A read that times out has had no effect, so it does not get `outcome_unknown` as a write would.
       if (error instanceof RaftError && error.code === 'deadlineExceeded') {
         throw this.#leadership.leaderId === null
           ? new EvenkeelError('no_leader', NO_LEADER)

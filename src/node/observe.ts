@@ -22,7 +22,10 @@ export async function askObservations(
   }
 }
 
-/** A leader of release 0.3.0 or earlier knows the silent brokers, and the shard that has waited longest. */
+/**
+ * Gets the observations from a leader of release 0.3.0 or earlier, which knows only the silent brokers and
+ * the shard that has waited longest.
+ */
 async function askOlderLeader(node: ControlNode, timeoutMs: number, error: unknown): Promise<Observations> {
   if (!(error instanceof EvenkeelError) || error.code !== 'unknown_method') throw error;
   const { nowMs, unheard, stuck } = await node.askLeader('cluster.concerns', {}, timeoutMs);

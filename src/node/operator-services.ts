@@ -21,11 +21,11 @@ export type NoParams = Readonly<Record<string, never>>;
 
 export interface ShardParams {
   readonly shard: string;
-  /** Refused with `stale` if the shard is at another generation; `null`: any will do. */
+  /** The generation that the shard must be at, or the call is refused with `stale`. `null` accepts any. */
   readonly expectedGeneration: number | null;
-  /** Under it a retry of the same request has one effect. */
+  /** The request's id, which makes a retry take effect only once. */
   readonly request: RequestRef | null;
-  /** Who asks, for the history. */
+  /** The principal that asks, for the history. */
   readonly by?: string;
 }
 
@@ -45,11 +45,11 @@ export interface AdoptAnswer {
   /** The generation that the shard had before. */
   readonly generation: number;
   readonly written: boolean;
-  /** How many records the copy has; `null`: not known. */
+  /** How many records the copy has, or `null` if that is not known. */
   readonly records: number | null;
-  /** How many the shard's leader last reported; `null`: not known. */
+  /** How many records the shard's leader last reported, or `null` if that is not known. */
   readonly leaderRecords: number | null;
-  /** What is lost, for people. */
+  /** A description of what is lost, for people to read. */
   readonly loss: string;
 }
 
@@ -70,7 +70,7 @@ export interface CancelAllAnswer extends Pick<Cancellations, 'refused'> {
 
 export interface MoveAnswer {
   readonly revision: number;
-  /** The generation that the write made; in a dry run the current one. */
+  /** The shard's generation after the write, or its current one in a dry run. */
   readonly generation: number;
   /** False for a dry run. */
   readonly written: boolean;
@@ -91,7 +91,7 @@ export interface ExplainAnswer {
   readonly assignment: Assignment | null;
   /** The decision that last placed, promoted or moved the shard. */
   readonly decision: Decision | null;
-  /** Why the shard is where it is: sentences for people. */
+  /** Sentences for people that say why the shard is where it is. */
   readonly place: readonly string[];
   readonly moves: readonly PlannedMove[];
   /** The last report of the shard's leader; `null`: none since this Raft leader was elected. */
@@ -102,21 +102,24 @@ export interface ExplainAnswer {
     /** Cluster time. Absent if the Raft leader runs release 0.2.0 or older. */
     readonly reportedAtMs?: number;
   } | null;
-  /** While no copy in sync serves: the records of the other copies, as their own brokers report them. */
+  /**
+   * The number of records in each other copy, as its own broker reports it. It is present only while no
+   * in-sync copy serves.
+   */
   readonly copies?: Readonly<Record<string, number>>;
   readonly next: readonly Pick<Step, 'step' | 'role' | 'from' | 'to' | 'reason' | 'why'>[];
   readonly waiting: readonly { readonly reason: string; readonly detail: string }[];
 }
 
-/** Changes that are checked but not written. */
+/** Changes that a dry run has checked, but not written. */
 export interface Intent {
-  /** By the key of a resource: its new row, or `null` if it is deleted. */
+  /** The changed resources, each with its new row, or `null` if it is deleted. */
   readonly changes?: readonly { readonly resource: string; readonly after: Resource | null }[];
   readonly policy?: Policy;
   readonly broker?: Broker;
 }
 
-/** The layout that would follow a change, and what it could not do. */
+/** The layout that would follow a change, and what that layout could not achieve. */
 export interface Preview extends Pick<Plan, 'layout' | 'conflicts' | 'zoneRisks'> {
   readonly unplaceable: readonly (Plan['unplaceable'][number] & { readonly count: number })[];
 }
@@ -124,12 +127,18 @@ export interface Preview extends Pick<Plan, 'layout' | 'conflicts' | 'zoneRisks'
 /** How far the cluster is from balance, by the last placement pass. */
 export interface PlacementStatus {
   readonly paused: boolean;
-  /** The last pass wants no change, and no move is in flight. `null`: no leader could be asked. */
+  /**
+   * Whether the cluster is balanced: the last pass wants no change, and no move is in flight. It is `null` if
+   * no leader could be asked.
+   */
   readonly level: boolean | null;
-  /** `null`: not known yet, or no minimum can be proven (a cap binds, a copy is out of sync). */
+  /**
+   * How many leader moves are left. It is `null` if that is not known yet, or no minimum can be proven
+   * because a cap binds or a copy is out of sync.
+   */
   readonly leaderMovesLeft: number | null;
   readonly movesInFlight: number;
-  /** How many pauses of brokers and resources, and cancellations, there are. Absent: none. */
+  /** How many pauses and cancellations are in force. It is absent if there are none. */
   readonly stops?: number;
 }
 
@@ -151,19 +160,21 @@ export interface Concerns {
   /** Cluster time, ms. */
   readonly nowMs: number;
   readonly blocked: BlockedPlacement;
-  /** For members of release 0.3.0 and earlier, which do not ask for `shard.observations`. */
+  /**
+   * The stuck shards, for members of release 0.3.0 and earlier, which do not ask for `shard.observations`.
+   */
   readonly stuck: StuckShards;
   /** Brokers that are silent for longer than their lease and not yet declared down. */
   readonly unheard: readonly { readonly broker: string; readonly forMs: number }[];
   /** A broker is declared down after this much silence, ms. */
   readonly downAfterMs: number;
-  /** Present while a restored cluster lets nobody register: for how much longer, ms. */
+  /** How much longer a restored cluster refuses all registrations, ms. It is absent once it admits them. */
   readonly admitsInMs?: number;
-  /** Present if brokers are unresponsive and were not evicted, with the reason. */
+  /** The unresponsive brokers that were not evicted, each with the reason. */
   readonly spared?: readonly { readonly broker: string; readonly why: string }[];
   /** Present while an operator has paused or cancelled some moves. */
   readonly stops?: readonly StoppedMoves[];
-  /** Present while passes fail with this error, or with `null` while the planner is stuck. */
+  /** Present while the planner's passes fail, with their error. The error is `null` if the planner hangs. */
   readonly planner?: { readonly forMs: number; readonly error: string | null };
   /** Present while moves wait for the approval of their layout. */
   readonly unapproved?: { readonly layout: number; readonly moves: number };
@@ -173,28 +184,28 @@ export interface Concerns {
   readonly vitals?: readonly BrokerVitals[];
 }
 
-/** How a copy that is out of sync advances. Rates are `null` until they are measured. */
+/** The progress of an out-of-sync copy. The rates are `null` until they are measured. */
 export interface CatchUp {
   readonly broker: string;
   readonly recordsLeft: number;
   readonly copiedPerSecond: number | null;
   readonly appendedPerSecond: number | null;
-  /** `null` unless the copy gains. */
+  /** The estimated time until the copy is in sync, or `null` if it is not gaining. */
   readonly timeLeftMs: number | null;
 }
 
 /** The copies whose lag has grown for a while. */
 export interface LosingCopies {
   readonly count: number;
-  /** Some of them, the one that lacks most first. */
+  /** A few of those copies, with the one that is furthest behind first. */
   readonly worst: readonly (CatchUp & { readonly shard: string; readonly leader: string })[];
 }
 
 /** Steps that the last pass wanted and could not take until somebody adds capacity or brings a broker back. */
 export interface BlockedPlacement {
-  /** Number of shards by the code of what stops them. */
+  /** How many shards are blocked, counted by the code of the reason. */
   readonly reasons: Readonly<Record<string, number>>;
-  /** One of them, for people; `null`: there is none. */
+  /** A description of one blocked shard, for people to read, or `null` if there is none. */
   readonly example: string | null;
 }
 
@@ -232,7 +243,10 @@ export interface OperatorServices {
   'move.cancelAll': (params: CancelAllParams) => Promise<CancelAllAnswer>;
   'shard.explain': (params: Pick<ShardParams, 'shard'>) => Promise<ExplainAnswer>;
   'shard.observations': (params: { readonly shard?: string }) => Promise<Observations>;
-  /** By shard: the copies out of sync of this shard, or else of all that move. Leaders before release 0.5.0 lack it. */
+  /**
+   * Returns the out-of-sync copies of the given shard, or else of all moving shards, keyed by shard. Leaders
+   * before release 0.5.0 lack this service.
+   */
   'shard.catchUps': (params: {
     readonly shard?: string;
   }) => Promise<Readonly<Record<string, readonly CatchUp[]>>>;

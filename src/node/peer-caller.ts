@@ -42,7 +42,10 @@ export function serveToPeers<K extends keyof Services>(
   });
 }
 
-/** The compiler does not see that the parameters of `Services[K]` are `ParamsOf<K>` for a K it does not know. */
+/**
+ * Calls a service. The cast is needed because the compiler cannot see that `Services[K]` takes `ParamsOf<K>`
+ * for a generic K.
+ */
 export function runService<K extends keyof Services>(
   run: Services[K],
   params: ParamsOf<K>,

@@ -71,7 +71,7 @@ export class Proposer {
     let data = this.#encode(command, requirement, options);
     if (requirement.version > FIRST_CLUSTER_VERSION)
       await this.#checkVersion(requirement, options.deadlineMs);
-    /** Why the outcome is unknown: an earlier attempt may still take effect. */
+    /** The reason why the outcome is unknown, if an earlier attempt may still take effect. */
     let unknown: SilentLeader | null = null;
     let backoff: Backoff | undefined;
     for (;;) {
@@ -115,7 +115,7 @@ export class Proposer {
     checkCommand(envelope.command);
     this.#checkDisks(envelope.command, null);
     const { version, request, command, by } = envelope;
-    // Use the leader's limit, and its time, because a follower's cluster time stands still.
+    // The entry gets the leader's size limit and time, because a follower's cluster time stands still.
     const entry = encodeCommand({
       version,
       timeMs: this.#timeMs(),
@@ -131,13 +131,16 @@ export class Proposer {
 
   async #checkVersion(requirement: Requirement, deadlineMs: number): Promise<void> {
     const { state } = this.#node;
-    // This member may lag behind.
+    // This member may lag behind, so it catches up before it refuses the command.
     if (!hasReached(state, requirement.version)) await this.#node.readBarrier(deadlineMs);
     const refusal = versionRefusal(requirement, state.clusterVersion);
     if (refusal !== null) throw refusal;
   }
 
-  /** Callers learn at once that a write cannot succeed. The leader's own commands, which name their term, just time out. */
+  /**
+   * Throws if the members' disks cannot take the command, so that callers learn that at once. The leader's
+   * own commands, which name their term, simply time out.
+   */
   #checkDisks({ type }: Command, inTerm: number | null): void {
     const refusal =
       (inTerm === null ? this.#disks.lossRefusal() : null) ??
@@ -164,7 +167,7 @@ export class Proposer {
         'a name or label contains a token, which every reader would see: remove it',
       );
     }
-    // An entry that cannot be read would stop every member.
+    // The entry is decoded before it is proposed, since one that cannot be read would stop every member.
     try {
       checkEntry(data);
     } catch (error) {
@@ -242,10 +245,14 @@ function decodeForwarded(data: Uint8Array): CommandEnvelope {
   }
 }
 
-/** @param unknown why an earlier attempt may have taken effect; null without one */
+/**
+ * Returns the value of a command's result, or throws its error.
+ * @param unknown Why an earlier attempt may have taken effect, or `null` if there was none.
+ */
 function proposed(result: CommandResult, unknown: SilentLeader | null): Proposed {
   if (result.ok) return { revision: result.revision, value: result.value };
-  // The earlier attempt may have taken effect before the session was dropped.
+  // After an earlier attempt, an expired session means an unknown outcome: that attempt may have taken effect
+  // before the session was dropped.
   throw result.error.code === 'session_expired' && unknown !== null ? unknown : errorOf(result);
 }
 

@@ -11,9 +11,9 @@ export type MemberChange = { readonly by?: string } & (
   | {
       readonly action: 'add';
       readonly id: string;
-      /** `null`: the address that the new member gives itself. */
+      /** The new member's peer address, or `null` for the address that the member gives itself. */
       readonly address: string | null;
-      /** Whether it becomes a voter as soon as it has caught up. */
+      /** Whether the new member becomes a voter as soon as it has caught up. */
       readonly promote: boolean;
     }
   | { readonly action: 'promote' | 'remove' | 'replace'; readonly id: string }
@@ -24,7 +24,7 @@ export interface MemberChanged {
   readonly id: string;
   /** False if the group was like that already, as after a retry. */
   readonly changed: boolean;
-  /** What to know of the new group, for people; `null`: nothing. */
+  /** A warning about the new group, for people to read, or `null`. */
   readonly warning: string | null;
 }
 
@@ -37,9 +37,9 @@ export interface DiskReport {
 export interface Applicant {
   readonly id: string;
   readonly directory: string;
-  /** Where it listens for the other members, `host:port`. */
+  /** Where the applicant listens for the other members, `host:port`. */
   readonly address: string;
-  /** When this node first heard of it, on its monotonic clock. */
+  /** When this node first heard from the applicant, on this node's monotonic clock. */
   readonly sinceMs: number;
 }
 
@@ -52,28 +52,28 @@ export interface KnownGroup {
 
 export interface BootstrapAnswer {
   readonly directoryId: string;
-  /** `null` until the member knows a group. */
+  /** The newest group that the member knows, or `null` until it knows one. */
   readonly roster: KnownGroup | null;
 }
 
 export interface TransferParams {
-  /** `null`: the voter that has the most of the log. */
+  /** The member that is to lead, or `null` for the voter with the longest log. */
   readonly to: string | null;
-  /** From now. */
+  /** How long the transfer may take, counted from now, ms. */
   readonly deadlineMs: number;
 }
 
 export interface Transferred {
   readonly from: string;
   readonly to: string;
-  /** The new leader's. */
+  /** The term of the new leader. */
   readonly term: number;
 }
 
 /** Every service of the Raft leader. Any member calls them with `ControlNode.askLeader`. */
 export interface LeaderServices extends BrokerServices, OperatorServices {
   'raft.transfer': (params: TransferParams) => Promise<Transferred>;
-  /** `deadlineMs` counts from now. */
+  /** Changes the members of the group. `deadlineMs` counts from now. */
   'member.change': (params: MemberChange & { readonly deadlineMs: number }) => Promise<MemberChanged>;
   /** Called by a member while its disk is nearly full or slow. */
   'disk.report': (params: DiskReport) => Promise<Record<string, never>>;
@@ -92,7 +92,10 @@ export interface NodeStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly stateHash: string;
-  /** The state hash at the last round index: it compares members under load. */
+  /**
+   * The state hash at the last index that is a multiple of 1,000. It lets members be compared while they
+   * apply entries.
+   */
   readonly hashAt: { readonly index: number; readonly hash: string };
   readonly ready: boolean;
   /** The release that the member runs. */
@@ -104,7 +107,10 @@ export interface NodeStatus {
  * bytes already, and `proposer.ts` passes them on as `command.propose`.
  */
 export interface MemberServices {
-  /** Served before the member has a group, and so before it is a `ControlNode`. */
+  /**
+   * Tells a member's directory and group. It is served before the member has a group, and so before it is a
+   * `ControlNode`.
+   */
   'node.bootstrap': (params: NoParams) => Promise<BootstrapAnswer>;
   'node.status': (params: NoParams) => Promise<NodeStatus>;
   /** The newest lines of the member's audit log with a sequence number above `after`. */
@@ -114,25 +120,28 @@ export interface MemberServices {
   }) => Promise<{ readonly lines: readonly string[] }>;
   /** What is wrong with the member's TLS files. Only a member with TLS serves it. */
   'node.keys': (params: NoParams) => Promise<{ readonly problems: readonly string[] }>;
-  /** The member's release and cluster versions. It keeps `hold` unless it knows a later one. Not served by 0.1.0. */
+  /**
+   * Returns the member's release and cluster versions. The member stores `hold` unless it knows a later one.
+   * Release 0.1.0 lacks this service.
+   */
   'node.version': (params: { readonly hold: Hold }) => Promise<Statement>;
   /** Begins a backup of the member's applied state. With `willConfirm`, it counts only after `backup.confirm`. */
   'backup.begin': (params: {
     readonly willConfirm?: boolean;
   }) => Promise<{ readonly backupId: number; readonly revision: number }>;
-  /** `data` is base64. */
+  /** Returns one chunk of a backup. `data` is base64. */
   'backup.read': (params: {
     readonly backupId: number;
     readonly chunk: number;
   }) => Promise<{ readonly data: string; readonly done: boolean }>;
-  /** The client has stored the backup. Not served by 0.2.0. */
+  /** Confirms that the client has stored the backup. Release 0.2.0 lacks this service. */
   'backup.confirm': (params: { readonly backupId: number }) => Promise<NoParams>;
-  /** The nodes of the member's `--members` that run another group with its cluster id. */
+  /** Returns the nodes in the member's `--members` that run another Raft group with the same cluster id. */
   'node.twins': (params: NoParams) => Promise<readonly { readonly id: string; readonly address: string }[]>;
   'node.disk': (params: NoParams) => Promise<DiskStatus>;
-  /** Not served by 0.3.0. */
+  /** Returns whether the member lacks CPU. Release 0.3.0 lacks this service. */
   'node.cpu': (params: NoParams) => Promise<CpuStatus>;
-  /** What the wall clocks show that the member knows, its own too, ms since 1970. */
+  /** Returns the time on each wall clock that the member knows, including its own, in ms since 1970. */
   'node.clock': (params: NoParams) => Promise<readonly (readonly [member: string, wallMs: number])[]>;
   /** Resolves once a snapshot of the member's applied state is on its disk. */
   'raft.snapshot': (params: NoParams) => Promise<{ readonly id: string; readonly index: number }>;

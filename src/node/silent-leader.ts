@@ -1,7 +1,10 @@
 import type { Clock, Timer } from '../platform/clock.ts';
 import { EvenkeelError } from '../errors.ts';
 
-/** How long a leader may take to respond once another one is known. One that was only deposed responds at once. */
+/**
+ * How long a former leader may still take to respond once a new one is known, ms. One that was merely deposed
+ * responds at once.
+ */
 export const SILENT_LEADER_MS = 1_000;
 
 /** How a member learns of a new leader. */
@@ -12,7 +15,7 @@ export interface LeadershipSource {
   onLeadership(listener: () => void): () => void;
 }
 
-/** Another member leads, and this one has still not responded. */
+/** The error for a request that a former leader has not answered, although another member now leads. */
 export class SilentLeader extends EvenkeelError {
   constructor(leaderId: string) {
     const text = `${leaderId} did not respond, and is no longer the leader`;
@@ -20,7 +23,10 @@ export class SilentLeader extends EvenkeelError {
   }
 }
 
-/** Passes the response on, or rejects with `SilentLeader`. A suspended leader keeps its connections. */
+/**
+ * Passes a leader's response on, or rejects with `SilentLeader` soon after another member leads. A suspended
+ * leader keeps its connections open, so nothing else would end the wait.
+ */
 export function unlessSilent<T>(
   source: LeadershipSource,
   leaderId: string,

@@ -8,7 +8,10 @@ export type OperatorRole = (typeof OPERATOR_ROLES)[number];
 /** What a principal may do. `broker:<id>` acts as that broker, and includes no operator's role. */
 export type PrincipalRole = OperatorRole | `broker:${string}`;
 
-/** A browser cannot set headers on a WebSocket. It offers this prefix and its token as one more subprotocol. */
+/**
+ * The prefix of the subprotocol in which a browser sends its token, since it cannot set headers on a
+ * WebSocket.
+ */
 export const BEARER_SUBPROTOCOL_PREFIX = 'evenkeel.bearer.';
 /** The subprotocol that a browser offers on `/rpc` beside its token, so that the node has one to choose. */
 export const RPC_SUBPROTOCOL = 'evenkeel.rpc.v1';

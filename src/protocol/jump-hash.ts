@@ -1,14 +1,15 @@
-// A 64-bit number is two 32-bit words here: with BigInt, a lookup would take several microseconds.
+// 64-bit numbers are kept as two 32-bit words here, since a lookup with BigInt would take several
+// microseconds.
 const FNV_OFFSET_HIGH = 0xcbf29ce4;
 const FNV_OFFSET_LOW = 0x84222325;
-/** The prime is 2^40 plus this. */
+/** The low word of the 64-bit FNV prime, which is 2^40 plus this. */
 const FNV_PRIME_LOW = 0x1b3;
-/** The words of 2862933555777941757. */
+/** The two words of 2862933555777941757, the multiplier of jump hash. */
 const JUMP_HIGH = 0x27bb2ee6;
 const JUMP_LOW = 0x87b0b0fd;
 
 const encoder = new TextEncoder();
-/** Takes the bytes of a short key, so that hashing it allocates no buffer. */
+/** A shared buffer for the bytes of short keys, so that hashing one allocates nothing. */
 const scratch = new Uint8Array(1_024);
 
 /**
@@ -29,7 +30,7 @@ export function shardOfKey(key: string, shards: number): number {
     const carry = Math.floor((low * (JUMP_LOW >>> 16) + Math.floor(lower / 2 ** 16)) / 2 ** 16);
     high = (Math.imul(high, JUMP_LOW) + Math.imul(low, JUMP_HIGH) + carry) >>> 0;
     low = (Math.imul(low, JUMP_LOW) + 1) >>> 0;
-    // Exact in doubles: 2^31 divided by an integer of at most 2^31, as in the paper.
+    // This is exact in doubles, since 2^31 is divided by an integer of at most 2^31, as in the paper.
     next = Math.floor((shard + 1) * (2 ** 31 / ((high >>> 1) + 1)));
   }
   return shard;

@@ -1,8 +1,11 @@
 // What a worker that keeps its state by key says in its heartbeats.
 
-/** How the loads of one resource's keys fare on a worker. Times count back from the heartbeat, ms. */
+/**
+ * The recent successes and failures in loading one resource's keys on a worker. Times count back from the
+ * heartbeat, ms.
+ */
 export interface KeyLoadsMessage {
-  /** Such as `stream:carts`. */
+  /** The resource's key, such as `stream:carts`. */
   readonly resource: string;
   /** The last load that has succeeded: when it ended, and how long it took. */
   readonly loaded?: { readonly agoMs: number; readonly tookMs: number };
@@ -10,12 +13,12 @@ export interface KeyLoadsMessage {
   readonly failed?: {
     /** When that load began. */
     readonly agoMs: number;
-    /** The number of its shard. */
+    /** The number of the failed key's shard. */
     readonly shard: number;
     readonly error: string;
     /** How many keys of the worker's present shards have failed since the last success. */
     readonly keys: number;
-    /** When the first of their loads began. */
+    /** How long ago the first of those failed loads began. */
     readonly firstAgoMs: number;
   };
 }
@@ -24,9 +27,9 @@ export interface KeyLoadsMessage {
 export interface UnsavedMessage {
   /** The ids of the shards whose saves make progress. Their hand-overs wait. */
   readonly saving: readonly string[];
-  /** The ids of the shards whose saves do not. Their hand-overs are called off. */
+  /** The ids of the shards whose saves make no progress. Their hand-overs are called off. */
   readonly stuck: readonly string[];
-  /** How many keys of the stuck shards are not saved, and why one of them is not. */
+  /** How many keys of the stuck shards are unsaved. `error` is why one of them has failed. */
   readonly stuckKeys: number;
   readonly error?: string;
 }

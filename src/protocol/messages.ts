@@ -34,7 +34,7 @@ export interface WatchedBroker extends Broker {
   readonly addresses: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
   readonly storeId: string | null;
-  /** The copies that it keeps aside, as it last reported them. */
+  /** The copies that the broker keeps aside, as it last reported them. */
   readonly kept?: KeptMessage;
 }
 
@@ -48,15 +48,21 @@ export interface WatchedAssignment extends Omit<Assignment, 'load' | 'sizeBytes'
   /** What clients and operators call the shard, if a rename has made that differ from its id. */
   readonly name?: string;
   /**
-   * Changes if a resource is deleted and created again under the same name. Null: the resource was deleted
-   * and this row is about to be.
+   * Identifies the creation of the resource, and changes if the resource is deleted and created again. It is
+   * `null` if the resource was deleted, and this row is about to be.
    */
   readonly resourceRevision: number | null;
-  /** With fewer copies in `inSync`, the leader refuses appends. Absent: 1. */
+  /** The fewest copies in `inSync` with which the leader accepts appends. It is absent if that is 1. */
   readonly minInSync?: number;
-  /** A broker that understands this serves the shard without a lease, until it learns that it has lost the shard. */
+  /**
+   * Set if the resource is not exclusive. A broker that understands this serves the shard without a lease,
+   * until it learns that it has lost the shard.
+   */
   readonly exclusive?: false;
-  /** An operator has adopted the leader's copy. If it has set that copy aside, it takes it back before it confirms. */
+  /**
+   * Set if an operator has adopted the leader's copy. A leader that has set that copy aside must restore it
+   * before it confirms.
+   */
   readonly adopted?: true;
 }
 
@@ -72,18 +78,20 @@ export type WatchedChange =
 /** A point in the history of a cluster. */
 export interface HistoryPosition {
   readonly revision: number;
-  /** Opaque. It tells this revision from one with the same number in a restored or another cluster. */
+  /**
+   * An opaque text that tells this revision from one with the same number in a restored or another cluster.
+   */
   readonly stamp?: string;
 }
 
-/** Shards of one resource that one leader serves, in place of their rows. */
+/** A run: shards of one resource that one leader serves. A snapshot sends it in place of their rows. */
 export interface WatchedRun {
-  /** Its present key. */
+  /** The resource's present key. */
   readonly resource: string;
   readonly leader: string;
-  /** Their numbers. */
+  /** The numbers of the shards. */
   readonly shards: readonly number[];
-  /** The epoch of each. */
+  /** The epoch of each shard, in the same order. */
   readonly epochs: readonly number[];
   readonly exclusive?: false;
 }
@@ -132,21 +140,21 @@ export interface ShardReportMessage {
   readonly leaderOffset: number;
   readonly followers: Readonly<Record<string, number>>;
   readonly drained?: true;
-  /** The leader cannot serve this ephemeral shard, and asks that it be moved. */
+  /** Set if the leader cannot serve this ephemeral shard, and asks that it be moved. */
   readonly release?: true;
   /** Whether the handler of this ephemeral shard keeps failing, or works. Such a report changes nothing else. */
   readonly failing?: boolean;
 }
 
-/** A broker's own copy of a shard that no copy in sync serves, in a `report`. */
+/** A broker's report on its own copy of a shard that no in-sync copy serves. */
 export interface CopyReportMessage {
   readonly shard: string;
   readonly generation: number;
-  /** The offset after its last record. */
+  /** The offset after the copy's last record. */
   readonly end: number;
-  /** The epoch of that record. A restored cluster compares copies by it. */
+  /** The epoch of the copy's last record. A restored cluster compares copies by it. */
   readonly lastEpoch?: number;
-  /** The copy is empty, but the broker has set an earlier one aside. */
+  /** Set if the copy is empty, but the broker has set an earlier one aside. */
   readonly setAside?: true;
 }
 
@@ -154,12 +162,18 @@ export interface CopyReportMessage {
 export interface DiscardMessage {
   readonly shard: string;
   readonly resourceRevision: number;
-  /** The epoch of its last record, and the offset after that. */
+  /** The epoch of the copy's last record. `end` is the offset after that record. */
   readonly lastEpoch: number;
   readonly end: number;
-  /** The leader's log lacks some of its records. Absent: the broker is to drop it, and has not compared the two. */
+  /**
+   * Set if the leader's log lacks some of the copy's records. If absent, the broker is to drop the copy, and
+   * has not compared the logs.
+   */
   readonly cut?: true;
-  /** The broker has lately appended to it without a lease, so perhaps after its resource was deleted. */
+  /**
+   * Set if the broker has lately appended to the copy without a lease, and so perhaps after its resource was
+   * deleted.
+   */
   readonly unleased?: true;
 }
 
@@ -170,9 +184,9 @@ export const MAX_KEPT_SHARDS = 16;
 export interface KeptMessage {
   readonly copies: number;
   readonly records: number;
-  /** The ids of the first few. */
+  /** The ids of the first few of those shards. */
   readonly shards: readonly string[];
-  /** The broker's storage does not say whether it still has them. */
+  /** Set if the broker's storage does not say whether it still has those copies. */
   readonly unlisted?: boolean;
 }
 
@@ -185,11 +199,14 @@ export interface LoadReportMessage {
   readonly sizeBytes?: number;
 }
 
-/** What a broker knows of one creation of a resource. The counts are the least that its shards show. */
+/**
+ * What a broker knows about one creation of a resource. The counts are lower bounds, from the shards that the
+ * broker has.
+ */
 export interface InventoryResource {
   /** The key in the ids of its shards, such as `stream:orders`. */
   readonly id: string;
-  /** Its present key. Absent: it is the id, or the broker does not know it. */
+  /** The resource's present key. It is absent if that equals the id, or the broker does not know it. */
   readonly name?: string;
   readonly resourceRevision: number;
   readonly shards: number;
@@ -200,10 +217,10 @@ export interface InventoryResource {
 
 /** What a broker has from before a restore of its cluster. */
 export interface Inventory {
-  /** The brokers that it knew, apart from those that had left and had no copy in sync. */
+  /** The brokers that this broker knew, except those that had left and had no copy in sync. */
   readonly brokers: readonly string[];
   readonly resources: readonly InventoryResource[];
-  /** `lastEpoch` is 0 for an empty copy. */
+  /** The broker's copies. `lastEpoch` is 0 for an empty copy. */
   readonly copies: readonly {
     readonly shard: string;
     readonly resourceRevision: number;
@@ -217,7 +234,10 @@ export type ShardResult = 'accepted' | 'stale' | 'not_leader' | 'unknown_shard';
 /** The fields of each response, by request. */
 export interface BrokerAnswers {
   readonly register: {
-    /** Tells this cluster from others with the same id. `null`: it has none before its next new registration. */
+    /**
+     * Tells this cluster from others with the same id. It is `null` if the cluster has none yet, until its
+     * next new registration.
+     */
     readonly lineage: number | null;
     readonly incarnation: number;
     readonly heartbeatMs: number;
@@ -238,16 +258,19 @@ export interface BrokerAnswers {
   readonly heartbeat: {
     readonly lifecycle: Lifecycle;
     readonly leaseMs: number;
-    /** While leases are longer than usual: how seldom heartbeats may come, ms. Absent: as `register` said. */
+    /**
+     * The interval between heartbeats while leases are longer than usual, ms. If absent, the interval from
+     * `register` applies.
+     */
     readonly heartbeatMs?: number;
     readonly term: number;
-    /** How often to report loads and sizes, ms. Absent: this cluster takes none. */
+    /** How often to report loads and sizes, ms. It is absent if the cluster takes no such reports. */
     readonly loadReportMs?: number;
     /** A `revivable` worker whose lease has ended takes a new one only once its watch has reached this revision. */
     readonly leaseFromRevision?: number;
     /** For a worker that counts requests: whether the rollout of its release is halted. */
     readonly halted?: boolean;
-    /** The cluster has found that this worker, or its release, cannot load keys. */
+    /** Whether the cluster has found that this worker, or its release, cannot load keys. */
     readonly cannotLoad?: boolean;
   };
   readonly watch: { readonly watchId: number; readonly revision: number; readonly failoverMs?: number };
@@ -259,7 +282,7 @@ export interface BrokerAnswers {
   readonly confirm: { readonly results: readonly { readonly shard: string; readonly result: ShardResult }[] };
   readonly resolve: {
     readonly shard: string;
-    /** The `shard` of its row in a watch. No rename changes it. */
+    /** The shard's id, which is the `shard` of its row in a watch. No rename changes it. */
     readonly shardId: string;
     readonly leader: string;
     readonly addresses: Readonly<Record<string, string>>;
@@ -329,8 +352,8 @@ export interface CertificateMessage {
 /** Shards that a broker leads and does not serve, for one reason. Every heartbeat repeats them. */
 export interface UnservedMessage {
   readonly cause: ReportedCause;
-  /** The first line of what their handler has thrown. */
+  /** The first line of the error that the shards' handler has thrown. */
   readonly error?: string;
-  /** By the id of the shard: for how long, ms. */
+  /** How long each shard has been unserved, ms, keyed by the shard's id. */
   readonly shards: Readonly<Record<string, number>>;
 }

@@ -3,12 +3,12 @@ export const MAX_FAILED_HOPS = 32;
 
 /** What a worker has counted since its last heartbeat. A hop is a request that one worker passes to another. */
 export interface RequestCountsMessage {
-  /** The requests that it has run to their end. */
+  /** How many requests the worker has run to their end. */
   readonly ended: number;
-  /** Those of them that threw, or got a status from 500 on. */
+  /** How many of those requests threw, or ended with a status of 500 or more. */
   readonly failed: number;
-  /** The hops that have reached it. */
+  /** How many hops the worker has received. */
   readonly receivedHops: number;
-  /** The hops that their owners have not taken. */
+  /** The hops that this worker has sent and that were not accepted, counted for each owner. */
   readonly failedHops?: readonly { readonly to: string; readonly count: number }[];
 }

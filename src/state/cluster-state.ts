@@ -66,15 +66,20 @@ export class ClusterState implements StateView {
   readonly history = new History(this.#hash);
   readonly imports = new StagedImports(this.#hash);
   readonly tokenTable = new Table<string, TokenRow>(this.#hash, valueHasherOf('token'));
-  /** The limit on `bytes` that the command being applied carries, if it has one. */
+  /** The limit on the state's size that the command being applied carries, if any. */
   maxBytes: number | undefined;
   /** The least epoch that the entry being applied may open. */
   epochFloor = 0;
-  /** The parts of a layout whose last part has not come, by number. Readers do not see them. */
+  /**
+   * The staged parts of a layout whose last part has not arrived, keyed by number. Readers do not see them.
+   */
   readonly layoutParts = new Table<number, LayoutPart>(this.#hash, valueHasherOf('layoutPart'));
   /** The rows with an aim. */
   readonly aimed = new ShardMap<AssignmentRow>();
-  /** Depends on the resources and the cluster version. `null`: counted at the next use. */
+  /**
+   * The cached count of move slots, which depends on the resources and the cluster version. It is `null`
+   * until the next use recounts it.
+   */
   #slots: MoveSlots | null = null;
   readonly #copies = new CopyIndex();
   readonly #moving = new Map<string, AssignmentRow>();
@@ -159,7 +164,7 @@ export class ClusterState implements StateView {
     return header + tables + this.sessions.bytes + staged + this.tokenTable.bytes + this.history.bytes;
   }
 
-  /** The slots in use. Moves of resources with a pace of their own take none. */
+  /** The move slots in use. Moves of resources with their own pace take none. */
   get slots(): MoveSlots {
     if (this.#slots !== null) return this.#slots;
     const slots = new MoveSlots();
@@ -249,7 +254,7 @@ export class ClusterState implements StateView {
     return this.revision === index ? { revision: index, changes } : null;
   }
 
-  /** Makes the entry a revision although it changes no row, so that it can add to the history. */
+  /** Makes the entry a revision even if it changes no row, so that it can add to the history. */
   markRevision(): void {
     this.#header.revision = this.appliedIndex;
   }
@@ -267,7 +272,10 @@ export class ClusterState implements StateView {
     this.#changed({ kind: 'brokerRemoved', id });
   }
 
-  /** @param replaces its row under the old name, if this is a rename */
+  /**
+   * Writes a resource's row.
+   * @param replaces The row under the old name, if this is a rename.
+   */
   putResource(resource: Omit<ResourceRow, 'revision'>, replaces?: ResourceRow): void {
     const row = this.#withRevision(resource);
     if (replaces !== undefined) this.deleteResource(resourceKey(replaces), resourceKey(row));
@@ -287,7 +295,10 @@ export class ClusterState implements StateView {
     this.#changed({ kind: 'resourceRemoved', resource: key, ...(renamedTo && { renamedTo }) });
   }
 
-  /** @param replaces its row under the old key, if this is a rename */
+  /**
+   * Writes a shard's row.
+   * @param replaces The row under the old key, if this is a rename.
+   */
   putAssignment(assignment: Omit<AssignmentRow, 'revision'>, replaces?: AssignmentRow): void {
     const row = storedAssignment(assignment, this.appliedIndex);
     const id = this.keysById.size > 0 ? this.resources.get(splitShard(row.shard).resource)?.id : undefined;
@@ -306,7 +317,7 @@ export class ClusterState implements StateView {
     this.#changed({ kind: 'removed', shard, previous, ...(renamedTo && { renamedTo }) });
   }
 
-  /** With `keepsLayout`, the change is not an event for the planner. */
+  /** Sets the policy. With `keepsLayout`, the change does not ask for a new layout. */
   setPolicy(policy: Policy, { keepsLayout = false } = {}): void {
     this.#changed({ kind: 'policy', policy, previous: this.policy }, keepsLayout);
     this.#header.policy = policy;
@@ -323,14 +334,20 @@ export class ClusterState implements StateView {
     this.#header.stops = stops;
   }
 
-  /** Notes an event that asks for a layout; `null` is none. Its serial is the index of the entry. */
+  /**
+   * Records an event that asks for a new layout, and does nothing for `null`. The event's serial is the index
+   * of the entry.
+   */
   noteEvent(cause: Cause | null): void {
     if (cause === null) return;
     this.#header.events = withEvent(this.events, { serial: this.appliedIndex, atMs: this.timeMs, cause });
     this.setStops(stopsAfter(this.stops, cause), [cause]);
   }
 
-  /** Forgets the events up to a serial. Later ones came while their layout was being made. */
+  /**
+   * Forgets the events up to a serial, which a layout has answered. Later ones arrived while that layout was
+   * being made, and stay.
+   */
   answerEvents(upTo: number): void {
     this.#header.events = this.events.filter(({ serial }) => serial > upTo);
   }
@@ -348,7 +365,7 @@ export class ClusterState implements StateView {
     this.#header.longLeasesUntilMs = Math.max(this.longLeasesUntilMs, untilMs);
   }
 
-  /** New shards begin above this generation. */
+  /** Raises the highest generation, above which new shards begin. */
   raiseMaxGeneration(generation: number): void {
     this.#header.maxGeneration = Math.max(this.maxGeneration, generation);
   }
@@ -386,7 +403,10 @@ export class ClusterState implements StateView {
     for (const row of rows) this.#tally(row, null);
   }
 
-  /** Not `{ ...row, revision }`: in Node 20 a key that is added after a spread gives every row a hidden class of its own. */
+  /**
+   * Copies a row with the current revision. It avoids `{ ...row, revision }`, which in Node 20 gives every
+   * row its own hidden class.
+   */
   #withRevision<Row extends object>(row: Row): Row & { revision: number } {
     return Object.assign({}, row, { revision: this.appliedIndex });
   }

@@ -1,7 +1,7 @@
 import { hasFeature } from '../../placement/model/features.ts';
 import type { StateView } from './types.ts';
 
-/** A store that has taken an epoch this high has more than 32 bits for it. */
+/** The first epoch that needs more than 32 bits. A store that has taken such an epoch must be wide enough. */
 const WIDE_EPOCH = 2 ** 32;
 
 /** Whether new epochs come from the clock, and so have 15 digits. */
@@ -10,8 +10,8 @@ export function hasClockEpochs(state: Pick<StateView, 'clusterVersion' | 'origin
 }
 
 /**
- * Whether users' stores may have only 32 bits for the epochs of this cluster, so that an operator must agree to larger ones.
- * A cluster that is too early for workers does not count: a new one passes through that version.
+ * Whether users' stores may have only 32 bits for this cluster's epochs, so that an operator must agree to
+ * larger ones. Cluster versions before workers do not count, since every new cluster passes through them.
  */
 export function hasNarrowEpochs(
   state: Pick<StateView, 'clusterVersion' | 'origin' | 'maxGeneration'>,

@@ -10,12 +10,12 @@ import type { Origin, StrandedStore } from './types.ts';
 
 /** The most bytes that the header and the names of the tables take in a snapshot. */
 export const HEADER_BYTES = 65_536;
-/** The most bytes that each pause or cancellation adds to that. */
+/** The most bytes that each pause or cancellation adds to the header. */
 export const STOP_BYTES = 1_024;
-/** The most bytes that each stranded store adds to that. */
+/** The most bytes that each stranded store adds to the header. */
 export const STRANDED_BYTES = 8_192;
 
-/** The single values of the state. */
+/** The parts of the state that are single values and not tables. */
 export interface Header {
   readonly appliedIndex: number;
   readonly revision: number;

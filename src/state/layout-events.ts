@@ -7,7 +7,8 @@ export function layoutEventOf(change: Change): Cause | null {
     case 'broker': {
       const { previous, broker } = change;
       const cause = brokerEvent(previous, broker);
-      // The layout of an import already counts on its brokers.
+      // An imported broker's first registration asks for no layout, since the import's layout already
+      // includes that broker.
       const isExpected = previous?.imported === true && previous.lifecycle === broker.lifecycle;
       return isExpected && cause?.event === 'broker_registered' ? null : cause;
     }

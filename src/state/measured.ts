@@ -1,6 +1,9 @@
 import type { Change } from './types.ts';
 
-/** Whether a change only gives a row another load or size. No other write changes these within a generation. */
+/**
+ * Whether a change only gives a row a new load or size. No other write changes those without raising the
+ * generation.
+ */
 export function isOnlyMeasured(change: Change): boolean {
   if (change.kind !== 'assignment') return false;
   const { assignment: row, previous } = change;

@@ -28,8 +28,8 @@ export function positionAt(state: Stamped, revision: number): { revision: number
 }
 
 /**
- * Returns why this state does not continue the history that a client has seen, or `null` if nothing shows that. A node
- * that merely lags is behind too: pass a read barrier before you trust that result.
+ * Returns why this state does not continue the history that a client has seen, or `null` if nothing shows
+ * that. A node that merely lags also seems behind, so pass a read barrier before you trust that result.
  */
 export function discontinuity(
   state: Stamped,

@@ -23,7 +23,8 @@ import type { TokenRow } from './tables/tokens.ts';
 
 const revision = { type: 'counter', meaning: 'log index of its last change' } as const;
 const { addresses, labels, storeId, starts } = registrationFields;
-// A stored row always has labels, after its addresses. The order of fields is part of the state hash.
+// `labels` is taken out here, and added again after `addresses` as a required field. The order of fields is
+// part of the state hash.
 const { labels: _optional, ...plannerFields } = brokerFields;
 
 /** The copies that a broker keeps aside, because their shards may lack acknowledged records that they have. */
@@ -189,10 +190,11 @@ export const originFields = {
 export interface Origin extends RowOf<typeof originFields> {}
 
 /**
- * Which leaders have confirmed the shard, and so may have served it:
- * - `never`: none since it was placed
- * - `before`: earlier leaders, but not the process that leads now since it was named
- * - `leader`: the process that leads now, at this epoch or an earlier one
+ * Which leaders have confirmed the shard, and so may have served it.
+ *
+ * - `never`: none, since the shard was placed.
+ * - `before`: an earlier leader, but not the current leader's process.
+ * - `leader`: the current leader's process, at this epoch or an earlier one.
  */
 export const SERVED = ['never', 'before', 'leader'] as const;
 export type Served = (typeof SERVED)[number];
@@ -208,7 +210,7 @@ const decisionFields = {
 
 export interface Decision extends RowOf<typeof decisionFields> {}
 
-/** Where a shard last went on from a log that may lack acknowledged records. */
+/** The point at which a shard last resumed from a log that may lack acknowledged records. */
 const resumedFields = {
   epoch: { type: 'counter', meaning: 'the first epoch since then' },
   lastEpoch: {
@@ -281,7 +283,7 @@ export interface StagedPart extends RowOf<typeof stagedPartFields> {}
 /** An import that is not committed yet, as readers see it. */
 export interface StagedImport {
   readonly importId: string;
-  /** Log index of its first part. */
+  /** The log index of the import's first part. */
   readonly firstIndex: number;
   readonly parts: number;
   readonly rows: number;
@@ -300,11 +302,11 @@ export interface StateView {
   /** Cluster time of the last entry applied, ms. */
   readonly timeMs: number;
   readonly brokers: ReadonlyMap<string, BrokerRow>;
-  /** By resource key. */
+  /** The resources, by key. */
   readonly resources: ReadonlyMap<string, ResourceRow>;
-  /** By id: the keys of the resources whose id is not their key. */
+  /** The present key of each renamed resource, keyed by the resource's id. */
   readonly keysById: ReadonlyMap<string, string>;
-  /** By shard key. */
+  /** The assignments, by the shard's key. */
   readonly assignments: ShardRows<AssignmentRow>;
   /** Number of copies by broker, including staged and joining ones. Brokers without a copy are missing. */
   readonly copies: ReadonlyMap<string, number>;
@@ -324,7 +326,9 @@ export interface StateView {
   /** The pauses of brokers and resources, and the cancellations, the oldest first. */
   readonly stops: readonly Stop[];
   readonly origin: Origin;
-  /** Every member speaks this version, and the log has nothing of a higher one. It never falls. */
+  /**
+   * The cluster's version. Every member speaks it, the log has nothing of a higher one, and it never falls.
+   */
   readonly clusterVersion: number;
   /** Until this cluster time, a broker may serve on a lease that is longer than usual. 0 if none was ever allowed. */
   readonly longLeasesUntilMs: number;
@@ -332,10 +336,10 @@ export interface StateView {
   readonly bytes: number;
   /** Imports that are not committed yet, the oldest first. */
   readonly stagedImports: readonly StagedImport[];
-  /** By id. Watchers and exports never see them, and their changes make no revision. */
+  /** The tokens, by id. Watchers and exports never see them, and changing them makes no revision. */
   readonly tokens: ReadonlyMap<string, TokenRow>;
   readonly history: HistoryView;
-  /** 16 hex digits. Equal on all members at equal `appliedIndex`. */
+  /** The hash of the state, as 16 hex digits. It is equal on all members at the same `appliedIndex`. */
   readonly stateHash: string;
   /** The state hash at the last applied index that is a multiple of 1,000. */
   readonly hashAt: { readonly index: number; readonly hash: string };
@@ -346,14 +350,17 @@ export type Change =
   | {
       readonly kind: 'assignment';
       readonly assignment: AssignmentRow;
-      /** The row that it replaces; `null` if the shard had none. After a rename it has the old key. */
+      /**
+       * The row that this one replaces, or `null` if the shard had none. After a rename, that row has the old
+       * key.
+       */
       readonly previous: AssignmentRow | null;
     }
   | {
       readonly kind: 'removed';
       readonly shard: string;
       readonly previous: AssignmentRow;
-      /** Only the key is gone: the next change has the row under this one. */
+      /** Set if the shard was only renamed. The next change has its row under this key. */
       readonly renamedTo?: string;
     }
   | { readonly kind: 'broker'; readonly broker: BrokerRow; readonly previous?: BrokerRow | undefined }
@@ -364,7 +371,7 @@ export type Change =
       readonly kind: 'stops';
       readonly stops: readonly Stop[];
       readonly previous?: readonly Stop[];
-      /** The events that have ended some. */
+      /** The events that have ended some of the stops. */
       readonly because?: readonly Cause[];
     }
   | { readonly kind: 'layout'; readonly layout: LayoutHeader }
@@ -381,7 +388,7 @@ export interface ChangeSet {
 /** Receives the changes of each applied entry, synchronously and in order. Its methods must not throw. */
 export interface ChangeSink {
   push(set: ChangeSet): void;
-  /** A snapshot replaced the state. The changes up to `revision` are not available. */
+  /** Called when a snapshot has replaced the state. The changes up to `revision` are then not available. */
   reset(revision: number): void;
 }
 

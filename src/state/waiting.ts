@@ -1,11 +1,11 @@
 import type { AssignmentRow } from './types.ts';
 
-// The `rule` of the decision by which a shard waits for the brokers' disks.
-/** The backup had its row. */
+// The values of `rule` in the decision of a shard that waits for the brokers' disks after a restore.
+/** The rule of a waiting shard whose row came from the backup. */
 export const RESTORED = 'restored';
-/** A broker has shown its resource. */
+/** The rule of a waiting shard whose resource a broker has reported. */
 export const FOUND = 'found';
-/** Only the state knows its resource, which no broker had. */
+/** The rule of a waiting shard whose resource is in the state, but was never on any broker. */
 export const UNPLACED = 'unplaced';
 const WAITING_RULES: ReadonlySet<string | undefined> = new Set([RESTORED, FOUND, UNPLACED]);
 

@@ -4,7 +4,10 @@ import type { Connection, ConnectOptions, Listener, ListenOptions, Net } from '.
 /** The network of one worker, which a test can cut and mend. */
 export class CuttableNet implements Net {
   readonly #net: Net;
-  /** Dropping one that has closed already does nothing. */
+  /**
+   * All connections that were ever opened. Closed ones stay in the list, since dropping them again does
+   * nothing.
+   */
   readonly #connections: Connection[] = [];
   #isCut = false;
 

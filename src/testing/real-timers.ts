@@ -2,7 +2,10 @@ import { stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { EvenkeelError } from '../errors.ts';
 
-/** Fake timers that advance by themselves do so every 20 ms. */
+/**
+ * How long to wait for a timer to fire. That is longer than the 20 ms after which self-advancing fake timers
+ * do.
+ */
 const WAIT = { rounds: 50, eachMs: 2 };
 
 /**

@@ -22,10 +22,10 @@ import { createTestWorker, type TestWorker } from './test-worker.ts';
 const DEFAULT_LEASE_MS = 1_000;
 const DEFAULT_TIMEOUT_MS = 20_000;
 const POLL_MS = 10;
-/** The cluster acts at once, however often a test kills a worker. */
+/** The policy of a test cluster. It acts at once, however often a test kills a worker. */
 const POLICY = { settleMs: 0, dampForMs: 0, maxConcurrentHandovers: 1_000 };
 
-/** What `startTestCluster` takes. */
+/** The options of `startTestCluster`. */
 export interface TestClusterOptions {
   /**
    * How long a lease lasts, ms; 1,000 by default. A failover takes a fifth longer. Raise it if your tests block the event
@@ -95,7 +95,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   return testClusterOf({ clock, net, node, timeoutMs, failure: failure.signal, checkClock: checkRealTimers });
 }
 
-/** Makes a test cluster of a node that runs, on any clock and network. */
+/** Builds a test cluster around a running node, on any clock and network. */
 export async function testClusterOf(parts: ClusterParts): Promise<TestCluster> {
   const cluster = new LocalCluster(parts);
   try {
@@ -125,12 +125,12 @@ class LocalCluster implements TestCluster {
   readonly admin: AdminClient;
   readonly #parts: ClusterParts;
   readonly #connection: { readonly clock: Clock; readonly net: Net; readonly endpoints: readonly string[] };
-  /** By id: the last worker that has joined with it. */
+  /** For each id, the last worker that has joined with it. */
   readonly #workers = new Map<string, TestWorker>();
   readonly #closers: (() => void)[] = [];
   /** Whether `move` has paused placement, or is about to. */
   #isPaused = false;
-  /** Resolves once the policy says what `#isPaused` says. */
+  /** Resolves once the cluster's policy matches `#isPaused`. */
   #pausing: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
@@ -232,7 +232,7 @@ class LocalCluster implements TestCluster {
 
   #whyNotServed({ shard, leader, state, epoch, move }: Row, cause: string | null = null): string | null {
     if (state !== 'active' || move !== null) return `${shard} is still being handed over`;
-    // Of a worker in another process, only the cluster's word is known.
+    // A worker in another process cannot be inspected, so only the cluster's view of its shard counts.
     const worker = this.#workers.get(leader);
     if (worker === undefined) return cause && `${shard} is not served by ${leader}: ${cause}`;
     if (!worker.isPresent) return `${shard} is assigned to ${leader}, which has stopped or is cut off`;

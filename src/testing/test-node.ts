@@ -30,7 +30,7 @@ export async function startTestNode({ leaseMs, ...options }: TestNodeOptions): P
   const flags = {
     nodeId: 'n1',
     clusterId: 'test',
-    // Nobody dials the only member.
+    // Any address will do, since nobody dials the only member.
     members: 'n1=127.0.0.1:7501',
     listen: '127.0.0.1:0',
     peerListen: '127.0.0.1:0',

@@ -9,7 +9,7 @@ interface TestWorkerHost {
   readonly clock: Clock;
   readonly net: Net;
   readonly endpoints: readonly string[];
-  /** The worker has joined, is leaving, or has lost its lease. */
+  /** Called when the worker has joined, is leaving, or has lost its lease. */
   readonly onStateChange: () => void;
 }
 
@@ -41,14 +41,14 @@ export function createTestWorker<Name extends string, State>(
   } = options;
   const net = new CuttableNet(host.net);
   const active = new Map<string, number>();
-  // A killed process runs no more of its code.
+  // Once this is set, the program's callbacks are no longer called, as in a killed process.
   let isKilled = false;
   const workerClock: Clock = {
     now: () => clock.now(),
     wallNow: () => clock.wallNow(),
     clearTimeout: (timer) => clock.clearTimeout(timer),
     defer: (callback) => clock.defer(callback),
-    // Nor does its wait for a handler keep the test's process alive.
+    // After a kill, timers fire at once, so that a wait for a handler does not keep the test's process alive.
     setTimeout: (callback, delayMs) => clock.setTimeout(callback, isKilled ? 0 : delayMs),
   };
   const session = new WorkerSession<Name, State>({
@@ -58,7 +58,8 @@ export function createTestWorker<Name extends string, State>(
     endpoints,
     onDeactivate: options.onDeactivate && ((shard) => (isKilled ? undefined : options.onDeactivate?.(shard))),
     onError(error) {
-      // Without `onError`, a worker that the test has cut off would fill the output with what the test wanted.
+      // Without `onError`, the errors of a worker that the test has cut off are not printed, since the test
+      // intended them.
       if (isKilled || (net.isCut && options.onError === undefined)) return;
       if (options.onError !== undefined) options.onError(error);
       else process.stderr.write(`evenkeel: worker ${options.id}: ${error.message}\n`);

@@ -49,7 +49,10 @@ export function ledAloneText(id: string, { count, shards }: Load['ledAlone']): s
   return `${id} still leads ${shards.join(', ')}${more}, because no other copy is in sync: wait for one, or drain ${id}, before you stop it`;
 }
 
-/** A worker that is gone is not missed: any other can take its shards. */
+/**
+ * Whether a broker is down or has left, and is missed. A worker never is, since any other can take its
+ * shards.
+ */
 export function isMissing(broker: Broker): boolean {
   return !isServing(broker) && !hasWorkerLabel(broker.labels);
 }
@@ -72,7 +75,9 @@ export function findingLines({ keptRecords, keptShards = [], waitsFor = [], untr
   ];
 }
 
-/** Completes a sentence about a broker that is away. */
+/**
+ * Returns the end of a sentence about an absent broker, which names its planned maintenance if it has one.
+ */
 export function maintenanceText(row: Broker | undefined): string {
   if (row?.maintenance === undefined) return '';
   const { reason } = row.maintenance;

@@ -11,7 +11,10 @@ import { inSlices } from '../platform/slices.ts';
 import { Conditions, type ShardCondition } from './conditions.ts';
 import { perRevisionInSlices } from './per-revision.ts';
 
-/** The shards of one resource that are not served for one cause, with the one that has been so for longest. */
+/**
+ * The shards of one resource that are unserved for one cause. `shard` is the one that has been unserved
+ * longest.
+ */
 export interface CauseCount extends ShardCondition {
   readonly cause: ShardCause;
   readonly resource: string;
@@ -21,7 +24,10 @@ export interface CauseCount extends ShardCondition {
   readonly broker: string | null;
 }
 
-/** What the rows of a revision say: the shards that are not served, and by resource those that have no row. */
+/**
+ * Finds the shards that their rows show as unserved, and counts each resource's shards without a row. It runs
+ * once for each revision.
+ */
 const scanRows = perRevisionInSlices(async (state, clock) => {
   const byRows = Conditions.byRows(state);
   const unplaced = new Map(Array.from(state.resources, ([key, { shards }]) => [key, shards]));
@@ -38,7 +44,7 @@ const scanRows = perRevisionInSlices(async (state, clock) => {
 export async function countCauses(conditions: Conditions, clock: Clock): Promise<CauseCount[]> {
   const { state, observed } = conditions;
   const counts = new Map<string, CauseCount>();
-  // An operator knows of the shards that were parked by hand.
+  // Shards that were parked by hand come last as examples, since the operator already knows about them.
   const byHand = (shard: string): number => Number(state.assignments.get(shard)?.parked?.untilMs === null);
   const add = (shard: string, shards: number): void => {
     const { resource } = splitShard(shard);
@@ -61,14 +67,14 @@ export async function countCauses(conditions: Conditions, clock: Clock): Promise
     for (const [key, shards] of unplaced) {
       let number = 0;
       while (state.assignments.get(`${key}/${number}`) !== undefined) number++;
-      // The rest may have been placed during the count.
+      // The remaining shards may have been placed while the count was running.
       if (number < (state.resources.get(key)?.shards ?? 0)) add(`${key}/${number}`, shards);
     }
   }
   return [...counts].sort(([a], [b]) => compareStrings(a, b)).map(([, count]) => count);
 }
 
-/** The longest first. */
+/** Sorts the shard that has waited longest first. */
 export function compareWaits(a: CauseCount, b: CauseCount): number {
   return (b.forMs ?? 0) - (a.forMs ?? 0) || compareShards(a.shard, b.shard);
 }

@@ -4,7 +4,7 @@ import { durationText } from './duration.ts';
 
 type Worded = Pick<ShardCondition, 'condition' | 'cause' | 'forMs'> & { readonly error?: string | undefined };
 
-/** What follows from a lost quorum. */
+/** The text that tells what a lost quorum means for clients. */
 export const WITHOUT_QUORUM =
   'owners stop serving exclusive resources when their leases end, and go on serving the others';
 

@@ -22,9 +22,12 @@ import { parkedText } from './parked-text.ts';
 /** What a client of a shard sees. */
 export interface ShardCondition {
   readonly condition: Condition;
-  /** `null` if it is served. */
+  /** Why the shard is not served, or `null` if it is. */
   readonly cause: ShardCause | null;
-  /** For how long it has been so, ms; `null` if it is served, or if that is not known. */
+  /**
+   * How long the shard has been in this condition, ms. It is `null` if the shard is served, or the time is
+   * not known.
+   */
   readonly forMs: number | null;
   /** The first line of what its handler has thrown, why it is parked, or why its appends are refused. */
   readonly error?: string;
@@ -38,10 +41,10 @@ interface Reported {
 
 const SERVED: ShardCondition = { condition: 'served', cause: null, forMs: null };
 
-/** The conditions of shards at one moment. Make one for each question. */
+/** The conditions of shards at one moment. Create a new one for each request. */
 export class Conditions {
   readonly state: StateView;
-  /** `null`: no Raft leader has answered, so the state may be out of date. */
+  /** What the Raft leader has observed, or `null` if none has answered. The state may then be out of date. */
   readonly observed: Observations | null;
   readonly #absent: ReadonlyMap<string, Observations['absent'][number]>;
   readonly #waits: ReadonlyMap<string, number>;
@@ -68,7 +71,10 @@ export class Conditions {
     return new Conditions(state, { nowMs: state.timeMs, absent: [], reports: [], waits: [] });
   }
 
-  /** Yields the shards of which the Raft leader may know worse than their rows say. */
+  /**
+   * Yields the shards whose condition may be worse than their rows show, according to the Raft leader's
+   * observations.
+   */
   *observedShards(): Iterable<string> {
     yield* this.#reported.keys();
     for (const broker of [...this.#absent.keys(), ...this.#partial]) yield* this.state.shardsOn(broker);
@@ -79,7 +85,8 @@ export class Conditions {
     const { exclusive, minInSync } = this.state.resources.get(resource) ?? {};
     const leader = row?.leader ?? '';
     const owner = this.#ownerOf(leader);
-    // A restored cluster has not heard the owner yet, which may serve on without a lease.
+    // After a restore, an owner that has not registered yet may still be serving a non-exclusive shard
+    // without a lease.
     const isCutOff =
       exclusive === false && owner?.presence === 'up' && this.state.brokers.get(leader)!.imported;
     const afterRestore = isCutOff ? 'owner_cut_off' : 'awaits_disks';

@@ -11,10 +11,10 @@ export interface DeployRow {
   readonly resource: string;
   /** The release that gets the shards; empty for workers that name none. */
   readonly release: string;
-  /** How many of its workers run that release, and how many another. */
+  /** How many of the service's workers run that release. `replaced` counts those that run another. */
   readonly arrived: number;
   readonly replaced: number;
-  /** The time until all releases share the shards, unless that release replaces another worker. */
+  /** The time until all releases share the shards again, unless another worker is replaced before then. */
   readonly leftMs: number;
 }
 
@@ -46,7 +46,7 @@ export function listDeploys(brokers: Iterable<Broker>, nowMs: number): DeployRow
 interface TrialRow {
   readonly release: string;
   readonly workers: number;
-  /** How many of them have failed or crashed. */
+  /** How many of those workers have failed or crashed. */
   readonly damped: number;
 }
 

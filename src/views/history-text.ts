@@ -4,7 +4,10 @@ import { downsText } from './broker-modes.ts';
 
 type Wording = (...values: string[]) => string;
 
-/** No word here is part of the state, so any may change. A long phrase may have lost its last values. */
+/**
+ * The wording of each phrase. It is not part of the state, so it may change. A long phrase may have lost its
+ * last values.
+ */
 const WORDS: Readonly<Partial<Record<string, Wording>>> = {
   given: (...texts) => texts.join(', '),
   fields: fieldsText,
@@ -46,7 +49,9 @@ export function worded<Row extends Pick<HistoryRow, Texts>>(
   return { ...row, detail: phraseText(row.detail), because: phraseText(because) || null };
 }
 
-/** The cause of a layout is stored as its code and its subject: `broker_down b3`. */
+/**
+ * Returns the words for a layout's cause, which is stored as a code and a subject, such as `broker_down b3`.
+ */
 function causeWords(cause: string): string {
   const [code = '', ...subject] = cause.split(' ');
   return [code.replaceAll('_', ' '), ...subject].join(' ');

@@ -3,7 +3,7 @@ import type { HistoryRow } from '../state/index.ts';
 
 /** Which events are wanted. An event must pass every filter that is given. */
 export interface HistoryFilter {
-  /** Also passes the events of the shard's whole resource. */
+  /** Selects the events of this shard, and those of its whole resource. */
   readonly shard?: string | undefined;
   readonly resource?: string | undefined;
   readonly broker?: string | undefined;
@@ -24,7 +24,10 @@ export function filterHistory(rows: readonly HistoryRow[], filter: HistoryFilter
   );
 }
 
-/** Follows a resource back through its renames. Each has an event of the old name and one of the new name. */
+/**
+ * Returns the events of a resource, and follows it back through its renames. Each rename has one event for
+ * the old name and one for the new.
+ */
 function ofResource(rows: readonly HistoryRow[], key: string | undefined): readonly HistoryRow[] {
   if (key === undefined) return rows;
   const found: HistoryRow[] = [];
@@ -42,7 +45,7 @@ function ofResource(rows: readonly HistoryRow[], key: string | undefined): reado
   return found.reverse();
 }
 
-/** Returns the event from which on none was dropped, or `null` if none ever was. */
+/** Returns the oldest event after which the history has no gap, or `null` if no event was ever dropped. */
 export function completeFrom(rows: readonly HistoryRow[]): HistoryRow | null {
   return rows.findLast(({ id }, i) => id !== (rows[i - 1]?.id ?? 0) + 1) ?? null;
 }

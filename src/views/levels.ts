@@ -5,13 +5,16 @@ import { inSlices } from '../platform/slices.ts';
 import { perRevisionInSlices } from './per-revision.ts';
 import { countShares } from './shares.ts';
 
-/** Broker names per slice: two or three milliseconds. */
+/** How many broker names one slice writes, which takes two or three milliseconds. */
 const NAMES_PER_SLICE = 5_000;
 /** Resources per slice when comparing brokers. */
 const SPREADS_PER_SLICE = 500;
 
 export interface SpreadFigures extends Omit<Levels, 'leaders' | 'leadersTotal' | 'copiesTotal'> {
-  /** Resources of which a broker leads more or less than its share by weight and cap. */
+  /**
+   * How many resources are unbalanced: some broker leads more or fewer of their shards than its share by
+   * weight and cap.
+   */
   readonly resourcesOutOfLevel: number;
 }
 

@@ -7,7 +7,7 @@ export interface Load {
   leaders: number;
   copies: number;
   outOfSync: number;
-  /** The shards that it leads without another copy in sync, and the first few of them. */
+  /** How many shards the broker leads without another in-sync copy, and the first few of them. */
   readonly ledAlone: { count: number; readonly shards: string[] };
 }
 
@@ -15,7 +15,10 @@ export function emptyLoad(): Load {
   return { leaders: 0, copies: 0, outOfSync: 0, ledAlone: { count: 0, shards: [] } };
 }
 
-/** By broker: how many shards it leads and how many copies it has now. Moves in flight count as not finished. */
+/**
+ * Counts how many shards each broker leads, and how many copies it has. Moves in flight count as not
+ * finished.
+ */
 export const countLoads = perRevisionInSlices(async (state, clock): Promise<ReadonlyMap<string, Load>> => {
   const byBroker = new Map<string, Load>();
   for (const id of state.brokers.keys()) byBroker.set(id, emptyLoad());

@@ -55,7 +55,10 @@ function sorted<Row>(rows: ReadonlyMap<string, Row>): Record<string, Row> {
   return Object.fromEntries([...rows].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** `abandoned`: the move failed, an operator cancelled it, or a failover made it pointless. */
+/**
+ * How a move can end. It is `abandoned` if it failed, an operator cancelled it, or a failover made it
+ * pointless.
+ */
 export const MOVE_RESULTS = ['finished', 'abandoned'] as const;
 export type MoveResult = (typeof MOVE_RESULTS)[number];
 

@@ -2,8 +2,8 @@ import type { Clock } from '../platform/clock.ts';
 import type { StateView } from '../state/index.ts';
 
 /**
- * Wraps a function that visits the whole state, so that it runs once per revision and all callers share the
- * result. They must not modify it.
+ * Wraps a function that visits the whole state, so that it runs once for each revision. All callers share the
+ * result, and must not modify it.
  */
 export function perRevisionInSlices<T>(
   take: (state: StateView, clock: Clock) => Promise<T>,

@@ -5,16 +5,16 @@ import { strandedOf, type KeptCopies, type StateView } from '../state/index.ts';
 export interface KeptOnStore {
   readonly broker: string;
   readonly kept: KeptCopies;
-  /** The broker has since registered with another directory, or with an older copy of this one. */
+  /** Whether the broker has since registered with another directory, or with an older copy of this one. */
   readonly isReplaced: boolean;
 }
 
 /** A data directory that the cluster has refused. */
 export interface RefusedStore {
   readonly broker: string;
-  /** Completes a sentence that begins with the broker. */
+  /** The reason, worded to complete a sentence that begins with the broker's id. */
   readonly why: string;
-  /** The cluster was restored since, and may accept it now. */
+  /** Whether the cluster was restored after the refusal, and so may accept the directory now. */
   readonly predatesRestore: boolean;
 }
 

@@ -7,16 +7,16 @@ import { unservedReason } from './unserved.ts';
 
 /** The state of a resource's shards and copies. */
 export interface ReplicationRow {
-  /** For example `stream:orders`. */
+  /** The resource's key, such as `stream:orders`. */
   readonly resource: string;
   readonly copiesWanted: number;
   readonly copiesHeld: number;
   readonly copiesInSync: number;
-  /** Shards that no broker serves: not placed yet, or for an `unservedReason`. */
+  /** How many shards no broker serves, because they are not placed yet or have an `unservedReason`. */
   readonly leaderless: number;
-  /** Those among them whose leader is opening them or is fenced for a hand-over. */
+  /** How many of the leaderless shards are only being opened, or are fenced for a hand-over. */
   readonly handingOver: number;
-  /** Shards with fewer in-sync copies than the resource wants. */
+  /** How many shards have fewer in-sync copies than the resource wants. */
   readonly short: number;
 }
 
@@ -38,7 +38,7 @@ async function takeReplication(state: StateView, clock: Clock): Promise<Replicat
       copiesWanted: shards * replicationFactor,
       copiesHeld: 0,
       copiesInSync: 0,
-      // A shard counts as both until an assignment shows otherwise.
+      // Every shard counts as leaderless and short until its assignment shows otherwise.
       leaderless: shards,
       handingOver: 0,
       short: shards,

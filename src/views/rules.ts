@@ -13,11 +13,14 @@ import { perRevisionInSlices } from './per-revision.ts';
 /** How well a resource keeps its constraints and leader zones. */
 export interface RulesRow {
   readonly resource: string;
-  /** Its replication factor minus the live brokers that meet its constraints; at least 0. A service without workers lacks none. */
+  /**
+   * How many more live brokers would have to meet the resource's constraints to hold all its copies. A
+   * service without workers lacks none.
+   */
   readonly brokersLacking: number;
-  /** Copies on brokers that do not meet its constraints. */
+  /** How many copies are on brokers that do not meet the resource's constraints. */
   readonly misplaced: number;
-  /** Shards that are not led in the first of its leader zones. */
+  /** How many shards are led outside the resource's first leader zone. */
   readonly ledElsewhere: number;
 }
 
@@ -27,7 +30,7 @@ interface Tally {
   readonly row: { -readonly [K in keyof RulesRow]: RulesRow[K] };
 }
 
-/** A resource with constraints may need a look at every broker. */
+/** How many resources one slice checks. It is low, since each may need a pass over all brokers. */
 const RESOURCES_PER_SLICE = 200;
 
 /** Returns a row for each resource with constraints or leader zones, sorted by key. */

@@ -4,9 +4,12 @@ import { inSlices } from '../platform/slices.ts';
 import { perRevisionInSlices } from './per-revision.ts';
 
 const MAX_HOTTEST = 10;
-/** A broker is overloaded from this many times its fair share on. */
+/** A broker counts as overloaded at this multiple of its fair share. */
 const FAR_ABOVE = 1.25;
-/** Its shards must also be hotter than those of another broker, on average and by this factor. Else it only leads more of them. */
+/**
+ * An overloaded broker's shards must also be hotter on average than another broker's, by this factor.
+ * Otherwise it merely leads more of them.
+ */
 const HOTTER = 1.1;
 
 /** A shard with its load. */
@@ -22,9 +25,9 @@ export interface LoadFigures {
   readonly tolerance: number | null;
   /** How many shards have a load. */
   readonly measuredShards: number;
-  /** By resource, then by leader. Sums of 0 are left out. */
+  /** The load of each resource on each leader. Sums of 0 are left out. */
   readonly resources: Readonly<Record<string, Readonly<Record<string, number>>>>;
-  /** Those that are live or have a copy, by id. `sizeBytes` counts all copies on the broker. */
+  /** The brokers that are live or have a copy, sorted by id. `sizeBytes` counts all copies on the broker. */
   readonly brokers: readonly (LoadLevels['brokers'][number] & {
     readonly sizeBytes: number;
     readonly overloaded: boolean;

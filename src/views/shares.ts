@@ -7,7 +7,7 @@ import { perRevisionInSlices } from './per-revision.ts';
 
 interface RankedShares {
   readonly table: ShareTable;
-  /** The resources, the furthest from level first. */
+  /** The resources, with the most unbalanced first. */
   readonly ranking: readonly { readonly resource: string; readonly distance: number }[];
 }
 
@@ -24,7 +24,7 @@ export const countShares = perRevisionInSlices(async (state, clock): Promise<Sha
   return table;
 });
 
-/** Says what the zones cost. A cluster without any is not counted. */
+/** Computes what the zones cost. A cluster without zones skips the count. */
 export async function countZoneFigures(state: StateView, clock: Clock): Promise<ZoneFigures> {
   const hasZones = [...state.brokers.values()].some(({ zone }) => zone !== null);
   return hasZones ? (await countShares(state, clock)).zoneFigures : {};
@@ -42,5 +42,5 @@ function ranked(role: ShareRole): (state: StateView, clock: Clock) => Promise<Ra
   });
 }
 
-/** Sets what each broker has of each resource against its floor and ceiling. */
+/** Ranks the resources by how far their brokers are from their shares, for leaders and for copies. */
 export const rankShares = { leaders: ranked('leaders'), copies: ranked('copies') };

@@ -16,13 +16,13 @@ const MAX_NAMED = 5;
 export const STOP_HARMS = ['last_copy', 'min_in_sync'] as const;
 type Harm = (typeof STOP_HARMS)[number];
 
-/** The shards that need a broker for the same reason. */
+/** A group of shards that keep a broker from stopping for the same reason. */
 export interface StopObstacle {
   readonly reason: Harm;
-  /** The replication factor leaves no copy to spare, so waiting does not help. */
+  /** Whether waiting does not help, because the replication factor leaves no copy to spare. */
   readonly permanent: boolean;
   readonly count: number;
-  /** The first few of them. */
+  /** The first few of those shards. */
   readonly shards: string[];
   readonly detail: string;
 }
@@ -32,7 +32,7 @@ interface Tally {
   readonly permanent: boolean;
   readonly forWorkers: boolean;
   readonly shards: string[];
-  /** By broker with another copy: why nobody can rely on that. */
+  /** For each other broker with a copy, why that copy cannot be relied on. */
   readonly absent: Map<string, string>;
 }
 
@@ -79,7 +79,10 @@ export async function stopObstacles(
   return [...tallies].sort(([a], [b]) => compareStrings(a, b)).map(([, tally]) => obstacleOf(id, tally));
 }
 
-/** A broker in maintenance may have been told that it can stop, so a second one must not count on it. */
+/**
+ * Returns why a broker's copies cannot be relied on, or `null`. One in maintenance counts as unreliable,
+ * since it may have been told that it can stop.
+ */
 function whyUnreliable(broker: BrokerRow, silent: ReadonlySet<string>): string | null {
   if (!isServing(broker)) return broker.lifecycle === 'left' ? 'has left' : 'is down';
   if (silent.has(broker.id)) return 'does not answer';

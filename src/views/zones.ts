@@ -15,7 +15,7 @@ import { perRevisionInSlices } from './per-revision.ts';
 export interface ZoneBreach {
   readonly policy: ZonePolicy;
   readonly shards: number;
-  /** The first of them, and the zone that has the most of its copies. */
+  /** The first of those shards, and the zone that has most of its copies. */
   readonly first: {
     readonly shard: string;
     readonly zone: string;
@@ -24,7 +24,7 @@ export interface ZoneBreach {
   };
 }
 
-/** A resource may need a look at every broker. */
+/** How many resources one slice checks. It is low, since each may need a pass over all brokers. */
 const RESOURCES_PER_SLICE = 200;
 
 /**
@@ -54,7 +54,8 @@ export const findZoneBreaches = perRevisionInSlices(async (state, clock): Promis
     const zones = presentCopies(row).map((id) => brokers.get(id)?.zone);
     const named = zones.filter((zone) => typeof zone === 'string');
     const distinct = [...new Set(named)];
-    // A broker without a zone is a zone of its own.
+    // A shard whose named zones all differ breaks no rule, since a broker without a zone counts as its own
+    // zone.
     if (distinct.length === named.length) return;
     const counts = distinct.map((zone) => named.filter((each) => each === zone).length);
     const inZone = Math.max(...counts);
@@ -78,7 +79,10 @@ interface Rule {
   readonly span: number;
 }
 
-/** `majority` holds or not, whatever zones there are. `zone` asks only for the zones that have a live broker. */
+/**
+ * Returns the limits that a zone policy sets for a resource. `majority` applies whatever zones exist, while
+ * `zone` asks only for the zones that have a live broker.
+ */
 function ruleOf(resource: Resource, policy: ZonePolicy, live: readonly Broker[]): Rule {
   const { replicationFactor } = resource;
   if (policy === 'majority') return { policy, mostInZone: Math.floor((replicationFactor - 1) / 2), span: 1 };
@@ -86,7 +90,10 @@ function ruleOf(resource: Resource, policy: ZonePolicy, live: readonly Broker[])
   return { policy, mostInZone: Infinity, span: Math.min(replicationFactor, new Set(zones).size) };
 }
 
-/** A copy that replaces another counts once its move has finished. */
+/**
+ * Returns the copies that count for the zone policy. A copy that replaces another counts only once its move
+ * has finished.
+ */
 function presentCopies({ replicas, move }: AssignmentRow): readonly string[] {
   return move === null || move.drops === null ? replicas : replicas.filter((id) => id !== move.to);
 }

@@ -3,7 +3,7 @@ import { FilterIndex } from './filter-index.ts';
 import { filterKey, wantsChange, type WatchedRowChange, type WatchFilter } from './filter.ts';
 import type { ChangeFeed } from './ring.ts';
 
-/** The most changes that one turn sorts by watcher. */
+/** The most changes that are matched against the watchers' filters in one turn of the event loop. */
 export const CHANGES_PER_TURN = 1_000;
 
 /** The changes of one revision that a filter wants. Watchers that want the same changes get the same object. */
@@ -19,10 +19,10 @@ interface Deferring {
 
 interface Watcher {
   readonly filter: WatchFilter;
-  /** The watcher has every change up to this revision, which is not below that of the feed. */
+  /** The revision up to which the watcher already has every change. It is not below the feed's revision. */
   readonly afterRevision: number;
   readonly onChanges: (selection: Selection) => void;
-  /** The feed has lost changes. This ends the subscription. */
+  /** Called if the feed has lost changes. That ends the subscription. */
   readonly onLost: () => void;
 }
 
@@ -41,7 +41,10 @@ export class FanOut {
   readonly #clock: Deferring;
   readonly #groups = new Map<string, Group>();
   readonly #index = new FilterIndex<Group>();
-  /** The revisions that are not delivered yet. Of the first, `#sorted` changes are in `#selected`. */
+  /**
+   * The revisions that are not delivered yet. Of the first one, `#sorted` changes have already been matched
+   * into `#selected`.
+   */
   #waiting: ChangeSet[] = [];
   #sorted = 0;
   #selected = new Map<Group, WatchedRowChange[]>();
@@ -54,7 +57,7 @@ export class FanOut {
     this.#clock = clock;
   }
 
-  /** Every watcher was given the changes that it wants up to this revision. */
+  /** The revision up to which every watcher has been given the changes that it wants. */
   get revision(): number {
     return this.#revision;
   }
@@ -146,7 +149,8 @@ export class FanOut {
     this.#revision = revision;
     let last: Selection = { revision, changes: [] };
     for (const [{ watchers }, changes] of selected) {
-      // Different filters often want the same, such as the row of a broker that has joined.
+      // The last selection is reused if the changes are the same. Different filters often want the same ones,
+      // such as a new broker's row.
       const isSame =
         changes.length === last.changes.length && last.changes.every((each, i) => each === changes[i]);
       if (!isSame) last = { revision, changes };

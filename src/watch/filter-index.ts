@@ -1,12 +1,12 @@
 import type { AssignmentRow, Change } from '../state/index.ts';
 import { resourceOfRow, type WatchFilter } from './filter.ts';
 
-/** No resource has this key. */
+/** The index key for filters that want all resources. No real resource has this key. */
 const ALL_RESOURCES = '*';
 
 type Index<Item> = Map<string, Set<Item>>;
 
-/** Finds the filters that may want a change, without a look at the others. */
+/** An index of watch filters, which finds those that may want a change without testing the others. */
 export class FilterIndex<Item extends { readonly filter: WatchFilter }> {
   readonly #byBroker: Index<Item> = new Map();
   readonly #byResource: Index<Item> = new Map();
@@ -26,7 +26,10 @@ export class FilterIndex<Item extends { readonly filter: WatchFilter }> {
     this.#withOtherBrokers.delete(item);
   }
 
-  /** Visits every item that wants the change, some of them twice, and few that do not want it. */
+  /**
+   * Visits every item that wants the change. It may visit an item twice, and may visit a few that do not want
+   * it.
+   */
   visit(change: Change, visit: (item: Item) => void): void {
     switch (change.kind) {
       case 'assignment':
@@ -56,7 +59,10 @@ export class FilterIndex<Item extends { readonly filter: WatchFilter }> {
     return broker === undefined ? places : [...places, [this.#byBroker, broker]];
   }
 
-  /** The destination of a move is among the replicas. */
+  /**
+   * Visits the items that may want a row. A move's destination needs no special case, since it is among the
+   * replicas.
+   */
   #visitRow(row: AssignmentRow, visit: (item: Item) => void): void {
     for (const id of row.replicas) this.#byBroker.get(id)?.forEach(visit);
     if (this.#byResource.size > 0) this.#visitResource(resourceOfRow(row), visit);

@@ -4,13 +4,13 @@ import { isOnlyMeasured, type AssignmentRow, type BrokerRow, type Change } from 
 /** Which rows a watch wants. An empty filter selects all assignments and all brokers. */
 export interface WatchFilter {
   readonly broker?: string;
-  /** The present keys of resources. Only a watch with this gets the resources themselves. */
+  /** The present keys of the wanted resources. Only a watch with this field gets the resources' own rows. */
   readonly resources?: ReadonlySet<string> | 'all';
-  /** `false`: of all brokers, the watch wants only the row of `broker`. */
+  /** With `false`, the watch gets no broker's row but that of `broker`. */
   readonly otherBrokers?: boolean;
-  /** `false`: of all workers, the watch gets only `broker` and those of `resources`. */
+  /** With `false`, the watch gets no worker's row but those of `broker` and of the workers of `resources`. */
   readonly otherWorkers?: boolean;
-  /** In a snapshot, the shards of `resources` that are simply served come in runs. */
+  /** Whether a snapshot sends the normally served shards of `resources` as compact runs, in place of rows. */
   readonly runs?: boolean;
 }
 
@@ -46,7 +46,10 @@ export function wantsResource(key: string, { resources }: WatchFilter): boolean 
   return resources === 'all' || resources?.has(key) === true;
 }
 
-/** A copy needs the addresses of the others, so a watch gets every broker unless it declines. */
+/**
+ * Whether a watch wants a broker's row. It gets every broker unless it declines, since a copy needs the
+ * others' addresses.
+ */
 export function wantsBroker({ id, labels }: Pick<BrokerRow, 'id' | 'labels'>, filter: WatchFilter): boolean {
   const { broker, resources = [], otherBrokers, otherWorkers } = filter;
   if (id === broker) return true;
@@ -74,7 +77,7 @@ export function wantsChange(change: Change, filter: WatchFilter): change is Watc
         (change.previous !== null && matchesFilter(change.previous, filter))
       );
     case 'removed':
-      // Brokers know a shard by its id, which a rename keeps.
+      // A rename's removal is not sent, since brokers know a shard by its id, which a rename keeps.
       return change.renamedTo === undefined && matchesFilter(change.previous, filter);
     case 'broker':
       return (

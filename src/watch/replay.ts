@@ -1,12 +1,17 @@
 import type { ChangeSet } from '../state/index.ts';
 import type { ChangeFeed } from './ring.ts';
 
-/** Short revisions from the past that a watch sends in one turn of the event loop: a few milliseconds. */
+/**
+ * How many short past revisions a watch sends in one turn of the event loop, which takes a few milliseconds.
+ */
 export const REPLAY_PER_TURN = 64;
-/** A longer revision counts once for each this many changes. */
+/** A long revision counts as one short revision for every this many changes. */
 const CHANGES_PER_REVISION = 16;
 
-/** Spreads the backlog of one watch over turns. In one piece, a whole ring would hold up Raft for most of a second. */
+/**
+ * Spreads the backlog of one watch over turns of the event loop. Sent in one piece, a whole ring would block
+ * Raft for most of a second.
+ */
 export class Replay {
   readonly #feed: Pick<ChangeFeed, 'revision'>;
   #left = 0;
@@ -17,14 +22,20 @@ export class Replay {
     this.#feed = feed;
   }
 
-  /** Call it before each subscription. Revisions that came during a pause are extra, so that the watch gains on them. */
+  /**
+   * Resets the allowance for a new turn. Revisions that arrived during the pause are added to it, so that the
+   * watch catches up. Call it before each subscription.
+   */
   beginTurn(): void {
     const { revision } = this.#feed;
     this.#left = REPLAY_PER_TURN + revision - (this.#pausedAt ?? revision);
     this.#pausedAt = null;
   }
 
-  /** Whether the set may be sent in this turn. The newest always may. If not, subscribe again in a later turn. */
+  /**
+   * Whether the change set may be sent in this turn. The newest set always may. If not, subscribe again in a
+   * later turn.
+   */
   admits({ revision, changes }: ChangeSet): boolean {
     if (revision === this.#feed.revision) return true;
     if (this.#left <= 0) {

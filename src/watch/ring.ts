@@ -16,7 +16,7 @@ interface Subscriber {
 /** Keeps the recent changes. Apply adds them, and every watch on this node reads them. */
 export class ChangeRing implements ChangeFeed, ChangeSink {
   readonly #limits: RingLimits;
-  /** Oldest first. The ring begins at `#start`, so that dropping a set is O(1). The places before it are empty. */
+  /** The change sets, the oldest first. They begin at `#start`, so that dropping one takes constant time. */
   #sets: (ChangeSet | undefined)[] = [];
   #start = 0;
   #rows = 0;
@@ -67,7 +67,7 @@ export class ChangeRing implements ChangeFeed, ChangeSink {
       return () => undefined;
     }
     const subscriber: Subscriber = {
-      // The watcher may be ahead of this node, because it has seen these changes on another.
+      // Revisions that the watcher has already seen on another node are skipped.
       onChanges: (set) => {
         if (set.revision > afterRevision) onChanges(set);
       },
@@ -116,7 +116,7 @@ export class ChangeRing implements ChangeFeed, ChangeSink {
 
 /** A feed of recent and new changes. Change sets arrive in revision order, each once. */
 export interface ChangeFeed {
-  /** Subscribers that have seen this revision or a later one can continue without a gap. */
+  /** The oldest revision after which a subscriber can continue without a gap. */
   readonly floor: number;
   readonly revision: number;
   /**

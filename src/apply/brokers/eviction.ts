@@ -13,8 +13,8 @@ import { resourceOf } from '../resource.ts';
 import { rowsOn } from '../row.ts';
 
 /**
- * Evicts a broker. The entry itself checks what depends on the broker, so two evictions at once cannot take the last two
- * copies of a shard. It removes no copy, and leaves a last copy in the in-sync set.
+ * Evicts a broker. The check for shards that depend on it runs here, so two concurrent evictions cannot take
+ * the last two copies of a shard. It removes no copy, and leaves a last copy in the in-sync set.
  */
 export function* evictBroker(state: ClusterState, command: CommandOf<'evictBroker'>): Sliced<Outcome> {
   const { broker, unresponsive, force } = command;
@@ -46,7 +46,7 @@ function* costOf(state: ClusterState, command: CommandOf<'evictBroker'>): Sliced
   return cost;
 }
 
-/** Lets an evicted broker register again. It has `left` until it does. */
+/** Lets an evicted broker register again. Its lifecycle stays `left` until it does. */
 export function readmitBroker(state: ClusterState, { broker }: CommandOf<'readmitBroker'>): Outcome {
   const row = state.brokers.get(broker);
   if (row === undefined) return unknownBroker(broker);

@@ -98,7 +98,10 @@ export function* registerBroker(
   return done({ incarnation, lifecycle: row.lifecycle });
 }
 
-/** Modes outlast a process. The damping of a worker does not: it depends on how the process before it ended. */
+/**
+ * Returns the modes that a broker has after it registers. Maintenance and cordons outlast a process. A
+ * worker's damping is decided again, from how the previous process ended.
+ */
 function modesOnRegistration(
   state: ClusterState,
   { id, labels }: CommandOf<'registerBroker'>['broker'],
@@ -113,7 +116,10 @@ function modesOnRegistration(
   return { ...modes, ...(crashed && dampingAfterCrash(crashed, timeMs, policy)) };
 }
 
-/** A process that stops ends only its own lease. The one that it replaced may still have one. */
+/**
+ * Returns when an earlier process of the broker was last heard, which bounds that process's lease. A process
+ * that stops ends only its own lease, not that of the one which it replaced.
+ */
 function earlierLease(
   before: BrokerRow | undefined,
   silentSinceMs: number | undefined,
@@ -127,8 +133,8 @@ function earlierLease(
 }
 
 /**
- * The size of the settings that a registration can change. With unchanged settings, a broker can register even if the
- * state is full.
+ * Returns the size of the settings that a registration can change. A broker whose settings do not grow can
+ * register even if the state is full.
  */
 function settingsBytes(broker: Settings | undefined): number {
   if (broker === undefined) return 0;
@@ -139,8 +145,8 @@ function settingsBytes(broker: Settings | undefined): number {
 type Settings = Pick<BrokerRow, 'addresses' | 'labels' | 'zone' | 'storeId' | 'registered'>;
 
 /**
- * Updates the rows of a broker whose store is the same. Its copies stay in sync. The shards that it leads open again
- * without a fence.
+ * Updates the rows of a broker that has returned with the same store. Its copies stay in sync, and the shards
+ * that it leads open again without a fence.
  */
 function* keepCopies(
   state: ClusterState,
@@ -152,7 +158,7 @@ function* keepCopies(
       const patch = { ...reopened(row), drained: false, served: servedBefore(row) };
       rewrite(state, row, patch, { opensEpoch: true });
     } else {
-      // An imported move waits for the first process of its destination: this one.
+      // An imported move waits for its destination's first registration, which is this one.
       const staged = first && row.move?.to === broker ? { stagedIncarnation: incarnation } : {};
       rewrite(state, row, { ...restaged(row, broker, incarnation), ...staged, drained: false });
     }
@@ -207,14 +213,15 @@ export function* setLifecycle(state: ClusterState, command: CommandOf<'setLifecy
 }
 
 /**
- * Lets a worker that was only silent go on as the same incarnation, with the shards that nobody has taken. Their rows get
- * a new generation, which makes every failover stale that was decided meanwhile.
+ * Lets a worker that was only silent continue as the same incarnation, with the shards that nobody has taken.
+ * Their rows get a new generation, so any failover that was decided meanwhile is refused as stale.
  */
 function* revive(state: ClusterState, { leaseOver: _over, ...row }: BrokerRow): Sliced<Outcome> {
   if (isServing(row)) return done({ lifecycle: row.lifecycle });
   if (!mayRevive(row)) return refuse('must_register', `broker ${row.id} has stopped: register again`);
   const lifecycle = row.drain ? 'draining' : 'live';
-  // If it still has shards, no other worker was heard either, so the silence was not its fault.
+  // A worker that still has shards is not damped. No other worker was available to take them, so the silence
+  // was probably not caused by this one.
   const damping = state.copies.has(row.id) ? {} : dampingAfterCrash(row, state.timeMs, state.policy);
   state.putBroker({ ...row, ...damping, lifecycle, downSinceMs: null });
   for (const assignment of yield* rowsOn(state, row.id)) {
@@ -227,8 +234,9 @@ function* revive(state: ClusterState, { leaseOver: _over, ...row }: BrokerRow): 
 /**
  * Takes a broker that is gone out of the in-sync sets that can do without it.
  *
- * @param mayStillCopy its process runs, so a report that adds it may be under way. A new generation makes that report
- *   stale: else the leader would wait for a copy that is about to vanish.
+ * @param mayStillCopy Whether its process still runs, so that a report which adds it may be under way. A new
+ * generation then makes that report stale. Otherwise the leader would wait for a copy that is about to
+ * vanish.
  */
 export function* silenceCopies(
   state: ClusterState,
@@ -242,7 +250,8 @@ export function* silenceCopies(
   for (const assignment of yield* rowsOn(state, broker)) {
     const acknowledges = (id: string): boolean =>
       id === assignment.leader && isServing(id) && !unheard.has(id);
-    // If all its brokers stop, any copy may lead the shard after their restart.
+    // A copy stays in sync if all brokers of the shard are stopping, so that any of them may lead after their
+    // restart.
     const change = assignment.replicas.some(stays) ? silenced(assignment, broker, acknowledges) : null;
     if (change !== null) rewrite(state, assignment, change);
     else if (mayStillCopy && !assignment.inSync.includes(broker)) rewrite(state, assignment, {});

@@ -11,7 +11,10 @@ import { unknownBroker } from './lifecycle.ts';
 import { growthProblem } from '../growth.ts';
 import { done, refuse, type Outcome, type Sliced } from '../outcome.ts';
 
-/** Begins, prolongs or ends a mode. A mode is small, and an operator needs it even if the state is full. */
+/**
+ * Begins, prolongs or ends a broker's mode. It skips the size check, since a mode is small and an operator
+ * needs it even if the state is full.
+ */
 export function setMode(state: ClusterState, change: CommandOf<'setMode'>): Outcome {
   const row = state.brokers.get(change.broker);
   if (row === undefined) return unknownBroker(change.broker);

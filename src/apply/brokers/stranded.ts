@@ -1,5 +1,5 @@
-// Data directories that may have acknowledged records, and that no registered broker runs on. Health names each until the
-// cluster accepts it, or an operator dismisses it.
+// Tracks stranded stores: data directories that may have acknowledged records, and that no registered broker
+// runs on. Health names each until the cluster accepts it, or an operator dismisses it.
 import { isServing } from '../../../placement/model/index.ts';
 import { MAX_STRANDED_STORES, type CommandOf } from '../../command/index.ts';
 import {
@@ -11,7 +11,10 @@ import {
 } from '../../state/index.ts';
 import { done, refuse, type Outcome } from '../outcome.ts';
 
-/** Stores that the cluster has refused a broker, because it does not continue the history of the broker's store. */
+/**
+ * Records that the cluster has refused a broker, because the cluster does not continue the history of the
+ * broker's store.
+ */
 export function noteRefusal(
   state: ClusterState,
   { broker, storeId, refusal }: CommandOf<'noteRefusal'>,
@@ -23,10 +26,10 @@ export function noteRefusal(
 }
 
 /**
- * Follows a broker from the store of its last registration to the one that it registers with.
+ * Updates the stranded stores when a broker registers, possibly with another store than last time.
  *
- * @param isSame whether that is the same store, with all that it had
- * @returns the copies that the cluster knows the new store to keep aside
+ * @param isSame Whether it is the same store, with all that it had.
+ * @returns The copies that the new store is known to keep aside.
  */
 export function changeStore(
   state: ClusterState,
@@ -35,7 +38,7 @@ export function changeStore(
   isSame: boolean,
 ): KeptCopies | undefined {
   const named = strandedOf(state).find((each) => each.broker === id && each.storeId === storeId);
-  // An older copy of a store has its id, and lacks its kept copies.
+  // A store that was rolled back has the same id, but lacks the copies that were set aside since.
   const isCopy = before?.storeId === storeId || (starts ?? Infinity) <= (named?.starts ?? 0);
   const returned = isCopy ? undefined : named;
   if (named !== undefined) remove(state, (each) => each === named);
@@ -43,7 +46,7 @@ export function changeStore(
     const { refusal: _ended, ...rest } = named;
     add(state, rest);
   }
-  // A store that was refused without its id is taken for this one, unless this one is new.
+  // A refusal that was recorded without a store id is taken to mean this store, unless this store is new.
   const isUnnamed = (each: StrandedStore): boolean =>
     each.broker === id && each.storeId === null && !each.kept;
   if (starts !== 1 && strandedOf(state).some(isUnnamed)) remove(state, isUnnamed);
@@ -53,7 +56,10 @@ export function changeStore(
   return returned?.kept;
 }
 
-/** Goes on naming the copies that a broker keeps aside, when its row is replaced. */
+/**
+ * Records a broker's store as stranded if it keeps copies aside, so that health still names them after the
+ * broker's row is replaced.
+ */
 export function leaveStore(
   state: ClusterState,
   { id, storeId, starts, kept }: Pick<BrokerRow, 'id' | 'storeId' | 'starts' | 'kept'>,
@@ -67,7 +73,8 @@ export function leaveStore(
     revision: state.appliedIndex,
   };
   if (add(state, store)) return;
-  // A refused broker says so itself at each start. Only this list names the copies of a replaced store.
+  // If the list is full, a mere refusal is dropped from it. A refused broker reports that at each start,
+  // whereas only this list names a replaced store's copies.
   const refused = strandedOf(state).find((each) => each.kept === undefined);
   remove(state, (each) => each === refused);
   add(state, store);
@@ -82,7 +89,10 @@ export function noteReplaced(
   return done({});
 }
 
-/** An operator gives up the stranded stores of a broker, and the copies that it keeps aside if it is gone. */
+/**
+ * Applies an operator's decision to give up a broker's stranded stores, and also its set-aside copies if the
+ * broker is gone.
+ */
 export function dismissRecords(state: ClusterState, { broker }: CommandOf<'dismissRecords'>): Outcome {
   const row = state.brokers.get(broker);
   const stores = strandedOf(state).filter((each) => each.broker === broker).length;
@@ -104,7 +114,7 @@ export function dismissRecords(state: ClusterState, { broker }: CommandOf<'dismi
   return done({ stores: stores + Number(isGone) });
 }
 
-/** Returns false if the list is full. A later word about a store keeps what is known of its copies. */
+/** Adds a store to the list, or merges it with its existing entry. Returns `false` if the list is full. */
 function add(state: ClusterState, store: StrandedStore): boolean {
   const all = strandedOf(state);
   const known = all.find(({ broker, storeId }) => broker === store.broker && storeId === store.storeId);

@@ -30,7 +30,10 @@ export function damp(state: ClusterState, worker: BrokerRow, mostMs?: number): v
   if (damping.damping !== undefined) state.putBroker({ ...worker, ...damping });
 }
 
-/** Whether a worker that registers brings a new release to a service that another one runs. */
+/**
+ * Whether a registering worker's release needs a trial. It does if other workers serve its resources, and
+ * none of them runs that release.
+ */
 export function isUntried(state: ClusterState, worker: Worker): boolean {
   let hasOthers = false;
   for (const row of colleaguesOf(state, worker)) {
@@ -50,7 +53,7 @@ export function trustRelease(state: ClusterState, worker: BrokerRow): void {
     if (untried === true && releaseOf(row) === releaseOf(worker)) state.putBroker(row);
 }
 
-/** The workers that share a resource with this one, including its own row. */
+/** Yields the workers that share a resource with this one, including this worker itself. */
 function* colleaguesOf({ brokers }: ClusterState, { labels }: Worker): Generator<BrokerRow> {
   const resources = namedResources(labels);
   for (const row of brokers.values())

@@ -3,12 +3,15 @@ import type { BrokerRow } from '../../state/index.ts';
 import { differences } from './differences.ts';
 import { type Fact, ending, lasting } from './fact.ts';
 
-/** A simulated broker has no store: it always returns with its data. */
+/**
+ * A broker's row in a live or a simulated cluster. A simulated broker has no store, and always returns with
+ * its data.
+ */
 type Row = Broker & Partial<Pick<BrokerRow, 'imported' | 'storeId'>>;
 
 const ofSettings = differences(overridableFields);
 
-/** Tells what one write did to a broker, at a cluster time in ms. */
+/** Yields the history's facts about one change of a broker's row. `nowMs` is the cluster time. */
 export function* brokerFacts(before: Row | undefined, after: Row, nowMs: number): Iterable<Fact> {
   if (before === undefined) {
     yield { event: 'broker_joined', detail: ['fields', ...ofSettings(before, after)] };
@@ -58,7 +61,9 @@ function overridden({ registered = {} }: Row): string {
   );
 }
 
-/** Returns the shutdown, eviction or report of a disk in a change of one incarnation, or `null`. */
+/**
+ * Returns the fact for a shutdown, an eviction or a change of disk health within one incarnation, or `null`.
+ */
 export function departureFact(before: Broker, after: Broker): Fact | null {
   const detail = ['incarnation', after.incarnation] as const;
   if (before.evicted !== after.evicted) {

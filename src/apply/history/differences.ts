@@ -3,9 +3,9 @@ import { compareStrings, type Field, type FieldTable } from '../../../placement/
 type Values = Readonly<Record<string, unknown>>;
 
 /**
- * Returns a function that tells how two rows of a table differ, as values of the phrase `fields`. Without an earlier
- * row it names the fields that are not at their default. Of a map it names only keys: somebody may paste a secret into a
- * label, and nobody can take it out of the history.
+ * Returns a function that lists how two rows differ, as values for the phrase `fields`. Without an earlier
+ * row, it lists the fields that are not at their default. For a map it lists only the keys, since a secret
+ * pasted into a label could never be removed from the history.
  */
 export function differences(table: FieldTable): (before: object | undefined, after: object) => string[] {
   const fields = Object.entries<Field>(table);

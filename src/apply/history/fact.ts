@@ -6,13 +6,13 @@ import type { Change, HistoryRow, Phrase, StateView } from '../../state/index.ts
 /** A command that has changed something, right after it was applied. */
 export interface AppliedCommand<T extends Command['type']> {
   readonly command: CommandOf<T>;
-  /** The value of its result. */
+  /** The value that the command has returned. */
   readonly value: unknown;
   readonly changes: readonly Change[];
   readonly state: StateView;
 }
 
-/** What was written at one cluster time, in a live or a simulated cluster. */
+/** The changes that were written at one cluster time, in a live or a simulated cluster. */
 export interface Written {
   readonly changes: readonly (Change | WhatIfChange)[];
   readonly state: Pick<StateView, 'timeMs'>;
@@ -28,7 +28,10 @@ export interface Fact extends Pick<HistoryRow, 'event'> {
   readonly because?: Phrase;
 }
 
-/** Tells what a command did. One that may have much to tell is a generator, so that it runs in slices. */
+/**
+ * Returns the history's facts about one command. A recorder that may have many facts is a generator, so that
+ * it can run in slices.
+ */
 export type Recorder<T extends Command['type']> = (applied: AppliedCommand<T>) => Iterable<Fact>;
 
 export function causesPhrase(causes: readonly Cause[]): Phrase {
@@ -47,7 +50,7 @@ export function lasting({ untilMs, reason }: { untilMs: number; reason: string }
   return { detail: ['lasts', Math.max(0, untilMs - nowMs)], because: ['given', reason] };
 }
 
-/** Describes its end. */
+/** Describes the end of a mode or pause. */
 export function ending({ untilMs }: { untilMs: number | null }, nowMs: number): Phrases {
   return untilMs !== null && untilMs <= nowMs ? { detail: ['expired'] } : {};
 }

@@ -7,14 +7,14 @@ import type { AppliedCommand, Fact, Recorder } from './fact.ts';
 import { RECORDERS } from './recorders.ts';
 import { stopChanges } from './stops.ts';
 
-/** One more event, `omitted`, counts what an entry did beyond this. */
+/** The most events that one entry adds to the history. One more event, `omitted`, counts the rest. */
 export const MAX_EVENTS_PER_ENTRY = 500;
 /** The most shards, and the most brokers, that one event names. */
 export const MAX_NAMED = 100;
 /** A longer `detail`, `because` or `by` is cut. */
 export const MAX_TEXT_CHARS = 400;
 
-/** Events stay in memory for long, so they share their empty lists. */
+/** One empty list that all events share, since events stay in memory for long. */
 const NONE: readonly never[] = [];
 
 interface Group {
@@ -34,7 +34,8 @@ export function* record(
 ): Sliced<HistoryRow[]> {
   const { changes, history, revision, timeMs } = state;
   const recorder = RECORDERS[command.type] as Recorder<Command['type']> | null;
-  // An entry without wall time is older than the history. Some members have it in a snapshot, so none may record it.
+  // An entry without wall time was written before the history existed. Some members have it only in a
+  // snapshot, so no member may record it.
   if (wallMs === undefined || recorder === null || revision !== state.appliedIndex) return [];
   const groups = yield* grouped(factsOf(recorder, { command, value, changes, state }));
   const rows = groups.map(({ fact, resource, shards }, i) => ({
@@ -54,7 +55,7 @@ export function* record(
   return rows;
 }
 
-/** The command has no effect but its event. */
+/** Applies `noteGroup`, whose only effect is its event in the history. */
 export function noteGroup(state: ClusterState): Outcome {
   state.markRevision();
   return done({});
@@ -70,7 +71,7 @@ export function stored(phrase: Phrase | undefined): readonly string[] {
     texts.push(cut(text, left));
     left -= text.length + 1;
   }
-  // The copy has no spare capacity.
+  // The array is copied to drop its spare capacity, since it stays in memory for long.
   return texts.slice();
 }
 
@@ -79,7 +80,7 @@ function* factsOf<T extends Command['type']>(
   applied: AppliedCommand<T>,
 ): Iterable<Fact> {
   yield* recorder(applied);
-  // Stops only change their name with their resource.
+  // A rename only changes the resource's name in its pauses and cancellations, which is not worth an event.
   if (applied.command.type !== 'renameResource') yield* stopChanges(applied);
 }
 

@@ -6,12 +6,15 @@ import { inventoryFacts, resumeFacts } from './restore.ts';
 import { renameFacts, rowChanges } from './rows.ts';
 import { layoutMade, stepsTaken, syncChanges } from './shards.ts';
 
-/** `record` adds the changes of pauses and cancellations to the facts of every command. */
+/**
+ * The recorder for commands without facts of their own. `record` adds the changes of pauses and cancellations
+ * to every command's facts.
+ */
 const onlyStops = (): [] => [];
 
 /**
- * How each command appears in the history; `null`: it does not. Facts are part of the state and its hash, so the
- * members of a cluster must agree on them. They hold no sentences (`Phrase`).
+ * How each command appears in the history, or `null` if it does not. Facts are part of the state and its
+ * hash, so all members must produce the same ones. They hold a `Phrase`, and never a finished sentence.
  */
 export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } = {
   registerBroker: rowChanges,
@@ -85,19 +88,22 @@ export const RECORDERS: { readonly [T in Command['type']]: Recorder<T> | null } 
       detail: ['importSize', brokers.size, resources.size, assignments.size],
     },
   ],
-  // These only prepare or follow something that is recorded.
+  // These commands only prepare or follow something that is recorded.
   confirm: null,
   setMeasures: null,
   importPart: null,
   abortImport: null,
   openSession: null,
-  // Every viewer reads the history. Tokens are for admins, who have the audit log.
+  // Tokens are not recorded, since every viewer can read the history. Admins have the audit log for them.
   createToken: null,
   revokeToken: null,
   useTokens: null,
 };
 
-/** A death is also an event of each shard that the broker led, so that the shard's history has the error. */
+/**
+ * Yields the facts of a lifecycle change. A death is also recorded for each shard that the broker led, so
+ * that the shard's history shows the error.
+ */
 function* lifecycleFacts(applied: AppliedCommand<'setLifecycle'>): Iterable<Fact> {
   const { broker, leaseOver } = applied.command;
   if (leaseOver === undefined || leaseOver.proof === 'ranOut') return yield* rowChanges(applied);

@@ -35,7 +35,7 @@ export function* rowChanges({ changes, state }: Written): Iterable<Fact> {
   }
 }
 
-/** One event for each name, so that a search for either finds it. */
+/** Returns the facts of a rename: one for each name, so that a search for either name finds it. */
 export function renameFacts({ kind, name }: Pick<Resource, 'kind' | 'name'>, to: string): Fact[] {
   return [
     { event: 'resource_renamed', resource: resourceKey({ kind, name }), detail: ['renamedTo', to] },

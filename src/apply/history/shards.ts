@@ -5,7 +5,7 @@ import { causesPhrase, type AppliedCommand, type Fact } from './fact.ts';
 
 type Taken = Omit<PlacementRow, 'resourceRevision'>;
 
-/** Records the steps that were accepted. */
+/** Yields the facts of the placement steps that were accepted. */
 export function* stepsTaken({ command, value, changes, state }: AppliedCommand<'placement'>): Iterable<Fact> {
   const results = value as readonly RowResult[];
   const previous = new Map<string, Assignment | null>();
@@ -17,16 +17,18 @@ export function* stepsTaken({ command, value, changes, state }: AppliedCommand<'
 }
 
 /**
- * Tells one step. A fence is left out: a cut-over or an abandonment follows it.
+ * Yields the facts of one placement step. A fence has none, since the cut-over or abandonment after it is
+ * recorded.
  *
- * @param boundFor the destination of the move that was in flight before the step
+ * @param boundFor The destination of the move that was in flight before the step.
  */
 export function* stepFacts(row: Taken, boundFor: string | undefined, layout = 0): Iterable<Fact> {
   const { shard, step, from, to, drops } = row;
   if (step === 'fence') return;
   if (row.rule === BY_HAND && step !== 'abandon' && boundFor !== undefined)
     yield { event: 'move_cancelled', shard, brokers: [boundFor], detail: ['replaced', boundFor] };
-  // Without their brokers, the new shards of an entry become one event for each resource.
+  // Placing a new shard is recorded without brokers, so that an entry's new shards merge into one event for
+  // each resource.
   if (step === 'place') yield { event: 'shards_placed', shard };
   else {
     const brokers = [...new Set([from, to, drops])].filter((id) => id !== null);
@@ -57,7 +59,10 @@ export function* syncChanges({ changes }: AppliedCommand<'report'>): Iterable<Fa
       yield* syncFacts(change.previous, change.assignment.inSync);
 }
 
-/** Tells how a report differs from a row. The destination of a move is expected to change. */
+/**
+ * Yields a fact for each copy that a report adds to or drops from the in-sync set. A move's destination is
+ * left out, since its change is expected.
+ */
 export function* syncFacts(
   { shard, leader, replicas, inSync, move }: Assignment,
   reported: readonly string[],
@@ -74,7 +79,7 @@ export function layoutMade({ state: { layout, revision } }: AppliedCommand<'layo
   return layout?.revision === revision ? [layoutFact(layout)] : [];
 }
 
-/** Tells a layout with the events that it answers. */
+/** Returns the fact of a new layout, with the events that caused it. */
 export function layoutFact({ id, leaderMoves, copies, because }: LayoutHeader): Fact {
   return {
     event: 'layout_made',

@@ -7,7 +7,10 @@ import { renameFacts, rowChanges } from './rows.ts';
 import { layoutFact, stepFacts, syncFacts } from './shards.ts';
 import { stopChanges } from './stops.ts';
 
-/** A simulation has no log, wall clock or principals. `virtualMs` counts from its start. */
+/**
+ * A history row of a simulation, which has no log, wall clock or principals. `virtualMs` counts from the
+ * simulation's start.
+ */
 type SimulatedRow = Omit<HistoryRow, 'id' | 'revision' | 'timeMs' | 'wallMs' | 'by'> & {
   readonly virtualMs: number;
 };

@@ -9,9 +9,10 @@ export function* stopChanges({ changes, state }: Written): Iterable<Fact> {
     const before = new Set(previous);
     const after = new Set(stops);
     const begun = stops.filter((stop) => !before.has(stop));
-    // The cancellation of one shard is told by its `move_cancelled`.
+    // The cancellation of a single shard is already recorded as `move_cancelled`.
     for (const stop of begun) if (stop.scope !== 'shard') yield beginOf(stop, state.timeMs);
-    // Those that go now are prolonged, or covered by the new one.
+    // If a stop has begun, the ones that disappear were prolonged or replaced by it, so their end is not
+    // recorded.
     if (begun.length > 0) continue;
     for (const stop of previous)
       if (!after.has(stop)) yield { ...endOf(stop, state.timeMs), because: causesPhrase(because) };

@@ -21,13 +21,14 @@ type Inventory = CommandOf<'takeInventory'>;
 const LENT_RULES = { addCopy, foundResource, freeName, growthProblem, holdUnplaced, removeResource };
 
 /**
- * Takes one part of what a broker has from before a restore. The cluster learns brokers and resources from it, and the
- * shards that wait name the broker, so that it keeps its copies and reports them.
+ * Applies one part of a broker's inventory after a restore. The cluster learns brokers and resources from it.
+ * The waiting shards then name the broker, so that it keeps its copies and reports them.
  *
- * One question decides whom to believe: has the backup seen all that the broker has seen (`isBehind`)? Then whatever the
- * backup lacks was deleted. Otherwise the backup cannot know, and the broker's resources and names count.
+ * One question decides whom to believe: has the backup seen all that the broker has seen (`isBehind`)? If so,
+ * whatever the backup lacks was deleted. Otherwise the broker knows better, and its resources and names
+ * count.
  *
- * @returns in `keep`, the copies that no shard can take: the broker must keep them aside
+ * @returns In `keep`, the copies that no shard can take, which the broker must set aside.
  */
 export function* takeInventory(state: ClusterState, command: Inventory): Sliced<Outcome> {
   const { restore } = state.origin;
@@ -90,7 +91,10 @@ function expectBroker(state: ClusterState, id: string, { floor }: Restore): void
   });
 }
 
-/** Adds a copy to its shard. Returns false if that is not possible, although an operator may want its records. */
+/**
+ * Adds a broker's copy to its shard. Returns `false` if the copy fits no shard and must be kept, since an
+ * operator may want its records.
+ */
 function claim(
   state: ClusterState,
   { shard, resourceRevision, lastEpoch }: Inventory['copies'][number],
@@ -99,7 +103,8 @@ function claim(
 ): boolean {
   const resource = resourceWithId(state, splitShard(shard).resource);
   if (resource === undefined) return isBehind;
-  // The two creations may stem from histories that have diverged, so neither proves that the other was deleted.
+  // A copy from another creation of the resource is kept. The two may come from diverged histories, so
+  // neither proves that the other was deleted.
   if (resource.createdRevision !== resourceRevision) return false;
   if (!resource.durable) return true;
   const row = assignmentWithId(state, shard);
@@ -109,7 +114,10 @@ function claim(
   return true;
 }
 
-/** Whether the shard's log can end at this epoch. A twin of this cluster may have written to a copy that counts as in sync. */
+/**
+ * Whether a log of this shard could end at this epoch. If not, a clone of this cluster has written to the
+ * copy, although it counts as in sync.
+ */
 function hasEpoch({ epoch, resumed }: AssignmentRow, lastEpoch: number): boolean {
   return lastEpoch === resumed?.lastEpoch || ((resumed?.epoch ?? 0) <= lastEpoch && lastEpoch <= epoch);
 }

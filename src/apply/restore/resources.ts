@@ -30,13 +30,13 @@ import { holdUnplaced } from './waiting.ts';
 
 export type Reported = CommandOf<'takeInventory'>['resources'][number];
 
-/** Who reports a resource, and the newest revision that it had seen. */
+/** The broker that reports a resource, and the newest revision that it had seen. */
 interface Witness {
   readonly broker: string;
   readonly seenRevision: number;
 }
 
-/** Creates, enlarges or renames a resource as a broker knows it that has seen more than the backup. */
+/** Creates, enlarges or renames a resource according to a broker that has seen more than the backup. */
 export function* learnResource(state: ClusterState, reported: Reported, witness: Witness): Sliced<void> {
   const found = foundResource(reported);
   if (found === null || resourceProblem(found) !== null) return;
@@ -44,7 +44,7 @@ export function* learnResource(state: ClusterState, reported: Reported, witness:
   if (known?.createdRevision !== reported.resourceRevision)
     return yield* addResource(state, found, reported, witness);
   yield* enlarge(state, known, reported, witness.broker);
-  // Without a name, the broker may know the resource only from a log.
+  // A report without a name may come from a bare log, so it does not undo a rename.
   if (reported.name !== undefined || known.id === undefined)
     yield* nameResource(state, reported.id, found.name, witness);
 }
@@ -68,7 +68,7 @@ export function foundResource(reported: Reported): Resource | null {
   return renamed(resource, named.name);
 }
 
-/** A resource that has once been without exclusive owners stays so, whatever the backup says. */
+/** Returns `exclusive: false` if the broker reports that. It cannot be undone, so it overrides the backup. */
 function exclusivityOf({ exclusive }: Reported): Pick<Resource, 'exclusive'> {
   return exclusive === false ? { exclusive } : {};
 }
@@ -82,7 +82,10 @@ export function freeName(state: ClusterState, wanted: Resource, own: ResourceRow
   return name;
 }
 
-/** Each broker knows only some shards. The backup has the settings, unless the resource is newer. */
+/**
+ * Raises a resource's number of shards to what a broker reports, since each broker knows only some shards.
+ * Other settings come from the backup, unless the resource is newer.
+ */
 function* enlarge(state: ClusterState, known: ResourceRow, reported: Reported, broker: string): Sliced<void> {
   const isNew = known.createdRevision > (state.origin.restore?.knownUpTo ?? 0);
   const shards = Math.max(known.shards, reported.shards);
@@ -99,8 +102,9 @@ function* enlarge(state: ClusterState, known: ResourceRow, reported: Reported, b
 }
 
 /**
- * Adds a creation that the state lacks. Brokers have one log for each id, so of two creations under one id only the later
- * can be served. A resource that was only declared gives up its id, and under the same name it gives the settings.
+ * Adds a creation of a resource that the state lacks. Brokers have one log for each id, so of two creations
+ * with one id only the later can be served. An existing resource that no broker ever had gives up its id, and
+ * passes on its settings if the name is the same.
  */
 function* addResource(
   state: ClusterState,
@@ -131,12 +135,13 @@ function* addResource(
     const moved = { ...withFreeId(rival, isTaken), createdRevision: rival.createdRevision };
     yield* putWaiting(state, moved, witness.broker, UNPLACED);
   }
-  // Only a restore by a wrong clock begins below it. Later creations must still count as later.
+  // The floor is below this creation only after a restore with a wrong clock. It is raised, so that later
+  // creations still count as later.
   if (createdRevision > state.appliedIndex + (state.origin.createdFloor ?? 0))
     state.noteOrigin({ createdFloor: createdRevision - state.appliedIndex });
 }
 
-/** Gives a resource the name that it had at the latest revision of which a broker can tell. */
+/** Gives a resource the name that it had at the newest revision that any broker has reported. */
 function* nameResource(
   state: ClusterState,
   id: string,
@@ -152,7 +157,10 @@ function* nameResource(
   yield* renameTo(state, id, wanted);
 }
 
-/** Takes a name from the resource that has it, if that is known only from an earlier revision, or is the older of the two. */
+/**
+ * Renames the resource that holds the wanted name, if its claim to the name is from an earlier revision, or
+ * it is the older resource.
+ */
 function* freeTheName(state: ClusterState, wanted: Omit<ResourceRow, 'revision'>): Sliced<void> {
   const holder = state.resources.get(resourceKey(wanted));
   if (holder === undefined || !mayRename(state, holder)) return;
@@ -192,7 +200,10 @@ function mayRename(state: ClusterState, resource: Resource): boolean {
   return !isForWorkers(resource) && isOpen(state, resource);
 }
 
-/** Whether no record can have been written to the resource since the restore. */
+/**
+ * Whether the resource has certainly taken no record since the restore, so that an inventory may still change
+ * it.
+ */
 function isOpen(state: ClusterState, resource: Resource): boolean {
   return !resource.durable || allRows(state, resource, waitsForDisks);
 }

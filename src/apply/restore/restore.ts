@@ -13,15 +13,22 @@ import { CLUSTER_VERSIONS } from '../../version.ts';
 import { holdUnplaced, waitingRow } from './waiting.ts';
 import { policyAfterRise } from '../settings.ts';
 
-/** The least jump. It covers what a cluster counts while two clocks that agree differ. */
+/**
+ * The least amount by which a restore raises the counters. It covers the small difference between two
+ * synchronised clocks.
+ */
 const LEAST_JUMP = 1e5;
-/** A clock that is this far behind the last event of the state is wrong, and the counters jump by `BLIND_JUMP`. */
+/**
+ * A clock that is this far behind the state's last event is taken to be wrong. The counters then jump by
+ * `BLIND_JUMP`.
+ */
 const CLOCK_SKEW_MS = 10_000;
 const BLIND_JUMP = 1e12;
 
 /**
- * Returns where the counters of a restored cluster begin. That is a multiple of the wall time, so each restore begins above
- * all earlier ones, whichever backups they had. Counters that are ahead of the clock advance with it.
+ * Returns the number at which the counters of a restored cluster begin. It is a multiple of the wall time, so
+ * each restore begins above all earlier ones, whichever backup it uses. Counters that are already ahead of
+ * the clock advance by the time since the backup.
  */
 function floorOf(old: ClusterState, wallMs: number): number {
   const { header, origin } = old;
@@ -47,7 +54,8 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
   const floor = floorOf(old, wallMs);
   if (floor > MAX_KEPT_COUNTER)
     throw new EvenkeelError('limit_exceeded', `a restore takes counters up to ${MAX_KEPT_COUNTER}`);
-  // A state that knows no disk may have formed by accident. Its numbers say nothing about any broker.
+  // A state without any broker that stores records may have formed by accident. Its revisions then prove
+  // nothing about what a broker has seen.
   const knownUpTo = knowsDisks(old) ? old.appliedIndex + (origin.createdFloor ?? 0) : 0;
   const state = new ClusterState();
   state.loadHeader({
@@ -74,7 +82,8 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
   });
   for (const row of old.tokens.values()) state.tokenTable.put(row.id, row);
   for (const row of old.history.list()) state.history.add(row);
-  // The name of a resource that still waits for an earlier restore is only as new as it was then.
+  // Only resources in use get the backup's revision for their name. One that still waits for an earlier
+  // restore keeps its older `namedAt`.
   const inUse = new Set(
     old.assignments.list().flatMap((row) => (waitsForDisks(row) ? [] : splitShard(row.shard).resource)),
   );
@@ -112,8 +121,8 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
 }
 
 /**
- * A broker that was down may have returned since, and one that has left may have the last copy in sync. They get the same
- * time to register as the others.
+ * Returns a broker's row as it waits to register with the restored cluster. Brokers that were down or had
+ * left are awaited too, since one may have returned, or may have the last in-sync copy.
  */
 function awaitingRegistration(
   { leaseOver: _over, ...row }: BrokerRow,
@@ -121,7 +130,8 @@ function awaitingRegistration(
   hasCopyInSync: boolean,
 ): BrokerRow {
   const broker = { ...row, incarnation: floor, imported: true, revision: floor };
-  // A worker that is gone has nothing to bring back. It must get no shards, and not count as crashed later.
+  // A worker that was gone stays gone, since it has no records to bring back. It must get no shards, and must
+  // not count as crashed later.
   if (!keepsRecords(row) && !isServing(row)) return broker;
   if (row.evicted !== undefined || (row.lifecycle === 'left' && !hasCopyInSync)) return broker;
   return { ...withoutCondition(broker), lifecycle: row.drain ? 'draining' : 'live', downSinceMs: null };

@@ -34,7 +34,10 @@ export function waitingRow(
   };
 }
 
-/** Gives each shard of a durable resource that has no row one that waits, or the planner would place it empty. */
+/**
+ * Gives a waiting row to each unplaced shard of a durable resource. Otherwise the planner would place the
+ * shard empty.
+ */
 export function* holdUnplaced(
   state: ClusterState,
   resource: Resource,
@@ -51,7 +54,9 @@ export function* holdUnplaced(
   }
 }
 
-/** Names a broker in a row that waits, and raises the row above the epochs of that broker's records. */
+/**
+ * Adds a broker to a waiting row, and raises the row's generation above the epochs of that broker's records.
+ */
 export function addCopy(state: ClusterState, row: AssignmentRow, broker: string, lastEpoch: number): void {
   const isNamed = row.replicas.includes(broker);
   if (isNamed && lastEpoch < row.generation) return;
@@ -59,7 +64,10 @@ export function addCopy(state: ClusterState, row: AssignmentRow, broker: string,
   state.putAssignment({ ...row, replicas: isNamed ? row.replicas : [...row.replicas, broker], generation });
 }
 
-/** Gives shards that wait for the disks the copies that the Raft leader chose, unless something has changed since. */
+/**
+ * Ends the wait of shards after a restore, with the copies that the Raft leader has chosen. A shard that has
+ * changed since that choice is skipped.
+ */
 export function* resumeShards(state: ClusterState, { shards }: CommandOf<'resumeShards'>): Sliced<Outcome> {
   const [awaited] = awaitedBrokers(state);
   if (awaited !== undefined) return refuse('stale', `broker ${awaited} has not said what it has`);

@@ -53,8 +53,8 @@ export async function openBrokerDirectory(
 }
 
 /**
- * Checks every record, and that the store has not lost writes that the mark beside it counts. A directory of 0.0.0 gets
- * today's format only then.
+ * Opens the record store, checks every record, and checks against the mark file that no write was lost. Only
+ * after that is a directory of 0.0.0 migrated.
  */
 async function openRecords(
   disk: Disk,
@@ -84,8 +84,8 @@ async function openRecords(
 }
 
 /**
- * A damaged directory may lack acknowledged records, so the broker must not use it; it may also hold the last copy, so
- * nothing deletes it.
+ * Returns the error for a damaged directory. The broker must not use it, since it may lack acknowledged
+ * records. Nothing deletes it, since it may hold the last copy.
  */
 function damaged(path: string, what: string): EvenkeelError {
   return new EvenkeelError(

@@ -27,7 +27,10 @@ export interface DirectoryStorageOptions extends StoreOwner {
   readonly dataDir: string;
   /** How long a copy that the cluster has taken away stays on disk before it is deleted, ms. A day by default. */
   readonly keepDroppedMs?: number | undefined;
-  /** Deletes the copies that it has at its start because a restored cluster could not take them. It names the other kept copies. */
+  /**
+   * Whether the broker deletes, at its start, the copies that a restored cluster could not take. Other kept
+   * copies are only named in the log.
+   */
   readonly deleteKept?: boolean | undefined;
   /** The disk space that new copies must leave free, and below which health warns. None by default. */
   readonly keepFreeBytes?: number | undefined;
@@ -147,7 +150,10 @@ export class DirectoryStorage implements BrokerStorage {
     return this.#directory.close();
   }
 
-  /** A flag may stay in a start script for years, so it must not delete what an operator's decision has displaced since. */
+  /**
+   * Selects the kept copies that `--delete-kept` deletes: only those left over from a restore. The flag may
+   * stay in a start script for years, so it must not delete others.
+   */
   #release(kept: readonly DroppedLog[]): void {
     const { log, dataDir } = this.#options;
     this.#released = kept.filter(({ unclaimed }) => unclaimed);

@@ -2,17 +2,22 @@ import type { DiskHealth } from '../../../placement/model/index.ts';
 
 /** A sync that takes this long is slow, ms. */
 const SLOW_SYNC_MS = 1_000;
-/** The same for a read, ms. A read of many large records takes a while on a good disk too. */
+/**
+ * A read that takes this long is slow, ms. A read of many large records takes a while even on a good disk.
+ */
 const SLOW_READ_MS = 5_000;
-/** A disk is slow after this many slow ones among the last `LOOKS` looks. */
+/** A disk counts as slow once this many of the last `SAMPLES` samples were slow. */
 const SLOW_LOOKS = 3;
 const LOOKS = 10;
 /** A disk has failed while a sync or a read takes this long, ms. */
 const FAILED_MS = 10_000;
-/** A disk has recovered after this long without a slow sync or read, ms. Each change of mind moves leaderships. */
+/**
+ * A disk has recovered after this long without a slow sync or read, ms. The wait is long because each change
+ * of health moves leaderships.
+ */
 const RECOVERY_MS = 30_000;
 
-/** The longest sync and the longest read since the last look, finished or not. */
+/** The longest sync and the longest read since the last sample, whether finished or not. */
 interface Look {
   readonly longestMs: number;
   readonly longestReadMs: number;
@@ -29,7 +34,7 @@ export class DiskJudge {
     return this.#health;
   }
 
-  /** Call it with each heartbeat. */
+  /** Takes a sample, and returns the disk's health. Call it with each heartbeat. */
   look({ longestMs, longestReadMs, nowMs }: Look): DiskHealth {
     const isSlow = longestMs >= SLOW_SYNC_MS || longestReadMs >= SLOW_READ_MS;
     this.#wasSlow = [...this.#wasSlow, isSlow].slice(-LOOKS);

@@ -9,20 +9,23 @@ import type { Disk } from '../../platform/disk/disk.ts';
 import { EvenkeelError, newerFormat } from '../../errors.ts';
 import { isOldBrokerIdentity } from '../../upgrade/3a7cf9e/broker-directory.ts';
 
-/** Increases when anything in the directory changes its form (docs/reference/formats.md). */
+/**
+ * The newest format of the directory. It rises whenever anything in the directory changes its form
+ * (docs/reference/formats.md).
+ */
 const FORMAT_VERSION = 3;
 /** A directory has this format until a log in it is trimmed, so that its broker can go back to an earlier release. */
 const UNTRIMMED_FORMAT = 2;
 
 export interface IdentityRecord extends Identity {
   readonly formatVersion: number;
-  /** Never stored: 0.0.0 wrote the directory, and it is not migrated yet. */
+  /** Set if release 0.0.0 wrote the directory, and it is not migrated yet. The field is never stored. */
   readonly isOld?: true;
 }
 
 /** `broker.json`: the format of the data directory, and the identity of its store. */
 export class IdentityFile {
-  /** Whether 0.0.0 had written it when it was opened. */
+  /** Whether the file was in the format of release 0.0.0 when it was opened. */
   readonly isOld: boolean;
   readonly #disk: Disk;
   readonly #file: string;
@@ -59,7 +62,10 @@ export class IdentityFile {
     return this.#current;
   }
 
-  /** A directory of 0.0.0 gets format 2. One of 0.1.0 keeps its own, so that the broker can go back. */
+  /**
+   * Writes the file. A directory of 0.0.0 gets format 2, while one of 0.1.0 keeps its format, so that the
+   * broker can be downgraded.
+   */
   save(identity: Identity): Promise<void> {
     return this.#writes.run(() => this.#write(this.#formatVersion, identity));
   }

@@ -6,7 +6,7 @@ import { epochBefore } from '../../client/kit/index.ts';
 import type { DroppedLog } from './record-store.ts';
 import { parseIdentity, type IdentityRecord } from './identity.ts';
 
-/** What a sound data directory of a broker has. */
+/** The contents of a broker's data directory that has passed its checks. */
 export interface BrokerContent {
   readonly shards: number;
   readonly records: number;
@@ -17,7 +17,7 @@ export interface BrokerContent {
   readonly logs: readonly (LogPosition & { readonly shard: string; readonly resourceRevision: number })[];
   /** The copies that the cluster has taken away, and that the broker has not deleted yet. */
   readonly dropped: readonly DroppedLog[];
-  /** An earlier release wrote it, and the next start migrates it. */
+  /** Set if an earlier release wrote the directory, and the next start will migrate it. */
   readonly migrates?: true;
 }
 

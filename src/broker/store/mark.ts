@@ -1,14 +1,15 @@
 import type { Disk } from '../../platform/disk/disk.ts';
 import { TwoSlotFile } from '../../platform/disk/two-slot-file.ts';
 
-/** The count is the sequence number of a slot. */
+/** The slots have no payload, since their sequence number is the count. */
 const NO_PAYLOAD = Buffer.alloc(0);
-/** One write in 256 is synced. Only a power cut can lose those between. */
+/** The mark file is synced once in this many writes. Only a power cut can lose the updates in between. */
 const SYNC_EVERY = 256;
 
 /**
- * The number of writes to the record store, kept in a file beside it, because LevelDB does not report it when synced
- * writes vanish. It is updated after each synced write, so it never counts more than the store has.
+ * The number of writes to the record store, kept in a separate file, because LevelDB does not report synced
+ * writes that have vanished. It is updated after each synced write, so it never counts more than the store
+ * has.
  */
 export class StoreMark {
   readonly #file: TwoSlotFile;
@@ -24,7 +25,7 @@ export class StoreMark {
     this.#onFailure = onFailure;
   }
 
-  /** The returned value is `null` if neither slot can be read. */
+  /** Opens the mark file. The returned value is `null` if neither of its two slots can be read. */
   static async open(
     disk: Disk,
     path: string,

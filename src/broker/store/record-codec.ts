@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../errors.ts';
 
 /** The description of one shard's log in the store. */
 export interface ShardMeta {
-  /** The shard's number in this store; never reused. */
+  /** The log's number in this store. Numbers are never reused. */
   readonly id: number;
   readonly shard: string;
   /** The revision at which the shard's resource was created: a resource created again starts with empty logs. */
@@ -15,11 +15,15 @@ export interface ShardMeta {
   readonly end: number;
   readonly epochs: EpochStarts;
   /**
-   * Present once the log is set aside: its shard, and ms since 1970. `shard` is then a name that no row has, so a release
-   * that does not know this field deletes the log as it would have done at once.
+   * Present once the log is set aside, with its shard and the time in ms since 1970. The outer `shard` is
+   * then a name that no row has. So an older release, which ignores this field, deletes the log as it always
+   * did.
    */
   readonly dropped?: { readonly shard: string; readonly atMs: number; readonly unclaimed?: true };
-  /** It was kept for good, is back in use, and has taken no record since. A release that does not know this field ignores it. */
+  /**
+   * Set if the log was kept for an operator, has been restored, and has taken no record since. Older releases
+   * ignore the field.
+   */
   readonly wasKept?: true;
 }
 
@@ -30,7 +34,10 @@ const CRC_BYTES = 4;
 const EPOCH_BYTES = 8;
 const RECORD_KEY_BYTES = 13;
 
-/** What a record takes in a table beside its payload: its checksum, offset and epoch, its key, and LevelDB's own fields. */
+/**
+ * The bytes that a record takes in LevelDB beside its payload: its checksum, offset, epoch and key, and
+ * LevelDB's own fields.
+ */
 export const STORED_RECORD_OVERHEAD_BYTES = 36;
 /** No log has this id or a higher one. */
 export const END_ID = 0xffff_ffff;
@@ -72,7 +79,7 @@ export function decodePosition(value: Uint8Array): StoredPosition {
   return decodeJson(value, 'the last revision seen') as StoredPosition;
 }
 
-/** The checksum covers the offset, so that a record under another record's key is found. */
+/** Encodes a record. The checksum covers the offset too, so that a record under the wrong key is detected. */
 export function encodeRecord(offset: number, record: StoredRecord): Uint8Array {
   const value = Buffer.allocUnsafe(CRC_BYTES + 2 * EPOCH_BYTES + record.payload.length);
   writeUint64(value, offset, CRC_BYTES);

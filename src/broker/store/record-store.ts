@@ -22,22 +22,27 @@ const ORPHAN_BYTES_PER_READ = 8 * 1024 * 1024;
 /** The most operations in one synced write. */
 const MAX_BATCH_OPERATIONS = 4_096;
 
-/** The `droppedAtMs` of a log that no age makes due for deletion: the last moment that a date can name. */
+/**
+ * The `droppedAtMs` of a log that is never deleted for its age. It is the latest time that a `Date` can hold.
+ */
 const KEPT_FOR_GOOD = 8.64e15;
 
 /** A log that the broker no longer serves or copies, and has not deleted yet. */
 export interface DroppedLog extends LogPosition {
-  /** Its number in this store. */
+  /** The log's number in this store. */
   readonly id: number;
   readonly shard: string;
   readonly resourceRevision: number;
   /** The offset of its first record. Absent: 0. */
   readonly start?: number;
-  /** Ms since 1970. */
+  /** When the log was set aside, in ms since 1970. */
   readonly droppedAtMs: number;
-  /** Only an operator deletes it. */
+  /** Whether only an operator may delete the log. */
   readonly kept: boolean;
-  /** It is kept because a restored cluster had no shard that could take it. Absent if a release before 0.4.0 has kept it. */
+  /**
+   * Set if the log is kept because a restored cluster had no shard for it. Releases before 0.4.0 did not
+   * record that.
+   */
   readonly unclaimed?: true;
 }
 
@@ -58,22 +63,22 @@ interface Waiting {
  * damaged block and drops everything behind it.
  */
 export class RecordStore {
-  /** Called once, before any waiting write is rejected. The broker must stop. */
+  /** Called once at the first failure, before any waiting write is rejected. The broker must then stop. */
   onFailure: (error: Error) => void = () => {};
   /** Called after each synced write; `writes` counts all writes since the store was made. */
   onWritten: (writes: number) => void = () => {};
-  /** Called with about the size of each write, before the write waits for its turn. */
+  /** Called with the approximate size of each write, when the write is queued. */
   onQueued: (bytes: number) => void = () => {};
-  /** Returns the time at which a log is set aside, ms since 1970. */
+  /** Returns the wall time, in ms since 1970, with which set-aside logs are stamped. */
   wallNow: () => number = () => 0;
-  /** Called before each trim. It raises the format of the directory. */
+  /** Called before each trim, to raise the directory's format to one that allows trimmed logs. */
   allowTrims: () => Promise<void> = async () => {};
-  /** By shard: the log that is in use. */
+  /** The log that is in use for each shard. */
   readonly logs = new Map<string, StoredLog>();
   readonly #seal = new StoreSeal();
   readonly #store: KeyValueStore;
   readonly #found: (Required<FoundLog> & { readonly log: StoredLog })[] = [];
-  /** By id, in the order in which they were set aside. */
+  /** The set-aside logs, keyed by id, in the order in which they were set aside. */
   readonly #dropped = new Map<number, DroppedMeta>();
   #seen: StoredPosition | null = null;
   #isSeenWritten = true;
@@ -115,12 +120,12 @@ export class RecordStore {
     return this.#seal.writes;
   }
 
-  /** Ends the store because a file beside it failed. */
+  /** Fails the store, because another file in the data directory has failed. */
   fail(error: unknown): void {
     this.#fail(error);
   }
 
-  /** The logs that were in use when it was opened, as they were then. */
+  /** The logs that were in use when the store was opened, as they were then. */
   get found(): readonly Required<FoundLog>[] {
     return this.#found;
   }
@@ -144,7 +149,10 @@ export class RecordStore {
     return this.#seen;
   }
 
-  /** Notes a position. It is part of the next write, so no record on disk is newer than the position beside it. */
+  /**
+   * Records a position in the cluster's history. It goes out with the next write, so no record on disk is
+   * newer than the stored position.
+   */
   see(position: StoredPosition): void {
     this.#seen = position;
     this.#isSeenWritten = false;
@@ -155,12 +163,12 @@ export class RecordStore {
     if (!this.#isSeenWritten) await this.#write([]);
   }
 
-  /** Returns a new log. Its first append writes it. */
+  /** Returns a new log. Nothing is written until its first append. */
   create({ shard, resourceRevision }: LogId): LogStorage {
     return this.#adopt({ id: this.#lastId + 1, shard, resourceRevision, end: 0, epochs: [] }).log;
   }
 
-  /** Takes the log with this id that was set aside last back into use. */
+  /** Restores the most recently set-aside log with this id, or returns `null`. */
   async restore({ shard, resourceRevision }: LogId): Promise<FoundLog | null> {
     const found = [...this.#dropped.values()].findLast(
       (each) => each.dropped.shard === shard && each.resourceRevision === resourceRevision,
@@ -184,8 +192,9 @@ export class RecordStore {
   }
 
   /**
-   * Deletes the logs that were set aside at or before that time, ms since 1970, except those kept for good. A log goes sooner if
-   * a later log of its shard begins after its end: retention has then given up every record that it has.
+   * Deletes the logs that were set aside at or before `untilMs`, except those that are kept for an operator.
+   * A log is deleted sooner if a later log of its shard begins after its end, since retention has then given
+   * up all its records.
    */
   purge(untilMs: number): Promise<void> {
     const { dropped } = this;
@@ -203,7 +212,8 @@ export class RecordStore {
   async deleteDropped(logs: readonly DroppedLog[]): Promise<void> {
     for (const { id, start = 0, end } of logs) {
       if (!this.#dropped.delete(id)) continue;
-      // The description goes first: after a crash, a log that has lost some records must not come back into use.
+      // The description is deleted first, so that a crash cannot leave a log that lacks records and could be
+      // restored.
       await this.#write([{ type: 'delete', key: metaKey(id) }]);
       await deleteRecords((operations) => this.#write(operations), id, start, end);
       this.#store.reclaim?.({ gte: recordKey(id, 0), lt: recordKey(id + 1, 0) });
@@ -211,8 +221,9 @@ export class RecordStore {
   }
 
   /**
-   * Frees the space that earlier processes have left in use: that of records which they trimmed or deleted, and of records whose
-   * deletion a crash has interrupted. Call it before the first `create`, which may take the id of such records.
+   * Frees the disk space that earlier processes left in use: that of trimmed or deleted records, and of
+   * deletions that a crash interrupted. Call it before the first `create`, which could reuse the id of such
+   * records.
    */
   async reclaimLeftovers(): Promise<void> {
     const logs = [...this.#dropped.values(), ...this.#found.map(({ log }) => log.description)];
@@ -263,7 +274,7 @@ export class RecordStore {
     );
   }
 
-  /** Returns the description of an empty log that can take the place of this one. */
+  /** Sets a log aside, and returns the description of an empty log that replaces it. */
   async #setAside(meta: ShardMeta, keep: boolean, isUnclaimed: boolean): Promise<ShardMeta> {
     const { id, shard, resourceRevision, start = 0, end } = meta;
     if (end === start) {
@@ -289,7 +300,7 @@ export class RecordStore {
   }
 
   async #drain(): Promise<void> {
-    // Appends of the same turn go into this write.
+    // The write waits one microtask, so that the appends of the same turn share it.
     await Promise.resolve();
     while (this.#waiting.length > 0) {
       const batch: Waiting[] = [];
@@ -324,7 +335,7 @@ export class RecordStore {
     }
   }
 
-  /** Returns the first failure, even if this one is a later one. */
+  /** Fails the store. It returns the first failure, even if this call reports a later one. */
   #fail(error: unknown): Error {
     if (this.#failure !== null) return this.#failure;
     this.#failure = asError(error);

@@ -9,14 +9,15 @@ const SEAL_BYTES = 20;
 const SUM_LIMIT = 2 ** 48;
 
 /**
- * One row that every write to the record store replaces: the number of the write, and a sum over the descriptions of all
- * shards after it. If LevelDB drops a write from the middle of its log, an old description stays behind and does not
- * match the sum. If it drops writes from the end, the number is below that in the mark file.
+ * Detects writes that LevelDB has lost. Every write to the record store replaces one row, the seal, with the
+ * write's number and a checksum over all shard descriptions. If LevelDB drops a write from the middle of its
+ * log, an old description no longer matches the checksum. If it drops writes from the end, the number is
+ * below that in the mark file.
  */
 export class StoreSeal {
   #writes = 0;
   #sum = 0;
-  /** By the key of a description: its checksum. */
+  /** The checksum of each description, keyed by the description's key. */
   readonly #descriptions = new Map<string, number>();
 
   /** The number of writes so far. */
@@ -24,7 +25,7 @@ export class StoreSeal {
     return this.#writes;
   }
 
-  /** Takes the descriptions in the store. Throws `corrupt` if they are not those of its last write. */
+  /** Loads the descriptions from the store. Throws `corrupt` if they do not match the seal. */
   load(seal: Uint8Array | null, descriptions: readonly (readonly [Uint8Array, Uint8Array])[]): void {
     for (const [key, value] of descriptions) this.#note(key, value);
     const found = seal === null ? { writes: 0, sum: 0 } : decode(seal);
@@ -38,7 +39,10 @@ export class StoreSeal {
     this.#writes = found.writes;
   }
 
-  /** Returns the operation that seals these ones. Both must be in the same write. */
+  /**
+   * Returns the operation that updates the seal for these operations. It must go into the same write as they
+   * do.
+   */
   next(operations: readonly StoreOperation[]): StoreOperation {
     for (const operation of operations) {
       if (operation.key[0] === METAS.gte[0])

@@ -7,7 +7,7 @@ import { parseIdentity } from './identity.ts';
 import type { RecordStore } from './record-store.ts';
 
 /**
- * Opens the records in the data directory of a stopped broker, whichever broker that is, for the time of a task.
+ * Opens the records in a stopped broker's data directory, runs a task on them, and closes them.
  *
  * @throws `not_found` if the directory is not a broker's, and what a start of the broker throws.
  */
@@ -32,10 +32,11 @@ export async function withRecords<T>(
 }
 
 /**
- * Takes the copies that a stopped broker has set aside back into use, so that a rebuild from an export finds them. A shard
- * whose present copy has records keeps that copy. A copy that was kept for good is kept again if no shard takes it.
+ * Restores the copies that a stopped broker has set aside, so that a rebuild from an export finds them. A
+ * shard whose present copy has records keeps that copy. A copy that was kept for an operator is kept again if
+ * no shard takes it.
  *
- * @returns the ids of the shards that got a copy back.
+ * @returns The ids of the shards that got a copy back.
  */
 export function undropCopies(disk: Disk, path: string, random: Random): Promise<string[]> {
   return withRecords({ disk, path, random }, async (store) => {

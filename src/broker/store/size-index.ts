@@ -1,4 +1,7 @@
-/** A run has at most this size, or this part of the log. Within a run, all records count as equal. */
+/**
+ * The size limit of a run of records: this many bytes, or this fraction of the log if that is more. Within a
+ * run, all records count as equally large.
+ */
 const RUN = { bytes: 4_096, part: 1 / 256 };
 
 interface Run {
@@ -39,7 +42,7 @@ export class SizeIndex {
     }
   }
 
-  /** Returns how many of the first records can go, so that `keptBytes` remain. */
+  /** Returns how many of the oldest records can be removed while `keptBytes` remain. */
   recordsBeyond(keptBytes: number): number {
     let [records, excess] = [0, this.#bytes - keptBytes];
     for (const run of this.#runs) {

@@ -4,16 +4,25 @@ import type { Disk } from '../../platform/disk/disk.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 
 const MIB = 2 ** 20;
-/** LevelDB writes new tables before it deletes the old ones. At worst it rewrites twelve tables of 16 MiB at once. */
+/**
+ * The most free space that a compaction needs. LevelDB writes new tables before it deletes old ones, at worst
+ * twelve of 16 MiB at once.
+ */
 const MAX_WORKING_BYTES = 192 * MIB;
-/** A smaller store needs room for a copy of itself, and this much for its other files. */
+/** A small store needs free space for a copy of itself, and this much more for its other files. */
 const MIN_WORKING_BYTES = 8 * MIB;
-/** The warning comes while the store can still grow by this part, or by `MAX_WARNING_BYTES` if that is less. */
+/**
+ * The warning comes while the store can still grow by this fraction, or by `MAX_WARNING_BYTES` if that is
+ * less.
+ */
 const WARNING_PART = 0.1;
 const MAX_WARNING_BYTES = 32 * 1024 * MIB;
 /** The free space is measured again once the figure is this old, ms. */
 const FREE_AGE_MS = 2_000;
-/** The same for the size of the directory, which takes a look at every file. */
+/**
+ * The size of the directory is measured again once the figure is this old, ms. That is rarer, since it reads
+ * the size of every file.
+ */
 const USED_AGE_MS = 10_000;
 
 interface SpaceGaugeOptions {
@@ -35,7 +44,10 @@ interface SpaceGaugeOptions {
  */
 export class SpaceGauge {
   readonly #options: SpaceGaugeOptions;
-  /** The bytes of all writes so far. Each measurement notes this count, so that later writes can be taken off its figure. */
+  /**
+   * The bytes of all writes so far. Each measurement records this count, so that its figure can be corrected
+   * for later writes.
+   */
   #writtenBytes = 0;
   #free = { bytes: null as number | null, writtenBytes: 0, atMs: -Infinity };
   #used = { bytes: 0, writtenBytes: 0, atMs: -Infinity };
@@ -55,18 +67,25 @@ export class SpaceGauge {
     return free === null ? null : free - Math.max(this.#options.keepFreeBytes ?? 0, 1.5 * this.#workingBytes);
   }
 
-  /** Also begins a measurement if the last one is old, because a broker may take appends while it gets no heartbeats. */
+  /**
+   * Returns the state of the disk's space. It also starts a new measurement if the last is old, since a
+   * broker may take appends without getting heartbeats.
+   */
   judge(): DiskSpace {
     if (this.#options.clock.now() - this.#free.atMs >= FREE_AGE_MS) unawaited(this.measure());
     const [free, working] = [this.#freeBytes ?? Infinity, this.#workingBytes];
-    // A disk that is full stays so until it has a little more room, or each compaction would let a few appends through.
+    // A full disk needs a little extra room to count as not full. Otherwise each compaction would let a few
+    // appends through.
     this.#isFull = free < (this.#isFull ? 1.6 : 1.5) * working;
     if (this.#isFull) return free < working ? 'exhausted' : 'full';
     const warning = 2 * working + Math.min(WARNING_PART * this.#usedBytes, MAX_WARNING_BYTES);
     return free < Math.max(warning, this.#options.keepFreeBytes ?? 0) ? 'low' : 'ok';
   }
 
-  /** It never rejects. A disk that has failed ends the store at its next write. */
+  /**
+   * Measures the free and the used space. It never rejects, since a failed disk stops the store at its next
+   * write anyway.
+   */
   measure(): Promise<void> {
     return (this.#measuring ??= this.#measure().finally(() => (this.#measuring = null)));
   }

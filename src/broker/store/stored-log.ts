@@ -20,7 +20,10 @@ import {
 import { SizeIndex } from './size-index.ts';
 
 export const DELETES_PER_WRITE = 4_000;
-/** How many records the check at start reads at a time. Most records are small, but one may have a mebibyte. */
+/**
+ * How many records the check at startup reads at a time. Most records are small, but each may have a
+ * mebibyte.
+ */
 const CHECKED_PER_READ = 256;
 const CHECKED_BYTES_PER_READ = 8 * 1024 * 1024;
 
@@ -29,11 +32,11 @@ interface Access {
   readonly range: KeyValueStore['range'];
   readonly write: KeyValueStore['write'];
   readonly reclaim: (range: KeyRange) => void;
-  /** Ends the store because the log is damaged, as after a failed write. Returns the error to throw. */
+  /** Fails the store because the log is damaged, as a failed write would. Returns the error to throw. */
   readonly fail: (error: unknown) => Error;
   /** Resolves once the directory's format allows a log that begins after offset 0. */
   readonly allowTrims: () => Promise<void>;
-  /** The log is out of use for good. */
+  /** Tells the store that the log will not be used again. */
   readonly forget: (log: StoredLog) => void;
   readonly setAside: (meta: ShardMeta, keep: boolean, isUnclaimed: boolean) => Promise<ShardMeta>;
 }
@@ -43,7 +46,7 @@ export class StoredLog implements LogStorage {
   readonly #store: Access;
   #meta: ShardMeta;
   #truncations = 0;
-  /** Rises before the records below it are deleted. */
+  /** The log's first offset. It is raised before the records below it are deleted. */
   #start: number;
   #sizes = new SizeIndex();
 
@@ -81,7 +84,7 @@ export class StoredLog implements LogStorage {
     }
   }
 
-  /** Estimates its size from its last records, where a check would take too long. */
+  /** Estimates the log's size from its last records, where reading all of them would take too long. */
   async sample(): Promise<void> {
     const records = this.#meta.end - this.#start;
     const count = Math.min(CHECKED_PER_READ, records);
@@ -128,7 +131,7 @@ export class StoredLog implements LogStorage {
     }
   }
 
-  /** With 0, the records are set aside. */
+  /** Removes the records from `end` on. A cut to 0 sets the whole log aside instead. */
   async truncate(end: number): Promise<void> {
     if (end === 0) return this.#setAside(false, false);
     const { id, end: before, epochs } = this.#meta;
@@ -141,7 +144,10 @@ export class StoredLog implements LogStorage {
     await deleteRecords(this.#store.write, id, end, before);
   }
 
-  /** Each write deletes some records together with their description, so a crash leaves none behind. */
+  /**
+   * Deletes the records below `start`. Each write deletes some records and updates the description, so a
+   * crash leaves no orphans.
+   */
   async trim(start: number): Promise<void> {
     await this.#store.allowTrims();
     while (this.#start < start) {

@@ -30,7 +30,8 @@ export function checkEventLimits(file: ClusterFile, events: readonly WhatIfEvent
     } else if (action.type === 'setResource' && action.patch.shards !== undefined) {
       setShards(action.resource, action.patch.shards);
     } else if ('changes' in action) {
-      // It may delete any resource. The simulation checks the true numbers.
+      // This event may delete any resources, so the counts restart at zero. The simulation checks the true
+      // numbers.
       resources.clear();
       shards = 0;
     }

@@ -6,7 +6,7 @@ import { present, type Present } from '../schema.ts';
 /** Reads the value of one kind of event. `name` is its place in the file, for errors. */
 export type Reader = (value: unknown, name: string) => WhatIfAction;
 
-/** Returns the keys that are given. Throws if there is none. */
+/** Returns the settings that the patch gives a value. Throws if there are none. */
 export function givenSettings<T extends object>(patch: T, name: string): Present<T> {
   const given = present(patch);
   if (Object.keys(given).length === 0) throw invalid(name, 'changes nothing: give at least one setting');

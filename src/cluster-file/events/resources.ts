@@ -34,7 +34,10 @@ const applying = z.strictObject({
   selector: z.string().optional(),
 });
 
-/** The events for many resources. Each is a command of the log, and the code of a live cluster says what it changes. */
+/**
+ * The readers of the events that change many resources. Each event becomes a command of the log, so the live
+ * cluster's code decides what it changes.
+ */
 export const MANY_READERS: Readonly<Record<ManyType, Reader>> = {
   setResources: (value, name) => {
     const { kind, selector, all, ...given } = checked(altering, value, name);

@@ -16,7 +16,7 @@ function perBroker(name: string, help: string, read: (row: BrokerRow, scrape: Sc
   );
 }
 
-/** A figure from the brokers' heartbeats, which only the Raft leader gets. */
+/** Defines a gauge of a figure from the brokers' heartbeats, which only the Raft leader receives. */
 function perReport(name: string, help: string, read: (vitals: BrokerVitals) => number | undefined): Metric {
   return perBroker(
     name,

@@ -5,7 +5,9 @@ import { REFUSAL_KINDS } from '../../platform/net/net.ts';
 
 const METHODS = RPC_METHODS.map(({ name }) => name);
 const SURFACES = ['admin', 'broker'];
-/** Few, because each method has them all. Seconds. */
+/**
+ * The histogram buckets for admin calls, in seconds. They are few, because each method has a series for each.
+ */
 const CALL_BUCKETS = [0.001, 0.01, 0.1, 1, 10];
 
 function watchLag({ node: { activity, feed } }: Scrape): Reading {

@@ -3,7 +3,10 @@ import type { ControlNode } from '../../node/index.ts';
 import { MOVE_RESULTS, moveResult, type MoveResult } from '../../views/index.ts';
 import { counter, gauge, histogram, onLeaderChanges } from '../metric.ts';
 
-/** From a hand-over between copies in sync to a copy of hours. Seconds. */
+/**
+ * The histogram buckets for moves, in seconds: from a hand-over between in-sync copies to a copy that takes
+ * hours.
+ */
 const MOVE_BUCKETS = [0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 1_000, 3_000, 10_000];
 
 function onMoveEnded(node: ControlNode, listener: (move: Move, result: MoveResult) => void): void {

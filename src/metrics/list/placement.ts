@@ -129,7 +129,7 @@ function protectedResources({ placement }: Scrape): number {
   return placement.protectedResources;
 }
 
-/** A zone without copies has zeros. */
+/** Returns what the loss of each zone would cost. A zone without copies gets zeros. */
 function zoneLosses({ node, placement }: Scrape): Reading {
   const zones = new Set([...node.state.brokers.values()].flatMap(({ zone }) => zone ?? []));
   return [...zones].flatMap((zone) => {

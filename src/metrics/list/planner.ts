@@ -2,7 +2,7 @@ import { causeFields, REASONS, STEPS } from '../../../placement/model/index.ts';
 import type { LastPlan } from '../../control/index.ts';
 import { gauge, MS_PER_SECOND, total, type Metric } from '../metric.ts';
 
-/** Counts one list of the last plan. Only the leader has a plan. */
+/** Defines a gauge that counts one list of the last plan by reason. Only the Raft leader has a plan. */
 function byReason(
   list: 'waiting' | 'unplaceable' | 'unspread',
   help: string,
@@ -17,7 +17,7 @@ function byReason(
   );
 }
 
-/** A figure of the last pass. It is 0 on a node that does not lead. */
+/** Defines a gauge for a figure of the planner's last pass. It is 0 on a node that does not lead. */
 function ofLastPass(name: string, help: string, read: (last: LastPlan) => number | undefined): Metric {
   return gauge(`placement_${name}`, help, ({ control: { lastPlan } }) => (lastPlan && read(lastPlan)) ?? 0);
 }

@@ -6,9 +6,14 @@ import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlNode } from '../control-node.ts';
 import type { WallClocks } from './wall-clocks.ts';
 
-/** The first rounds come before a node that has just started can be elected. */
+/**
+ * The pauses between rounds of comparing clocks. They start short, so that a new node has compared before it
+ * can be elected.
+ */
 const BACKOFF = { firstMs: 50, maxMs: 5_000 };
-/** A reading is wrong by at most half of this, ms. */
+/**
+ * The longest round trip for which a clock reading is accepted, ms. A reading is wrong by at most half of it.
+ */
 const MAX_ROUND_TRIP_MS = 2_000;
 
 /**
@@ -29,7 +34,7 @@ export function compareClocks(node: ControlNode, clocks: WallClocks, logger: Log
       const tookMs = own.now() - askedAtMs;
       if (tookMs <= MAX_ROUND_TRIP_MS) clocks.note(member, times, askedAtMs + tookMs / 2);
     } catch (error) {
-      // The member is unreachable, or runs a release before 0.5.0.
+      // A member that is unreachable, or runs a release before 0.5.0, gives no reading.
       if (!(error instanceof EvenkeelError)) throw error;
     }
   };
@@ -47,7 +52,8 @@ export function compareClocks(node: ControlNode, clocks: WallClocks, logger: Log
   };
 
   node.serve('node.clock', async () => [...clocks.times()]);
-  // A candidate has just reached the others, perhaps for the first time, and is about to write entries.
+  // A change of leadership starts a round at once. A new leader may have just reached the others for the
+  // first time, and is about to write entries.
   const unsubscribe = node.onLeadership(() => unawaited(round()));
   unawaited(round());
   return () => {

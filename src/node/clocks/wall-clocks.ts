@@ -7,7 +7,7 @@ export const CLOCK_TOLERANCE_MS = 5_000;
 export interface ClockStatus {
   /** Whether most of the known clocks agree, and at least two. */
   readonly isConfirmed: boolean;
-  /** By member: how far it is ahead of the time that this node goes by, ms. */
+  /** How far each member's clock is ahead of the time that this node uses, ms. */
   readonly offsetsMs: ReadonlyMap<string, number>;
   /** The members that differ from the majority. Without a majority, that is all of them. */
   readonly wrong: readonly string[];
@@ -25,7 +25,10 @@ export class WallClocks {
   readonly agreed: Clock;
   readonly own: Clock;
   readonly #self: string;
-  /** `atMs` is monotonic, so a step of this machine's wall clock is outvoted at once. */
+  /**
+   * The last reading of each other member's clock. `atMs` is monotonic, so that a jump of this machine's wall
+   * clock is outvoted at once.
+   */
   readonly #readings = new Map<string, { readonly wallMs: number; readonly atMs: number }>();
 
   constructor(self: string, own: Clock) {
@@ -40,14 +43,20 @@ export class WallClocks {
     };
   }
 
-  /** Takes what a member's `times` were. Its word on a third clock counts only until that clock is read itself. */
+  /**
+   * Records the clock readings that a member has reported. Its reading of a third member's clock counts only
+   * until that clock is read directly.
+   */
   note(member: string, times: Iterable<readonly [string, number]>, atMs: number): void {
     for (const [id, wallMs] of times)
       if (id === member || (id !== this.#self && !this.#readings.has(id)))
         this.#readings.set(id, { wallMs, atMs });
   }
 
-  /** Forgets nodes that are no longer members. The last reading of an unreachable member goes on breaking ties. */
+  /**
+   * Forgets the clocks of nodes that are no longer members. An unreachable member keeps its last reading,
+   * which still breaks ties.
+   */
   keep(members: readonly string[]): void {
     for (const id of this.#readings.keys()) if (!members.includes(id)) this.#readings.delete(id);
   }

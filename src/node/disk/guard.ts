@@ -9,14 +9,14 @@ import type { DiskReport } from '../services.ts';
 import { DiskWatch, LOOK_EVERY_MS, type DiskStatus, type DiskWatchOptions } from './watch.ts';
 import { handOver, successors } from '../members/transfer.ts';
 
-/** A report counts for this long, ms. A member in trouble repeats it after each look. */
+/** How long a member's report of disk trouble counts, ms. The member repeats it after each poll. */
 const REPORT_MS = 3 * LOOK_EVERY_MS;
 /**
- * A leader hands over once its own disk has been in trouble for this long, ms. One slow sync may count in two looks. By
- * then the others have reported too if their disks are no better.
+ * A leader hands over once its own disk has been in trouble for this long, ms. One slow sync may show in two
+ * polls. By then the others have reported too if their disks are no better.
  */
 const PATIENCE_MS = 2 * LOOK_EVERY_MS;
-/** Pause after an attempt to hand over, ms. Writes wait during an attempt. */
+/** The pause after an attempt to hand over, ms. It is long because writes wait during each attempt. */
 const RETRY_MS = 30_000;
 /** How long sending a report may take, ms. */
 const REPORT_DEADLINE_MS = 1_000;
@@ -28,7 +28,7 @@ export function watchDisk(node: ControlNode, options: Omit<DiskWatchOptions, 'on
   const watch = new DiskWatch({
     ...options,
     onTrouble: (disk) => {
-      // Without a leader nobody needs the report, and the next look repeats it.
+      // A failed report is ignored. Without a leader nobody needs it, and the next poll repeats it.
       node.askLeader('disk.report', { member: node.nodeId, disk }, REPORT_DEADLINE_MS).catch(() => {});
     },
   });
@@ -96,7 +96,8 @@ export class DiskGuard {
   #handOver(nowMs: number): void {
     const troubled = this.#troubled(() => true);
     const better = successors(this.#parts.raft).filter((member) => !troubled.has(member));
-    // Members without files cannot vote. If the rest are no quorum, a hand-over would leave nobody to serve a backup.
+    // Members without files cannot vote. If the others are not a quorum, a hand-over would leave no leader to
+    // serve a backup.
     if (better.length === 0 || !this.#canCommit() || nowMs < this.#nextTryMs) return;
     this.#nextTryMs = nowMs + RETRY_MS;
     unawaited(handOver(this.#parts, this.#logger, better));
@@ -109,7 +110,7 @@ export class DiskGuard {
     return lost.size === 0 || isQuorum(this.#parts.raft.status().configuration, (id) => !lost.has(id));
   }
 
-  /** The members with a current report that has this trouble. */
+  /** Returns the current reports of the members whose disks have this trouble. */
   #troubled(has: (disk: DiskStatus) => boolean) {
     const sinceMs = this.#parts.clock.now() - REPORT_MS;
     return new Map([...this.#reports].filter(([, { lastMs, disk }]) => lastMs > sinceMs && has(disk)));

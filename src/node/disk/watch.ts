@@ -7,21 +7,21 @@ import type { Logger } from '../../platform/logging/logger.ts';
 import type { SyncTimes } from '../../platform/disk/sync-times.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 
-/** Time between two looks at the disk, ms. */
+/** The time between two polls of the disk, ms. */
 export const LOOK_EVERY_MS = 1_000;
 /** Time between two checks of all files of the store, ms. */
 const CHECK_EVERY_MS = 10 * 60_000;
 
 /** The state of one member's disk. */
 export interface DiskStatus {
-  /** On the file system of the data directory. `null`: the system does not say. */
+  /** The free space on the file system of the data directory, or `null` if the system does not say. */
   readonly freeBytes: number | null;
   /** With less free space than this the disk is nearly full. */
   readonly reserveBytes: number;
   readonly nearlyFull: boolean;
-  /** The longest sync since the look before, ms. */
+  /** The longest sync since the previous poll, ms. */
   readonly syncMs: number;
-  /** A sync took an election timeout or longer. */
+  /** Whether a sync took an election timeout or longer. */
   readonly slow: boolean;
   /** Which file of the data directory is gone or replaced. Such a member stores nothing more. */
   readonly lost?: string | undefined;
@@ -36,7 +36,7 @@ export interface DiskWatchOptions {
   readonly slowMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Called after each look that finds the disk nearly full or slow, or its files lost. */
+  /** Called after each poll that finds the disk nearly full or slow, or its files lost. */
   onTrouble(status: DiskStatus): void;
   /** Reads the files of the store. Rejects if one has turned bad. */
   check(): Promise<void>;
@@ -44,7 +44,7 @@ export interface DiskWatchOptions {
   findLoss?(): Promise<string | null>;
   /** Deletes what the store no longer needs. */
   tidy?(): Promise<void>;
-  /** The store is damaged: the member must stop. */
+  /** Called if the store is damaged. The member must then stop. */
   onDamage(error: unknown): void;
 }
 
@@ -67,7 +67,7 @@ export class DiskWatch {
     this.#status = { freeBytes: null, reserveBytes, nearlyFull: false, syncMs: 0, slow: false };
   }
 
-  /** What the last look found. */
+  /** What the last poll has found. */
   get status(): DiskStatus {
     return this.#status;
   }
@@ -84,7 +84,7 @@ export class DiskWatch {
   async #recheck(): Promise<void> {
     const { reserveBytes, syncs, slowMs, clock } = this.#options;
     this.#timer.set(() => this.start(), LOOK_EVERY_MS);
-    // The question may hang with the disk. Until it is answered, the looks go on with the last answer.
+    // The query may hang with the disk. Until it returns, the polls go on with the last answer.
     if (!this.#isAsking) await this.#askDisk();
     if (this.#stopped) return;
     const [freeBytes, lost] = [this.#freeBytes, this.#lost];
@@ -102,7 +102,7 @@ export class DiskWatch {
     this.#log(before, this.#status);
     if (nearlyFull || this.#status.slow || lost !== null) this.#options.onTrouble(this.#status);
     if (lost !== null) return;
-    // If the disk has failed, Raft's next write stops the member.
+    // A failure is ignored here, since Raft's next write stops the member if the disk has failed.
     this.#options.tidy?.().catch(() => {});
     this.#checkStore(clock.now());
   }
@@ -119,7 +119,8 @@ export class DiskWatch {
     if (nowMs < this.#nextCheckMs) return;
     this.#nextCheckMs = nowMs + CHECK_EVERY_MS;
     this.#options.check().catch(async (error: unknown) => {
-      // Files that vanish during the check are a loss, after which the member must keep running.
+      // Files that vanish during the check count as lost and not as damaged, since the member must then keep
+      // running.
       const lost = (await this.#options.findLoss?.()) ?? null;
       if (this.#stopped || lost !== null) return;
       const { logger } = this.#options;

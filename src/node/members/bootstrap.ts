@@ -14,11 +14,11 @@ const ASK_TIMEOUT_MS = 1_000;
 const memberSchema = z.strictObject({ id: z.string(), address: z.string(), directoryId: z.string() });
 const groupSchema = z.strictObject({
   version: z.literal(1),
-  /** The random id of the group: the directory of its first founder. All founders know it. */
+  /** The group's random id, which is the directory id of its first founder. All founders know it. */
   id: z.string(),
-  /** The entry with the configuration that let this member in; 0: it formed the group together with the others. */
+  /** The index of the entry whose configuration let this member in, or 0 if the member is a founder. */
   joinedAt: z.int().min(0),
-  /** The members when this one formed or joined the group. Later the log has them. */
+  /** The members at the time when this one formed or joined the group. Later changes are in the log. */
   members: z.array(memberSchema).min(1),
   /** Present only while `evenkeel recover` rewrites the directory. */
   isRecovering: z.literal(true).optional(),
@@ -50,17 +50,17 @@ export interface BootstrapOptions {
   readonly directoryId: string;
   readonly hasState: boolean;
   readonly initialClusterState: 'new' | 'existing';
-  /** From `--members`. Only the first boot uses them. */
+  /** The members from `--members`. Only the first boot uses them. */
   readonly members: readonly { readonly id: string; readonly address: string }[];
   /** Calls `node.bootstrap` on another member. */
   ask(member: string, deadlineMs: number): Promise<unknown>;
   /** Serves `node.bootstrap` to the others. */
   serve(answer: () => Promise<BootstrapAnswer>): void;
-  /** The newest committed configuration that members tell each other when they connect. */
+  /** Returns the newest committed configuration, which members tell each other when they connect. */
   readonly roster: () => KnownGroup | null;
   /** Calls the listener when a peer has told a newer roster. Returns a function that ends this. */
   readonly onRoster: (listener: () => void) => () => void;
-  /** Other members that the group does not let in either. */
+  /** Returns the other processes that are waiting to be let into the group. */
   readonly applicants: () => readonly Applicant[];
   /** Called with each new reason to wait. */
   onWaiting(reason: string): void;
@@ -96,7 +96,7 @@ export async function findGroup(
       'corrupt',
       `\`evenkeel recover\` was interrupted in ${options.directory}: run it again`,
     );
-  // The others may ask at any time, also before this member has a group.
+  // The service is offered first, since the others may ask before this member has a group.
   options.serve(async () => answerSchema.parse({ directoryId, roster: options.roster() }));
   if (group === null) {
     const found = await new Search(options).run();
@@ -140,7 +140,7 @@ export async function readGroup(disk: Disk, path: string): Promise<Group | null>
 /** The search of a member with an empty data directory for its group. */
 class Search {
   readonly #options: BootstrapOptions;
-  /** The directories of members without a group, by member. */
+  /** The directory id of each member that has answered that it has no group. */
   readonly #directories = new Map<string, string>();
   /** The members that did not answer when they were last asked. */
   readonly #silent = new Set<string>();
@@ -209,7 +209,8 @@ class Search {
     const rows = Object.entries(members).map(([id, { address, directory }]) => {
       return { id, address, directoryId: directory };
     });
-    // Entry 0 stands for the group as it was formed: nobody leads it yet, so this member has to vote.
+    // An index of 0 stands for the group as it was formed. Nobody leads it yet, so this member starts as a
+    // voter.
     return { version: 1, id: group, joinedAt: index, members: rows };
   }
 
@@ -259,7 +260,10 @@ class Search {
     }
   }
 
-  /** Only a new group needs every member. */
+  /**
+   * Reports that a member does not answer, unless a group is known. Only forming a new group needs every
+   * member.
+   */
   #tellOf(id: string, reason: string): void {
     if (this.#options.roster() === null) this.#tell(`waiting for ${id}: ${reason}`);
   }

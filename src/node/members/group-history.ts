@@ -8,7 +8,10 @@ const DEADLINE_MS = 10_000;
 
 type GroupEvent = CommandOf<'noteGroup'>['event'];
 
-/** Adds an event of the Raft group to the history, on the leader. Nothing waits for it: it is lost if the term ends first. */
+/**
+ * Adds an event of the Raft group to the history, on the leader. Nothing waits for the write, so the event is
+ * lost if the term ends first.
+ */
 export function recordInHistory(node: ControlNode, event: GroupEvent, member: string, by?: string): void {
   const { term } = node.leadership();
   const options = { deadlineMs: DEADLINE_MS, inTerm: term, ...(by !== undefined && { by }) };

@@ -27,10 +27,13 @@ const EVENTS = {
   update: 'member_updated',
 } as const;
 
-/** The most members of a group. Each one more costs every write. */
+/** The most members of a group. Each further member slows every write. */
 export const MAX_GROUP_MEMBERS = 15;
 
-/** Members of earlier cluster versions refuse a removed id for ever. */
+/**
+ * The cluster version that lets a removed member return. Members of earlier versions refuse a removed id for
+ * ever.
+ */
 const RETURN = { version: versionOf('returningMembers'), what: 'the return of a removed member' };
 
 /** The policy `rejoinLost: auto` takes a member back after it has waited this long, ms. */
@@ -42,16 +45,22 @@ interface Parts {
   readonly raft: RaftNode;
   readonly clock: Clock;
   readonly applicants: () => readonly Applicant[];
-  /** Former applicants that the group has let in a moment ago. */
+  /** Returns the former applicants that the group has just let in. */
   readonly newcomers: () => readonly string[];
-  /** The address at which this node reaches a member now, or its own; `null`: it is not connected. */
+  /**
+   * Returns the address at which this node reaches a member now, or `null` if the member is not connected.
+   * For this node it is its own address.
+   */
   readonly runsAt: (id: string) => string | null;
 }
 
 /** Pause before another try when no leader takes a change, ms. */
 const RETRY_MS = 50;
 
-/** Asks the leader to change the group, and the next one if it has just handed over. Works on any node. */
+/**
+ * Asks the leader to change the group, and retries with the next leader after a hand-over. It works on any
+ * node.
+ */
 export async function askForChange(
   { node, clock }: Pick<Parts, 'node' | 'clock'>,
   change: MemberChange,
@@ -108,7 +117,8 @@ export function rejoinLostMembers(parts: Parts, logger: Logger): () => void {
 async function changeMembers(parts: Parts, change: MemberChange, expiresAt: number): Promise<MemberChanged> {
   const { raft, clock, newcomers } = parts;
   try {
-    // A new leader may change nothing before the first entry of its term is committed.
+    // The barrier is needed because a new leader may change nothing before the first entry of its term is
+    // committed.
     await raft.readBarrier(expiresAt, false);
     const status = raft.status();
     if (status.role !== 'leader')
@@ -118,7 +128,8 @@ async function changeMembers(parts: Parts, change: MemberChange, expiresAt: numb
       const { to } = await transfer(parts, { to: null, deadlineMs: expiresAt - clock.now() });
       throw new EvenkeelError('no_leader', `${status.id} has handed over to ${to}: retry`, { leader: to });
     }
-    // A newcomer that votes already may have lost its data once more: it must wait as an applicant first.
+    // Only a newcomer that is still a learner marks a retry. One that already votes may have lost its data
+    // again, and must first wait as an applicant.
     const isNew = newcomers().includes(change.id) && status.configuration.learners.includes(change.id);
     const isRetry = change.action === 'replace' && isNew;
     const wanted = isRetry ? null : changeOf(change, status, parts);
@@ -128,7 +139,7 @@ async function changeMembers(parts: Parts, change: MemberChange, expiresAt: numb
     return { id: change.id, changed: wanted !== null, warning: warningOf(configuration) };
   } catch (error) {
     if (error instanceof EvenkeelError) throw error;
-    // A retry would be refused again, so the code must not be retriable.
+    // The refusal gets a code that is not retriable, since a retry would be refused again.
     if (error instanceof RaftError && error.code === 'refused')
       throw new EvenkeelError('refused', error.message);
     throw fromRaft(error);
@@ -166,7 +177,8 @@ function changeOf(
     case 'update': {
       const { address } = change;
       if (address === record.address) return null;
-      // Members that have swapped their addresses must be updated one after the other.
+      // The check is skipped if the member already runs at that address, so that two members which have
+      // swapped addresses can be updated in turn.
       if (runsAt(id) !== address) checkAddress(configuration, id, address);
       return { type: 'update', id, record: { ...record, address } };
     }
@@ -223,7 +235,10 @@ function checkAddress({ members }: Configuration, id: string, address: string): 
   if (other !== undefined) throw new EvenkeelError('refused', `${address} is the address of ${other[0]}`);
 }
 
-/** Counts learners that will be promoted as voters: an operator adds them one by one. */
+/**
+ * Returns a warning about a group with one voter or an even number of them. Learners that will be promoted
+ * count as voters, since an operator adds them one by one.
+ */
 function warningOf({ voters, learners, members }: Configuration): string | null {
   const count = voters.length + learners.filter((id) => members[id]?.promote === true).length;
   if (count === 1)

@@ -40,7 +40,7 @@ export async function transfer(
   try {
     await raft.transferLeadership(target, clock.now() + deadlineMs);
   } catch (error) {
-    // A retry would be refused again, so the code must not be retriable.
+    // The refusal gets a code that is not retriable, since a retry would be refused again.
     if (error instanceof RaftError && error.code === 'refused') {
       throw new EvenkeelError('refused', error.message);
     }
@@ -73,10 +73,11 @@ export function successors(raft: RaftNode): string[] {
 }
 
 /**
- * Transfers the leadership before this node stops or its disk fails, so that writes need not wait for an election.
+ * Transfers the leadership before this node stops or its disk fails, so that writes need not wait for an
+ * election.
  *
- * @param candidates - the members to try, in this order; by default all connected voters.
- * @returns the error that it has logged, if it has tried and no other member leads.
+ * @param candidates The members to try, in this order. Default: all connected voters.
+ * @returns The error that it has logged if every attempt has failed, and otherwise `null`.
  */
 export async function handOver(
   parts: Parts,

@@ -4,15 +4,20 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Disk } from '../../platform/disk/disk.ts';
 
 const holdSchema = z.object({
-  /** The cluster version that it is about. It means nothing once the cluster has risen further. */
+  /**
+   * The cluster version at which the hold applies. The hold means nothing once the cluster has risen further.
+   */
   version: z.int(),
-  /** False: the hold was released. */
+  /** Whether the hold is in force. It is `false` once it has been released. */
   held: z.boolean(),
-  /** Orders the holds and releases of one version: wall time in ms, but always above that of the one before. */
+  /**
+   * Orders the holds and releases of one version. It is the wall time in ms, but always above the previous
+   * serial.
+   */
   serial: z.int(),
 });
 
-/** An operator's last word on whether the cluster's version may rise by itself. */
+/** An operator's latest decision on whether the cluster's version may rise by itself. */
 export type Hold = Readonly<z.infer<typeof holdSchema>>;
 
 export const NEVER_HELD: Hold = { version: 0, held: false, serial: 0 };
@@ -21,7 +26,7 @@ export function holdsAt(hold: Hold, version: number): boolean {
   return hold.held && hold.version === version;
 }
 
-/** Returns the later of two. If they are simultaneous, a hold wins over a release. */
+/** Returns the later of two decisions. If they are simultaneous, a hold wins over a release. */
 export function laterHold(a: Hold, b: Hold): Hold {
   const order = b.version - a.version || b.serial - a.serial || Number(b.held) - Number(a.held);
   return order > 0 ? b : a;
@@ -65,7 +70,7 @@ export class HoldFile {
     await this.merge(nextHold(this.#hold, { version, held: true }, wallMs));
   }
 
-  /** Keeps the later of this hold and the known one. Resolves with it once it is synced. */
+  /** Keeps the later of the given hold and the known one. Resolves with that hold once it is synced. */
   merge(told: Hold): Promise<Hold> {
     const merged = this.#writes.then(async () => {
       const hold = laterHold(this.#hold, told);

@@ -10,7 +10,7 @@ import type { ControlNode } from '../control-node.ts';
 import { holdsAt, type HoldFile } from './hold.ts';
 import { commonVersion, surveyVersions } from './survey.ts';
 
-/** The waits between two surveys. They start again with each new leader. */
+/** The pauses between two surveys. They start short again with each new leader. */
 const BACKOFF = { firstMs: 50, maxMs: 1_000 };
 const SURVEY_TIMEOUT_MS = 1_000;
 const WRITE_DEADLINE_MS = 10_000;
@@ -46,7 +46,7 @@ export function raiseWhenPossible(parts: Parts): VersionRise {
     try {
       await surveyAndRaise(parts);
     } catch (error) {
-      // The next survey tries again.
+      // A failure is ignored, since the next survey tries again.
       if (!(error instanceof EvenkeelError)) throw error;
     } finally {
       looking = null;
@@ -90,7 +90,7 @@ async function surveyAndRaise({ node, holds, logger }: Parts): Promise<void> {
   logger.info({ from, to }, 'raised the cluster version');
 }
 
-/** Whether a rise to this version would give users' stores larger epochs than an operator has agreed to. */
+/** Whether rising to this version would switch to larger epochs before an operator has agreed to them. */
 export function wouldWidenEpochs(state: StateView, clusterVersion: number): boolean {
   const risen = { clusterVersion };
   return hasNarrowEpochs(state) && hasFeature(risen, 'clockEpochs') && !hasFeature(risen, 'epochControl');

@@ -5,7 +5,7 @@ import type { ControlNode } from '../control-node.ts';
 import type { Statement } from '../services.ts';
 import { laterHold, NEVER_HELD, type Hold, type HoldFile } from './hold.ts';
 
-/** A member with its release and range. Both are null if it has not answered. */
+/** A member with its release and its range of cluster versions. Both are `null` if it has not answered. */
 export interface MemberVersion {
   readonly id: string;
   readonly release: string | null;
@@ -15,7 +15,7 @@ export interface MemberVersion {
 /** The answers of all members, learners too. */
 export interface Survey {
   readonly members: readonly MemberVersion[];
-  /** The latest that any of them knows. */
+  /** The latest hold or release that any member knows. */
   readonly hold: Hold;
 }
 
@@ -28,7 +28,10 @@ export function serveVersion(node: ControlNode, file: HoldFile): void {
   }));
 }
 
-/** Asks every member for its versions. Each one keeps `hold` unless it knows a later one. */
+/**
+ * Asks every member for its versions, and passes `hold` on. Each member stores the hold unless it knows a
+ * later one.
+ */
 export async function surveyVersions(
   node: ControlNode,
   timeoutMs: number,
@@ -55,7 +58,8 @@ async function ask(node: ControlNode, id: string, hold: Hold, timeoutMs: number)
     return await node.askMember(id, 'node.version', { hold }, timeoutMs);
   } catch (error) {
     if (!(error instanceof EvenkeelError) || error.code !== 'unknown_method') throw error;
-    // A member that is still starting does not serve this either.
+    // `node.status` tells an old member from one that is still starting, since the latter does not serve it
+    // either.
     const { version } = await node.askMember(id, 'node.status', {}, timeoutMs);
     const speaks = { min: FIRST_CLUSTER_VERSION, max: FIRST_CLUSTER_VERSION };
     return { release: version, speaks, hold: NEVER_HELD };

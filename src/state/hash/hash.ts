@@ -10,9 +10,9 @@ import { RowEncoder, spellingOf, type Plain, type Spelling } from './row-encoder
 export type { Plain };
 
 /**
- * A 64-bit hash of the state, in two int32 lanes. It is the sum of the hashes of all rows, so a change costs one row,
- * and the order of rows does not matter. It finds members whose states differ by a bug. It does not withstand
- * deliberate collisions.
+ * A 64-bit hash of the state, kept as two int32 lanes. It is the sum of the hashes of all rows, so a change
+ * costs one row's hash, and the order of rows does not matter. It detects members whose states differ through
+ * a bug, but does not withstand deliberate collisions.
  */
 export class StateHash {
   #a = 0;
@@ -48,7 +48,7 @@ export function hashRow(table: string, row: Plain): RowHash {
   return hashOfWords();
 }
 
-/** Returns a function that gives the `hashRow` of a row's canonical form, without making that form. */
+/** Returns a function that computes `hashRow` of a row's canonical form, without building that form. */
 export function rowHasherOf<T extends FieldTable>(table: string, fields: T): (row: RowOf<T>) => RowHash {
   const name = spellingOf(table);
   const write = recordWriterOf(fields);
@@ -60,15 +60,18 @@ export function rowHasherOf<T extends FieldTable>(table: string, fields: T): (ro
   };
 }
 
-/** One field of many rows: each value once, and for each row its place among them, from 1. 0: the row lacks the field. */
+/**
+ * One field of many rows, dictionary-encoded. `values` has each distinct value, and `picks` has each row's
+ * position in it, from 1, or 0 if the row lacks the field.
+ */
 export interface PackedColumn {
   readonly values: readonly unknown[];
   readonly picks: readonly number[];
 }
 
 /**
- * Returns a function that gives the sum of the hashes of a block of rows. It spells each value of a column only once,
- * which is several times faster than `rowHasherOf`.
+ * Returns a function that sums the hashes of a block of rows. It encodes each distinct value of a column only
+ * once, which is several times faster than `rowHasherOf`.
  */
 export function blockHasherOf(
   table: string,
@@ -97,7 +100,7 @@ type Write = (value: unknown) => void;
 interface FieldWriter {
   readonly key: string;
   readonly spelling: Spelling;
-  /** `null` if the value has only one order. */
+  /** Writes the field's value in canonical order. It is `null` if the value needs no ordering. */
   readonly write: Write | null;
 }
 
@@ -138,10 +141,13 @@ function writerOf(shape: Shape): Write | null {
   };
 }
 
-/** Shared by all hashes, each of which is made at once. */
+/** One encoder that all hashes share, which is safe since each hash is computed synchronously. */
 const words = new RowEncoder();
 
-/** A row's words go through two multiply-xor lanes with different odd constants, and murmur3's avalanche. */
+/**
+ * The start values of the two lanes. A row's words go through two multiply-xor lanes with different odd
+ * constants, and then murmur3's avalanche.
+ */
 const START = { a: 0x9e3779b9 | 0, b: 0x85ebca6b | 0 };
 
 function hashOfWords(): RowHash {
@@ -154,9 +160,9 @@ function hashOfWords(): RowHash {
   return { a: finishA(a, b), b: finishB(a, b), bytes };
 }
 
-/** The lanes of many rows, which take one column after the other. */
+/** The hashes of many rows at once, which are built up one column after the other. */
 class BlockHash {
-  /** Two for each row. */
+  /** The hash state, with two lanes for each row. */
   readonly #lanes: Int32Array;
   #bytes = 0;
 
@@ -191,11 +197,12 @@ class BlockHash {
 }
 
 /**
- * Mixes the words of each row's pick into its lanes. It stands alone, so that V8 compiles it early and once.
+ * Mixes the words of each row's value into that row's lanes. It is a separate function, so that V8 compiles
+ * it early and only once.
  *
- * @param ends by pick: where its words end in `list`
- * @param sizes by pick: its bytes
- * @returns the bytes of all rows
+ * @param ends For each pick, where its words end in `list`.
+ * @param sizes For each pick, its size in bytes.
+ * @returns The bytes of all rows.
  */
 function mixPicks(
   lanes: Int32Array,

@@ -6,10 +6,10 @@ const MAP_HEADER_BYTES = 3;
 const MAX_UTF8_BYTES = 3;
 /** A mask for two UTF-16 units. The result is 0 if both are ASCII. */
 const NOT_ASCII = 0xff80ff80 | 0;
-/** Up to this length, reading a text costs less than a call of native code. */
+/** Texts up to this length are scanned in JavaScript, which costs less than a call of native code. */
 const SHORT_TEXT = 24;
 
-/** The words of a text, for one that is added to many rows. */
+/** A text that is already encoded as words, for one that is added to many rows. */
 export interface Spelling {
   readonly words: readonly number[];
   readonly bytes: number;
@@ -21,9 +21,9 @@ export function spellingOf(text: string): Spelling {
   return { words: [...encoder.list.subarray(0, encoder.length)], bytes: encoder.bytes };
 }
 
-/** Spells plain values as 32-bit words for the state's hash. Different values have different words. */
+/** Encodes plain values as 32-bit words for the state's hash. Different values give different words. */
 export class RowEncoder {
-  /** Valid up to `length`. It is replaced when it grows. */
+  /** The words, valid up to `length`. The array is replaced when it has to grow. */
   list = new Int32Array(1_024);
   length = 0;
   /** The size of the values in MessagePack, or slightly more. */
@@ -65,7 +65,7 @@ export class RowEncoder {
     this.#word(8);
   }
 
-  /** One word takes two UTF-16 units. */
+  /** Encodes a text, with two UTF-16 units in each word. */
   text(text: string): void {
     const { length } = text;
     const list = this.#reserve(3 + (length >> 1));
@@ -90,7 +90,9 @@ export class RowEncoder {
     this.bytes += bytes;
   }
 
-  /** Every number of the state is from 0 to 2^53 - 1. A fraction counts to 32 binary places. */
+  /**
+   * Encodes a number, which in the state is always from 0 to 2^53 - 1. A fraction counts to 32 binary places.
+   */
   #number(value: number): void {
     const isWhole = Number.isInteger(value);
     this.#word(isWhole ? 4 : 9, numberBytes(value));

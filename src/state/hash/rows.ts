@@ -35,7 +35,10 @@ export const hashAssignments = blockHasherOf('assignment', assignmentRowFields);
 const headerPolicy = remembered(canonical(policyFields));
 const headerValue = remembered<object>(canonicalValue);
 
-/** The header is hashed far more often than its immutable values are replaced. */
+/**
+ * Caches the canonical form of immutable values, since the header is hashed far more often than those are
+ * replaced.
+ */
 function remembered<T extends object>(toCanonical: (value: T) => Plain): (value: T) => Plain {
   const known = new WeakMap<T, Plain>();
   return (value) => {

@@ -20,8 +20,8 @@ export function errorOf({ error, revision }: Extract<CommandResult, { ok: false 
 }
 
 /**
- * A refusal is kept for retries as a code and a message, and the state's hash covers both. So these messages are a
- * stored format, and the facts for `error.data` are read from them.
+ * Extracts the fields of `error.data` from a refusal's message. The state keeps only the code and the message
+ * for retries, so these messages are a stored format.
  */
 function factsOf(message: string): Record<string, unknown> {
   for (const thing of NAMED_THINGS) {

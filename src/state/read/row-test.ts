@@ -2,15 +2,15 @@ import type { Field, FieldTable, Shape } from '../../../placement/model/index.ts
 import { isInteger, isNumber, isPlainMap } from './fields.ts';
 
 /**
- * Returns a function that tells whether a value is a valid row with its keys in the table's order, as nearly all are.
- * It allocates nothing, so it is several times faster than making a copy and naming the place of each field.
+ * Returns a function that tests whether a value is a valid row with its keys in the table's order, as nearly
+ * all are. It allocates nothing, so it is several times faster than the full reader.
  */
 export function rowTestOf(table: FieldTable): (value: unknown) => boolean {
   const columns = columnsOf(table);
   return (value) => isRow(columns, value);
 }
 
-/** A shape in one form for all types, which V8 reads fastest. */
+/** A field's shape with the same properties for every type, which V8 reads fastest. */
 interface Test {
   readonly type: Shape['type'];
   readonly allowed: readonly unknown[];

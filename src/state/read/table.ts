@@ -15,8 +15,9 @@ import { rowTestOf } from './row-test.ts';
 type Read = (value: unknown, path: string) => unknown;
 
 /**
- * Returns a function that reads and checks rows of a field table, for log entries and snapshots. It checks types but
- * not limits, and throws `Malformed` for an unknown key. The row has the table's order, and is the value itself if that has.
+ * Returns a function that reads and checks rows of a field table, for log entries and snapshots. It checks
+ * types but not limits, and throws `Malformed` for an unknown key. The result has the table's key order, and
+ * is the input itself if that already has.
  */
 export function readerOf<T extends FieldTable>(table: T): (value: unknown, path: string) => RowOf<T> {
   const isRow = rowTestOf(table);

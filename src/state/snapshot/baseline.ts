@@ -1,4 +1,5 @@
-// The form of a state that every release from 0.3.0 on can read. Backups carry it for their clients (src/backup/file.ts).
+// Converts a state to the form that every release from 0.3.0 on can read. Backups carry that form for older
+// clients (src/backup/file.ts).
 import { hasReached } from '../../../placement/model/features.ts';
 import { asOf, MAX_COUNTER, policyFields, stopFields } from '../../../placement/model/index.ts';
 import { ADDED_EVENTS, historyFields, type HistoryRow } from '../tables/history-row.ts';
@@ -14,13 +15,15 @@ export function isAboveBaseline({ header }: Captured): boolean {
 }
 
 /**
- * Returns the rows in the form of 0.3.0. The CLIs of 0.3.0 and 0.4.0 take that form for the whole state. If it lacks something that
- * a restore keeps, it gets a counter at its limit: that is the one thing for which they refuse to restore a file that they store.
+ * Returns the rows in the form of 0.3.0, which the CLIs of 0.3.0 and 0.4.0 take for the whole state. If that
+ * form loses something that a restore needs, a counter is set to its limit. That is the only way to make
+ * those CLIs store the file but refuse to restore it.
  */
 export function atBaseline(rows: Captured): Captured {
   const known = withoutLaterFields(rows);
   const { policy, origin, longLeasesUntilMs, timeMs } = rows.header;
-  // Those releases plan as `balanceTotals: false` does, and the next upgrade sets it again.
+  // Dropping `balanceTotals: false` loses nothing, since those releases plan that way and the next upgrade
+  // sets it again.
   const isKept = ([key, value]: [string, unknown]): boolean =>
     key in known.header.policy || (key === 'balanceTotals' && value === false);
   const isEnough =
@@ -32,7 +35,10 @@ export function atBaseline(rows: Captured): Captured {
   return isEnough ? known : { ...known, header: { ...known.header, incarnationFloor: MAX_COUNTER } };
 }
 
-/** It also leaves out the rows that a restore drops. */
+/**
+ * Returns the rows without the fields that 0.3.0 does not know, and without the rows that a restore drops
+ * anyway.
+ */
 function withoutLaterFields({ header, ...rows }: Captured): Captured {
   return {
     header: {
@@ -57,7 +63,10 @@ function withoutLaterFields({ header, ...rows }: Captured): Captured {
   };
 }
 
-/** A later kind of event keeps its number and time, by which clients tell whether one backup continues another. */
+/**
+ * Turns an event that 0.3.0 does not know into `omitted`. Its id and time stay, since clients use them to
+ * tell whether one backup continues another.
+ */
 function knownEvent(row: HistoryRow): HistoryRow {
   return row.event in ADDED_EVENTS
     ? { ...row, event: 'omitted', detail: ['omitted', '1'], because: [] }

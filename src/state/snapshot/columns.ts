@@ -7,9 +7,10 @@ import { fieldReaderOf } from '../read/table.ts';
 const ABSENT = 0;
 
 /**
- * Returns a function that encodes a block of rows by column, with a dictionary for each: `values` has every
- * value of the field once, and `picks` has each row's place in it, from 1. Shards of one resource differ in little but
- * their brokers, so this is several times smaller than the rows, and a reader checks and keeps each value only once.
+ * Returns a function that encodes a block of rows by column, with a dictionary for each. `values` has every
+ * distinct value once, and `picks` has each row's position in it, from 1. Shards of one resource differ in
+ * little but their brokers, so this is several times smaller than the rows, and a reader checks and keeps
+ * each value only once.
  */
 export function columnWriterOf<T extends FieldTable>(table: T): (rows: readonly RowOf<T>[]) => Plain {
   const fields = Object.entries<Field>(table).map(([key, field]) => ({ key, order: orderingOf(field) }));
@@ -24,7 +25,10 @@ type PlainRow = Readonly<Record<string, Plain | undefined>>;
 
 type Cells = (Plain | undefined)[];
 
-/** Returns each field's value in every row. V8 lists the fields of a row much faster than it looks them up by name. */
+/**
+ * Returns each field's value in every row. It iterates over a row's keys, which V8 does much faster than
+ * looking them up by name.
+ */
 function cellsOf(rows: readonly PlainRow[]): Map<string, Cells> {
   const columns = new Map<string, Cells>();
   rows.forEach((row, at) => {
@@ -50,7 +54,7 @@ function columnOf(cells: Cells, order: ReturnType<typeof orderingOf>): { values:
   };
   let last: Plain | undefined;
   let pick = ABSENT;
-  // In most columns, a row has the very value of the row before.
+  // The previous pick is reused if the value is the same, as it is in most columns.
   const picks = cells.map((value) => {
     if (value !== last) pick = pickOf(value);
     last = value;
@@ -111,7 +115,8 @@ function rowsOf(
   required: readonly string[],
   length: number,
 ): object[] {
-  // Copies of one object share its shape, and have the values that all rows share already.
+  // Each row starts as a copy of one object, so all share a hidden class and already have the values that
+  // never differ.
   const first = Object.fromEntries(required.map((key) => [key, columns.get(key)?.values[0]]));
   const rows: Record<string, unknown>[] = [];
   while (rows.length < length) rows.push({ ...first });
@@ -119,7 +124,10 @@ function rowsOf(
   return rows;
 }
 
-/** @param present the pick that the rows have already */
+/**
+ * Sets one field in all rows from its column.
+ * @param present The pick whose value the rows already have.
+ */
 function fill(
   rows: readonly Record<string, unknown>[],
   key: string,

@@ -17,16 +17,19 @@ import {
 import { inShardOrder } from '../tables/shard-order.ts';
 import { assignmentRowFields, type AssignmentRow, type LayoutPart } from '../types.ts';
 
-/** The newest format. A member refuses a snapshot of a later one. */
+/** The newest snapshot format. A member refuses a snapshot of a later one. */
 export const SNAPSHOT_VERSION = NEWEST_CLUSTER_VERSION;
 /** The format at cluster versions 2 to 5. Later versions each have the format of their own number. */
 const SHARED_FORMAT = 4;
 /** The format at the first cluster version, whose members read no later one. Its header lacks `clusterVersion`. */
 const FIRST_CLUSTER_FORMAT = 3;
-/** The keys of every snapshot. `tokens` and `history` follow them, up to the last that has rows. */
+/**
+ * How many keys every snapshot has. `tokens` and `history` follow them, up to the last of the two that has
+ * rows.
+ */
 export const SNAPSHOT_KEYS = 9;
 
-/** Rows in one part. It takes about 2 ms to encode. */
+/** How many rows one part has, which takes about 2 ms to encode. */
 const ROWS_PER_PART = 500;
 const NOTHING = new Uint8Array(0);
 
@@ -91,20 +94,20 @@ export function* encodeRows(rows: Captured): Generator<Uint8Array, void> {
   yield* list('assignments', inBlocks(yield* byShard(rows.assignments)), assignmentColumns, 1);
   rows.layoutParts.sort((x, y) => x.part - y.part);
   yield* list('layoutParts', rows.layoutParts, canonicalValue, 1);
-  // `Sessions.load` needs them in the order of last use.
+  // The sessions are sorted by last use, as `Sessions.load` needs them.
   sessions.sort((x, y) => x.lastUsedIndex - y.lastUsedIndex);
   yield* list('sessions', sessions, canonicalValue);
   answers.sort((x, y) => x.session - y.session || x.n - y.n);
   yield* list('answers', answers, canonicalValue);
   imports.sort((x, y) => x.firstIndex - y.firstIndex || x.part - y.part);
-  // Each has about a thousand rows.
+  // Each staged import part gets a snapshot part of its own, since it has about a thousand rows.
   yield* list('imports', imports, canonicalStagedPart, 1);
   tokens.sort((x, y) => compareStrings(x.id, y.id));
   if (keys > SNAPSHOT_KEYS) yield* list('tokens', tokens, canonicalValue);
   if (history.length > 0) yield* list('history', history, canonicalHistory);
 }
 
-/** Sorts the rows, and yields empty parts meanwhile. */
+/** Sorts the rows by shard in steps. It yields an empty part after each step, so that other work can run. */
 function* byShard(rows: readonly AssignmentRow[]): Generator<Uint8Array, AssignmentRow[]> {
   const steps = inShardOrder(rows);
   for (;;) {
@@ -140,12 +143,12 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(parts));
 }
 
-/** MessagePack `fixmap`. */
+/** Returns the header of a MessagePack `fixmap`. */
 function mapHeader(size: number): Uint8Array {
   return Uint8Array.of(0x80 | size);
 }
 
-/** MessagePack `array 32`, used for every length. */
+/** Returns the header of a MessagePack `array 32`, which is used for every length. */
 function arrayHeader(length: number): Uint8Array {
   const bytes = new Uint8Array(5);
   bytes[0] = 0xdd;

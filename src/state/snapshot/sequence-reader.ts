@@ -3,8 +3,9 @@ import { decodeStoredAt, TruncatedValue } from '../../platform/encoding/msgpack.
 const ARRAY_32 = 0xdd;
 
 /**
- * Work in steps of a few milliseconds on data that arrive in chunks. After `chunk`, `next` takes the next chunk, or null
- * after the last one. After `turn`, it takes null in a later turn.
+ * Work that runs in steps of a few milliseconds, on data that arrive in chunks. After it yields `chunk`, pass
+ * it the next chunk, or `null` after the last. After `turn`, pass it `null` in a later turn of the event
+ * loop.
  */
 export type Steps<T> = Generator<'chunk' | 'turn', T, Uint8Array | null>;
 

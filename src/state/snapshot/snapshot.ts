@@ -25,7 +25,7 @@ import type { AnswerRow, SessionRow } from '../tables/sessions.ts';
 import { SNAPSHOT_KEYS, SNAPSHOT_VERSION, snapshotParts } from './parts.ts';
 import type { LayoutPart } from '../types.ts';
 
-/** Rows that one step of `decodeInSteps` loads: about 4 ms. */
+/** How many rows one step of `decodeInSteps` loads, which takes about 4 ms. */
 export const ROWS_PER_STEP = 200;
 /** The oldest format that is still read. It has one map for each assignment instead of blocks of columns. */
 const OLDEST_VERSION = 2;
@@ -82,7 +82,7 @@ function* decode(reader: SequenceReader): Steps<ClusterState> {
   yield* list(reader, 'layoutParts', (item, at) => loadPart(readLayoutPart(item, at)), 1);
   yield* list(reader, 'sessions', (item, at) => state.sessions.load(readSession(item, at)));
   yield* list(reader, 'answers', (item, at) => state.sessions.loadAnswer(readAnswer(item, at)));
-  // Each has about a thousand rows.
+  // Staged import parts are loaded one in each step, since each has about a thousand rows.
   yield* list(reader, 'imports', (item, at) => state.imports.load(readStagedPart(item, at)), 1);
   if (hasTokens) {
     yield* list(reader, 'tokens', (item, at) => {

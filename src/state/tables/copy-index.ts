@@ -5,10 +5,10 @@ export class CopyIndex {
   readonly #shards = new Map<string, ShardSet>();
   readonly #counts = new Map<string, number>();
   #frozen: PreviousRows<string, number> | null = null;
-  /** By broker: the shards that have left it since `freeze`. */
+  /** For each broker, the shards that have left it since `freeze`. */
   readonly #removed = new Map<string, string[]>();
 
-  /** By broker. Brokers without a copy are missing. */
+  /** The number of copies on each broker. Brokers without a copy are left out. */
   get counts(): ReadonlyMap<string, number> {
     return this.#counts;
   }
@@ -60,7 +60,7 @@ export class CopyIndex {
   }
 }
 
-/** Each deletion sweeps this many places of the list, so at most one place in this many waits to be swept. */
+/** Each deletion sweeps this many places of the list, so at most one entry in this many is a deleted one. */
 export const SWEEP = 16;
 
 /**

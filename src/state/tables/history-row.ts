@@ -1,6 +1,6 @@
 import { versionOf, type FieldTable, type RowOf } from '../../../placement/model/index.ts';
 
-/** What happens to the Raft group. */
+/** The history events of the Raft group. */
 export const GROUP_EVENTS = [
   'leader_elected',
   'member_added',
@@ -10,7 +10,7 @@ export const GROUP_EVENTS = [
   'member_updated',
 ] as const;
 
-/** The causes of everything else. They are few, and the history keeps them for longer. */
+/** The events that cause all others. They are few, and the history keeps them for longer. */
 export const MAJOR_EVENTS = [
   'broker_joined',
   'broker_registered',
@@ -86,8 +86,8 @@ export const ADDED_EVENTS = {
 } as const;
 
 /**
- * What the state stores in place of a sentence: a stable code and its values. Members must agree on these, but not on
- * the words, which `src/views/history-text.ts` adds for a reader. An absent broker or value is `''`.
+ * What the state stores in place of a sentence: a stable code and its values. Members must agree on those,
+ * but not on the wording, which `src/views/history-text.ts` adds. An absent broker or value is `''`.
  */
 export type Phrase =
   /** Names, or words that the log entry carries. */
@@ -126,7 +126,7 @@ export const historyEventFields = {
 
 export interface HistoryEvent extends RowOf<typeof historyEventFields> {}
 
-/** A `Phrase` with its numbers in decimal; empty for none. */
+/** A stored `Phrase`, with its numbers as decimal text. An empty list stands for no phrase. */
 const phrase = { type: 'list', of: { type: 'text' } } as const;
 
 /** An event as the state keeps it. */

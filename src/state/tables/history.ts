@@ -4,9 +4,15 @@ import { rowHasherOf, type RowHash, type StateHash } from '../hash/hash.ts';
 import { historyFields, MAJOR_EVENTS, type HistoryRow } from './history-row.ts';
 
 const MIB = 1024 * 1024;
-/** The latest events of any kind. Their bytes in a snapshot only bind if events are four times as long as a move's. */
+/**
+ * The limits on the latest events of any kind. The byte limit binds only if events are four times as long as
+ * that of a move.
+ */
 export const LATEST = { rows: 10_000, bytes: 16 * MIB };
-/** Major events from before those: a hundred thousand moves do not push out the drain that caused them. */
+/**
+ * The limits on major events that are older than the latest ones. They ensure that a hundred thousand moves
+ * do not push out the drain that caused them.
+ */
 export const EARLIER = { rows: 2_000, bytes: MIB };
 
 const MAJOR: ReadonlySet<string> = new Set(MAJOR_EVENTS);
@@ -44,7 +50,7 @@ class BoundedQueue {
   }
 }
 
-/** The `LATEST` events without a gap, and the `EARLIER` major ones. */
+/** The history of events: the `LATEST` ones without a gap, and before those the `EARLIER` major ones. */
 export class History {
   readonly #hash: StateHash;
   /** The major events of both queues, the oldest first. */
@@ -72,7 +78,7 @@ export class History {
     return this.#earlier.items.size + this.#latest.items.size;
   }
 
-  /** The size of the events in a snapshot, at most. */
+  /** An upper bound on the size of the events in a snapshot. */
   get bytes(): number {
     return this.#earlier.bytes + this.#latest.bytes;
   }
@@ -93,7 +99,10 @@ export class History {
     return { any: searchLast(this.#latest.items, revision), major: searchLast(this.#major, revision) };
   }
 
-  /** @throws Error unless the event is newer than all others */
+  /**
+   * Adds an event.
+   * @throws Error unless the event is newer than all others
+   */
   add(row: HistoryRow): void {
     if (row.id <= this.lastId)
       throw new Error(`event ${row.id} (${row.event}) cannot follow event ${this.lastId} of the history`);

@@ -1,18 +1,21 @@
 /**
- * A principal with more unused sessions than this loses those first. Up to here they are spared: a client uses its
- * session a moment after it opens it.
+ * A principal with more unused sessions than this loses those first. Up to this many are spared, since a
+ * client uses its session only a moment after opening it.
  */
 export const SPARED_UNUSED_SESSIONS = 500;
 
 interface Share {
-  /** In order of last use, the oldest first. */
+  /** The principal's sessions in order of last use, the oldest first. */
   readonly sessions: Set<number>;
-  /** Those that have had no request, the oldest first. */
+  /** The principal's sessions that have had no request, the oldest first. */
   readonly unused: Set<number>;
   bytes: number;
 }
 
-/** What each principal has of the session table. All of it follows from the rows, so a snapshot restores it. */
+/**
+ * Tracks each principal's share of the session table. It is all derived from the rows, so a snapshot restores
+ * it.
+ */
 export class SessionShares {
   readonly #byOwner = new Map<string, Share>();
 
@@ -26,7 +29,7 @@ export class SessionShares {
     else share.unused.add(session);
   }
 
-  /** Counts bytes of answers; negative if they are deleted. */
+  /** Adds to the bytes of an owner's stored answers. `bytes` is negative if answers are deleted. */
   grow(owner: string, bytes: number): void {
     const share = this.#byOwner.get(owner);
     if (share !== undefined) share.bytes += bytes;
@@ -40,9 +43,9 @@ export class SessionShares {
   }
 
   /**
-   * Chooses the session to remove from a full table: one of `actor` if that has its fair share, else one of the
-   * principal with the most.
-   * @returns `undefined` if all are below their fair share
+   * Chooses the session to remove from a full table. It is one of `actor` if that principal has used its fair
+   * share, and otherwise one of the principal with the most.
+   * @returns `undefined` if all principals are below their fair share.
    */
   victim(actor: string, scarce: 'sessions' | 'bytes', fair: number): number | undefined {
     const sizeOf = (share?: Share): number => {

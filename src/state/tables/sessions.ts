@@ -14,17 +14,20 @@ export const SESSION_WINDOW = 128;
  */
 export const MAX_SESSION_BYTES = 32 * 1024 * 1024;
 
-/** In a full table, a principal with this part of the sessions, or of the bytes, pushes out only its own. */
+/**
+ * In a full table, a principal with this fraction of the sessions or of the bytes pushes out only its own
+ * sessions.
+ */
 const FAIR_SHARE = 0.1;
 
 /** A client's session. It keeps answers, so that a retry has no second effect and gets the first answer. */
 export interface SessionRow {
   readonly session: number;
-  /** Log index of its last use. It orders sessions by age without ties. */
+  /** The log index of the session's last use, which orders sessions by age without ties. */
   readonly lastUsedIndex: number;
-  /** The state no longer knows whether a request below this number ran. */
+  /** The lowest request number whose outcome the state still knows. */
   readonly floor: number;
-  /** The principal that opened it. Absent without access control. */
+  /** The principal that opened the session. It is absent without access control. */
   readonly owner?: string;
 }
 
@@ -36,10 +39,10 @@ export interface AnswerRow {
 
 /** The session table: at most 10,000 sessions with 128 answers each, and `MAX_SESSION_BYTES` in all. */
 export class Sessions {
-  /** In order of last use, the oldest first. */
+  /** The sessions in order of last use, the oldest first. */
   readonly #sessions: Table<number, SessionRow>;
   readonly #answers: Table<string, AnswerRow>;
-  /** By session: the request numbers whose answers are kept, in ascending order. */
+  /** For each session, the request numbers whose answers are kept, in ascending order. */
   readonly #window = new Map<number, number[]>();
   readonly #shares = new SessionShares();
 

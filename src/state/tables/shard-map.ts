@@ -9,10 +9,10 @@ export interface ShardRows<Row> {
   list(): Row[];
 }
 
-/** Shard numbers are below this. */
+/** The upper limit of shard numbers, exclusive. */
 const SHARD_NUMBERS = resourceFields.shards.max;
 
-/** A page has the values of this many shards, as a power of two. */
+/** A page holds the values of 2 to the power of this many shards. */
 const PAGE_BITS = 6;
 const IN_PAGE = (1 << PAGE_BITS) - 1;
 
@@ -25,7 +25,7 @@ type Sparse<Value> = (Value | undefined)[];
  * high number would cost as much as all those below it. `undefined` cannot be stored.
  */
 export class ShardMap<Value> implements ShardRows<Value> {
-  /** By resource. */
+  /** The pages of each resource. */
   readonly #pages = new Map<string, Sparse<Sparse<Value>>>();
   #size = 0;
   #lastResource = '';
@@ -79,8 +79,8 @@ export class ShardMap<Value> implements ShardRows<Value> {
   /**
    * Returns the values as they were before some writes.
    *
-   * @param before the earlier value of each shard written since; `null` if it had none
-   * @param size how many values there were
+   * @param before The earlier value of each shard that was written since, or `null` if it had none.
+   * @param size How many values there were.
    */
   listBefore(before: ShardMap<Value | null>, size: number): Value[] {
     const all = new Array<Value>(size);
@@ -94,7 +94,10 @@ export class ShardMap<Value> implements ShardRows<Value> {
     return all;
   }
 
-  /** Shards mostly come in order. The same string again need not be cut out and hashed. */
+  /**
+   * Returns the resource of a shard. The last result is reused, since shards mostly come in order and a new
+   * string would have to be hashed again.
+   */
   #resourceOf(shard: string, slash: number): string {
     const isSame = slash === this.#lastResource.length && shard.startsWith(this.#lastResource);
     return isSame ? this.#lastResource : (this.#lastResource = shard.slice(0, slash));
@@ -109,7 +112,7 @@ function slashOf(shard: string): number {
 }
 
 function put<Value>(values: Sparse<Value>, at: number, value: Value): Value {
-  // Fill the gap one by one: V8 turns an array with a large hole into a slow dictionary.
+  // The gap is filled one by one, since V8 turns an array with a large hole into a slow dictionary.
   while (values.length < at) values.push(undefined);
   return (values[at] = value);
 }

@@ -1,7 +1,7 @@
 import { compareStrings, splitShard } from '../../../placement/model/index.ts';
 import type { AssignmentRow } from '../types.ts';
 
-/** Rows to sort before the generator yields: about 2 ms. */
+/** How many rows are sorted between two yields, which takes about 2 ms. */
 const ROWS_PER_STEP = 5_000;
 
 /** Sorts rows in the order of `compareShards`, one resource at a time, and yields between steps. */

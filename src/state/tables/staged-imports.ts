@@ -3,7 +3,7 @@ import { hashStagedPart } from '../hash/rows.ts';
 import { Table } from './table.ts';
 import type { StagedImport, StagedPart } from '../types.ts';
 
-/** The most imports at the same time. One more drops the oldest. */
+/** The most imports that may be staged at once. One more drops the oldest. */
 export const MAX_STAGED_IMPORTS = 4;
 
 /** An import is dropped when it gets no part for this long, in cluster time. */
@@ -21,7 +21,7 @@ interface Import {
 /** The parts of imports that are not committed yet. They belong to the state, but readers do not see their rows. */
 export class StagedImports {
   readonly #parts: Table<string, StagedPart>;
-  /** By id. */
+  /** The staged imports, keyed by id. */
   readonly #imports = new Map<string, Import>();
 
   constructor(hash: StateHash) {
@@ -48,7 +48,10 @@ export class StagedImports {
     return this.#imports.has(importId);
   }
 
-  /** Keeps a part. A part with the same number replaces it. If there are too many imports, the oldest is dropped. */
+  /**
+   * Stages a part, and replaces any earlier one with the same number. If there are too many imports, the
+   * oldest is dropped.
+   */
   stage(part: ImportPart, { index, timeMs }: { index: number; timeMs: number }): void {
     let found = this.#imports.get(part.importId);
     if (found === undefined) {

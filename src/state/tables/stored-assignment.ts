@@ -8,8 +8,8 @@ const OPTIONAL_KEYS = Object.entries<Field>(assignmentRowFields)
   .map(([key]) => key);
 
 /**
- * Returns the row to keep for an assignment. There may be a million, so it is small: V8 stores the fields of a literal in
- * the object itself, and one list serves twice if all copies are in sync.
+ * Returns the row to store for an assignment. There may be a million, so it is kept small: V8 stores a
+ * literal's fields inside the object, and `inSync` shares the array of `replicas` if all copies are in sync.
  */
 export function storedAssignment(given: Omit<AssignmentRow, 'revision'>, revision: number): MutableRow {
   const { replicas, inSync } = given;

@@ -11,7 +11,10 @@ interface Store<Key, Value> {
 /** A table of immutable rows that updates the state's hash with every change. */
 abstract class HashedRows<Key, Row> {
   readonly #rows: Store<Key, Row>;
-  /** The hash of each row, so that removing a large row need not compute it again; `null` if rows are small. */
+  /**
+   * The hash of each row, so that removing a large row need not compute it again. It is `null` for tables of
+   * small rows.
+   */
   readonly #hashes: Store<Key, RowHash> | null;
   readonly #hash: StateHash;
   readonly #hashOf: (row: Row) => RowHash;
@@ -34,7 +37,7 @@ abstract class HashedRows<Key, Row> {
     this.#frozen = null;
   }
 
-  /** The size of the rows in a snapshot, at most. */
+  /** An upper bound on the size of the rows in a snapshot. */
   get bytes(): number {
     return this.#bytes;
   }

@@ -1,6 +1,9 @@
 import type { FieldTable, RowOf } from '../../../placement/model/index.ts';
 
-/** A token as it is made. Its times are ms since 1970: cluster time stands still while the cluster is down. */
+/**
+ * The fields of a new token. Its times are in ms since 1970, since cluster time stands still while the
+ * cluster is down.
+ */
 export const tokenFields = {
   id: { type: 'text', meaning: 'the public part of the token' },
   name: { type: 'id', meaning: 'unique among tokens' },

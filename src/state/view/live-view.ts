@@ -35,6 +35,6 @@ export function liveView(current: () => StateView): StateView {
   for (const field of FIELDS) {
     Object.defineProperty(view, field, { enumerable: true, configurable: true, get: () => current()[field] });
   }
-  // This does not compile if `FIELDS` lacks one.
+  // The cast fails to compile if `FIELDS` lacks a field of `StateView`.
   return view as Pick<StateView, (typeof FIELDS)[number]>;
 }

@@ -1,8 +1,9 @@
 import { ShardMap, type ShardRows } from '../tables/shard-map.ts';
 
 /**
- * A table as it was before a half-applied entry. It keeps only the rows that the entry has replaced or removed, so
- * reading is O(1). Once readers no longer use this view, they see the whole entry at once.
+ * A table as it was before a half-applied entry. It stores only the rows that the entry has replaced or
+ * removed, and reads the others from the live table. When the view is released, readers see the whole entry
+ * at once.
  */
 export interface FrozenRows<Key, Row> {
   /** Call this before a row is written or removed. Only the first call for a key counts. */

@@ -17,7 +17,10 @@ type Inventory = CommandOf<'takeInventory'>;
 type Reported = Inventory['resources'][number];
 type Sliced<T> = Generator<void, T, void>;
 
-/** The rules that have not changed since, which `src/apply/` lends. Copy one into this file before you change its result. */
+/**
+ * The rules that have not changed since those versions, which `src/apply/` passes in. Copy one into this file
+ * before you change its result.
+ */
 export interface UnchangedRules {
   addCopy(state: ClusterState, row: AssignmentRow, broker: string, lastEpoch: number): void;
   foundResource(reported: Reported): Resource | null;

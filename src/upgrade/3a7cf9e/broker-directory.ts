@@ -18,7 +18,7 @@ export async function sealOldStore(store: KeyValueStore): Promise<void> {
   const descriptions = await store.range(DESCRIPTIONS);
   const sum = descriptions.reduce((total, [, value]) => (total + crc32(value)) % SUM_LIMIT, 0);
   const value = Buffer.alloc(20);
-  // The number of this write.
+  // The seal counts this as the store's first write.
   value.writeBigUInt64BE(1n, 4);
   value.writeBigUInt64BE(BigInt(sum), 12);
   value.writeUInt32BE(crc32(value.subarray(4)), 0);

@@ -16,7 +16,9 @@ export interface OldStep extends DecidedStep {
   readonly detail: string;
 }
 
-/** An import could bring notes of the planner along. They never reached the state. */
+/**
+ * An assignment in an import of 0.0.0. It may have the planner's note `moved`, which never reached the state.
+ */
 export type OldAssignment = Assignment & { readonly moved?: unknown };
 
 export interface OldImportPart {
@@ -46,7 +48,10 @@ interface ReportedShard extends LedShard {
   readonly drained: boolean;
 }
 
-/** The commands of 0.0.0, by type. It checked their names and limits before it wrote them to its log. */
+/**
+ * The commands of 0.0.0, by type. That release checked their names and limits before it wrote them to its
+ * log.
+ */
 export interface OldCommands {
   registerBroker: {
     readonly broker: Pick<

@@ -12,8 +12,9 @@ export interface ConvertedLog {
 }
 
 /**
- * Converts the log of one member. What it knew to be committed becomes a snapshot. The rest stays in the log with the same
- * indexes and terms, so Raft commits or replaces it as after any restart.
+ * Converts the log of one member. The entries that the member knew to be committed become a snapshot. The
+ * rest stay in the log with the same indexes and terms, so Raft commits or replaces them as after any
+ * restart.
  */
 export function convertLog({ snapshot, entries, commit }: OldLog): ConvertedLog {
   const translator = new Translator(snapshot?.content ?? null);
@@ -23,7 +24,7 @@ export function convertLog({ snapshot, entries, commit }: OldLog): ConvertedLog 
   const state = snapshot === null ? new ClusterState() : loadOldSnapshot(snapshot.content);
   applyAll(state, committed);
   const data = encodeSnapshot(state);
-  // Nothing is replaced unless a start can read the result.
+  // The result is read back once, so that nothing is replaced by data that a start could not read.
   applyAll(decodeSnapshot(data), tail);
   const last = committed.at(-1) ?? snapshot;
   return { snapshot: last && { index: last.index, term: last.term, data }, entries: tail };

@@ -9,7 +9,7 @@ import { completeHeader } from './snapshot.ts';
 
 /** The entry format of a command that is carried over from 0.0.0. Every other entry is a map. */
 const CARRIED_FORMAT = 0;
-/** MessagePack `fixarray` of three values. */
+/** The first byte of a MessagePack `fixarray` of three values. */
 const THREE_VALUES = 0x93;
 
 type CarriedEntry = [format: number, timeMs: number, command: OldCommand | null];
@@ -31,7 +31,7 @@ export function isCarriedEntry(data: Uint8Array): boolean {
  */
 export function applyCarriedEntry(state: ClusterState, index: number, data: Uint8Array): ChangeSet | null {
   const [, timeMs, command] = decodeStored(data) as CarriedEntry;
-  // Not `begin`, which lets imports expire.
+  // The header is set directly, since `begin` would let imports expire, which 0.0.0 did not do.
   state.loadHeader({ ...state.header, appliedIndex: index, timeMs: Math.max(state.timeMs, timeMs) });
   if (command !== null) run(state, command);
   const changes = state.end();

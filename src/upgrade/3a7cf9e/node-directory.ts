@@ -18,12 +18,15 @@ import { decodeStored, encodeStored } from '../../platform/encoding/msgpack.ts';
 import { convertLog } from './convert-log.ts';
 import { hasOldSnapshot, readOldLog } from './stored-log.ts';
 
-/** The rows that replace those of 0.0.0 wait under this key, which no release reads. */
+/**
+ * The key under which the converted rows wait until they replace those of 0.0.0. No release reads it
+ * otherwise.
+ */
 const JOURNAL_KEY = Buffer.from('J');
 
 type Row = [key: Uint8Array, value: Uint8Array];
 
-/** 0.0.0 and 0.1.0 both wrote format 1. Only the later one has `id` and `joinedAt` here. */
+/** The `group.json` of 0.0.0. Release 0.1.0 also wrote version 1, but added `id` and `joinedAt`. */
 const oldGroupSchema = z.strictObject({
   version: z.literal(1),
   members: z.array(z.strictObject({ id: z.string(), address: z.string(), directoryId: z.string() })).min(1),
@@ -55,7 +58,7 @@ export async function upgradeNodeDirectory(parts: UpgradeParts): Promise<boolean
   }
   await applyJournal(parts.store);
   await renewMark(parts);
-  // All members have the same list, so they derive the same id.
+  // The group's id is derived from the list of members, which is the same on all of them.
   const group = { version: 1, id: old.members[0]?.directoryId, joinedAt: 0, members: old.members };
   await disk.replaceFile(path, Buffer.from(`${JSON.stringify(group, null, 2)}\n`));
   return true;
@@ -67,7 +70,7 @@ async function readOldGroup(disk: Disk, path: string): Promise<OldGroup | null> 
   try {
     return oldGroupSchema.parse(JSON.parse(Buffer.from(bytes).toString('utf8')));
   } catch {
-    // Today's reader accepts the file, or says what is wrong with it.
+    // The file is not from 0.0.0. Today's reader will accept it, or say what is wrong with it.
     return null;
   }
 }
@@ -78,7 +81,8 @@ async function writeJournal(parts: UpgradeParts, { members }: OldGroup): Promise
   const rows: Row[] = [];
   if (snapshot !== null) {
     const { index, term, data } = snapshot;
-    // The next id may name chunks that a crash has left. The first start deletes those of all other ids.
+    // The next id is skipped, since a crash may have left chunks under it. The first start deletes the chunks
+    // of all other ids.
     const id = (old.snapshot?.id ?? 0) + 2;
     const chunkBytes = await writeChunks(parts.store, id, data);
     const places = members.map((each) => [each.id, { address: each.address, directory: each.directoryId }]);
@@ -98,7 +102,7 @@ async function writeJournal(parts: UpgradeParts, { members }: OldGroup): Promise
   await parts.store.write([{ type: 'put', key: JOURNAL_KEY, value: new Uint8Array(encodeStored(rows)) }]);
 }
 
-/** @returns the size of the chunks */
+/** Stores a snapshot's data in chunks, and returns the size of a chunk. */
 async function writeChunks(store: KeyValueStore, id: number, data: Uint8Array): Promise<number> {
   const chunkBytes = Math.min(DEFAULT_LIMITS.snapshotChunkBytes, data.length);
   for (let offset = 0; offset < data.length; offset += chunkBytes) {
@@ -115,7 +119,7 @@ async function applyJournal(store: KeyValueStore): Promise<void> {
   await store.write([...puts, { type: 'delete', key: JOURNAL_KEY }]);
 }
 
-/** The mark names its entry by a checksum, which the translation has changed. */
+/** Updates the mark's checksum of its last entry, which the translation has changed. */
 async function renewMark({ store, mark }: UpgradeParts): Promise<void> {
   const value = await store.get(entryKey(mark.value.lastIndex));
   const stored = value && decodeEntry(value);

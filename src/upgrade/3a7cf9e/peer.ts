@@ -1,7 +1,10 @@
 import { EvenkeelError } from '../../errors.ts';
 import { decodeFrame, encodeFrame } from '../../platform/encoding/msgpack.ts';
 
-/** A hello of 0.0.0 is a MessagePack `fixarray` of nine values, and the first is 1. Later ones have more values. */
+/**
+ * The first two bytes of a hello of 0.0.0: a MessagePack `fixarray` of nine values, of which the first is 1.
+ * Later hellos have more values.
+ */
 const OLD_HELLO = [0x99, 1] as const;
 const REFUSED = 3;
 const MAX_ID_CHARS = 128;

@@ -27,10 +27,10 @@ export interface OldSnapshot {
   readonly brokers: readonly Omit<BrokerRow, 'starts'>[];
   readonly resources: readonly ResourceRow[];
   readonly assignments: readonly (Omit<AssignmentRow, 'served'> & { readonly moved?: unknown })[];
-  /** In the order of their last use. */
+  /** The sessions, in the order of their last use. */
   readonly sessions: readonly { readonly session: number; readonly floor: number }[];
   readonly answers: readonly { readonly session: number; readonly n: number }[];
-  /** The oldest import first. */
+  /** The staged parts, with those of the oldest import first. */
   readonly imports: readonly (OldImportPart & { readonly firstIndex: number })[];
 }
 
@@ -51,8 +51,8 @@ export function loadOldSnapshot(snapshot: OldSnapshot): ClusterState {
 }
 
 /**
- * Derives the parts of the header that 0.0.0 did not have. Its rows have no layout, like those of an import, so the
- * same event asks for one.
+ * Fills in the parts of the header that 0.0.0 did not have. Its rows have no layout, like those of an import,
+ * so the event `imported` asks for one.
  */
 export function completeHeader(state: ClusterState): void {
   const event = { serial: state.revision, atMs: state.timeMs, cause: { event: 'imported' } } as const;

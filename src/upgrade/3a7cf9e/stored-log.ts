@@ -20,7 +20,7 @@ const SNAPSHOT_RECORD_BYTES = 44;
 const CHUNK_HEADER_BYTES = 16;
 
 interface StoredSnapshot {
-  /** Names its chunks in the store. */
+  /** The id under which the snapshot's chunks are stored. */
   readonly id: number;
   readonly index: number;
   readonly term: number;
@@ -30,9 +30,9 @@ interface StoredSnapshot {
 /** What the store of a node of 0.0.0 has. */
 export interface OldLog {
   readonly snapshot: StoredSnapshot | null;
-  /** Those after the snapshot. */
+  /** The entries after the snapshot. */
   readonly entries: readonly Entry[];
-  /** The member knew that the entries up to this one are committed. Later ones may be. */
+  /** The index up to which the member knew the entries to be committed. Later ones may be committed too. */
   readonly commit: number;
 }
 
@@ -61,7 +61,10 @@ export async function readOldLog(parts: UpgradeParts): Promise<OldLog> {
   return { snapshot, entries: entries.map(({ entry }) => entry), commit: hardState.commit };
 }
 
-/** Whether the store has a snapshot of 0.0.0. In its record, JSON begins where today's has a byte of zero. */
+/**
+ * Whether the store has a snapshot of 0.0.0. Its record has the start of JSON at an offset where today's has
+ * a zero byte.
+ */
 export async function hasOldSnapshot({ store }: UpgradeParts): Promise<boolean> {
   return (await store.get(SNAPSHOT_KEY))?.[SNAPSHOT_RECORD_BYTES] === '{'.charCodeAt(0);
 }
@@ -83,7 +86,10 @@ async function readEntries({ store, directory }: UpgradeParts, baseIndex: number
   }
 }
 
-/** The record has a checksum, then id, index, term and size (eight bytes each), the number of chunks and their checksum. */
+/**
+ * Reads the snapshot of 0.0.0. Its record has a checksum, then id, index, term and size (eight bytes each),
+ * the number of chunks and their checksum.
+ */
 async function readSnapshot({ store, directory }: UpgradeParts): Promise<StoredSnapshot | null> {
   const value = await store.get(SNAPSHOT_KEY);
   if (value === null) return null;

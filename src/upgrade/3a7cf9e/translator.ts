@@ -5,7 +5,7 @@ import { encodeCarriedEntry } from './entry.ts';
 import type { OldSnapshot } from './snapshot.ts';
 
 interface Session {
-  /** Requests below it are refused. */
+  /** The lowest request number that the session still accepts. */
   floor: number;
   readonly answered: Set<number>;
 }
@@ -16,7 +16,7 @@ interface Session {
  * members translate an entry alike, whether they know it to be committed or not.
  */
 export class Translator {
-  /** In the order of their last use. */
+  /** The sessions, in the order of their last use. */
   readonly #sessions = new Map<number, Session>();
 
   /** @param snapshot the state before the first entry; null at the start of the log */
@@ -26,7 +26,10 @@ export class Translator {
     for (const { session, n } of snapshot?.answers ?? []) this.#sessions.get(session)?.answered.add(n);
   }
 
-  /** Keeps the index and the term. The release wrote only commands and no-ops: its members could not change. */
+  /**
+   * Translates one entry, and keeps its index and term. Release 0.0.0 wrote only commands and no-ops, since
+   * its members could not change.
+   */
   translate(entry: Entry): Entry {
     if (entry.kind !== 'command') return { ...entry, kind: 'command', data: encodeCarriedEntry(0, null) };
     const { timeMs, request, inTerm, command } = decodeStored(entry.data) as OldEnvelope;

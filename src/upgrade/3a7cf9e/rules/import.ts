@@ -26,7 +26,7 @@ export function importPart(state: ClusterState, part: OldImportPart): void {
     stagePart(state, part, state.appliedIndex);
 }
 
-/** The part has no time, so its import expires soon after the upgrade. */
+/** Stages an import part of 0.0.0. Such a part has no time, so its import expires soon after the upgrade. */
 export function stagePart(state: ClusterState, old: OldImportPart, index: number): void {
   const { importId, part, brokers, resources } = old;
   const assignments = old.assignments.map(({ moved: _moved, ...row }) => row);

@@ -3,7 +3,7 @@ import type { AssignmentRow, ClusterState, Decision, ResourceRow } from '../../.
 import { OLD_LIMITS, type OldCommands, type OldStep } from '../commands.ts';
 import { isWellFormed, keepsDrained, SERVED } from './row.ts';
 
-/** These steps keep the decision that started their move. */
+/** The steps that continue a move. They keep the decision that started the move. */
 const LATER_STEPS: ReadonlySet<string> = new Set(['fence', 'cutOver', 'seat', 'drop', 'abandon']);
 
 export function placement(state: ClusterState, { rows }: OldCommands['placement']): void {

@@ -1,7 +1,10 @@
 import type { Assignment } from '../../../../placement/index.ts';
 import type { AssignmentRow, ClusterState, Served } from '../../../state/index.ts';
 
-/** 0.0.0 did not note who has served a shard, so any of them may have records. */
+/**
+ * The `served` of every old row. Release 0.0.0 did not record who has served a shard, so any shard may have
+ * records.
+ */
 export const SERVED: Served = 'leader';
 
 type Patch = Partial<Pick<AssignmentRow, 'inSync' | 'state' | 'move' | 'drained' | 'stagedIncarnation'>>;
