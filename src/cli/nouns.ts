@@ -1,7 +1,10 @@
 import type { CliCommand } from './framework/command.ts';
 import type { CliEnvironment } from './framework/environment.ts';
 
-/** A first word of the command line. Only the noun that runs is loaded, so that a short command starts fast. */
+/**
+ * The first word of a command line, such as `broker`. Only the noun that runs is loaded, so that a short
+ * command starts fast.
+ */
 export interface Noun {
   readonly name: string;
   /** Its line in the help. A noun without one is hidden. */

@@ -1,6 +1,6 @@
 import type { Random } from './random.ts';
 
-/** The waits between attempts, ms: each is twice the one before, up to a limit. */
+/** Exponential backoff: each wait between attempts, in ms, is twice the one before, up to a limit. */
 export class Backoff {
   readonly #firstMs: number;
   readonly #maxMs: number;

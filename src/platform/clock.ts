@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../raft/index.ts';
 
 export type { Clock, Timer };
 
-/** About 24 days. Node fires timers with a longer delay at once. */
+/** The longest delay of a timer, about 24 days. Node fires timers with a longer delay at once. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
 class SystemTimer implements Timer {
@@ -23,7 +23,8 @@ export function createSystemClock(): Clock {
     now: () => performance.now(),
     wallNow: () => Date.now(),
     setTimeout(callback, delayMs) {
-      // Node rounds down, and an owner that is woken too early needs a second timer.
+      // The delay is rounded up, because Node rounds down, and a caller that is woken too early needs a
+      // second timer.
       return new SystemTimer(setTimeout(callback, Math.min(Math.ceil(delayMs), MAX_DELAY_MS)));
     },
     clearTimeout(timer) {

@@ -4,7 +4,7 @@ import type { Logger } from './logging/logger.ts';
 
 /** A wait that ends before its goal is reached. */
 export interface Unfinished {
-  /** Ends the sentence "waiting until", such as `b2 has no copies`. */
+  /** The goal, as the phrase that follows "waiting until", such as `b2 has no copies`. */
   readonly until: string;
   /** What is left, such as `b2: 2 copies left`. */
   readonly undone: string;
@@ -21,7 +21,7 @@ export function timedOut(wait: Unfinished, limitMs: number): EvenkeelError {
   return new EvenkeelError('deadline_exceeded', message, { reasons: [], ...wait });
 }
 
-/** Returns the error of a wait that something else has ended. @param cause - such as `interrupted`. */
+/** Returns the error of a wait that was ended early. `cause` says by what, such as `interrupted`. */
 export function cutShort(wait: Unfinished, cause: string): EvenkeelError {
   const { until, undone, afterwards } = wait;
   const message = `${cause} while waiting until ${until}; ${undone}; ${afterwards}`;

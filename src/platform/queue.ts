@@ -1,4 +1,7 @@
-/** First in, first out, in constant time. `Array.prototype.shift` moves every item of an array of some 10,000. */
+/**
+ * A first-in, first-out queue with operations in constant time. `Array.prototype.shift` is slow for arrays of
+ * more than some 10,000 items, because it moves every item.
+ */
 export class Queue<T> {
   #items: (T | undefined)[] = [];
   #start = 0;

@@ -1,4 +1,6 @@
-/** Lets a limited number of tasks run at a time, in order of arrival. A task is known by its function. */
+/**
+ * Lets a limited number of tasks run at a time, in order of arrival. A task is identified by its function.
+ */
 export class Semaphore {
   readonly #limit: number;
   readonly #inside = new Set<() => void>();
@@ -8,7 +10,7 @@ export class Semaphore {
     this.#limit = limit;
   }
 
-  /** Calls `task` now, or once it is its turn. It counts until `leave`. */
+  /** Calls `task` now, or once it is its turn. The task occupies a place until `leave` is called. */
   enter(task: () => void): void {
     if (this.#inside.size >= this.#limit) {
       this.#waiting.add(task);
@@ -32,7 +34,10 @@ export class Semaphore {
 /** What a task needs of a semaphore. */
 export type Gate = Pick<Semaphore, 'enter' | 'leave'>;
 
-/** Returns a gate that leads through `own` and then `shared`. So one party has few places in a shared queue. */
+/**
+ * Returns a gate through which a task passes `own` first and then `shared`. That limits how many places one
+ * party can take in the shared queue.
+ */
 export function inSeries(own: Gate, shared: Gate): Gate {
   const steps = new Map<() => void, () => void>();
   return {

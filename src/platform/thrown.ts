@@ -8,7 +8,10 @@ export function messageOf(thrown: unknown): string {
   return isError(thrown) ? thrown.message : String(thrown);
 }
 
-/** Like `messageOf`, for what a user's code has thrown. It adds the cause, which is all that `fetch` and `AggregateError` tell. */
+/**
+ * Like `messageOf`, for what a user's code has thrown. It adds the error's cause, because the errors of
+ * `fetch` and `AggregateError` say nothing useful without it.
+ */
 export function describeThrown(thrown: unknown): string {
   const [inner] =
     thrown instanceof AggregateError ? (thrown.errors as unknown[]) : [fieldOf(thrown, 'cause')];

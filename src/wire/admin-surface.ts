@@ -18,7 +18,7 @@ export interface AdminSurfaceOptions {
   readonly metrics: MetricsSource;
   /** The version of this package. */
   readonly version: string;
-  /** Only under `evenkeel dev`. */
+  /** The controls of the demo cluster, which exist only under `evenkeel dev`. */
   readonly demo?: Demo | undefined;
   /** Called with every internal error; `where` is the method or the request line. */
   onFault(error: unknown, where: string): void;

@@ -2,7 +2,10 @@ import { shardOf } from '../../client/index.ts';
 import { quote } from '../../platform/text/printable.ts';
 import { Violation } from './rules.ts';
 
-/** Each is a way to get a hash wrong: no byte, bytes above 127, two UTF-16 units for one character, an overflow. */
+/**
+ * Test keys for the hash. Each provokes a common mistake: no bytes, bytes above 127, two UTF-16 units for one
+ * character, or an overflow.
+ */
 const KEYS = [
   'customer-42',
   '',
@@ -13,7 +16,7 @@ const KEYS = [
   'Mixed Case, and spaces ',
   'long-'.repeat(20),
 ];
-/** With many shards, a wrong hash cannot be right by chance. */
+/** Each key with two shard counts. The large count keeps a wrong hash from being right by chance. */
 const PAIRS = [8, 100_000].flatMap((shards) => KEYS.map((key) => [key, shards] as const));
 
 /** The value of `EVENKEEL_CHECK_KEYS`: JSON of `[key, shards]` pairs, in ASCII so that no locale can change it. */
@@ -22,7 +25,10 @@ export const KEYS_VARIABLE = JSON.stringify(PAIRS).replaceAll(
   (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
 );
 
-/** @throws {Violation} unless these are the shards of the pairs, in their order. */
+/**
+ * Checks the shards that the program has computed for the test keys.
+ * @throws {Violation} unless they are the right shards, in the order of `PAIRS`.
+ */
 export function judgeKeys(id: string, given: readonly number[]): void {
   if (given.length !== PAIRS.length)
     throw new Violation('keys', id, `named ${given.length} shards for ${PAIRS.length} keys`);

@@ -12,21 +12,21 @@ type Env = Readonly<Record<string, string | undefined>>;
 
 /** One process of the checked command, with any processes that it starts. */
 export class Program {
-  /** The last lines of its output, apart from its answers. */
+  /** The last lines of the process's output, apart from its answers. */
   readonly output: string[] = [];
-  /** How it has ended, such as `code 1`; `null` while it runs. */
+  /** How the process has ended, such as `code 1`, or `null` while it runs. */
   end: string | null = null;
-  /** What it has printed as the shards of `EVENKEEL_CHECK_KEYS`; `null` if it has not. */
+  /** The shards that the process has printed for `EVENKEEL_CHECK_KEYS`, or `null` if it has not. */
   shardsOfKeys: number[] | null = null;
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #questions: ((answer: string | null) => void)[] = [];
 
   constructor([file = '', ...args]: readonly string[], env: Env) {
-    // A group of its own, so that signals also reach a program behind a shell or npx.
+    // The child gets its own process group, so that signals also reach a program behind a shell or npx.
     this.#child = spawn(file, args, { env, detached: true });
     this.#child.once('error', (error) => this.#ended(error.message));
     this.#child.once('close', (code, signal) => this.#ended(signal ?? `code ${code}`));
-    // A question to a process that has just ended is lost.
+    // Writing a question to a process that has just ended fails, which is ignored.
     this.#child.stdin.on('error', () => {});
     createInterface(this.#child.stderr).on('line', (line) => this.#keep(line));
     createInterface(this.#child.stdout).on('line', (line) => {
@@ -38,7 +38,10 @@ export class Program {
     });
   }
 
-  /** Asks what it serves. Resolves with the epochs by shard, or with `null` if it ends first. */
+  /**
+   * Asks the process what it serves. Resolves with the epoch of each shard, or with `null` if the process
+   * ends first.
+   */
   async ask(): Promise<Map<string, number> | null> {
     if (this.end !== null) return null;
     this.#child.stdin.write('serving?\n');
@@ -54,7 +57,7 @@ export class Program {
     try {
       if (pid !== undefined && this.end === null) process.kill(-pid, signal);
     } catch {
-      // The last process of the group has just ended.
+      // The signal fails if the group's last process has just ended.
     }
   }
 

@@ -13,22 +13,24 @@ import type { Message } from './witness.ts';
 
 const CONNECT_TIMEOUT_MS = 10_000;
 
-/** What a proxy tells about the messages that pass. */
+/** The callbacks by which a proxy reports the messages that pass. */
 export interface ProxyObserver {
-  /** A request has arrived. It and later ones wait for the returned promise. */
+  /** Called when a request arrives. That request and later ones wait for the returned promise. */
   sent(request: Message, atMs: number): Promise<unknown>;
-  /** An answer is being delivered. `atMs` is when its request arrived. */
+  /** Called when an answer is delivered. `atMs` is when its request arrived. */
   answered(request: Message, atMs: number, answer: Message): void;
   pushed(push: Message): void;
-  /** The node has closed the connection over a frame that it could not read. */
+  /** Called when the node has closed the connection because of a frame that it could not read. */
   malformed(reason: string): void;
 }
 
-/** Stands between the checked program and the node, at `/broker`. It shows every message, and can delay them. */
+/**
+ * A proxy between the checked program and the node's `/broker`. It reports every message, and can delay them.
+ */
 export class Proxy {
   /** While this is above 0, answers to heartbeats arrive that much later, ms. */
   heartbeatDelayMs = 0;
-  /** How many answers have begun that delay, and how many have ended it. */
+  /** How many answers have entered the heartbeat delay, and how many have left it. */
   readonly delayed = { begun: 0, ended: 0 };
   readonly #net: Net;
   readonly #clock: Clock;
@@ -105,7 +107,8 @@ export class Proxy {
       };
       node.onClose = (code, reason) => {
         if (code === CLOSE.protocol) observer.malformed(reason);
-        // 1005 and 1006 say that no code came, and cannot be sent.
+        // The close codes 1005 and 1006 mean that no code was received. They cannot be sent, so the
+        // connection is dropped.
         toClient(this.#held, () =>
           code === 1005 || code === 1006 ? client.terminate() : client.close(code, reason),
         );
@@ -144,7 +147,10 @@ function inOrder(): (wait: Promise<unknown>, step: () => unknown) => void {
   };
 }
 
-/** A frame that cannot be read passes as an empty message, and the node says what is wrong with it. */
+/**
+ * Decodes a frame for the observer. An unreadable frame gives an empty message, and the node says what is
+ * wrong with it.
+ */
 function decode(subprotocol: string, frame: string | Uint8Array): Message {
   try {
     return Object(brokerCodec(subprotocol).decode(frame)) as Message;

@@ -25,7 +25,7 @@ export const RULES = {
 /** The checked program has broken a rule. */
 export class Violation extends Error {
   readonly rule: keyof typeof RULES;
-  /** The id of the process. */
+  /** The id of the process that broke the rule. */
   readonly who: string;
 
   constructor(rule: keyof typeof RULES, who: string, what: string) {

@@ -33,7 +33,8 @@ export async function runCheck(
   const trial = new Trial({ environment, command, directory, patienceMs });
   const interrupt = (): void => trial.fail(new CliExit(EXIT_INTERRUPTED));
   const stopListening = environment.onInterrupt(interrupt);
-  // Without this, a closed pipe would end the check and leave the program running.
+  // A closed output pipe counts as an interrupt. Otherwise it would end the check and leave the program
+  // running.
   environment.onOutputLost(interrupt);
   try {
     await trial.ready();

@@ -11,7 +11,7 @@ import { LEASE_MS, type Trial } from './trial.ts';
 /** How much longer than a lease the answers to heartbeats are delayed, ms. */
 const BEYOND_LEASE_MS = 250;
 
-/** The two processes. The first one suffers the faults until it shuts down. */
+/** The two processes of the checked program. The faults are applied to the first, until it shuts down. */
 export interface Pair {
   first: Subject;
   readonly second: Subject;
@@ -54,7 +54,7 @@ async function join(trial: Trial, { first, second }: Pair): Promise<void> {
     await trial.create({ name: 'check', shards: 4, durable, replicationFactor: durable ? 2 : 1 });
   }
   await trial.until(() => notServed(trial));
-  // From here on, only the check moves shards.
+  // Placement is paused, so that from here on only the check moves shards.
   await trial.admin.call('placement.policy.set', { paused: true });
   await give(trial, first);
 }
@@ -94,7 +94,8 @@ async function delay(trial: Trial, { first }: Pair): Promise<void> {
   const lateMs = clock.now() + BEYOND_LEASE_MS;
   await trial.until(() => notAnswered(first, lateMs));
   proxy.heartbeatDelayMs = 0;
-  // The next step needs a lease that no late answer can shorten.
+  // The check waits for all delayed answers, since the next step needs a lease that no late answer can
+  // shorten.
   await trial.until(() => (proxy.delayed.ended === proxy.delayed.begun ? null : silent));
   const calmMs = clock.now() + BEYOND_LEASE_MS;
   await trial.until(() => notAnswered(first, calmMs));
@@ -105,7 +106,8 @@ async function pause(trial: Trial, { first }: Pair): Promise<void> {
   const release = first.proxy.hold();
   first.program?.signal('SIGSTOP');
   await trial.until(() => notServed(trial, first));
-  // The question waits in its input, and no news from the cluster can help it to answer.
+  // The question is put into the paused process's input, so that it must answer before any news from the
+  // cluster arrives.
   const askedAtMs = trial.environment.clock.now();
   unawaited(first.ask());
   first.program?.signal('SIGCONT');
@@ -161,7 +163,10 @@ async function shutDown(trial: Trial, { first }: Pair): Promise<void> {
   await trial.until(() => notServed(trial, first));
 }
 
-/** The check itself takes the id while the process is disconnected, as a second process with a copied configuration would. */
+/**
+ * Registers under the process's id while it is disconnected, as a second process with a copied configuration
+ * would.
+ */
 async function duplicate(trial: Trial, { second }: Pair): Promise<void> {
   const { id, proxy, witness } = second;
   const { net, clock } = trial.environment;
@@ -240,7 +245,10 @@ function notEnded({ id, program }: Subject): Violation | null {
   return program?.end ? null : new Violation('shutdown', id, 'did not exit');
 }
 
-/** Says why not every shard is served, with all its copies in sync. A process that is `away` must lead none. */
+/**
+ * Returns why some shard is not served with all its copies in sync, or `null`. A process that is `away` must
+ * lead no shard.
+ */
 function notServed(trial: Trial, away?: Subject): Violation | null {
   if (trial.rows.length === 0) return new Violation('register', 'the cluster', 'could place no shard');
   for (const row of trial.rows) {

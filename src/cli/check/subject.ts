@@ -11,7 +11,10 @@ import { Proxy, type ProxyObserver } from './proxy.ts';
 import { Violation } from './rules.ts';
 import { Witness, type Message, type Serving } from './witness.ts';
 
-/** How long a request that changes what may be served waits for the program to say what it serves, ms. */
+/**
+ * How long the proxy delays a request that changes what may be served, so that the program can first say what
+ * it serves, ms.
+ */
 const ANSWER_WAIT_MS = 500;
 
 export interface SubjectHost {
@@ -22,28 +25,28 @@ export interface SubjectHost {
   readonly node: string;
   /** Creates the resources that a registration with these labels needs. */
   prepare(labels: unknown): Promise<void>;
-  /** By shard: the highest epoch that any process has said it serves. */
+  /** For each shard, the highest epoch at which any process has said that it serves. */
   readonly newest: Map<string, number>;
   /** Ends the check. */
   fail(error: unknown): void;
 }
 
-/** One life of the checked program under an id, with its proxy. */
+/** One process of the checked program under an id, with its proxy. */
 export class Subject {
   readonly id: string;
   readonly proxy: Proxy;
   readonly witness: Witness;
   program: Program | null = null;
-  /** What it has last said; `null` before its first answer. */
+  /** What the process last said that it serves, or `null` before its first answer. */
   serving: Serving | null = null;
-  /** When the question of that answer was asked. */
+  /** When the question behind that answer was asked. */
   askedAtMs = -Infinity;
-  /** Whether the check has told it to end. */
+  /** Whether the check has told the process to end. */
   mayEnd = false;
   readonly #host: SubjectHost;
   #unanswered = 0;
 
-  /** @param before - the earlier life with this id. */
+  /** @param before The earlier process with this id. */
   constructor(id: string, host: SubjectHost, before?: Subject) {
     this.id = id;
     this.#host = host;
@@ -56,7 +59,7 @@ export class Subject {
     const endpoint = await this.proxy.listen(this.#observer());
     this.program = new Program(command, {
       ...environment.env,
-      // The user's shell may have the settings of a real cluster.
+      // The CLI's variables are cleared, since the user's shell may have the settings of a real cluster.
       ...Object.fromEntries([...CLIENT_VARIABLES, 'EVENKEEL_PROFILE'].map((name) => [name, undefined])),
       EVENKEEL_CHECK: '1',
       EVENKEEL_CHECK_KEYS: KEYS_VARIABLE,
@@ -72,7 +75,10 @@ export class Subject {
     if (this.#unanswered === 0) unawaited(this.ask());
   }
 
-  /** Asks what it serves, and judges the answer. It never rejects: a violation ends the check. */
+  /**
+   * Asks the process what it serves, and judges the answer. It never rejects, since a violation ends the
+   * check through `fail`.
+   */
   async ask(): Promise<void> {
     const { environment, newest } = this.#host;
     const askedAtMs = environment.clock.now();
@@ -112,7 +118,8 @@ export class Subject {
           await host
             .prepare((request['broker'] as Message | undefined)?.['labels'])
             .catch((error) => host.fail(error));
-        // The node would act on the request at once, and its next row would hide the mistake.
+        // The process is asked before the request is passed on. Otherwise the node would act at once, and its
+        // next row would hide a mistake.
         if (this.witness.sent(request, atMs))
           await within(host.environment.clock, ANSWER_WAIT_MS, this.ask(), () => {});
       },

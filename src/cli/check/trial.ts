@@ -13,10 +13,13 @@ import type { CliEnvironment } from '../framework/environment.ts';
 import { Violation } from './rules.ts';
 import { Subject, type SubjectHost } from './subject.ts';
 
-/** Shorter than the defaults, so that the check is quick. */
+/** The lease in the check's cluster, which is shorter than the default so that the check is quick. */
 export const LEASE_MS = 1_500;
 const TIMINGS = ['--heartbeat-ms=250', `--lease-ms=${LEASE_MS}`, '--expiry-ms=2000', '--margin-ms=250'];
-/** The cluster neither waits before it acts, nor works around a program that does not answer. */
+/**
+ * The policy of the check's cluster. It acts without delay, and does not work around a program that fails to
+ * answer.
+ */
 const POLICY = {
   settleMs: 0,
   dampForMs: 0,
@@ -41,9 +44,9 @@ export class Trial implements SubjectHost {
   readonly command: readonly string[];
   readonly directory: string;
   readonly newest = new Map<string, number>();
-  /** By id: the newest life. */
+  /** The newest process for each id. */
   readonly subjects = new Map<string, Subject>();
-  /** The assignments, as of the last look. */
+  /** The assignments, as of the last poll. */
   rows: readonly Assignment[] = [];
   readonly #patienceMs: number;
   readonly #child: Child;
@@ -59,9 +62,9 @@ export class Trial implements SubjectHost {
     const flags = [
       '--node-id=n1',
       `--cluster-id=${DEV_CLUSTER_ID}`,
-      // Nobody dials the only member.
+      // Any address will do, since nobody dials the only member.
       '--members=n1=127.0.0.1:7501',
-      // A port that is chosen here could be taken before the node listens.
+      // The node picks its own ports, since a port chosen here could be taken before the node listens.
       '--listen=127.0.0.1:0',
       '--peer-listen=127.0.0.1:0',
       `--data-dir=${join(directory, 'n1')}`,
@@ -90,7 +93,7 @@ export class Trial implements SubjectHost {
     await this.admin.call('placement.policy.set', POLICY);
   }
 
-  /** Starts the program with this id, on the directory of any earlier life. */
+  /** Starts the program with this id, in the directory of any earlier process with that id. */
   async start(id: string): Promise<Subject> {
     const subject = new Subject(id, this, this.subjects.get(id));
     this.subjects.set(id, subject);
@@ -99,7 +102,10 @@ export class Trial implements SubjectHost {
     return subject;
   }
 
-  /** The node refuses labels that are not valid, so those are skipped. */
+  /**
+   * Creates the resources that a worker's labels name. Invalid labels are skipped, since the node refuses
+   * them.
+   */
   async prepare(labels: unknown): Promise<void> {
     for (const { resource, shards } of namedResources(Object(labels))) {
       const name = parseResource(resource);
@@ -115,7 +121,7 @@ export class Trial implements SubjectHost {
       const code = error instanceof EvenkeelError ? error.code : null;
       if (code === 'already_exists') return;
       if (code !== 'upgrade_required') throw error;
-      // A new cluster takes its version a moment after it has a leader.
+      // The call is retried, since a new cluster raises its version only a moment after it has a leader.
       await this.#pause();
       await this.create(resource);
     }

@@ -10,15 +10,19 @@ import { Violation } from './rules.ts';
 /** A request, an answer or a push of the broker protocol. */
 export type Message = Readonly<Record<string, unknown>>;
 
-/** By shard: the epoch at which a process says that it serves. */
+/** The epoch at which a process says that it serves each shard. */
 export type Serving = ReadonlyMap<string, number>;
 
-/** Two processes on one machine may round their clocks differently, ms. */
+/**
+ * The tolerance for comparing times, since two processes on one machine may round their clocks differently,
+ * ms.
+ */
 const CLOCK_SLACK_MS = 20;
 
 /**
- * Follows what one process has sent and been sent, and judges what it says it serves. A verdict never depends on the
- * speed of the machine: the process made its answer after the question, and knew no more than was sent before the answer.
+ * Follows the messages of one process, and judges what the process says that it serves. A verdict never
+ * depends on the machine's speed. It assumes only that the answer was made after the question, and with no
+ * more knowledge than was sent before the answer.
  */
 export class Witness {
   /** The last registration that the node has accepted for this id, also from an earlier process. */
@@ -26,28 +30,31 @@ export class Witness {
   /** How many registrations and resumptions the node has accepted. */
   sessions = 0;
   hasWatch = false;
-  /** The latest moment at which its lease can end. */
+  /** The latest moment at which the process's lease can end. */
   leaseEndMs = -Infinity;
-  /** The length of its latest lease. A node that lacks CPU grants longer ones. */
+  /** The length of the process's latest lease. A node that lacks CPU grants longer ones. */
   leaseMs = 0;
-  /** When it said that it had stopped serving for good. */
+  /** When the process said that it had stopped serving for good. */
   stoppedAtMs = Infinity;
   hasSentStopping = false;
-  /** How often it was told that another process has its id. */
+  /** How often the process was told that another one has its id. */
   duplicateRefusals = 0;
-  /** Whether it has made a new registration although it knew that it was replaced. */
+  /** Whether the process has made a new registration although it knew that it was replaced. */
   hasFoughtBack = false;
-  /** Whether its last accepted `register` had `nonExclusive`. */
+  /** Whether the process's last accepted `register` had `nonExclusive`. */
   statesNonExclusive = false;
-  /** The shards whose rows it was sent with `exclusive: false`. */
+  /** The shards whose rows the process was sent with `exclusive: false`. */
   readonly #nonExclusive = new Set<string>();
   #isReplaced = false;
-  /** Its new registrations that may have been applied without its knowledge. They excuse a `stale_incarnation`. */
+  /**
+   * How many new registrations of the process may have been applied without its knowledge. Each excuses a
+   * `stale_incarnation`.
+   */
   #uncertain = 0;
   readonly #id: string;
-  /** `shard=epoch` of each active row that it was sent as leader. */
+  /** The `shard=epoch` of each active row that named the process as leader. */
   readonly #granted = new Set<string>();
-  /** By `shard@generation` of a draining row: its epoch. */
+  /** The epoch of each draining row, keyed by `shard@generation`. */
   readonly #fences = new Map<string, number>();
   readonly #drains: { readonly shard: string; readonly epoch: number; readonly atMs: number }[] = [];
 

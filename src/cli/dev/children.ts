@@ -18,7 +18,7 @@ export class Child {
   readonly logPath: string;
   readonly #process: ChildProcess;
   readonly #exited: Promise<void>;
-  /** Where it listens, once it has said that it is ready. */
+  /** Where the child listens, once it has said that it is ready. */
   address: string | null = null;
 
   /** @param demo - handles the console's buttons, if the child is a node. */
@@ -30,13 +30,13 @@ export class Child {
     const preload = new URL(`./exit-with-parent${extension}`, import.meta.url);
     const child = spawn(process.execPath, [...process.execArgv, '--import', preload.href, main, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-      // The user's shell may have the credentials of another cluster.
+      // The credential variables are cleared, since the user's shell may have those of another cluster.
       env: {
         ...process.env,
         ...Object.fromEntries(CREDENTIAL_VARIABLES.map((name) => [name, undefined])),
         [CHILD_VARIABLE]: demo && '1',
       },
-      // Ctrl-C must reach only `dev`, which stops the brokers before the nodes.
+      // The child is detached so that Ctrl-C reaches only `dev`, which stops the brokers before the nodes.
       detached: true,
     });
     // On a full disk the rest of the log is dropped.

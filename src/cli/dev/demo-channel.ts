@@ -5,7 +5,10 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { messageOf } from '../../platform/thrown.ts';
 import type { Demo, DemoRequest } from '../../wire/index.ts';
 
-/** Set in the children of `dev`. Process managers give a node a channel too, so the channel alone says nothing. */
+/**
+ * The environment variable that marks a child of `dev`. An IPC channel alone does not show that, since
+ * process managers also open one.
+ */
 export const CHILD_VARIABLE = 'CHILD_OF_EVENKEEL_DEV';
 
 interface Question {
@@ -46,7 +49,7 @@ export function serveDemo(child: ChildProcess, demo: Demo): void {
       (text) => ({ ok: true, text }),
       (error: unknown) => ({ ok: false, text: messageOf(error) }),
     );
-    // The child may have ended meanwhile.
+    // A failed send is ignored, since the child may have ended meanwhile.
     child.send({ id, ...outcome } satisfies Answer, () => {});
   };
   child.on('message', (question: Question) => unawaited(answer(question)));

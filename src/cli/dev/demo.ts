@@ -6,7 +6,10 @@ import { sleep, type Dev } from './start.ts';
 
 const MAX_RESOURCES = 6;
 const MOVES_PER_RESOURCE = 3;
-/** How long the lopsided cluster stands still, and the time between one resource and the next as they level, ms. */
+/**
+ * How long the lopsided cluster stands still, and the time between the balancing of one resource and the
+ * next, ms.
+ */
 const HOLD_MS = 5_000;
 const STEP_MS = 2_500;
 /** The most time for making the cluster lopsided, ms. */
@@ -83,7 +86,8 @@ async function handOver(
   try {
     await client.call('move.start', { shard, to });
   } catch (error) {
-    // Another move has the slot, or the broker may lead nothing now. The other shards are enough for a demo.
+    // A refusal is ignored: another move has the slot, or the broker may lead nothing now. The other shards
+    // are enough for a demo.
     if (error instanceof EvenkeelError && error.code === 'refused') return;
     throw error;
   }

@@ -11,10 +11,10 @@ function end(): void {
   setTimeout(() => process.exit(1), FORCED_EXIT_MS).unref();
 }
 
-// Threads of the child load this file too, and have no channel.
+// Worker threads of the child load this file too, but have no channel.
 if (isMainThread) {
   process.on('disconnect', end);
   process.channel?.unref();
-  // The parent may have ended before this file was loaded: that event was emitted to no listener.
+  // The parent may have ended before this file was loaded, in which case `disconnect` was missed.
   if (!process.connected) end();
 }

@@ -10,7 +10,7 @@ import type { Group } from './group.ts';
 import { MoveCounter } from './screen/moves.ts';
 import type { Dev } from './start.ts';
 
-/** A cluster that is not level is shown as waiting once nothing has moved for this time, ms. */
+/** An unbalanced cluster is shown as waiting once nothing has moved for this long, ms. */
 const IDLE_MS = 3_000;
 /** Reads that need no quorum, so that the screen can say when there is none. */
 const LOCAL = { consistency: 'local' } as const;
@@ -27,7 +27,7 @@ export async function follow(dev: Dev, results: readonly string[]): Promise<() =
     group,
     environment: { clock },
   } = dev;
-  // The minimum is proven only for counts.
+  // The hot scene shows no minimum of moves, since that is proven only for counts.
   const minimum = dev.topology.isHot ? null : (await client.call('placement.plan')).minimumLeaderMoves;
   const { revision: fromRevision, items } = await listShards(client, {});
   const counter = new MoveCounter(items, fromRevision);
@@ -50,7 +50,8 @@ export async function follow(dev: Dev, results: readonly string[]): Promise<() =
     const { load, ...levels } = await client.call('placement.levels', { ...LOCAL, by });
     const { items: brokers } = await client.call('broker.list', LOCAL);
     if (placement.movesInFlight > 0 || revision !== busy.revision) busy = { revision, atMs: clock.now() };
-    // The leader judges by its own state, which may be ahead of the node that is read.
+    // The cluster counts as balanced only once all members have applied the same entries, since the leader's
+    // state may be ahead of the node that is read.
     const isCurrent = new Set(members.flatMap(({ appliedIndex }) => appliedIndex ?? [])).size === 1;
     const isLevel = isDone(placement, levels) && isCurrent && counter.revision >= levels.revision;
     let state: Frame['state'] = clock.now() - busy.atMs < IDLE_MS ? 'levelling' : 'waiting';
@@ -97,7 +98,10 @@ function troublesOf(group: Group, members: readonly MemberRow[], brokers: readon
   return Array.from(states, ([id, state]) => `${id} ${state}`);
 }
 
-/** The planner has nothing to do, and either it proves that no move is left or the counts show it. */
+/**
+ * Whether the cluster is balanced: the planner has nothing to do, and either it proves that no move is left
+ * or the counts show it.
+ */
 function isDone({ level, leaderMovesLeft }: PlacementStatus, levels: Levels): boolean {
   const isEven = levels.maxLeaderSpreadPerResource <= 1 && levels.leaderSpreadTotal <= 1;
   return level === true && (leaderMovesLeft === 0 || isEven);

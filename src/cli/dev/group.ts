@@ -15,9 +15,9 @@ export interface GroupOptions {
   readonly dataDirectory: string;
   /** Limit for each copy that is not in sync, in records a second. Without it `broker run` uses its default. */
   readonly copyRate: number | undefined;
-  /** null: the default of `serve`. */
+  /** The window over which loads are smoothed, ms, or `null` for the default of `serve`. */
   readonly loadWindowMs: number | null;
-  /** null: plain text, and no credentials. */
+  /** The directory with certificates and the admin token, or `null` for plain text without credentials. */
   readonly secrets: SecurityDirectory | null;
 }
 
@@ -46,7 +46,7 @@ export class Group {
     return join(this.#options.dataDirectory, 'logs');
   }
 
-  /** Nodes that have run before start again, with their data. */
+  /** Starts the nodes. Those that have run before start again with their data. */
   async startNodes(): Promise<void> {
     const { ports, dataDirectory, loadWindowMs, secrets } = this.#options;
     await mkdir(this.logDirectory, { recursive: true });
@@ -67,7 +67,7 @@ export class Group {
     }
   }
 
-  /** A broker that has run before starts again, with its data. */
+  /** Starts the brokers. Those that have run before start again with their data. */
   startBrokers(brokers: readonly DevBroker[]): void {
     const { dataDirectory, copyRate, secrets } = this.#options;
     for (const { id, ...settings } of brokers) {
@@ -97,7 +97,7 @@ export class Group {
   /** Resolves with an error for each process that had to be killed. */
   async stop(): Promise<EvenkeelError[]> {
     this.#stopped = true;
-    // Brokers first, so that their last reports still find a quorum.
+    // The brokers stop first, so that their last reports still find a quorum.
     const brokers = await Promise.all(this.brokers.map((broker) => broker.stop()));
     const nodes = await Promise.all(this.nodes.map((node) => node.stop()));
     return [...brokers, ...nodes].filter((error) => error !== null);

@@ -3,7 +3,10 @@ import { durationText } from '../../views/index.ts';
 import { sleep, waitFor, type Dev } from './start.ts';
 import { startWriter } from './writer.ts';
 
-/** More than twice a lease, so that the exclusive stream stands still for most of it. */
+/**
+ * How long the nodes stay down, ms. That is more than twice a lease, so the exclusive stream stands still for
+ * most of it.
+ */
 const OUTAGE_MS = 8_000;
 const TELL_EVERY_MS = 2_000;
 const BYTES_PER_SECOND = 100;
@@ -13,7 +16,7 @@ interface Tally {
   readonly name: string;
   readonly isExclusive: boolean;
   count: number;
-  /** By shard: the time of its last acknowledgement. */
+  /** The time of each shard's last acknowledgement. */
   readonly lastAtMs: number[];
   longestGapMs: number;
 }

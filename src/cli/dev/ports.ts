@@ -56,7 +56,7 @@ export async function checkFree(ports: readonly NodePorts[], advice: string): Pr
   }
 }
 
-/** All ports stay reserved until the last is chosen, so that no two are the same. */
+/** Returns distinct free ports. All stay reserved until the last is chosen, so that no two are the same. */
 async function freePorts(count: number): Promise<NodePorts[]> {
   const reserved = await Promise.all(Array.from({ length: 2 * count }, () => reserve(0)));
   const ports = reserved.map((each) => each?.port ?? 0);

@@ -46,7 +46,7 @@ export interface DevOptions extends TopologyOptions {
 /** Why a run ends: the reason for exit code 1, or null for 0. */
 type Failure = string | null;
 
-/** The last frame; null during the start, and while no node replies. */
+/** Holds the last frame, which is `null` during the start and while no node replies. */
 interface Seen {
   frame: Frame | null;
 }
@@ -84,7 +84,8 @@ export async function runDev(
     );
     environment.onOutputLost((why) => resolve(`cannot write the output: ${why}; dev stops`));
   });
-  // npm passes Ctrl-C on, so it may come twice. The second must not cut the clean-up short.
+  // Further SIGINTs are ignored. npm passes Ctrl-C on, so it may come twice, and the second must not cut the
+  // clean-up short.
   process.on('SIGINT', ignore);
   const plain = settingOf(environment, topology, group, kept === null && options.port === undefined);
   const setting = { ...plain, exports: [...plain.exports, ...credentialExports(secrets, environment)] };
@@ -139,13 +140,17 @@ function settingOf(
       `endpoints ${group.endpoints.join(',')}`,
     ],
     warnings: wantsUsualPorts && !isUsual ? [`USUAL PORTS TAKEN: this is ${first}`] : [],
-    // Always: the other shell may be set up for a real cluster, and the default endpoint is only one node.
+    // The endpoints are always exported, since the other shell may be set up for a real cluster, and the
+    // default endpoint is only one node.
     exports: [`export EVENKEEL_ENDPOINTS=${group.endpoints.join(',')}`],
     program: programName(environment),
   };
 }
 
-/** Starts the cluster and shows it. With a time limit it ends once the cluster is level, else never. */
+/**
+ * Starts the cluster and shows it. With a time limit it ends once the cluster is balanced, and otherwise it
+ * never ends.
+ */
 async function show(
   dev: Dev,
   {
@@ -166,7 +171,8 @@ async function show(
       await sleep(dev, HOLD_MS);
     }
     await client.call('placement.resume');
-    // Frames are local reads. After this read, the node that serves them knows of the resume.
+    // Frames come from local reads. This linearizable read ensures that the node which serves them knows of
+    // the resume.
     await client.call('placement.policy.get');
   }
   await keepTopology(dataDirectory, { ...topology, isNew: false });
@@ -178,7 +184,7 @@ async function show(
     if (frame !== null) display.show(frame);
     if (limitMs !== null && frame?.isLevel === true) return null;
     if (limitMs !== null && environment.clock.now() - beganAtMs >= limitMs) {
-      // The cluster is about to be stopped, so nobody can ask it afterwards.
+      // The reasons are collected now, since the cluster is about to be stopped.
       return [timedOut(notLevel(seen), limitMs).message, ...(await reasonsOf(client))].join('\n  ');
     }
     await sleep(dev, FRAME_MS);

@@ -13,7 +13,7 @@ import { startWriter } from './writer.ts';
 /** Bytes a second for each shard of `orders` in examples/hot.json. b1 leads every third, and so two thirds of the load. */
 const HOT_RATES = [700, 200, 100, 600, 100, 200, 400, 100, 100, 300, 100, 100];
 const POLL_MS = 100;
-/** After this time a start goes on without what it waits for, and the frames show what is missing. Ms. */
+/** How long the start waits for each thing, ms. It then goes on, and the frames show what is missing. */
 const PATIENCE_MS = 30_000;
 
 /** The parts of one run of `dev`. */
@@ -50,7 +50,7 @@ export async function startCluster(dev: Dev): Promise<boolean> {
   const file = topology.isNew ? await readClusterFile(dev.environment, topology.cluster) : null;
   if (file !== null && items.length === 0) {
     display.step(`importing ${basename(topology.cluster)}`);
-    // Paused, so that nothing moves before the brokers run.
+    // The import pauses placement, so that nothing moves before the brokers run.
     await importCluster(client, { ...file, policy: { ...file.policy, paused: true } }, { overwrite: true });
   } else display.step('the data directory has a cluster already: nothing is imported');
   await startBrokers(dev);
@@ -62,7 +62,8 @@ async function startBrokers(dev: Dev): Promise<void> {
   const { topology, group, client } = dev;
   group.startBrokers(topology.brokers);
   await waitFor(dev, 'waiting for', async () => {
-    // The row of an import or an earlier run says `live` too. Only a registration has the new address.
+    // The wait is for the broker's new address, since the row from an import or an earlier run says `live`
+    // too.
     const { items } = await client.call('broker.list');
     const known = items.flatMap(({ addresses }) => Object.values(addresses));
     return lacking(
@@ -89,7 +90,10 @@ async function heatUp(dev: Dev): Promise<void> {
   });
 }
 
-/** Returns the running processes that are not there yet. A new cluster must not lose any. */
+/**
+ * Returns the names of the running processes for which `isThere` is still false. It throws if a process of a
+ * new cluster has ended.
+ */
 async function lacking(
   { topology }: Dev,
   children: readonly Child[],
@@ -99,7 +103,7 @@ async function lacking(
   return children.filter((child) => child.running && !isThere(child)).map(({ name }) => name);
 }
 
-/** Waits until `look` names nothing, and says whenever the names change. */
+/** Waits until `listMissing` returns no names, and reports whenever the names change. */
 export async function waitFor(
   dev: Dev,
   doing: string,

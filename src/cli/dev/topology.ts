@@ -35,7 +35,10 @@ export interface Topology {
   readonly cluster: string;
   /** Whether `dev` writes skewed traffic to the brokers. */
   readonly isHot: boolean;
-  /** No start has been completed. The next one finishes the import, and ends the pause that came with it. */
+  /**
+   * Whether no start has been completed yet. The next start then finishes the import, and ends the pause that
+   * came with it.
+   */
   readonly isNew: boolean;
 }
 

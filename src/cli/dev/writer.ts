@@ -16,7 +16,7 @@ interface Run {
 /** The traffic to one shard. */
 interface Traffic {
   readonly shard: string;
-  /** Bytes a second. */
+  /** The bytes to append in a second. */
   readonly rate: number;
   readonly onAcknowledged?: () => void;
 }
@@ -44,7 +44,7 @@ async function keepWriting(run: Run, traffic: Traffic): Promise<void> {
       const connection = await environment.net.connect(broker.addresses[DATA_ADDRESS] ?? '', dial);
       await writeUntilRefused(run, connection, traffic);
     } catch {
-      // The user may stop any process, or delete the stream.
+      // Errors are retried, since the user may stop any process or delete the stream.
       await sleep(environment.clock, APPEND_EVERY_MS);
     }
   }

@@ -63,7 +63,10 @@ export function parseList(text: string, before: readonly string[] = []): string[
   return [...before, ...text.split(',').map((item) => item.trim())];
 }
 
-/** For a list that stays text: `--allowed-hosts a --allowed-hosts b` is `--allowed-hosts a,b`. */
+/**
+ * Joins the values of a repeated option as text, so that `--allowed-hosts a --allowed-hosts b` means
+ * `--allowed-hosts a,b`.
+ */
 export function joinList(text: string, before?: string): string {
   return before === undefined || before === text ? text : `${before},${text}`;
 }
@@ -77,8 +80,8 @@ export function collectLabels(removable: boolean) {
 }
 
 /**
- * Reads `a=1` or `a=1,b=2`. A comma belongs to the value unless another label follows it. It also does if it is
- * written `\,`, or if the first value has a `=` of its own, as in `owner=cn=web,ou=shop`.
+ * Parses `a=1` or `a=1,b=2`. A comma separates labels only if another label follows it. It stays in the value
+ * if it is written `\,`, or if the first value has its own `=`, as in `owner=cn=web,ou=shop`.
  */
 export function parseLabels(text: string, removable: boolean): [key: string, value: string | null][] {
   const next = removable ? String.raw`(?=\s*[^\s,=]+(?:=|-(?:,|$)))` : String.raw`(?=\s*[^\s,=]+=)`;
@@ -101,7 +104,7 @@ export function parseSince(text: string): { readonly withinMs: number } | { read
   if (parseDurationMs(text) !== null) return { withinMs: parseDuration(text) };
   const [, day = '', time = '00:00', hours = '+00', minutes = '00'] = DATE_TIME.exec(text.trim()) ?? [];
   const wallMs = day === '' ? NaN : Date.parse(`${day}T${time}${hours}:${minutes}`);
-  // `Date` takes February 30 for a day in March.
+  // The day is checked by a round trip, since `Date` reads February 30 as a day in March.
   if (!Number.isNaN(wallMs) && new Date(day).toISOString().startsWith(day)) return { wallMs };
   throw new InvalidArgumentError(
     'It must be a duration like 10m or 1h, or a date like 2026-03-01 or 2026-03-01T14:30Z.',

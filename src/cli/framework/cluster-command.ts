@@ -19,8 +19,8 @@ export interface Session extends Pick<ClientSettings, 'tlsKeys'> {
   /** Prints a result on stdout, in the chosen format. */
   readonly show: (view: View) => void;
   /**
-   * Reports a write with a line on stderr. Programs get the answer, or the names, on stdout once the command has
-   * succeeded, so that a `--wait` that fails prints its error as the only answer.
+   * Reports a write with a line on stderr. The answer or the names go to stdout only once the command has
+   * succeeded, so that a failed `--wait` prints its error as the only answer.
    */
   readonly done: (line: string, answer: object, names?: readonly string[]) => void;
   /** Resolves if the user agrees, as `confirm` describes. */

@@ -1,7 +1,7 @@
 import type { Option } from 'commander';
 import type { CliCommand } from './command.ts';
 
-/** A command line, taken apart. */
+/** A command line, split into the command and the remaining words. */
 export interface CommandLine {
   /** The last command that the line names, loaded. */
   readonly command: CliCommand;
@@ -39,7 +39,10 @@ async function takesValue(command: CliCommand, word: string): Promise<boolean> {
   return !isComplete && (await findOption(command, word))?.required === true;
 }
 
-/** Searches the command and those below it. It loads no more nouns than it must: most options are in the first. */
+/**
+ * Returns the option with this flag from the command or one of its subcommands. Subcommands are searched in
+ * order and loaded only as needed.
+ */
 export async function findOption(command: CliCommand, flag: string): Promise<Option | undefined> {
   await command.loadAll();
   let found = command.options.find(({ long, short }) => long === flag || short === flag);

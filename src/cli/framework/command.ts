@@ -1,6 +1,6 @@
 import { Command, Help, type Argument, type Option } from 'commander';
 
-/** By verb: the name that other tools give it. */
+/** The alias of each verb, by verb. It is the name that other tools use, such as `ls` for `list`. */
 const ALIASES: Readonly<Record<string, string>> = {
   list: 'ls',
   show: 'describe',
@@ -8,7 +8,10 @@ const ALIASES: Readonly<Record<string, string>> = {
   remove: 'rm',
 };
 
-/** The options that name one thing, and that people may expect to repeat for several. */
+/**
+ * Matches the options whose value names a single thing. People may repeat such an option by mistake,
+ * expecting the values to add up.
+ */
 const NAMES_ONE = /<(?:broker|file|kind|name|path|principal|resource|shard|zone)>/;
 
 /**
@@ -19,11 +22,11 @@ export class CliCommand extends Command {
   declare readonly commands: readonly CliCommand[];
   /** Command lines without the leading `evenkeel`. */
   readonly examples: string[] = [];
-  /** Whether the command takes `-o name`. */
+  /** Whether the command supports the output format `-o name`. */
   hasNames = false;
   /** Whether its `--wait` needs credentials for the whole cluster. */
   waitsForCluster = false;
-  /** The verb that is meant if the word after this noun names none. */
+  /** The verb that runs if the word after this noun is not one of its verbs. */
   defaultVerb: CliCommand | null = null;
   readonly #deferred: (() => Promise<void>)[] = [];
 
@@ -46,7 +49,10 @@ export class CliCommand extends Command {
     return super.addOption(inAnyCase(option));
   }
 
-  /** The last value counts, so that a script can override an earlier one. */
+  /**
+   * Prints a warning if the option is given twice with different values. The last value counts, so that a
+   * script can override an earlier one.
+   */
   #warnIfRepeated(option: Option): void {
     const key = option.attributeName();
     this.on(`option:${option.name()}`, (value: string) => {
@@ -63,7 +69,7 @@ export class CliCommand extends Command {
     return this;
   }
 
-  /** Allows `-o name`. The command's view then gives `names`. */
+  /** Enables the output format `-o name`. The command's `View` must then provide `names`. */
   printsNames(): this {
     this.hasNames = true;
     return this;
@@ -139,7 +145,10 @@ class CliHelp extends Help {
   }
 }
 
-/** A noun without examples of its own shows the first one of each verb. */
+/**
+ * Returns the examples for a command's help. A noun without examples of its own shows the first example of
+ * each of its verbs.
+ */
 function examplesOf({ examples, commands }: CliCommand): string[] {
   return examples.length > 0 ? examples : commands.flatMap((verb) => examplesOf(verb).slice(0, 1));
 }

@@ -1,4 +1,4 @@
-// How a command asks before it acts.
+// This file asks the user for confirmation before a command destroys something.
 import { finalActRow, type FinalAct } from '../../../placement/model/final-acts.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { CliCommand } from './command.ts';
@@ -6,9 +6,11 @@ import type { CliEnvironment } from './environment.ts';
 
 /** One thing that a command is about to do. */
 export interface Question {
-  /** Completes "This will". */
+  /** The action as a phrase that follows the words "This will" in the question. */
   readonly action: string;
-  /** Whether a script must give `--yes`. Otherwise it gets a warning. */
+  /**
+   * Whether a script, which cannot be asked, must pass `--yes`. If `false`, the script only gets a warning.
+   */
   readonly needsYes: boolean;
   /** Sentences about risks that the command line does not show. `--yes` does not silence them. */
   readonly cautions?: readonly string[];
@@ -45,7 +47,9 @@ export async function confirm(
   note(`warning: this will ${text}. No terminal can answer, so it goes on: add --yes to confirm it\n`);
 }
 
-/** Completes "This will", with the cautions as further sentences. */
+/**
+ * Joins the actions into the phrase that follows "This will", and appends the cautions as further sentences.
+ */
 export function questionText(questions: readonly Question[]): string {
   const actions = questions.map(({ action }) => action).join(', and ');
   return [actions, ...questions.flatMap(({ cautions = [] }) => cautions)].join('. ');

@@ -16,10 +16,13 @@ import type { CliCommand } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { profileNamed, readProfiles, type Profile } from '../../client/connecting/profiles.ts';
 
-/** The heading of these options in the help. */
+/** The heading of the connection options in the help. */
 export const CONNECTION_GROUP = 'Connection:';
 
-/** No option takes a secret itself: every user of a machine can read a command line. */
+/**
+ * The connection options. None of them takes a secret as its value, because every user of a machine can read
+ * a command line.
+ */
 const SETTINGS: readonly [setting: keyof Profile, flags: string, description: string][] = [
   ['endpoints', '--endpoints <a,b,c>', `nodes to call, as host:port or URL; default ${DEFAULT_ENDPOINT}`],
   ['ca', '--ca <file>', 'use TLS, and trust this CA'],
@@ -29,13 +32,13 @@ const SETTINGS: readonly [setting: keyof Profile, flags: string, description: st
   ['tlsServerName', '--tls-server-name <name>', "expect this name in a node's certificate"],
 ];
 
-/** The variables that say whom a command trusts, and who it is. */
+/** The environment variables that set a command's CA and credentials. */
 export const CREDENTIAL_VARIABLES: readonly string[] = [
   ...Object.values(VARIABLES).filter((variable) => variable !== VARIABLES.endpoints),
   'EVENKEEL_PROFILE',
 ];
 
-/** All variables that a client reads. */
+/** All environment variables that a client reads. */
 export const CLIENT_VARIABLES: readonly string[] = [VARIABLES.endpoints, ...CREDENTIAL_VARIABLES];
 
 /** What every client of a cluster is built from. */
@@ -64,8 +67,9 @@ export function addConnectionOptions(command: CliCommand): CliCommand {
 }
 
 /**
- * Reads those options. Flags count first, then the environment, then the profile. `--profile` sets the environment
- * aside. Rejects with `invalid_argument`.
+ * Builds the client's settings from the connection options. Flags take precedence over environment variables,
+ * and those over the profile. With `--profile`, the environment variables are ignored. Rejects with
+ * `invalid_argument`.
  */
 export async function connectionOf(
   command: CliCommand,
@@ -75,7 +79,8 @@ export async function connectionOf(
   warnOfMistypedVariables(environment);
   const flags = command.opts<SettingFlags & { profile?: string }>();
   const variables = settingsIn(env);
-  // The credentials of the current profile are not for other endpoints.
+  // If endpoints are given, the current profile is not used, so that its credentials are not sent to another
+  // cluster.
   const hasEndpoints = (flags.endpoints ?? variables.endpoints) !== undefined;
   const name =
     flags.profile ?? (env['EVENKEEL_PROFILE'] || (hasEndpoints ? null : readProfiles(env).current));
@@ -123,7 +128,10 @@ function addressOf(endpoint: string): string {
   return addressOfEndpoint(endpoint) ?? endpoint;
 }
 
-/** A name that is unlike those of a client may be meant for a node. */
+/**
+ * Warns of each `EVENKEEL_` variable that resembles one of the client's variables. Other unknown variables
+ * may be meant for a node, so they get no warning.
+ */
 function warnOfMistypedVariables({ env, note }: CliEnvironment): void {
   for (const { name, meant } of unknownVariables(env, CLIENT_VARIABLES)) {
     if (meant.length > 0) note(`warning: ${name} is not a known variable; ${didYouMean(meant)}\n`);

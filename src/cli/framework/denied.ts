@@ -1,19 +1,24 @@
 import type { AdminClient } from '../../client/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 
-/** For `catch`, on a read that only serves a hint. Credentials that are limited to resources may not read the whole cluster. */
+/**
+ * A handler for `catch` that turns `permission_denied` into `null`. It is for reads that only serve a hint,
+ * because credentials that are limited to some resources may not read the whole cluster.
+ */
 export function unlessDenied(error: unknown): null {
   if (error instanceof EvenkeelError && error.code === 'permission_denied') return null;
   throw error;
 }
 
 /**
- * Refuses a `--wait` for the whole cluster to limited credentials. Otherwise the command would make its change and then fail,
- * and a script would take the change for refused.
+ * Throws `permission_denied` if the credentials are limited to some resources, and so cannot watch the whole
+ * cluster for `--wait`. Without this check the command would make its change and then fail, and a script
+ * would think that the change was refused.
  */
 export async function checkMayWait(client: AdminClient): Promise<void> {
   const caller = await client.call('security.whoami', { consistency: 'local' }).catch((error: unknown) => {
-    // A node of 0.1.0 lacks the method, and a broker's role may not call it. The command reports a denial of its own.
+    // A node of 0.1.0 lacks this method, and a broker's role may not call it. The check is skipped then, and
+    // the command itself reports any denial.
     if (error instanceof EvenkeelError && error.code === 'unknown_method') return null;
     return unlessDenied(error);
   });

@@ -11,7 +11,10 @@ import { openStandardOutput } from './output/standard-output.ts';
 /** The exit code if standard output cannot be written. */
 export const OUTPUT_FAILED = 1;
 
-/** All three ask for an orderly end. With no listener, SIGHUP would end the process at once, even under `nohup`. */
+/**
+ * The signals that ask a command to end in an orderly way. Without a listener, SIGHUP would end the process
+ * at once, even under `nohup`.
+ */
 const INTERRUPTS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** Everything outside the process that a command uses. Tests replace it. */
@@ -38,7 +41,8 @@ export interface CliEnvironment {
   /** Calls back at the first SIGINT, SIGTERM or SIGHUP. Returns a function that removes the callback. */
   readonly onInterrupt: (callback: (signal: string) => void) => () => void;
   /**
-   * For commands that run on without output: a failed write calls back, with the system's error code, and ends nothing.
+   * Makes a failed write to standard output call back with the system's error code, in place of ending the
+   * process. It is for commands that can keep running without output.
    */
   readonly onOutputLost: (callback: (code: string) => void) => void;
 }
@@ -73,7 +77,8 @@ export function processEnvironment(): CliEnvironment {
 }
 
 function status(line: string): void {
-  // A line that wraps could not be replaced, and Ctrl-C adds two characters to it.
+  // The line is cut to the terminal's width, because a wrapped line could not be replaced. Ctrl-C adds two
+  // characters to it.
   process.stderr.write(`\r\u001b[2K${printable(line).slice(0, (process.stderr.columns || 80) - 3)}`);
 }
 
@@ -87,7 +92,10 @@ function ask(question: string): Promise<string> {
   }).finally(() => process.stdin.pause());
 }
 
-/** Ends the process. A closed pipe is not an error, as in `| head`, but an incomplete file is. */
+/**
+ * Ends the process after a failed write to standard output. A closed pipe, as in `| head`, does not count as
+ * an error, but an incomplete file does.
+ */
 function outputFailed(code: string): never {
   if (code === 'EPIPE') process.exit(process.exitCode);
   process.stderr.write(`error: cannot write the output: ${code}; the output is not complete\n`);

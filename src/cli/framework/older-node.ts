@@ -3,12 +3,12 @@ import { EvenkeelError } from '../../errors.ts';
 import { VERSION } from '../../version.ts';
 
 /**
- * Explains a command that has tripped over an answer, if a node runs an earlier release, whose answers may lack fields.
- * Otherwise the error is a bug, and is returned as it is.
+ * Explains an unexpected error of a command. If a node runs an earlier release, whose answers may lack
+ * fields, this returns `upgrade_required`. Otherwise the error is a bug, and is returned unchanged.
  */
 export async function blameOlderNode(error: unknown, client: AdminClient): Promise<unknown> {
   const status = await client.call('cluster.status', { consistency: 'local' }).catch(() => null);
-  // The first release does not name itself.
+  // Nodes of the first release report no version.
   const older = status?.members.filter(
     ({ role, version }) => role !== 'unreachable' && isEarlier(version ?? '0'),
   );

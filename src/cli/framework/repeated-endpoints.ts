@@ -1,20 +1,24 @@
-// Repeated `--endpoints` have two uses: a script overrides a default with another cluster, or it lists the nodes of one
-// cluster. Only the nodes can say which it is. Cluster ids cannot: two clusters may have the same one.
+// This file decides what repeated `--endpoints` flags mean. A script may override a default with another
+// cluster, or it may list the nodes of one cluster. Only the nodes' answers tell these cases apart. Cluster
+// ids do not, because two clusters may have the same id.
 import { AdminClient, type AdminClientOptions } from '../../client/admin/admin-client.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { parseAddress } from '../../platform/net/address.ts';
 
-/** Longer than a node waits for the status of another member, ms. */
+/** How long a probe may take, in ms. That is longer than a node waits for the status of another member. */
 const PROBE_MS = 3_000;
 
 /** The nodes of a cluster, as one of them sees them. */
 interface Group {
-  /** The ids of their data directories, which no other cluster has. */
+  /** The ids of the nodes' data directories, which are unique to this cluster. */
   readonly directories: readonly string[];
   readonly members: readonly { readonly host: string; readonly isDown: boolean }[];
 }
 
-/** `forbidden`: the node accepts the credentials, but they may not list members, as those of a broker. */
+/**
+ * What an endpoint has replied to a probe. `forbidden` means that the node accepts the credentials, but that
+ * they may not list members, as is the case for a broker's credentials.
+ */
 type Reply = Group | 'forbidden' | 'unauthenticated' | 'silent';
 
 /** One endpoint of the command line, and what it has replied. */
@@ -76,7 +80,11 @@ function isSameCluster(a: Reply, b: Reply): boolean {
   return a.directories.some((directory) => b.directories.includes(directory));
 }
 
-/** Whether the witness misses a member for each silent endpoint. Members know only each other's peer addresses. */
+/**
+ * Whether the silent endpoints can be members of the answering node's cluster: that node must report at least
+ * as many members as down. Addresses cannot be compared exactly, because members know only each other's peer
+ * addresses.
+ */
 function areDownMembers(silent: readonly Probe[], { endpoint, reply }: Probe): boolean {
   if (typeof reply === 'string') return reply === 'forbidden' || silent.length === 0;
   const downHosts = reply.members.filter(({ isDown }) => isDown).map(({ host }) => host);

@@ -8,7 +8,10 @@ import { knownIds, knownResources } from './known-names.ts';
 import { resourceText } from './output/output.ts';
 import { didYouMean, similar } from '../../platform/text/similar.ts';
 
-/** Returns a node's error for the user of a command: with its flags instead of parameters, or with a similar name. */
+/**
+ * Rewords a node's error for the user of a command. The message then names flags in place of parameters, or
+ * suggests a similar name for an unknown one.
+ */
 export async function reworded(
   error: EvenkeelError,
   command: CliCommand,
@@ -24,9 +27,9 @@ export async function reworded(
   const { thing, name, problems, params = [] } = data as Facts;
   if (problems !== undefined) return saying(problems.map((each) => problemText(each, command)).join('; '));
   if (thing === undefined || name === undefined) return saying(withFlags(message, params, command));
-  // The message lists the few members itself.
+  // The node's message already lists the members, so it needs no hint.
   if (thing === 'member') return error;
-  // The first error counts, even if the list of names cannot be read.
+  // If the list of names cannot be read, the original error is still the one to report.
   const hint = await hintFor(client, { thing, name }).catch(() => null);
   const noun = thing === 'token' ? 'security token' : thing;
   const list = `\`evenkeel ${noun} list\` shows them`;
@@ -55,7 +58,10 @@ function withFlags(message: string, params: readonly string[], command: CliComma
   );
 }
 
-/** A parameter that is an argument of the command loses its name, because the message quotes the value. */
+/**
+ * Describes a problem with one parameter, using its flag. A parameter that is a positional argument is not
+ * named, because the message quotes its value.
+ */
 function problemText({ param: path, message, given, min, max }: ParamProblem, command: CliCommand): string {
   const [param = path] = path.split('.');
   const flag = flagOf(param, command);

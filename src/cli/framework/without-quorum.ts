@@ -7,8 +7,8 @@ export function lacksQuorum(error: unknown): error is EvenkeelError {
 }
 
 /**
- * Reads who owns a shard. An owner that needs no lease serves on without a quorum, so for such a resource the read falls back to
- * what one node last knew.
+ * Reads who owns a shard. Without a quorum, the owner of a resource that is not exclusive keeps serving. For
+ * such a resource the read therefore falls back to what one node last knew.
  */
 export async function readOwner<T>(
   client: AdminClient,

@@ -6,7 +6,9 @@ export interface Disk {
   /** Opens an ordered key-value store (LevelDB). Keys and values are bytes; keys are ordered bytewise. */
   openStore(directory: string, options: { createIfMissing: boolean }): Promise<KeyValueStore>;
   /**
-   * Reads the files of a store, open or not. LevelDB does not notice when one that it uses turns bad.
+   * Verifies the checksums of a store's files, whether the store is open or not. LevelDB itself does not
+   * notice when a file that it uses is damaged.
+   *
    * @throws EvenkeelError `corrupt`, with the name of a damaged file; `disk_failed` if a file cannot be read
    */
   checkStore(directory: string): Promise<void>;
@@ -38,11 +40,11 @@ export interface Disk {
 
 /** The paths that a process relies on in its data directory. */
 export interface TrackedFiles {
-  /** The directory of its store. */
+  /** The directory of the process's store. */
   readonly store: string;
-  /** Files that it keeps open. */
+  /** The files that the process keeps open. */
   readonly open: readonly string[];
-  /** Files that must exist, but that it may replace itself. */
+  /** The files that must exist, but that the process itself may replace. */
   readonly present: readonly string[];
 }
 
@@ -52,8 +54,8 @@ export interface FileTracker {
 }
 
 /**
- * A file of fixed size. A write without `sync` survives the end of the process but not a power cut. Either
- * may tear it.
+ * A file of fixed size. A write without `sync` survives the end of the process, but not a power cut. A power
+ * cut may also tear a write, with or without `sync`.
  */
 export interface FixedFile {
   read(): Promise<Uint8Array>;

@@ -5,7 +5,10 @@ const GRANT_ACCESS = 'give this user access to all of its files, for example wit
 const FREE_SPACE = 'free some space and start the process again';
 const RAISE_LIMIT = 'raise the limit on open files';
 
-/** Refusals of the system that say nothing about the data. LevelDB gives only their texts. */
+/**
+ * The system errors that mean a missing right or resource, and not damaged data. LevelDB reports only their
+ * texts, so each has a pattern beside its code.
+ */
 const REFUSALS = [
   { errno: 'EACCES', text: /Permission denied/, advice: GRANT_ACCESS },
   { errno: 'EPERM', text: /Operation not permitted/, advice: GRANT_ACCESS },
@@ -27,7 +30,10 @@ export function diskError(error: unknown, what: string): EvenkeelError {
   return new EvenkeelError('disk_failed', `${message}; ${refusal.advice}`, { errno: refusal.errno });
 }
 
-/** Whether the system lacks a right or a resource, while the disk and its data may be sound. */
+/**
+ * Whether an error means that the system lacks a right or a resource. The disk and its data may be intact
+ * then.
+ */
 export function isSystemRefusal(error: unknown): boolean {
   if (error instanceof EvenkeelError) return error.code === 'disk_failed' && 'errno' in error.data;
   return refusalOf(error) !== undefined;

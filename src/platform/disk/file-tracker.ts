@@ -11,12 +11,15 @@ import type { FileTracker, TrackedFiles } from './disk.ts';
 import { codeOf, diskError } from './errors.ts';
 import { TablesInUse } from './leveldb-tables.ts';
 
-/** The list of a large store's tables takes long to read, so the pause after it is this many times as long as the reading. */
+/**
+ * Listing the tables of a large store is slow. The pause before the next listing is this many times as long
+ * as the last listing took.
+ */
 const PAUSE_PER_LISTING = 200;
 
 interface Seen {
   readonly path: string;
-  /** No other file can get this number while the process keeps the file open. */
+  /** The inode number. No other file can get it while the process keeps this file open. */
   readonly inode: bigint;
   readonly bytes: bigint;
 }
@@ -39,7 +42,10 @@ export async function trackFiles(files: TrackedFiles): Promise<FileTracker> {
 
 class LevelFileTracker implements FileTracker {
   readonly #files: TrackedFiles;
-  /** LevelDB begins a new manifest only when it opens the store. */
+  /**
+   * The name of the store's manifest. It stays the same, because LevelDB begins a new manifest only when it
+   * opens the store.
+   */
   readonly #manifest: string;
   /** The files that stay open. None of them ever shrinks. */
   readonly #open: Seen[];
@@ -58,7 +64,8 @@ class LevelFileTracker implements FileTracker {
   }
 
   findLoss(): Promise<string | null> {
-    // Two searches at once could note their sizes in the wrong order.
+    // Concurrent callers share one search, because two searches could record the files' sizes in the wrong
+    // order.
     return (this.#search ??= this.#findLoss().finally(() => (this.#search = null)));
   }
 
@@ -111,7 +118,10 @@ class LevelFileTracker implements FileTracker {
 
 const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(codeOf(error) ?? '');
 
-/** A copy over the file keeps its inode, but an older copy is shorter. */
+/**
+ * Whether a file was replaced between two observations. Copying over a file keeps its inode, so a file that
+ * has shrunk counts as replaced too.
+ */
 const isReplaced = (before: Seen, now: Seen): boolean =>
   now.inode !== before.inode || now.bytes < before.bytes;
 
@@ -131,7 +141,8 @@ async function seeNewestLog(store: string, atLeast = join(store, '000000.log')):
       .filter((name) => /^\d+\.log$/.test(name))
       .map((name) => join(store, name))
       .reduce((a, b) => (b.length > a.length || (b.length === a.length && b > a) ? b : a), atLeast);
-  // A busy store may move on to its next log during the listing, or between the listing and the look at the file.
+  // A busy store may switch to its next log between the listing and the `stat`, so the listing is repeated
+  // until it stays the same.
   for (let path = await newest(); ;) {
     try {
       return await see(path);

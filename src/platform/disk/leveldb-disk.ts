@@ -20,7 +20,10 @@ type Store = ClassicLevel<Uint8Array, Uint8Array>;
  * they are read.
  */
 const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
-/** What one trip to LevelDB's thread may bring. With the default of 16 KiB, a range takes many trips. */
+/**
+ * How many bytes one call to LevelDB's thread may read ahead. With the default of 16 KiB, a range takes many
+ * calls.
+ */
 const READ_AHEAD_BYTES = 1024 * 1024;
 
 /**
@@ -64,8 +67,9 @@ async function openStore(directory: string, options: { createIfMissing: boolean 
 }
 
 /**
- * LevelDB does not sync its first manifest, so a power cut can leave `CURRENT` naming an empty file. It replaces that manifest
- * before it takes a write. So a store that still names it, and has no record anywhere, can be created again.
+ * Repairs a store whose creation a power cut interrupted. LevelDB does not sync its first manifest, so
+ * `CURRENT` can name an empty file. LevelDB replaces that manifest before it takes a write. A store that
+ * still names it and has no record can therefore be created again.
  */
 async function undoCutCreation(directory: string): Promise<void> {
   const path = join(directory, 'CURRENT');
@@ -81,7 +85,10 @@ async function checkStore(directory: string): Promise<void> {
   if (damage !== null) throw new EvenkeelError('corrupt', `the store ${directory} is damaged: ${damage}`);
 }
 
-/** LevelDB skips a log of recent writes that it cannot read, and then deletes it. So it must not get that far. */
+/**
+ * Reads each of LevelDB's write-ahead logs once, and throws if one cannot be read. LevelDB itself would skip
+ * such a log and then delete it.
+ */
 async function readLogs(directory: string): Promise<void> {
   for (const name of await list(directory))
     if (/^\d+\.log$/.test(name)) await readWhole(join(directory, name));
@@ -122,7 +129,7 @@ class LevelStore implements KeyValueStore {
         ...range,
         highWaterMarkBytes: Math.ceil(maxBytes ?? READ_AHEAD_BYTES),
       });
-      // One call of `nextv` ends with the row that passes the mark.
+      // One call of `nextv` ends with the row that passes the limit on bytes.
       try {
         const rows = await (maxBytes === undefined ? iterator.all() : iterator.nextv(range.limit));
         return rows.map(([key, value]) => [plain(key), plain(value)]);
@@ -186,7 +193,10 @@ async function makeDirectory(directory: string): Promise<void> {
   }
 }
 
-/** The parent may be closed to this user, as with mode 711, or on a read-only file system that has no sync. */
+/**
+ * Syncs the parent of a directory, where that is possible. The parent may be unreadable for this user, as
+ * with mode 711, or lie on a read-only file system.
+ */
 async function syncParent(directory: string): Promise<void> {
   try {
     await syncDirectory(dirname(resolve(directory)));
@@ -300,7 +310,10 @@ async function sizeOfContent(directory: string): Promise<number> {
   return sizes.reduce((sum, bytes) => sum + bytes, 0);
 }
 
-/** LevelDB may delete a file at any time, and only root may read the `lost+found` of a volume. */
+/**
+ * Returns the size of a file or directory, or 0 if it is gone or unreadable. LevelDB may delete a file at any
+ * time, and only root may read the `lost+found` of a volume.
+ */
 async function sizeOf(path: string): Promise<number> {
   try {
     const found = await stat(path);
@@ -330,7 +343,10 @@ async function lock(path: string): Promise<() => Promise<void>> {
   }
 }
 
-/** The lock store has no data. If it is damaged, this recreates it around its LOCK file, which carries the lock. */
+/**
+ * Opens the empty store that serves as a lock. A damaged one is created again, but its LOCK file is kept,
+ * because that file carries the lock.
+ */
 async function openLockStore(path: string): Promise<Store> {
   try {
     return await openLevel(path, true);
@@ -402,8 +418,8 @@ function isLocked(error: unknown): boolean {
 }
 
 /**
- * LevelDB and `fs` return Buffers, whose `slice` differs from that of a Uint8Array. The rest of the code gets
- * plain arrays.
+ * Returns the bytes as a plain Uint8Array, without copying. LevelDB and `fs` return Buffers, whose `slice`
+ * behaves differently.
  */
 function plain(data: Uint8Array): Uint8Array {
   return new Uint8Array(data.buffer, data.byteOffset, data.byteLength);

@@ -15,7 +15,7 @@ const FOOTER_BYTES = 48;
 const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 /** The compression type and checksum after every block. */
 const TRAILER_BYTES = 5;
-/** Checked in one turn of the event loop. */
+/** The bytes of a table that are checked in one turn of the event loop. */
 const SLICE_BYTES = 512 * 1024;
 const LOG_BLOCK_BYTES = 32 * 1024;
 const LOG_HEADER_BYTES = 7;
@@ -138,7 +138,7 @@ function applyEdit(edit: Cursor, tables: Map<number, number>): void {
   }
 }
 
-/** Lets the event loop turn between slices. */
+/** Whether all blocks of a table have valid checksums. It yields to the event loop between slices. */
 async function isWhole(table: Buffer): Promise<boolean> {
   let sliceBytes = 0;
   try {
@@ -178,7 +178,7 @@ function checkedBlock(table: Buffer, { offset, bytes }: Handle): Buffer {
   return table.subarray(offset, end);
 }
 
-/** Returns the values of an index block. Each is a handle. */
+/** Returns the handles (offset and size) of the blocks that an index block lists. */
 function handlesIn(block: Buffer): Handle[] {
   const restarts = block.readUInt32LE(block.byteLength - 4);
   const entries = new Cursor(block.subarray(0, block.byteLength - 4 - 4 * restarts));

@@ -13,7 +13,7 @@ import { dirname } from 'node:path';
 import { EvenkeelError } from '../../errors.ts';
 import { checkSize, decodeLeniently } from '../encoding/text-file.ts';
 
-/** Far more than a bundle of all public CAs takes. */
+/** The largest file that is read. A bundle of all public CAs takes far less. */
 const MAX_BYTES = 8 * 1024 * 1024;
 const CHUNK_BYTES = 64 * 1024;
 
@@ -84,7 +84,7 @@ function read(path: string): { text: string; stats: Stats } {
   }
 }
 
-/** The file may be a pipe, whose size is not known. */
+/** Reads a file to its end in chunks, because it may be a pipe, whose size is not known. */
 function readAll(file: number, path: string): Buffer {
   const chunk = Buffer.alloc(CHUNK_BYTES);
   const chunks: Buffer[] = [];

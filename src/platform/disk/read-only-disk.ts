@@ -8,7 +8,7 @@ import { createLevelDisk } from './leveldb-disk.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { readTables } from './leveldb-tables.ts';
 
-/** LevelDB's lists of tables and its logs of recent writes. */
+/** Matches the files that are copied, and not linked: LevelDB's manifests and write-ahead logs. */
 const COPIED = /^(CURRENT|MANIFEST-\d+|\d+\.log)$/;
 
 /**
@@ -24,7 +24,7 @@ export function createReadOnlyDisk(): Disk {
     openFixedFile: (path, sizeBytes) => openInMemory(real, path, sizeBytes),
     makeDirectory: async () => {},
     replaceFile: async (path, data) => void replaced.set(path, data),
-    // The store has the lock that matters.
+    // The directory's lock is not taken. LevelDB's own lock on the store is enough to detect a running node.
     lock: async () => async () => {},
     list: (directory) => real.list(directory),
     readFile: async (path) => replaced.get(path) ?? real.readFile(path),
@@ -42,16 +42,18 @@ async function openInMemory(disk: Disk, path: string, sizeBytes: number): Promis
   };
 }
 
-/** LevelDB changes files even if it only reads. So it gets a directory of its own, with the same content. */
+/** Opens a temporary copy of a store, because LevelDB changes files even when it only reads. */
 async function openCopy(disk: Disk, directory: string): Promise<KeyValueStore> {
   const content = await contentOf(disk, directory);
   const failures: string[] = [];
-  // A container with a read-only root has shared memory, or at least the volume of its data.
+  // Several places are tried, because in a container with a read-only root only shared memory or the data
+  // volume may be writable.
   for (const place of new Set([tmpdir(), '/var/tmp', '/dev/shm', dirname(directory)])) {
     try {
       return await openIn(place, disk, content);
     } catch (error) {
-      // An EvenkeelError is about the store, unless LevelDB has run out of space here.
+      // An EvenkeelError concerns the store itself, so another place would not help, unless this place has
+      // run out of space.
       const errno = error instanceof EvenkeelError ? error.data['errno'] : codeOf(error);
       if (error instanceof EvenkeelError && errno !== 'ENOSPC' && errno !== 'EDQUOT') throw error;
       failures.push(`${place}: ${String(errno)}`);
@@ -74,7 +76,8 @@ async function contentOf(disk: Disk, directory: string): Promise<Content> {
   const copied = new Map<string, Uint8Array>();
   for (const name of await disk.list(directory)) {
     const path = join(directory, name);
-    // Tables are large, and LevelDB never changes one in use. The link to LOCK makes it take the original's lock.
+    // Tables are linked, because they are large and LevelDB never changes one. LOCK is linked, so that the
+    // copy takes the original's lock.
     if (tables.has(name) || (name === 'LOCK' && (await isWritable(path)))) linked.push(name);
     const bytes = COPIED.test(name) ? await disk.readFile(path) : null;
     if (bytes !== null) copied.set(name, bytes);

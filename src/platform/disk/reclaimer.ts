@@ -21,13 +21,19 @@ import { unawaited } from '../unawaited.ts';
 import type { KeyRange } from './disk.ts';
 
 const MIB = 2 ** 20;
-/** A span with fewer dead bytes waits. More live bytes than this between two ranges put them into separate spans. */
+/**
+ * A span with fewer dead bytes than this is not compacted yet. Two ranges with more live bytes than this
+ * between them belong to separate spans.
+ */
 const WORTHWHILE_BYTES = 8 * MIB;
 /** One compaction covers at most this much, because LevelDB's own compactions and `close` wait for it. */
 const SLICE_BYTES = 64 * MIB;
 /** The least pause before a pass, ms. Deletions that follow each other closely share a pass. */
 const MIN_PAUSE_MS = 2_000;
-/** The pause is also this many times as long as the last pass took, which leaves most of the disk's time to writes. */
+/**
+ * The pause before a pass is at least this many times as long as the last pass took, which leaves most of the
+ * disk's time to writes.
+ */
 const PAUSE_PER_PASS = 9;
 /** The longest pause, so that dead keys do not pile up after one large deletion, ms. */
 const MAX_PAUSE_MS = 20_000;
@@ -54,7 +60,9 @@ export class Reclaimer {
   readonly #store: Compactable;
   readonly #clock: Clock;
   readonly #timer: ResettableTimer;
-  /** By first key. A log that is trimmed again replaces its range with a longer one. */
+  /**
+   * The deleted ranges, by first key. When a log is trimmed again, its longer range replaces the earlier one.
+   */
   readonly #dead = new Map<string, KeyRange>();
   #pass: Promise<void> | null = null;
   #hasNews = false;
@@ -75,7 +83,7 @@ export class Reclaimer {
     this.#schedule();
   }
 
-  /** Resolves once the slice under way has ended. */
+  /** Stops the reclaimer. Resolves once the compaction that is under way has ended. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer.clear();
@@ -110,7 +118,7 @@ export class Reclaimer {
     for (const range of [...this.#dead.values()].sort((a, b) => Buffer.compare(a.gte, b.gte))) {
       if (this.#isStopped) return [];
       const last = spans.at(-1);
-      // A log that is deleted whole has a range that covers the range of its trims.
+      // Ranges may overlap: the range of a log that was deleted whole covers the range of its earlier trims.
       const gte = last !== undefined && Buffer.compare(last.lt, range.gte) > 0 ? last.lt : range.gte;
       const deadBytes = await this.#sizeOf({ gte, lt: range.lt });
       if (deadBytes === 0) {
@@ -155,7 +163,7 @@ export class Reclaimer {
     return Buffer.compare(range.gte, range.lt) < 0 ? this.#store.sizeOf(range) : 0;
   }
 
-  /** Keeps a range that `add` has replaced during the pass. */
+  /** Forgets a range that was compacted, unless `add` has replaced it with a longer one during the pass. */
   #forget(range: KeyRange): void {
     if (this.#dead.get(nameOf(range)) === range) this.#dead.delete(nameOf(range));
   }

@@ -53,7 +53,10 @@ export class RotatingFile {
     this.#file = null;
   }
 
-  /** The file that is at the path now. */
+  /**
+   * Returns the file that is at the path now, and opens it if another program has moved or deleted the old
+   * one.
+   */
   #current(): Target {
     if (this.#file === null) return this.#open();
     const { descriptor, opened } = this.#file;
@@ -68,7 +71,7 @@ export class RotatingFile {
     }
   }
 
-  /** Keeps the open file if it fails. */
+  /** Opens the file at the path. If that fails, the file that was open stays open. */
   #open(): Target {
     // A device or link such as /dev/stdout must be neither renamed nor made private.
     if (lstatSync(this.#path, { throwIfNoEntry: false })?.isFile() === false)
@@ -85,7 +88,8 @@ export class RotatingFile {
   #rotate(): void {
     this.close();
     const nameOf = (age: number): string => (age === 0 ? this.#path : `${this.#path}.${age}`);
-    // Only up to the first gap, so that a rotation that fails again and again deletes nothing more.
+    // Files are shifted only up to the first missing number, so that a rotation that fails repeatedly deletes
+    // no further files.
     let free = 0;
     while (free < ROTATED_FILES && existsSync(nameOf(free))) free += 1;
     for (let age = free; age > 0; age -= 1) renameSync(nameOf(age - 1), nameOf(age));

@@ -1,13 +1,16 @@
 import { crc32 } from 'node:zlib';
 import type { Disk, FixedFile } from './disk.ts';
 
-/** The slots lie in different pages and sectors, so that a torn write damages only one. */
+/**
+ * The distance between the two slots. They lie in different pages and sectors, so that a torn write damages
+ * only one.
+ */
 const SLOT_STRIDE_BYTES = 4096;
 /** A slot starts with a checksum of 4 bytes and a sequence number of 8. */
 const HEADER_BYTES = 12;
 
 export interface Slot {
-  /** 0 in a slot that was never written. */
+  /** The number of the write. It is 0 in a slot that was never written. */
   readonly sequence: number;
   readonly payload: Buffer;
 }
@@ -22,7 +25,10 @@ export class TwoSlotFile {
     this.#nextOffset = nextOffset;
   }
 
-  /** `newest` is the valid slot with the higher sequence number, or `null` if both are damaged. */
+  /**
+   * Opens the file. `newest` is the valid slot with the higher sequence number, or `null` if both slots are
+   * damaged.
+   */
   static async open(
     disk: Disk,
     path: string,
@@ -37,7 +43,7 @@ export class TwoSlotFile {
       : { file: new TwoSlotFile(file, SLOT_STRIDE_BYTES), newest: first };
   }
 
-  /** One write at a time, each with a higher sequence number than the last. */
+  /** Writes a value. Calls must not overlap, and each needs a higher sequence number than the last. */
   async write({ sequence, payload }: Slot, sync: boolean): Promise<void> {
     const slot = Buffer.alloc(HEADER_BYTES + payload.byteLength);
     slot.writeBigUInt64BE(BigInt(sequence), 4);

@@ -3,9 +3,15 @@ import { keyProblem, parseStrictJson } from './strict-json.ts';
 import { positionOf } from '../text/text-position.ts';
 import { MAX_DEPTH, parseYaml } from './yaml.ts';
 
-/** No list of a file is longer than the shards of the largest cluster. The checks of the rows name closer limits. */
+/**
+ * The limits on a JSON file. No list may be longer than the number of shards in the largest cluster. The
+ * checks of each kind of file set tighter limits.
+ */
 const JSON_LIMITS = { maxDepth: MAX_DEPTH, maxItems: 2_000_000 };
-/** JSON begins with a bracket, and its first key has quotes. A comment of JavaScript means JSON too. */
+/**
+ * Matches text that is probably JSON: it begins with a bracket and a quoted key, or with a JavaScript
+ * comment.
+ */
 const LOOKS_LIKE_JSON = /^\s*(?:\/[/*]|[[{][\s[{]*(?:["\]}/]|$))/;
 /** Longer YAML is parsed in slices, so that an export of any size fits into memory. */
 const MAX_WHOLE_CHARS = 2 * 1024 * 1024;
@@ -55,7 +61,10 @@ function parseInSlices(text: string, name: string): Record<string, unknown> {
   return Object.fromEntries(entries);
 }
 
-/** A key with a list below it is cut between items: a dash with the indentation of the first always begins one. */
+/**
+ * Parses one top-level key of a YAML map. If its value is a list, the list is parsed in slices that are cut
+ * between items. A dash with the indentation of the first dash always begins an item.
+ */
 function parseSection(section: string, name: string, linesBefore: number): [string, unknown][] {
   const [head, key = '', indent] = /^(\w+):(?:[ \t]*(?:#.*)?\r?\n)+(?=( *)- )/.exec(section) ?? [];
   if (head === undefined) return Object.entries(parseOne(section, name, linesBefore) ?? {});

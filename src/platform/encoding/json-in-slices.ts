@@ -6,7 +6,10 @@ import { nextTurn } from '../slices.ts';
 const NODES_AT_ONCE = 500;
 /** Characters written per turn of the event loop. That takes about a millisecond. */
 const CHARS_PER_TURN = 128 * 1024;
-/** Each piece becomes a WebSocket fragment, and `ws` drops a connection at 16,384 fragments of one message. */
+/**
+ * The size of a piece. Each piece becomes a WebSocket fragment, and `ws` drops a connection at 16,384
+ * fragments of one message.
+ */
 const PIECE_CHARS = 32 * 1024;
 
 /** A text in consecutive pieces. They are never joined, because the length of a string is limited. */
@@ -108,7 +111,10 @@ export function isSmall(value: unknown): boolean {
   return hasAtMostNodes(value, NODES_AT_ONCE);
 }
 
-/** Whether a value and all values in it are at most this many. It looks at no more than that. */
+/**
+ * Whether a value, counted together with all values nested in it, has at most `most` nodes. The count stops
+ * there.
+ */
 export function hasAtMostNodes(value: unknown, most: number): boolean {
   return nodes(value, most + 1) <= most;
 }

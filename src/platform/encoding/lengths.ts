@@ -1,13 +1,14 @@
 import { EvenkeelError } from '../../errors.ts';
 
-/** The most items of a list, and keys of a map, that has no limit of its own. */
+/** The default limit on the items of a list and on the keys of a map. */
 export const MAX_ITEMS = 10_000;
-/** Lists and maps within each other. */
+/** How deeply lists and maps may be nested. */
 const MAX_DEPTH = 64;
 const MAX_PLACE_CHARS = 200;
 
 /**
- * For the JSON of a request. Lengths are checked once its id is known, so that the response can name the request.
+ * The limits for parsing the JSON of a request. Lengths are checked later, once the request's id is known, so
+ * that the error response can name the request.
  */
 export const REQUEST_JSON = { maxDepth: MAX_DEPTH, maxItems: Infinity };
 

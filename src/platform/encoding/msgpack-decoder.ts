@@ -1,5 +1,6 @@
-// Every member must read the same text from the same bytes. msgpackr cannot promise that: whether it keeps a leading
-// U+FEFF depends on the length of the string and on its optional native code. It also has no limit on nesting.
+// This file is our own MessagePack decoder, because every member must read the same text from the same bytes.
+// msgpackr cannot promise that: whether it keeps a leading U+FEFF depends on the length of the string and on
+// its optional native code. It also has no limit on nesting.
 import { EvenkeelError } from '../../errors.ts';
 
 /** No message, entry or row nests this deep. */
@@ -40,7 +41,10 @@ export function decodeStoredAt(bytes: Uint8Array, start: number): { value: unkno
   return { value, end: decoder.at };
 }
 
-/** Short ASCII strings that were read lately, by hash. Keys and ids repeat, and making a string costs the most. */
+/**
+ * A cache of short ASCII strings that were read recently, by hash. Keys and ids repeat, and creating strings
+ * is the costliest part of decoding.
+ */
 const recent = new Array<string>(4_096).fill('');
 const MAX_RECENT_BYTES = 24;
 
@@ -133,7 +137,10 @@ class Decoder {
     return map;
   }
 
-  /** The key ends at the current position. */
+  /**
+   * Throws if a map key is `__proto__`, is not valid UTF-8 or repeats. The key must end at the decoder's
+   * current position.
+   */
   #checkKey(map: object, key: string): void {
     if (key === '__proto__') throw refusal('the key "__proto__", which is not allowed');
     if (key.includes('\uFFFD')) {
@@ -146,7 +153,10 @@ class Decoder {
       throw refusal(`the key ${JSON.stringify(key.slice(0, MAX_KEY_CHARS_SHOWN))} twice in a map`);
   }
 
-  /** Checks an array or a map before its values are read. Each takes at least one byte. */
+  /**
+   * Checks the declared length and the depth of an array or map before its values are read. Each value takes
+   * at least one byte.
+   */
   #open(values: number, depth: number): void {
     if (values > this.#bytes.length - this.at) throw new TruncatedValue('a length');
     if (depth >= MAX_MSGPACK_NESTING) throw refusal(`more than ${MAX_MSGPACK_NESTING} levels`);

@@ -1,9 +1,12 @@
-// The only module that knows msgpackr. This entry loads no native code.
+// This is the only module that imports msgpackr. The entry point that it uses loads no native code.
 import { Packr } from 'msgpackr/pack';
 
 export { decodeFrame, decodeStored, decodeStoredAt, TruncatedValue } from './msgpack-decoder.ts';
 
-/** A label may be named `toJSON`. Records would decode to wrong fields where two ends differ. */
+/**
+ * `toJSON` is not called, because a user's label may have that name. msgpackr's record extension is off,
+ * because it decodes to wrong fields if the two ends know different structures.
+ */
 const packr = new Packr({ useRecords: false, useToJSON: false });
 
 /**
@@ -23,7 +26,10 @@ export function encodeFrame(message: unknown): Uint8Array {
   return new Uint8Array(packr.pack(portable(message)));
 }
 
-/** Returns the value itself if msgpackr writes it in the standard way, and else a copy that it does. */
+/**
+ * Prepares a value so that msgpackr writes standard MessagePack: large integers become bigints, and
+ * `undefined` is removed. A value that needs no change is not copied.
+ */
 function portable(value: unknown): unknown {
   if (typeof value === 'number') {
     const isLong = (value > 0xffff_ffff || value < -0x8000_0000) && Number.isSafeInteger(value);

@@ -5,7 +5,7 @@ const BYTE_ORDER_MARK = '\uFEFF';
 
 /** Limits that are checked before any value is built. */
 export interface JsonLimits {
-  /** Lists and objects within each other. */
+  /** How deeply lists and objects may be nested. */
   readonly maxDepth: number;
   /** The items of one list, or the keys of one object. */
   readonly maxItems: number;
@@ -34,12 +34,15 @@ export function parseStrictJson(text: string, name: string, limits: JsonLimits =
 
 /** A list or object whose end is still to come. */
 interface Open {
-  /** Null for a list. */
+  /** The keys seen so far in an object, or `null` for a list. */
   readonly keys: Set<string> | null;
   items: number;
 }
 
-/** Throws at a limit. Returns what is wrong with the first bad key, which means something only if the text is JSON. */
+/**
+ * Scans the text, and throws if it exceeds a limit. Returns a message about the first repeated or forbidden
+ * key, or `null`. That message is only meaningful if the text turns out to be valid JSON.
+ */
 function scan(json: string, name: string, { maxDepth, maxItems }: JsonLimits): string | null {
   const placed = (at: number, problem: string): string =>
     `${name}, line ${positionOf(json, at).line}: ${problem}`;

@@ -6,7 +6,7 @@ import { bytesText } from '../text/byte-sizes.ts';
 
 /** 512 MiB: no string can be longer. */
 const MAX_FILE_BYTES = constants.MAX_STRING_LENGTH;
-/** No text has these, not even in UTF-16. */
+/** Four zero bytes in a row show that a file is binary: no text has them, not even in UTF-16. */
 const ZEROS = Buffer.alloc(4);
 
 /** Returns the name of a file for messages. */
@@ -92,7 +92,8 @@ export function decodeLeniently(bytes: Uint8Array): string {
 }
 
 function tryDecode(bytes: Buffer): string | null {
-  // Without a byte order mark, UTF-16 shows by its first character, which is ASCII in all our formats.
+  // UTF-16 without a byte order mark is recognised by a zero byte in its first character, which is ASCII in
+  // all our formats.
   const start = bytes.toString('hex', 0, 3);
   const utf16 = /^(?:fffe|..00)/.test(start) ? 'utf-16le' : /^(?:feff|00)/.test(start) ? 'utf-16be' : null;
   if (utf16 === null) return isUtf8(bytes) ? bytes.toString('utf8', start === 'efbbbf' ? 3 : 0) : null;

@@ -1,4 +1,5 @@
-// Not by name: the banner that many bundles begin with declares `createRequire` too.
+// The module is imported as a whole, because many bundlers put a banner first that declares `createRequire`
+// too.
 import * as modules from 'node:module';
 import type * as Yaml from 'yaml';
 import { EvenkeelError } from '../../errors.ts';
@@ -11,7 +12,10 @@ export const MAX_DEPTH = 64;
 export const MAX_YAML_BYTES = 8 * 1024 * 1024;
 const MAX_TOKENS = 1_500_000;
 const MAX_ITEMS = 100_000;
-/** Enough for an alias in each resource of one `apply`. Aliases within aliases multiply. */
+/**
+ * The most aliases in a file, which is enough for one in each resource of an `apply`. The limit is needed
+ * because nested aliases multiply.
+ */
 const MAX_ALIASES = 10_000;
 
 /** Loads the `yaml` package at its first use, which most commands and every node never reach. */
@@ -43,7 +47,8 @@ export function parseYaml(text: string, name: string, linesBefore = 0): YamlDocu
   const composer = new Composer({ merge: true, stringKeys: true, uniqueKeys: false, logLevel: 'error' });
   const source = text.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n');
   const documents: YamlDocument[] = [];
-  // The package makes an Error for every mistake. For a megabyte of commas, their stacks would take gigabytes.
+  // Stack traces are turned off while parsing. The package creates an Error for every mistake, and for a
+  // megabyte of commas their stacks would take gigabytes.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   try {
@@ -118,7 +123,7 @@ function valueOf(document: Yaml.Document, text: string, placeAt: PlaceAt): unkno
 
 function problemText({ code, message, pos }: Yaml.YAMLError, text: string): string {
   if (code === 'NON_STRING_KEY') return 'a key must be text, not a list, map or {{ template }}';
-  // Text from a web page often has them, and nobody can see them.
+  // Text that was copied from a web page often has no-break spaces, and nobody can see them.
   const hasNoBreakSpace = text.slice(pos[0], pos[1] + 1).includes('\u00A0');
   return hasNoBreakSpace ? `${message}; replace the no-break space (U+00A0) with a space` : message;
 }

@@ -1,6 +1,6 @@
 import type { Writable } from 'node:stream';
 
-/** Lines that wait in memory for a slow reader, at most. Further ones are lost. */
+/** The most bytes of log lines that wait in memory for a slow reader. Further lines are lost. */
 export const MAX_UNREAD_LOG_BYTES = 4 * 1024 * 1024;
 
 /** Where a log goes. A full disk, or a reader that has stalled or left, costs lines and never stops the process. */
@@ -14,7 +14,7 @@ export class LogDestination {
 
   constructor(stream: Writable) {
     this.#stream = stream;
-    // The callback of each write gets its error.
+    // The `error` event is ignored, because the callback of each write gets the error too.
     if (!stream.listeners('error').includes(ignore)) stream.on('error', ignore);
   }
 

@@ -9,15 +9,15 @@ import { withoutSecrets } from '../text/secrets.ts';
  * known.
  */
 export interface Logger {
-  /** Details for somebody who looks into a problem. */
+  /** Logs details for somebody who investigates a problem. */
   debug(fields: object, message: string): void;
-  /** What an operator may want to know later. */
+  /** Logs something that an operator may want to know later. */
   info(fields: object, message: string): void;
-  /** What the node copes with, and an operator should know. */
+  /** Logs a problem that the node copes with, but that an operator should know about. */
   warn(fields: object, message: string): void;
-  /** Something failed. */
+  /** Logs a failure. */
   error(fields: object, message: string): void;
-  /** The node stops because of this. */
+  /** Logs the reason why the node stops. */
   fatal(fields: object, message: string): void;
   /** Returns a logger that adds these fields to every line. */
   child(fields: Record<string, unknown>): Logger;
@@ -38,7 +38,7 @@ export function createLogger(options: {
       level: options.level,
       base: { node: options.node },
       timestamp: pino.stdTimeFunctions.isoTime,
-      // JSON escapes only the first 32 control characters.
+      // Control characters are escaped here, because JSON escapes only the first 32 of them.
       hooks: { streamWrite: (line) => `${printable(withoutSecrets(line).trimEnd())}\n` },
       formatters: { level: (label) => ({ level: label }) },
     },

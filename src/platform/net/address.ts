@@ -1,4 +1,4 @@
-/** RFC 1035, 2.3.4. */
+/** The longest host name (RFC 1035, 2.3.4). */
 const MAX_HOST_LENGTH = 253;
 
 /**
@@ -12,7 +12,10 @@ export function parseAddress(text: string): { host: string; port: number } | nul
   return host !== undefined && port <= 65_535 ? { host, port } : null;
 }
 
-/** Returns `host:port` for an endpoint, which is that already or a URL without a path; null for any other text. */
+/**
+ * Returns `host:port` for an endpoint that is given as `host:port` or as a URL without a path. Returns null
+ * for any other text.
+ */
 export function addressOfEndpoint(endpoint: string): string | null {
   const url = /^(?:http|ws)(s?):\/\/([^/]*)\/?$/.exec(endpoint);
   const usualPort = url?.[1] === 's' ? 443 : 80;

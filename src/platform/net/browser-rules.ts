@@ -2,7 +2,10 @@ import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { TLSSocket } from 'node:tls';
 
-/** On every HTTP response: no inline script, no frame around it, no guessing of types, no cache. */
+/**
+ * The headers of every HTTP response. They forbid inline scripts, embedding in a frame, guessing of content
+ * types, and caching.
+ */
 export const BROWSER_HEADERS: Readonly<Record<string, string>> = {
   'content-security-policy':
     "default-src 'self'; object-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -24,18 +27,25 @@ export function isFromForeignPage(request: IncomingMessage, listed: ReadonlySet<
   if (origin === undefined) return false;
   const { host = '', 'x-forwarded-host': forwarded } = request.headers;
   if (isOriginOf(host, origin)) return false;
-  // A proxy that replaces `Host` keeps the browser's in this header. A page cannot set it without the listener's consent.
+  // A proxy that replaces `Host` keeps the browser's value in `X-Forwarded-Host`. A page cannot set that
+  // header without the listener's consent.
   const [outer = ''] = String(forwarded ?? '').split(',');
   return !isOriginOf(outer, origin) || !isKnownHost(outer, request, listed);
 }
 
-/** Whether a browser opens `/` in a window of its own. The page with the link cannot read that window. */
+/**
+ * Whether the request is a browser's navigation to `/`, as when somebody clicks a link to the console. That
+ * is harmless, because the page with the link cannot read the response.
+ */
 function followsLink({ method, url = '', headers }: IncomingMessage): boolean {
   const isWindow = headers['sec-fetch-mode'] === 'navigate' && headers['sec-fetch-dest'] === 'document';
   return isWindow && method === 'GET' && url.split('?', 1)[0] === '/';
 }
 
-/** The scheme is not compared, because a proxy may end TLS. It only says which port may be left out. */
+/**
+ * Whether an `Origin` header names this host and port. The scheme is not compared, because a proxy may end
+ * TLS. The scheme only decides which port is the default.
+ */
 function isOriginOf(host: string, origin: string): boolean {
   if (!URL.canParse(origin)) return false;
   const page = new URL(origin);
@@ -44,14 +54,16 @@ function isOriginOf(host: string, origin: string): boolean {
 }
 
 /**
- * Whether the `Host` of a request is an IP address, `localhost`, a listed name or a name in the listener's certificate.
- * With DNS rebinding a page's own name leads here, so its origin looks like the listener's: only the name betrays it.
+ * Whether the `Host` of a request is an IP address, `localhost`, a listed name or a name in the listener's
+ * certificate. This guards against DNS rebinding, in which a foreign page's own name resolves to the
+ * listener, so that only the name gives the page away.
  *
- * @param listed - in lower case.
+ * @param listed - the allowed host names, in lower case.
  */
 export function isForKnownHost(request: IncomingMessage, listed: ReadonlySet<string>): boolean {
   const { host } = request.headers;
-  // HTTP/1.0, as some load balancers probe. Browsers always send one.
+  // A request without `Host` is allowed. Some load balancers probe with HTTP/1.0, and browsers always send
+  // the header.
   return host === undefined || isKnownHost(host, request, listed);
 }
 

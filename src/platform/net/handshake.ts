@@ -11,7 +11,10 @@ interface Verified {
   readonly described: Certificate;
 }
 
-/** Read once for each socket: an HTTP connection carries many requests, and Node returns the intermediates only once. */
+/**
+ * The verified certificate of each socket. It is read only once, because an HTTP connection carries many
+ * requests, and Node returns the intermediates only at the first call.
+ */
 const certificates = new WeakMap<TLSSocket, Verified | null>();
 
 /** Returns what is known about the other end of an HTTP request, or of the response to an upgrade. */

@@ -14,7 +14,7 @@ export interface Net {
   connect(address: string, options: ConnectOptions): Promise<Connection>;
   /** Binds `host:port`, and accepts connections on the given routes. */
   listen(address: string, options: ListenOptions): Promise<Listener>;
-  /** Of the process that owns the connections. Without it, no death is reported. */
+  /** Reports the death of the process that owns the connections. Without it, no death is reported. */
   readonly lifetime?: Lifetime | undefined;
 }
 
@@ -68,7 +68,10 @@ export interface ListenOptions {
   /** 2,500 by default. */
   readonly maxConnectionsPerAddress?: number | undefined;
   readonly tls?: ListenTls | undefined;
-  /** The listener has turned a client away. Strangers decide how often that happens. */
+  /**
+   * Called when the listener has refused a client. Anybody can cause a refusal, so the callback must cope
+   * with a flood.
+   */
   readonly onRefused?: ((refused: Refused) => void) | undefined;
 }
 
@@ -97,7 +100,7 @@ export interface TlsKeys {
 
 /** Keys that may change while a process runs. */
 export interface RotatingKeys {
-  /** The same object until they change. */
+  /** The keys in use. It is the same object until the keys change. */
   readonly current: TlsKeys;
   /** Calls back when a CA is no longer trusted. Returns a function that removes the callback. */
   onDistrust(callback: () => void): () => void;
@@ -151,8 +154,8 @@ export interface Connection {
    */
   send(data: string | Uint8Array, more?: boolean): void;
   /**
-   * Holds what is sent back until the end of this turn, and then writes it at once. Without this call, the first message
-   * of a turn leaves alone. Simulated connections do not have it.
+   * Buffers what is sent until the end of this turn, and then writes it all at once. Without this call, the
+   * first message of a turn is written by itself. Simulated connections do not have this method.
    */
   gather?(): void;
   /** Writes what is gathered now, for a process that has no further turn. */
@@ -162,9 +165,9 @@ export interface Connection {
   /** Drops the connection at once, without a close message. */
   terminate(): void;
   /**
-   * Drops the connection once more than `maxBytes` have arrived, even in an unfinished message: for as long as the other
-   * end is a stranger. Its bytes are read in turns. Returns a function that lifts the limit.
-   * Simulated connections do not have it.
+   * Drops the connection once more than `maxBytes` have arrived, even within an unfinished message, and reads
+   * its bytes in small slices. It is for a peer that has not authenticated yet. Returns a function that lifts
+   * the limit. Simulated connections do not have this method.
    */
   limitInput?(maxBytes: number): () => void;
   /** Stops reading from the socket until `resume`. Messages that were read already still arrive. */
@@ -177,11 +180,11 @@ export interface Connection {
   onClose: (code: number, reason: string) => void;
 }
 
-/** What the other end of a connection or request has shown. */
+/** What is known about the other end of a connection or request. */
 export interface Handshake {
   /** Its IP address, without the port. */
   readonly host: string;
-  /** By lower-case name. They may carry a token: never log them. */
+  /** The HTTP headers, by lower-case name. They may carry a token, so never log them. */
   readonly headers: Readonly<IncomingHttpHeaders>;
   /** Whether the connection uses TLS. */
   readonly encrypted: boolean;
@@ -189,10 +192,10 @@ export interface Handshake {
   readonly certificate: Certificate | null;
 }
 
-/** The subject alternative names of a certificate, and its end. */
+/** The subject alternative names of a certificate, and its expiry. */
 export interface Certificate {
   readonly uris: readonly string[];
   readonly dnsNames: readonly string[];
-  /** Ms since 1970. */
+  /** When the certificate expires, in ms since 1970. */
   readonly expiresAtMs: number;
 }

@@ -6,7 +6,10 @@ import { parseAddress } from './address.ts';
 import type { Net } from './net.ts';
 
 const RETRY_MS = 500;
-/** The name is unknown, the resolver is down, or the name still has the address of an earlier pod. */
+/**
+ * The errors of `listen` that may pass with time: the name is unknown, the resolver is down, or the name
+ * still has the address of an earlier pod.
+ */
 const NOT_YET: ReadonlySet<unknown> = new Set(['ENOTFOUND', 'EAI_AGAIN', 'EAI_FAIL', 'EADDRNOTAVAIL']);
 
 /**

@@ -11,7 +11,10 @@ export interface ListenerRefusal {
 /** How the reason begins if a client's certificate is refused. Clients rely on it. */
 export const CLIENT_CERTIFICATE = 'the client certificate';
 
-/** Repeats the body, because a WebSocket client reads only the head of a response. */
+/**
+ * The header that repeats the reason from the body, because a WebSocket client reads only the head of a
+ * response.
+ */
 const REASON_HEADER = 'evenkeel-refusal';
 const MAX_REASON_LENGTH = 300;
 /** How long a refused client may take to read the response, ms. */
@@ -57,7 +60,9 @@ function responseTo({ status, reason }: ListenerRefusal): { headers: Record<stri
   return { headers, body };
 }
 
-/** A reason may quote the other end. */
+/**
+ * Shortens a reason and replaces all but printable ASCII, because a reason may quote text from the other end.
+ */
 function plain(text: string): string {
   return text.slice(0, MAX_REASON_LENGTH).replaceAll(/[^ -~]/g, '?');
 }

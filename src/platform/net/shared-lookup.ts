@@ -2,7 +2,7 @@ import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { unawaited } from '../unawaited.ts';
 
-/** With an earlier answer at hand, a dial waits this long for the resolver, ms. */
+/** How long a dial waits for the resolver before it uses an earlier answer, in ms. */
 export const LOOKUP_PATIENCE_MS = 250;
 const MAX_NAMES = 10_000;
 
@@ -21,7 +21,8 @@ export function createSharedLookup(resolve = askSystem): LookupFunction {
       answers.set(host, found);
       return found;
     } catch (error) {
-      // The name is gone, and its address may belong to another machine now.
+      // If the name no longer exists, the earlier answer is dropped, because its address may belong to
+      // another machine now.
       if ((error as NodeJS.ErrnoException).code === 'ENOTFOUND') answers.delete(host);
       const last = answers.get(host);
       if (last === undefined) throw error;

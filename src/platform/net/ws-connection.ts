@@ -17,7 +17,10 @@ interface Accepted {
   readonly maxSilenceMs?: number | undefined;
 }
 
-/** Events that arrive before the owner can set its handlers wait until the end of that turn. */
+/**
+ * A `Connection` over a WebSocket. Events that arrive before its owner can set the handlers are delayed until
+ * the end of that turn.
+ */
 export class WebSocketConnection implements Connection {
   onMessage: (data: string | Uint8Array) => void = () => {};
   onClose: (code: number, reason: string) => void = () => {};
@@ -149,12 +152,17 @@ export class WebSocketConnection implements Connection {
   }
 }
 
-/** The protocol allows 123 bytes; a character takes at most four. */
+/**
+ * Shortens a close reason to the 123 bytes that the protocol allows. A character takes at most four bytes.
+ */
 function clipped(reason: string): string {
   return Buffer.byteLength(reason) > MAX_REASON_BYTES ? reason.slice(0, MAX_REASON_BYTES / 4) : reason;
 }
 
-/** `ws` returns views of a shared read buffer. A copy keeps that buffer from staying in memory. */
+/**
+ * Returns the bytes of a message in a buffer of their own. `ws` returns views of a shared read buffer, and
+ * such a view would keep the whole buffer in memory.
+ */
 function ownBytes(data: RawData): Uint8Array {
   const bytes = bytesOf(data);
   if (bytes.byteLength === bytes.buffer.byteLength) return bytes;

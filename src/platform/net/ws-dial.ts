@@ -50,7 +50,7 @@ export function connect(address: string, options: ConnectOptions): Promise<Conne
 }
 
 function tlsOptions({ keys, check, serverName }: DialTls): ConnectionOptions {
-  // Stated, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn the check off.
+  // `rejectUnauthorized` is set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn the check off.
   const options: ConnectionOptions = { secureContext: contextOf(keys), rejectUnauthorized: true };
   if (serverName !== undefined)
     options.checkServerIdentity = (_, certificate) => checkServerIdentity(serverName, certificate);
@@ -77,7 +77,7 @@ interface Failure {
 function failureOf(error: NodeJS.ErrnoException): Failure {
   const problem = error instanceof EvenkeelError ? error.message : certificateProblem(error.code);
   if (problem !== null) return { why: `its certificate ${problem}`, handshake: 'untrusted' };
-  // What OpenSSL makes of an HTTP response.
+  // OpenSSL reports these errors when the server answers a TLS handshake with plain HTTP.
   if (/wrong version number|packet length too long/.test(error.message))
     return { why: 'it does not use TLS', handshake: 'plain' };
   return { why: error.message, ...(error.code !== undefined && { cause: error.code }) };

@@ -22,7 +22,7 @@ const KEEP_ALIVE_MS = 620_000;
 /** A socket with more HTTP requests than this without a response is dropped. */
 export const MAX_PIPELINED = 32;
 
-/** A socket, for as long as it carries HTTP. */
+/** The state of a socket while it carries HTTP. */
 interface HttpClient {
   readonly restriction: Restriction | null;
   unanswered: number;
@@ -68,7 +68,7 @@ export async function listen(address: string, options: ListenOptions): Promise<L
     readHttp(http, socket);
   });
   server.on('connection', (socket) => gate.accept(socket));
-  // The process has run out of file descriptors. The port stays open.
+  // The server reports an error if the process has run out of file descriptors. The port stays open.
   server.on('error', ({ message }) => options.onRefused?.({ kind: 'limit', host: '', reason: message }));
   const close = async (): Promise<void> => {
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
@@ -86,7 +86,8 @@ function serveHttp(options: ListenOptions, parts: Parts): HttpServer {
   const { routes, http, probes = [], hosts = [] } = options;
   const names = new Set([parts.host, ...hosts].map((name) => name.toLowerCase()));
   const screen = (request: IncomingMessage, isProbe: boolean): Restriction | undefined => {
-    // Without HTTP a page can only upgrade, and then its browser sends an origin.
+    // On a listener without HTTP, a web page can only request an upgrade, and its browser then sends
+    // `Origin`.
     const mayBePage = http !== undefined || request.headers.origin !== undefined;
     let refusal = isProbe ? undefined : (parts.clients.get(request.socket)?.restriction ?? undefined);
     if (isFromForeignPage(request, names)) refusal ??= FOREIGN_PAGE;
@@ -116,7 +117,8 @@ function serveHttp(options: ListenOptions, parts: Parts): HttpServer {
   });
   const upgrades = new Map(Object.entries(routes).map(([path, route]) => [path, upgradeTo(route, parts)]));
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
-    // The earlier responses would be written into the new protocol.
+    // An upgrade is refused while responses are outstanding, because they would be written into the WebSocket
+    // stream.
     if (parts.clients.get(socket)?.unanswered !== 0) return void socket.destroy();
     if (!wantsWebSocket(request)) {
       socket.unshift(Buffer.concat([headWithoutUpgrade(request), head]));
@@ -128,14 +130,15 @@ function serveHttp(options: ListenOptions, parts: Parts): HttpServer {
     if (refusal === undefined && upgrade !== undefined) upgrade(request, socket, head);
     else refuseSocket(socket, refusal ?? { status: 404, reason: `no such path: ${pathOf(request)}` });
   });
-  // The server has no port of its own, and enforces its time limits only from this event on.
+  // The HTTP server has no port of its own, but it enforces its time limits only after a `listening` event.
   server.emit('listening');
   return server;
 }
 
 function readHttp(server: HttpServer, socket: Duplex): void {
   server.emit('connection', socket);
-  // Unless somebody else listens, Node's parser reads from the system, past the stream and its pace.
+  // A `data` listener makes Node's HTTP parser read through the stream. Without one, the parser reads
+  // directly from the system and bypasses `ReadTurns`.
   socket.off('data', ignore).on('data', ignore);
 }
 
@@ -145,7 +148,10 @@ function wantsWebSocket({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket';
 }
 
-/** A server may ignore an offer such as `Upgrade: h2c` (RFC 9110, 7.8), which Java and curl make unasked. */
+/**
+ * Rebuilds the head of a request without its `Upgrade` header, so that it can be served as plain HTTP. A
+ * server may ignore an offer such as `Upgrade: h2c` (RFC 9110, 7.8), which Java and curl make unasked.
+ */
 function headWithoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMessage): Buffer {
   const lines = rawHeaders.flatMap((name, i) =>
     i % 2 === 1 || name.toLowerCase() === 'upgrade' ? [] : [`${name}:${rawHeaders[i + 1]}\r\n`],

@@ -1,4 +1,7 @@
-// docs/internals/crashes.md has the argument for each step.
+// A life lock lets a restarted process prove that its predecessor has died, so that nobody has to wait for
+// the predecessor's lease to end. The lock is an abstract Unix socket, which the kernel frees only when its
+// process dies. A file beside it names the last holder. docs/internals/crashes.md has the argument for each
+// step.
 import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { lstatSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
@@ -7,23 +10,31 @@ import { join } from 'node:path';
 
 /** A lock that a process keeps for life. */
 export interface LifeLock {
-  /** Names this process. */
+  /** A random token that identifies this process. */
   readonly token: string;
-  /** The token of the last process that had the lock, if that has died with it. */
+  /** The token of the last process that had the lock, if that process died without releasing it. */
   readonly predecessor: string | null;
-  /** Frees the lock, so that it proves no death. */
+  /** Releases the lock in an orderly way, so that the next holder does not take this process for dead. */
   release(): void;
 }
 
-/** It is in memory, and outlasts the restart of a container within its pod. */
+/**
+ * The directory of the token files. It is in memory, and survives the restart of a container within its pod.
+ */
 const DIRECTORY = '/dev/shm';
 const PREFIX = 'evenkeel-';
-/** A process that crashes leaves its file. Where ids change with each start, only the newest files are kept. */
+/**
+ * The most token files that are kept. A process that crashes leaves its file behind, so the files would pile
+ * up where ids change with each start.
+ */
 const MOST_FILES = 1_000;
 
 let hasSwept = false;
 
-/** Returns `null` for any failure: without a lock, a failover only takes longer. */
+/**
+ * Takes the life lock with this name. Returns `null` for any failure, because without a lock a failover only
+ * takes longer.
+ */
 export async function takeLifeLock(name: string): Promise<LifeLock | null> {
   if (process.platform !== 'linux') return null;
   const server = createServer((socket) => socket.destroy())
@@ -58,7 +69,8 @@ function exchangeTokens(key: string, server: Server): LifeLock {
         if (server.listening) rmSync(path, { force: true });
         server.close();
       } catch {
-        // While the file stays, so must the lock.
+        // If the file cannot be removed, the lock must be kept too. Otherwise the next holder would take this
+        // process for dead.
       }
     },
   };
@@ -78,7 +90,10 @@ function sweep(): void {
     rmSync(path, { force: true });
 }
 
-/** Returns `null` unless it is a file of this user. Anybody can write to the directory. */
+/**
+ * Returns when a token file was written, or `null` unless it is a regular file of this user. Anybody can
+ * write to the directory.
+ */
 function writtenAtMs(path: string): number | null {
   const stats = lstatSync(path, { throwIfNoEntry: false });
   return stats?.isFile() === true && stats.uid === process.geteuid?.() ? stats.mtimeMs : null;

@@ -4,7 +4,7 @@ import type { LifeLock } from './life-lock.ts';
 
 /** How a process lets others know of its death (docs/internals/crashes.md). */
 export interface Lifetime {
-  /** This code runs in a worker thread, whose end says nothing about its process. */
+  /** Whether this code runs in a worker thread. The end of a thread says nothing about its process. */
   readonly isThread?: boolean;
   /** Calls back while the process exits, with the cause. Returns a function that removes the callback. */
   onExit(callback: (cause: string) => void): () => void;
@@ -12,15 +12,24 @@ export interface Lifetime {
   lock(name: string): Promise<LifeLock | null>;
 }
 
-/** A program may catch an error, log it and then exit. An older error is not the cause of the exit, ms. */
+/**
+ * An uncaught error counts as the cause of an exit if it happened at most this long before, in ms. A program
+ * may log such an error and exit a little later.
+ */
 const CAUSE_WITHIN_MS = 10_000;
 
 const callbacks = new Set<(cause: string) => void>();
-/** Each is passed once, or two copies of this library would pass each other for ever. */
+/**
+ * The exit listeners that our listener was already moved behind. It moves behind each only once, or two
+ * copies of this library would keep overtaking each other.
+ */
 const passed = new WeakSet<object>([exiting]);
 let uncaught: { readonly error: unknown; readonly atMs: number } | null = null;
 
-/** Its listeners only observe: they change neither whether the process exits, nor its code. */
+/**
+ * The `Lifetime` of the real process. Its listeners only observe: they change neither whether the process
+ * exits, nor its exit code.
+ */
 export const SYSTEM_LIFETIME: Lifetime = {
   isThread: !isMainThread,
   onExit(callback) {
@@ -39,7 +48,10 @@ export const SYSTEM_LIFETIME: Lifetime = {
   lock: async (name) => (await import('./life-lock.ts')).takeLifeLock(name),
 };
 
-/** The program's own exit handlers come first, because they may still save the shards that it owns. */
+/**
+ * Moves our exit listener behind one that the program adds. The program's own listeners run first, because
+ * they may still save the shards that it owns.
+ */
 function stayLast(event: string | symbol, listener: object): void {
   if (event !== 'exit' || passed.has(listener)) return;
   passed.add(listener);
@@ -61,7 +73,7 @@ function uncaughtText(): string {
       ? describeThrown(uncaught.error)
       : '';
   } catch {
-    // A program can throw a value that has no text.
+    // A program can throw a value that cannot be converted to text.
     return '';
   }
 }

@@ -1,11 +1,14 @@
 import { constants } from 'node:os';
 
-/** Shells report a process that a signal has ended as this number plus that of the signal. */
+/**
+ * A process that a signal has ended has this exit code plus the number of the signal, by the convention of
+ * shells.
+ */
 const SIGNALLED = 128;
 
 /**
- * Ends the process at SIGINT, SIGTERM or SIGHUP unless something else listens for the signal. The kernel does that for
- * every process but the first one of a container.
+ * Ends the process at SIGINT, SIGTERM or SIGHUP unless something else listens for the signal. The kernel does
+ * that by default for every process except the first one of a container.
  */
 export function endOnUnhandledSignals(): void {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {

@@ -1,7 +1,7 @@
 import { similar } from '../text/similar.ts';
 
 const PREFIX = 'EVENKEEL_';
-/** Kubernetes sets these for every service whose name begins with `evenkeel`. */
+/** Matches the variables that Kubernetes sets for every service whose name begins with `evenkeel`. */
 const SERVICE_LINK = /_(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT|PORT_\d+_\w+)$/;
 
 /** A variable of the environment that looks like ours, but that nothing reads. */

@@ -1,6 +1,6 @@
 /**
- * A token or a JWT, even if it is cut short. The group is the part that is not secret, so a name that
- * only looks like one can still be told.
+ * Matches a token or a JWT, even one that is cut short. The capture group is the part that is not secret. It
+ * stays visible, so that a name that only looks like a token can still be recognised.
  */
 const SECRETS = /(evk_[0-9a-f]{16}_|(?<![\w-])eyJ[\w-]+\.[\w-]+\.)[\w-]+/g;
 const WHOLE_TOKEN = /evk_[0-9a-f]{16}_[0-9a-f]{64}/;

@@ -18,7 +18,7 @@ export function didYouMean(words: readonly string[]): string | null {
   return words.length === 0 ? null : `did you mean ${words.join(' or ')}?`;
 }
 
-/** `min_in_sync`, `min-in-sync` and `minInSync` are the same word. */
+/** Normalises a word, so that `min_in_sync`, `min-in-sync` and `minInSync` compare as equal. */
 function letters(word: string): string {
   return word.toLowerCase().replace(/[\s_-]/g, '');
 }

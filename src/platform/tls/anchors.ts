@@ -62,7 +62,10 @@ function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boole
   return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
 }
 
-/** Trust settings override the extended key usage of a CA. Node calls that `keyUsage`. */
+/**
+ * Whether a CA's extended key usage (`keyUsage` in Node) allows client certificates. This must be checked
+ * first, because trust settings would override it.
+ */
 function maySignClients(ca: X509Certificate): boolean {
   return (ca.keyUsage as string[] | undefined)?.includes(CLIENT_AUTH) ?? true;
 }

@@ -1,14 +1,14 @@
-// The X.509 library needs this first.
+// The X.509 library needs this import to be loaded first.
 import 'reflect-metadata';
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 
-/** Every TLS 1.3 implementation has it (RFC 8446, 9.1). */
+/** The algorithm of new keys. Every TLS 1.3 implementation supports it (RFC 8446, 9.1). */
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-/** The CA that Helm makes has such a key. */
+/** The algorithm for signing with a CA that has an RSA key, such as the one that Helm makes. */
 const RSA = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' };
-/** RFC 5280, appendix A.1. */
+/** The longest common name (RFC 5280, appendix A.1). */
 const MAX_COMMON_NAME_LENGTH = 64;
 
 /** A certificate and its private key, as PEM texts. */
@@ -24,7 +24,7 @@ export interface Validity {
 
 /** What a certificate says about its owner. */
 export interface Subject extends Validity {
-  /** For people. No check reads it. */
+  /** The common name. It is for people, and no check reads it. */
   readonly name: string;
   readonly uris: readonly string[];
   /** DNS names and IP addresses. */
@@ -37,7 +37,8 @@ export async function createAuthority(validity: Validity): Promise<KeyPair> {
   const keys = await newKeys();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     ...validity,
-    // An old and a new CA share a bundle, so their names differ.
+    // The name has a random part, because an old and a new CA share a bundle during a rotation and must
+    // differ.
     name: [{ CN: [`evenkeel CA ${randomBytes(4).toString('hex')}`] }],
     keys,
     signingAlgorithm: ALGORITHM,
@@ -56,7 +57,8 @@ export async function issueCertificate(authority: KeyPair, subject: Subject): Pr
   const issuer = new x509.X509Certificate(authority.cert);
   const issuerKey = createPrivateKey(authority.key);
   const signingAlgorithm = issuerKey.asymmetricKeyType === 'rsa' ? RSA : ALGORITHM;
-  // Other tools derive the id of a key in other ways.
+  // The issuer's key id is taken from its certificate if it has one, because other tools derive the id in
+  // other ways.
   const { keyId } =
     issuer.getExtension(x509.SubjectKeyIdentifierExtension) ??
     (await x509.SubjectKeyIdentifierExtension.create(issuer.publicKey));

@@ -10,7 +10,7 @@ export function withMutualTls(net: Net, { keys, allowPlain, check }: Required<Li
     listen: (address, options) => net.listen(address, options),
     async connect(address, options) {
       try {
-        // TLS adds a round trip, and signatures on both ends.
+        // The time limit is doubled, because TLS adds a round trip and signatures on both ends.
         const timeoutMs = 2 * options.timeoutMs;
         return await net.connect(address, { ...options, timeoutMs, tls: { keys: keys.current, check } });
       } catch (error) {

@@ -4,7 +4,7 @@ import type { Certificate } from '../net/net.ts';
 export interface CertifiedName {
   readonly kind: string;
   readonly name: string;
-  /** With its `@`; empty if there is none. */
+  /** The `@<resources>` part with its `@`, or empty if there is none. */
   readonly limit: string;
 }
 

@@ -39,7 +39,8 @@ function contextOptions({ ca, cert, key }: TlsKeys): SecureContextOptions {
 
 /** The settings of a listener. It asks for a certificate, and leaves it to its owner to act on OpenSSL's verdict. */
 export function serverOptions(keys: TlsKeys): TlsOptions {
-  // Of two forms of one certificate, OpenSSL keeps the first.
+  // The intermediates with trust settings come first, because OpenSSL keeps the first of two forms of one
+  // certificate.
   const ca = keys.ca && new TrustAnchors(keys.ca).trustedIntermediates.join('') + keys.ca;
   return { ...contextOptions({ ...keys, ca }), requestCert: true, rejectUnauthorized: false };
 }

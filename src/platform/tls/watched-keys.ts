@@ -13,31 +13,40 @@ import { certificateProblem, contextOf, serverOptions } from './tls.ts';
 import { unawaited } from '../unawaited.ts';
 import { messageOf } from '../thrown.ts';
 
-/** The time between two looks at the files, ms. Unlike inotify, a look follows the links that Kubernetes swaps. */
+/**
+ * The time between two polls of the files, in ms. Unlike inotify, polling follows the links that Kubernetes
+ * swaps.
+ */
 const LOOK_EVERY_MS = 1_000;
 /** The log and the health check warn during this last part of a certificate's life. */
 const WARNING_PART = 0.1;
 const WARN_EVERY_MS = 3_600_000;
 
 export interface WatchedKeysOptions {
-  /** Has `ca.crt`, `tls.crt` and `tls.key`. */
+  /** The directory with `ca.crt`, `tls.crt` and `tls.key`. */
   readonly directory: string;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
-  /** Returns why the certificate is not this process's, in words that follow its name, or null. */
+  /**
+   * Returns why the certificate does not belong to this process, as a phrase that follows the file's name, or
+   * null if it does.
+   */
   readonly check: (certificate: Certificate) => string | null;
 }
 
 interface Loaded {
   readonly keys: TlsKeys;
   readonly own: X509Certificate;
-  /** Of the certificate, its intermediates and its CA: the one that expires first. */
+  /** Whichever expires first among the certificate, its intermediates and its CA. */
   readonly shortest: X509Certificate;
   /** The fingerprints of the CAs. */
   readonly trusted: readonly string[];
 }
 
-/** The keys of a node or broker, read again when their files change. Files that would not work never replace keys that do. */
+/**
+ * The TLS keys of a node or broker, which are read again when their files change. Unusable files never
+ * replace keys that work.
+ */
 export class WatchedKeys implements RotatingKeys {
   readonly #options: WatchedKeysOptions;
   readonly #onDistrust = new Set<() => void>();
@@ -65,7 +74,7 @@ export class WatchedKeys implements RotatingKeys {
     return this.#loaded.keys;
   }
 
-  /** The end of the certificate in use, or of an issuer if that comes first, ms since 1970. */
+  /** When the certificate in use expires, or one of its issuers if that comes first, in ms since 1970. */
   get expiresAtMs(): number {
     return Date.parse(this.#loaded.shortest.validTo);
   }
@@ -112,7 +121,8 @@ export class WatchedKeys implements RotatingKeys {
 
   async #recheck(): Promise<void> {
     const hasChanged = (await versionOf(this.#options.directory)) !== this.#version;
-    // A certificate that is not valid yet becomes valid without a change.
+    // Unusable files are read again even if they have not changed, because a certificate that is not valid
+    // yet becomes valid with time.
     if (hasChanged || this.#problem !== null) await this.#reloadInTurn();
     this.#warnOfExpiry();
     if (this.#timer !== null) this.#lookLater();
@@ -155,7 +165,7 @@ export class WatchedKeys implements RotatingKeys {
   }
 }
 
-/** Changes whenever one of the files does. */
+/** Returns a text that changes whenever one of the three files does. */
 async function versionOf(directory: string): Promise<string> {
   const paths = Object.values(tlsPathsIn(directory));
   const found = await Promise.all(paths.map((path) => stat(path).catch(() => null)));
@@ -193,7 +203,10 @@ function byExpiry(a: X509Certificate, b: X509Certificate): number {
   return Date.parse(a.validTo) - Date.parse(b.validTo);
 }
 
-/** A handshake in memory with these keys on both ends: OpenSSL judges chain, dates and usage as a peer will. */
+/**
+ * Tests the keys with a TLS handshake in memory that uses them on both ends. OpenSSL then judges chain, dates
+ * and usage as a peer will.
+ */
 async function shakeOwnHand(keys: TlsKeys): Promise<void> {
   const ends = duplexPair();
   try {

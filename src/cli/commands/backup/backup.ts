@@ -13,7 +13,7 @@ import { CliExit } from '../../framework/run.ts';
 import { readBackup } from './files.ts';
 import { fromCluster, fromDirectory } from './sources.ts';
 
-/** A backup has the verifiers of tokens. */
+/** A backup is readable only by its owner, since it has the verifiers of tokens. */
 const FILE_MODE = 0o600;
 
 interface BackupOptions {
@@ -117,7 +117,10 @@ async function writeBackup(session: Session, path: string, options: BackupOption
   });
 }
 
-/** Other commands end quietly when their reader goes away. A backup that nobody has taken is a failure. */
+/**
+ * Writes a backup to standard output. Unlike other commands, it fails if the reader goes away, since the
+ * backup is then not stored.
+ */
 async function writeToOutput(parts: AsyncIterable<Uint8Array>, environment: CliEnvironment): Promise<void> {
   let failure: string | undefined;
   environment.onOutputLost((code) => (failure = code));

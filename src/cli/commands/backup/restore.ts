@@ -66,7 +66,10 @@ export function defineRecover(command: CliCommand, environment: CliEnvironment):
   });
 }
 
-/** Recommends `recover` only if the directory is known to have more than the backup. */
+/**
+ * Returns advice for a directory that is not empty. It recommends `recover` only if the directory is known to
+ * be newer than the backup.
+ */
 async function usedDirectoryAdvice(
   directory: string,
   backup: Backup,
@@ -93,7 +96,7 @@ async function usedDirectoryAdvice(
   return `It ${what}: to restore this backup, move the directory aside and repeat the command`;
 }
 
-/** Warns of what the new cluster gets wrong although nothing fails. */
+/** Warns of the effects of a restore that cause no error, such as revoked tokens that work again. */
 async function warnOfBackup({ state }: Backup, environment: CliEnvironment): Promise<void> {
   const { hasNarrowEpochs } = await import('../../../state/index.ts');
   environment.note(
@@ -133,7 +136,10 @@ async function checkedFounder(
   return { nodeId, address };
 }
 
-/** Two quorums would give leases for the same shards. */
+/**
+ * Refuses if any member of the old cluster still listens, since two quorums would grant leases for the same
+ * shards.
+ */
 async function checkStopped(members: ReadonlyMap<string, string>): Promise<void> {
   const probes = [...members].map(async ([id, address]) =>
     (await listens(address)) ? [`${id} at ${address}`] : [],
@@ -147,7 +153,7 @@ async function checkStopped(members: ReadonlyMap<string, string>): Promise<void>
   );
 }
 
-/** Only opens a connection, so it needs no certificate. */
+/** Whether something listens at the address. It only opens a TCP connection, so it needs no certificate. */
 function listens(address: string): Promise<boolean> {
   const target = parseAddress(address);
   if (target === null) return Promise.resolve(false);

@@ -1,4 +1,5 @@
-// When a new backup may take the place of older ones: in a folder that names them after their times, or in one file.
+// Decides when a new backup may replace older ones, either in a folder of timestamped files or in a single
+// file.
 import { mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
@@ -13,7 +14,7 @@ import { codeOf } from '../../../platform/disk/errors.ts';
 import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
 
 const BACKUP = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.backup$/;
-/** What a killed run leaves behind. The chart of 0.2.0 wrote to `.new`. */
+/** Matches the temporary files that a killed run leaves behind. The Helm chart of 0.2.0 wrote to `.new`. */
 const LEFTOVER = /^\d{8}T\d{6}Z\.backup(?:\.new|(?:\.new)?\.[\da-f]{8}\.tmp)$/;
 
 interface Rotation {
@@ -22,7 +23,7 @@ interface Rotation {
   readonly mode: number;
   /** The time of this machine, ms since 1970. */
   readonly nowMs?: number;
-  /** Gets the path of each old file that stays, because no later backup continues it. */
+  /** Is called with the path of each old file that is kept, because no later backup continues its history. */
   readonly onSpared?: (path: string) => void;
 }
 
@@ -58,7 +59,7 @@ export async function storeInRotation(
     else onSpared?.(join(folder, each));
     next = old ?? next;
   }
-  // These go first, because they may be what fills the disk.
+  // Leftovers and all but one obsolete backup are deleted first, because they may be what fills the disk.
   await remove(folder, [...names.filter((each) => LEFTOVER.test(each)), ...obsolete.slice(1)]);
   await writeWholeFile(join(folder, name), [file], mode);
   await remove(folder, obsolete.slice(0, 1));
@@ -66,8 +67,9 @@ export async function storeInRotation(
 }
 
 /**
- * Returns the name of a new backup. People and scripts restore the file that sorts last, so the new one must do that whatever
- * the clocks say. It gets the earliest of the times with which it does, or else the second after the newest file.
+ * Returns the name of a new backup. People and scripts restore the file that sorts last, so the new one must
+ * sort last whatever the clocks say. It gets the earliest given time that achieves this, or else the second
+ * after the newest file.
  */
 function nameAfter(newestFirst: readonly string[], timesMs: readonly number[]): string {
   const newestMs = newestFirst.map(timeOf).find((ms) => !Number.isNaN(ms)) ?? -Infinity;
@@ -80,7 +82,10 @@ function timeOf(name: string): number {
   return Date.parse(name.replace(BACKUP, '$1-$2-$3T$4:$5:$6Z'));
 }
 
-/** Passes the parts of a backup on. After the last it throws `refused` unless they continue the backup that they are to replace. */
+/**
+ * Passes the parts of a backup on. After the last, it throws `refused` unless the backup continues the one
+ * that it is to replace.
+ */
 export async function* replacing(
   path: string,
   parts: AsyncIterable<Uint8Array>,
@@ -127,7 +132,8 @@ async function firstWhole(
 }
 
 /**
- * Returns `null` for a file that is missing, damaged or not a backup, which must not stop all further backups.
+ * Returns the descent of the backup in a file. A missing or damaged file gives `null`, so that it does not
+ * block all further backups.
  *
  * @throws EvenkeelError if the file may be a good backup, but cannot be read
  */

@@ -8,7 +8,7 @@ export interface Source {
   readonly member: string;
   readonly revision: number;
   readonly parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-  /** Tells the node that the backup is stored, which moves the metric of its last backup. */
+  /** Tells the node that the backup is stored, which updates its metric of the last backup. */
   readonly confirm: () => Promise<void>;
 }
 
@@ -39,7 +39,7 @@ async function begin(
   try {
     return { ...(await client.call('backup.begin', { consistency, willConfirm: true })), willConfirm: true };
   } catch (error) {
-    // A node of 0.2.0 does not know that parameter.
+    // A node of 0.2.0 refuses `willConfirm`, so the call is repeated without it.
     if (!(error instanceof EvenkeelError) || error.code !== 'invalid_argument') throw error;
     return { ...(await client.call('backup.begin', { consistency })), willConfirm: false };
   }
@@ -52,7 +52,7 @@ export async function fromDirectory(directory: string, environment: CliEnvironme
   return { member: header.member, revision: state.revision, parts: [file], confirm: async () => {} };
 }
 
-/** Returns a handler that adds the way out to the error of a read that has found no quorum. */
+/** Returns an error handler that adds advice on `--local` if a read has found no quorum. */
 export function suggestLocal(isLocal: boolean): (error: unknown) => never {
   return (error) => {
     if (isLocal || !(error instanceof EvenkeelError) || error.code !== 'no_leader') throw error;

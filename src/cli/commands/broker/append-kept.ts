@@ -12,7 +12,7 @@ import { askLeader, readPage } from './data-client.ts';
 import { putBack, type KeptLog, type Outcome } from './put-back.ts';
 import { chosenCopy, inDirectory } from './set-aside.ts';
 
-/** The largest copy that waits in memory for its own broker to serve the shard. */
+/** The largest copy that is read into memory, so that its own broker can start and serve the shard. */
 const MAX_WAITING_BYTES = 512 * 1024 * 1024;
 const RECORD_BYTES = 128;
 const PAGE_RECORDS = 100;
@@ -71,7 +71,8 @@ export function addAppendKept(noun: CliCommand, environment: CliEnvironment): vo
         : await inMemory(store, copy, from ?? start);
       return { shard, work };
     });
-    // The directory is free again, so its own broker can start and serve the shard.
+    // The records are in memory and the directory is unlocked, so its own broker can start and serve the
+    // shard.
     if ('read' in work) await waitUntilServed(session, shard);
     const outcome = 'read' in work ? await append(work, shard) : work;
     session.done(outcomeText(outcome, shard, `${path} ${given}`), { shard, ...outcome });

@@ -7,7 +7,10 @@ import { counted } from '../../framework/output/output.ts';
 import { CliExit } from '../../framework/run.ts';
 import { waitUntil, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 
-/** As for an unhealthy cluster: the command has worked, and its answer is no. */
+/**
+ * The exit code if the broker cannot stop. As for an unhealthy cluster, the command has worked and its answer
+ * is no.
+ */
 const CANNOT_STOP = 10;
 
 type Verdict = AdminResult<'broker.canStop'>;
@@ -51,7 +54,10 @@ export function shardsIn(obstacles: Obstacles): number {
   return obstacles.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** Ends a wait that only an operator could bring to its goal. @param head - begins the message. */
+/**
+ * Ends a wait with an error if an obstacle is permanent, so that only an operator could remove it.
+ * @param head The start of the message.
+ */
 export function refuseIfPermanent(obstacles: Obstacles, head: string): void {
   const permanent = obstacles.filter((obstacle) => obstacle.permanent).map(({ detail }) => detail);
   if (permanent.length > 0)

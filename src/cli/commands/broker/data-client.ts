@@ -9,7 +9,10 @@ import { dataRouteTo, type DataRoute } from './data-route.ts';
 
 const CONNECT_TIMEOUT_MS = 2_000;
 const ANSWER_TIMEOUT_MS = 10_000;
-/** An answer has up to 1,000 records, each of which may fill a request. */
+/**
+ * The largest answer that is accepted. It has up to 1,000 records, each of which may be as large as a
+ * request.
+ */
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
 
 export interface TextRecord {
@@ -21,12 +24,12 @@ export interface TextRecord {
 /** Some records of a shard, and the offset after its last one. */
 export interface Page extends Answer {
   readonly records: readonly TextRecord[];
-  /** The offset of its oldest record, if earlier ones are trimmed. */
+  /** The offset of the shard's oldest record, if earlier ones are trimmed. */
   readonly start?: number;
   readonly end: number;
 }
 
-/** Reads as many records as one answer has. */
+/** Reads one page: as many records as fit one answer. */
 export async function readPage(
   session: Session,
   shard: string,
@@ -69,7 +72,8 @@ async function askBroker(
     timeoutMs: CONNECT_TIMEOUT_MS,
   };
   const connection = await environment.net.connect(address, options).catch((error: unknown) => {
-    // The broker runs, and the error says what is wrong with a certificate.
+    // A failed handshake is passed on as it is, since the broker runs and the error says what is wrong with a
+    // certificate.
     if (error instanceof EvenkeelError && 'handshake' in error.data) throw error;
     throw new EvenkeelError(
       'unreachable',

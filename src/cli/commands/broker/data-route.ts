@@ -1,4 +1,5 @@
-// Chooses how to reach the data port of a broker. A token never goes there: the broker could use it at the nodes.
+// Chooses how to reach a broker's data port. A token is never sent there, since the broker could use it at
+// the nodes.
 import { EvenkeelError } from '../../../errors.ts';
 import type { ConnectOptions } from '../../../platform/net/net.ts';
 import type { Session } from '../../framework/cluster-command.ts';
@@ -7,7 +8,10 @@ export interface DataRoute extends Pick<ConnectOptions, 'tls'> {
   readonly address: string;
 }
 
-/** Prefers TLS, if the broker offers it and the command has a certificate. */
+/**
+ * Returns the route to a broker's data port. It uses TLS if the broker offers that and the command has a
+ * certificate.
+ */
 export async function dataRouteTo(
   { id, addresses }: { readonly id: string; readonly addresses: Readonly<Record<string, string>> },
   { client, tlsKeys }: Session,

@@ -67,7 +67,10 @@ export function restOf(offset: number, end: number): { next: number | null; rest
   return { next: offset < end ? offset : null, rest: `${end - offset} more: read on with --from ${offset}` };
 }
 
-/** Beside a shard, `--key` is the file of a private key, as in every command. Beside a resource it is the records' key. */
+/**
+ * Resolves the two meanings of `--key`. With a shard it is the private key's file, as in every command. With
+ * a resource it is the records' key.
+ */
 function takeRecordKey(command: Command): void {
   if (/\/\d+$/.test(command.args[0] ?? '')) return;
   command.setOptionValue('recordKey', command.getOptionValue('key')).setOptionValue('key', undefined);

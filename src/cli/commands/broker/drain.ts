@@ -25,7 +25,10 @@ export function addDrain(noun: CliCommand, environment: CliEnvironment): void {
   addUndrain(noun, environment);
 }
 
-/** @param afterwards - what an error says about the broker if the wait ends before it is empty. */
+/**
+ * Waits until the broker has no copies.
+ * @param afterwards What an error says about the broker if the wait ends before that.
+ */
 export function waitUntilEmpty(session: Session, id: string, afterwards: string): Promise<void> {
   const { client } = session;
   let isLive = false;

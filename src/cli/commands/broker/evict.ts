@@ -60,7 +60,10 @@ export function addEviction(noun: CliCommand, environment: CliEnvironment): void
   });
 }
 
-/** An eviction ends the broker's lease, but the shards of non-exclusive resources need none. Returns '' if it leads no such shard. */
+/**
+ * Returns a warning if the broker leads shards of non-exclusive resources, which it can serve without the
+ * lease that an eviction ends. Otherwise it returns ''.
+ */
 async function cutOffWarning({ client }: Session, id: string): Promise<string> {
   const resources = (await client.call('resource.list')).items.filter(({ exclusive }) => exclusive === false);
   const keys = new Set(resources.map(resourceKey));
@@ -73,7 +76,10 @@ async function cutOffWarning({ client }: Session, id: string): Promise<string> {
   );
 }
 
-/** It does not wait for a shard without another copy in sync: no broker can take that over. */
+/**
+ * Waits until other brokers lead the evicted broker's shards. It skips shards without another in-sync copy,
+ * which no broker can take over.
+ */
 async function waitUntilReplaced(session: Session, id: string): Promise<void> {
   let led = new Set<string>();
   let unserved: string[] = [];

@@ -2,7 +2,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { Logger } from '../../../platform/logging/logger.ts';
 
 const CHECK_MS = 100;
-/** How long a broker may look for its cluster before it says so, ms. */
+/** How long a broker may try to reach its cluster before the log says that it has no lease, ms. */
 const PATIENCE_MS = 2_000;
 
 export interface LeaseLog {

@@ -105,14 +105,17 @@ async function beginMaintenance(session: Session, id: string, options: ModeOptio
   await begin(session, id, 'maintenance', options);
   if (ledAlone.count > 0) environment.note(`warning: ${ledAloneText(id, ledAlone)}\n`);
   if (options.wait === true) return waitUntilReadyToStop(session, id);
-  // The mode has begun, so a failed look must not fail the command.
+  // A failed check is ignored, since the mode has already begun and the command has succeeded.
   const obstacles = ledAlone.count > 0 ? [] : await obstaclesTo(session, id).catch(() => []);
   if (obstacles === null) warnUnchecked(session, id);
   for (const { detail } of obstacles ?? []) environment.note(`warning: do not stop ${id} yet: ${detail}\n`);
   await warnOfPauses(session);
 }
 
-/** Returns null if no node has the method yet, as at the start of an upgrade. */
+/**
+ * Returns what keeps the broker from stopping, or `null` if no node has that method yet, as at the start of
+ * an upgrade.
+ */
 async function obstaclesTo({ client }: Session, id: string): Promise<Obstacles | null> {
   try {
     return (await client.call('broker.canStop', { id })).obstacles;
@@ -151,7 +154,7 @@ function waitUntilReadyToStop(session: Session, id: string): Promise<void> {
       if (found === null && !hasWarned) warnUnchecked(session, id);
       hasWarned ||= found === null;
       obstacles = found ?? [];
-      // First the broker hands over all that it can.
+      // Permanent obstacles end the wait only after the broker has handed over all that it can.
       if (leaving === 0 && broker.leaders <= broker.ledAlone.count)
         refuseIfPermanent(obstacles, `${id} stays in maintenance, but cannot stop`);
       const needing = shardsIn(obstacles);
@@ -176,7 +179,8 @@ async function lookAt(
   id: string,
   mode: OperatorMode,
 ): Promise<{ broker: BrokerItem; arriving: number; leaving: number; text: string }> {
-  // In this order, a leadership that arrives between the calls is counted twice instead of never.
+  // The moves are read first, so that a leadership which arrives between the two calls is counted twice and
+  // not missed.
   const { items: moves } = await client.call('move.list');
   const { broker } = await client.call('broker.show', { id });
   if (broker[mode] === undefined)

@@ -25,16 +25,20 @@ export interface LiveShard {
 export interface Outcome {
   /** The first offset at which the shard differs from the copy. */
   readonly from: number;
-  /** How many records from there on the shard has at a later offset, as after an earlier run. */
+  /**
+   * How many of the copy's records from there on the shard already has at later offsets, as after an earlier
+   * run.
+   */
   readonly found: number;
   readonly appended: number;
 }
 
 /**
- * A second run appends nothing twice: it makes the same batches, and skips those that the shard has.
+ * Appends the records of a kept copy that the shard lacks. A second run appends nothing twice, since it makes
+ * the same batches and skips those that the shard has.
  *
- * @param start append everything from this offset on, and compare nothing
- * @throws EvenkeelError `invalid_argument` before any append, if a record cannot travel as text
+ * @param start If given, everything from this offset on is appended, without any comparison.
+ * @throws EvenkeelError `invalid_argument` before any append, if a record cannot be sent as text
  */
 export async function putBack(log: KeptLog, start: number | undefined, shard: LiveShard): Promise<Outcome> {
   const from = start ?? (await firstDifference(log, shard));
@@ -131,7 +135,9 @@ function textOf({ offset, bytes }: KeptRecord): { text: string; size: number } {
   );
 }
 
-/** Reads until the values of a batch have passed one after the other. Returns false at the end of the shard. */
+/**
+ * Reads the shard until the batch's values have appeared in a row. Returns `false` if the shard ends first.
+ */
 async function skipPast(live: AsyncIterator<TextRecord, void>, batch: readonly string[]): Promise<boolean> {
   const window: string[] = [];
   for (let next = await live.next(); next.done !== true; next = await live.next()) {

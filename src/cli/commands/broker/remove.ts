@@ -8,7 +8,10 @@ import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
 import { withClusterWait, type WaitOptions } from '../../framework/wait/wait.ts';
 
-/** `broker.remove` returns these for a broker that came back, has copies again, or was removed already. */
+/**
+ * The errors with which `broker.remove` refuses a broker that has come back, has copies again, or was already
+ * removed.
+ */
 const KEPT: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['stale_incarnation', 'refused', 'not_found']);
 
 interface RemoveOptions extends WaitOptions {
@@ -38,7 +41,7 @@ export function addRemove(noun: CliCommand, environment: CliEnvironment): void {
     }
     if (id === undefined) return removeGone(session);
     const { client, confirm, done } = session;
-    // A wrong name fails before the question.
+    // The broker is looked up first, so that a wrong name fails before the user is asked to confirm.
     const { keptRecords } = (await client.call('broker.show', { id })).broker;
     const cautions =
       keptRecords === undefined ? [] : [`${keptText(id, keptRecords)}, and health will no longer name them`];
@@ -61,7 +64,7 @@ export function addDismiss(noun: CliCommand, environment: CliEnvironment): void 
     .example('broker dismiss b2');
   clusterCommand(command, environment, async ({ client, confirm, done }, _options, [id = '']) => {
     const { findings } = await client.call('broker.dismiss', { id, dryRun: true });
-    // Without findings the cluster says why.
+    // Without findings there is nothing to confirm, and the call fails with the cluster's explanation.
     if (findings.length > 0)
       await confirm(finalAct('dismiss', `make health forget that ${findings.join(', and that ')}`));
     done(

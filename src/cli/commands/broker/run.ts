@@ -169,7 +169,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     ...connection,
     net,
     controlNet: connection.net,
-    // A template leaves the zone empty where a machine has none.
+    // An empty zone counts as none, since a template leaves it empty for a machine without one.
     ...settingsOf({ ...options, zone: options.zone || null }),
     ...(options.label !== undefined && { labels: options.label }),
     copyRate,
@@ -192,7 +192,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     return started;
   };
   const started = await Promise.race([start(), interrupted, stopped]);
-  // It has not registered yet, so it has nothing to hand over.
+  // The broker has not registered yet, so it has nothing to hand over.
   if (typeof started === 'string')
     return log.info({ signal: started }, 'stopping before the broker is ready');
   const lease = logLease(broker, connection, log);
@@ -214,7 +214,10 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
   throw new CliExit(EXIT_STOPPED_ITSELF);
 }
 
-/** A usage error, or another process replaced this one: the command reports it like any other error. */
+/**
+ * Whether the broker stopped for a usage error or because another process replaced it. The command reports
+ * those like any other error.
+ */
 function isRefusal(reason: unknown): boolean {
   return reason instanceof EvenkeelError && ERRORS[reason.code].exit !== EXIT_STOPPED_ITSELF;
 }

@@ -12,7 +12,7 @@ import { print } from '../../framework/output/print.ts';
 import type { TextRecord } from './data-client.ts';
 import { RECORD_COLUMNS, restOf } from './data.ts';
 
-/** One read prints about this many bytes of records at most, counted with the fields of each. */
+/** The most bytes of records that one read prints, including the fields of each record. */
 const MAX_READ_BYTES = 64 * 1024 * 1024;
 const FIELD_BYTES = 64;
 const PAGE_RECORDS = 100;
@@ -150,7 +150,10 @@ async function readView(
   return { data: { copies: [copy], records, next }, text };
 }
 
-/** @throws EvenkeelError unless exactly one copy that is set aside fits */
+/**
+ * Returns the one set-aside copy that the arguments name.
+ * @throws EvenkeelError unless exactly one copy fits
+ */
 export function chosenCopy(
   store: RecordStore,
   shard: string | undefined,
@@ -165,7 +168,10 @@ export function chosenCopy(
   );
 }
 
-/** @throws EvenkeelError `not_found` if no copy fits */
+/**
+ * Returns the set-aside copies that fit the shard and the id.
+ * @throws EvenkeelError `not_found` if no copy fits
+ */
 function copiesOf(
   copies: readonly DroppedLog[],
   { shard, id }: { readonly shard?: string | undefined; readonly id?: number | undefined },

@@ -16,7 +16,7 @@ interface SetOptions extends WaitOptions {
   readonly maxShards?: number | false;
   readonly zone?: string | false;
   readonly label?: Override['labels'];
-  /** `true`: all. */
+  /** The settings to unset, or `true` for all. */
   readonly unset?: Setting[] | true;
 }
 

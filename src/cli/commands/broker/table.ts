@@ -13,7 +13,10 @@ const TONES = { live: 'good', draining: 'warning', down: 'bad', left: 'bad' } as
 
 const NOTES: Column<BrokerItem> = { name: 'NOTES', cell: (broker) => marksOf(broker) || null };
 
-/** @param nowMs - cluster time; null if no Raft leader has told it. */
+/**
+ * Returns the table of `broker list`.
+ * @param nowMs The cluster time, or `null` if no Raft leader has told it.
+ */
 export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null, wide: boolean): string {
   const columns: readonly Column<BrokerItem>[] = [
     { name: 'ID', cell: ({ id }) => id },
@@ -84,7 +87,7 @@ function contactText(broker: BrokerItem, nowMs: number): string {
   const { lifecycle, connected, heardAgoMs, downSinceMs, restoreAtMs, copies } = broker;
   if (lifecycle === 'live' || lifecycle === 'draining') {
     if (heardAgoMs === null) return 'not registered yet';
-    // A node of the first release does not tell.
+    // A node of the first release does not report when it last heard a broker.
     if (heardAgoMs === undefined) return 'unknown';
     return `heard ${durationText(heardAgoMs)} ago${connected === true ? '' : ', not connected'}`;
   }

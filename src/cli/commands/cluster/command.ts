@@ -41,7 +41,7 @@ export function defineCluster(noun: CliCommand, environment: CliEnvironment): vo
       .example('cluster status'),
     environment,
     async ({ client }) => {
-      // A linearizable read needs a quorum, and the status has to work without one.
+      // The read is local, since the status must also work without a quorum.
       const status = await client.call('cluster.status', { consistency: 'local' });
       return { data: status, text: (wide) => statusText(status, wide) };
     },

@@ -19,9 +19,9 @@ interface Diagnosis {
   readonly kind: 'node' | 'broker';
   readonly clusterId: string;
   readonly id: string;
-  /** What is wrong and what to do; null if the directory is sound. */
+  /** What is wrong and what to do, or `null` if the directory is intact. */
   readonly problem: string | null;
-  /** Null if there is a problem. */
+  /** The directory's contents, or `null` if there is a problem. */
   readonly content: MemberContent | BrokerContent | null;
 }
 
@@ -33,7 +33,8 @@ export function defineDoctor(command: CliCommand, environment: CliEnvironment): 
     .addOption(outputOption())
     .action(async (directory: string) => {
       const found = await examine(directory).catch((error: unknown) => {
-        // The exit code of `disk_failed` would tell a script that the directory is damaged.
+        // A refusal by the system becomes `invalid_argument`, since the exit code of `disk_failed` would tell
+        // a script that the directory is damaged.
         throw isSystemRefusal(error) ? new EvenkeelError('invalid_argument', reasonOf(error)) : error;
       });
       print(command, environment, { data: found, text: () => diagnosisText(found) });

@@ -20,7 +20,10 @@ import { cutOffCautions, finalQuestions } from '../resource/questions.ts';
 /** The most bytes that the brackets and keys of a part take. */
 const PART_OVERHEAD_BYTES = 64;
 const PARTS_IN_FLIGHT = 3;
-/** A file with more rows has each on one line. Fully indented, it could be too long for `import` to read. */
+/**
+ * An export with more rows than this puts each row on one line. Fully indented, it could be too long for
+ * `import` to read.
+ */
 const MOST_INDENTED_ROWS = 10_000;
 const ROWS_PER_WRITE = 1_000;
 
@@ -51,9 +54,10 @@ interface ExportOptions extends TimeLimit {
   readonly local?: boolean;
 }
 
-/** A cluster file is JSON or YAML, without the envelope of an answer. */
+/** Returns the text of a cluster file in pieces, as JSON or YAML. */
 function piecesOf(cluster: ClusterFile, isYaml: boolean): Iterable<string> {
-  // A part of a YAML file is valid YAML. With a required key at the end, it is not a valid cluster file.
+  // In YAML the required `version` goes last. A file that is cut off is still valid YAML, but then fails as a
+  // cluster file.
   const { version, ...rest } = cluster;
   if (isYaml) return yamlInPieces({ ...rest, version });
   const { brokers, resources, assignments } = cluster;
@@ -186,12 +190,16 @@ export async function readClusterFile(
   options: { readonly fresh?: boolean } = {},
 ): Promise<ClusterFile> {
   const files = await import('../../../cluster-file/index.ts');
-  // In a step of its own, so that the text of a large export is freed before its rows are checked.
+  // The text is parsed in a separate step, so that a large export's text is freed before its rows are
+  // checked.
   const value = await environment.readText(path).then((text) => parseUnlessKafka(text, sourceOf(path)));
   return files.readClusterFile(value, sourceOf(path), options);
 }
 
-/** The start of a line of `kafka-topics --describe` or `kcat -L`, and a partition in Kafka's JSON. */
+/**
+ * Matches output of Kafka's tools: the start of a line of `kafka-topics --describe` or `kcat -L`, or a
+ * partition in Kafka's JSON.
+ */
 const KAFKA_OUTPUT =
   /^\s*Topic: ?\S+\s+(?:TopicId|Partition)|^Metadata for .* \(from broker|"topic"\s*:[^]{0,300}?"partition"\s*:/m;
 const KAFKA_SAMPLE_CHARS = 10_000;
@@ -210,7 +218,7 @@ export async function exportCluster(
   { local = false, timeout: deadlineMs = MAX_TIMEOUT_MS }: ExportOptions = {},
 ): Promise<ClusterFile> {
   const how = local ? ({ consistency: 'local' } as const) : {};
-  // This small read reports a missing quorum within the usual time.
+  // A small read comes first, so that a missing quorum is reported within the usual time limit.
   await client.call('placement.policy.get', how);
   const { cluster } = await client.call('export', { deadlineMs, ...how });
   return cluster;
@@ -242,7 +250,8 @@ export async function importCluster(
       ...how,
     });
   } catch (error) {
-    // If the abort fails too, the parts expire. If the commit did take effect, there is nothing to abort.
+    // A failed abort is ignored. The parts then expire, or the commit has taken effect and there is nothing
+    // to abort.
     await client.call('import.abort', { importId }).catch(() => undefined);
     throw error;
   }
@@ -255,10 +264,10 @@ interface Part {
 }
 
 /**
- * Sends a few parts at a time, so that this process and all nodes work at once. After a failure it waits for those under
- * way, since a part that came after the abort would begin the import again.
+ * Sends the parts a few at a time, so that this process and all nodes work in parallel. After a failure it
+ * waits for the parts under way, since one that arrived after the abort would begin the import again.
  *
- * @returns the number of parts
+ * @returns The number of parts.
  */
 async function stage(
   parts: Generator<Part>,

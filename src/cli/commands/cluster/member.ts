@@ -70,7 +70,7 @@ export function defineMember(member: CliCommand, environment: CliEnvironment): v
   );
 }
 
-/** What the group knows of a node that waits, and what to run. */
+/** Returns a line about a node that waits to join, with the command that admits it. */
 export function applicantText({ id, address, isMember }: WaitingMember, leaderId: string | null): string {
   const waits = isMember ? 'waits with an empty data directory' : 'waits to become a member';
   const advice =
@@ -129,7 +129,7 @@ function report({ done, environment: { note } }: Session, line: string, answer: 
 
 interface Change {
   readonly id: string;
-  /** Reports the change. */
+  /** The line that reports the change to the user. */
   readonly line: string;
   readonly change: () => Promise<MemberChanged>;
   /** The code with which the leader refuses the change until it is possible. */
@@ -162,7 +162,8 @@ function changeAndWait(session: Session, { id, line, change, obstacle, votes }: 
 
 async function catchUpProgress({ client }: Session, id: string, votes: boolean): Promise<WaitProgress> {
   const local = await client.call('cluster.status', { consistency: 'local' });
-  // The node that answers may not have heard of the change yet.
+  // If the member is missing, the status is read from the leader, since the local node may not have heard of
+  // the change yet.
   const { members } = local.members.some((each) => each.id === id)
     ? local
     : await client.call('cluster.status');

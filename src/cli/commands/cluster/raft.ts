@@ -60,7 +60,10 @@ function addTransferLeadership(raft: CliCommand, environment: CliEnvironment): v
   );
 }
 
-/** The response to the first try was lost with its connection, and the retry finds the transfer done already. */
+/**
+ * Whether a refusal only means that an earlier try has done the transfer, and its response was lost with the
+ * connection.
+ */
 function isLostAnswer(error: unknown, member: string | undefined): error is EvenkeelError {
   if (!(error instanceof EvenkeelError) || error.code !== 'refused' || member === undefined) return false;
   return error.data['tries'] !== 1 && error.data['leader'] === member;

@@ -46,7 +46,7 @@ export function addVersion(cluster: CliCommand, environment: CliEnvironment): vo
         const answer = await client.call(`cluster.version.${chosen}`);
         return done(headline(answer), answer);
       }
-      // The members can be shown without a quorum too.
+      // The read is local, so that the members can be shown without a quorum.
       const answer = await client.call('cluster.version', { consistency: 'local' });
       show({
         data: answer,

@@ -14,7 +14,7 @@ import { readProfiles } from '../../../client/connecting/profiles.ts';
 
 /** How long the Tab key waits for the cluster, ms. */
 const TIMEOUT_MS = 2_000;
-/** By placeholder: the line that makes the shell complete the value itself. */
+/** For each placeholder that the shell completes by itself, the line that tells it to. */
 const LEFT_TO_SHELL: Readonly<Record<string, string>> = {
   path: ':files',
   file: ':files',
@@ -36,7 +36,7 @@ type Candidate = readonly [word: string, description?: string];
 interface Slot {
   readonly placeholder: string;
   readonly choices: readonly string[] | undefined;
-  /** What the word has before the value, as in `--to=`. */
+  /** The part of the word before the value, as in `--to=`. */
   readonly prefix?: string;
 }
 
@@ -61,7 +61,10 @@ export function defineCandidates(own: CliCommand, environment: CliEnvironment): 
   });
 }
 
-/** Returns the value that is being typed, if any. It gives the command the options so far, such as `--endpoints`. */
+/**
+ * Finds the argument or option value that is being typed, if any. It also gives the command the options typed
+ * so far, such as `--endpoints`.
+ */
 async function slotOf(command: CliCommand, rest: readonly string[], typed: string): Promise<Slot | null> {
   const words = [...rest];
   let position = 0;
@@ -90,7 +93,8 @@ async function slotOf(command: CliCommand, rest: readonly string[], typed: strin
 
 function optionSlot({ flags, argChoices }: Option): Slot {
   const placeholder = /<(.*)>/.exec(flags)?.[1] ?? '';
-  // `serve` checks its values itself, because they may come from the environment.
+  // The options of `serve` have no `argChoices`, since their values may come from the environment. Their
+  // placeholders give the choices.
   const named =
     placeholder === 'level' ? LOG_LEVELS : placeholder.includes('|') ? placeholder.split('|') : [];
   return { placeholder, choices: argChoices ?? named };

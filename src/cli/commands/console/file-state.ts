@@ -19,7 +19,7 @@ export function stateOfFile(file: ClusterFile): StateView {
   } = new WhatIfCluster(file).snapshot();
   const state = new ClusterState();
   state.begin(1, nowMs);
-  // An imported broker has no process that the leader could miss.
+  // The brokers are marked as imported, so that the leader does not wait for their heartbeats.
   for (const row of brokers)
     state.putBroker({ labels: {}, storeId: null, starts: null, ...row, addresses: {}, imported: true });
   for (const row of file.resources) state.putResource({ createdRevision: 1, ...row });

@@ -15,7 +15,7 @@ import { stateOfFile } from './file-state.ts';
 const READER: Principal = { name: 'reader', role: 'view', expiresAtMs: null, tokenId: null };
 
 export interface FileServer {
-  /** As bound, `host:port`. */
+  /** The bound address, `host:port`. */
   readonly address: string;
   stop(): Promise<void>;
 }
@@ -32,7 +32,7 @@ export async function serveFile(
   const listener = await ClientListener.open(net, `127.0.0.1:${port}`);
   const control = new Control({
     node,
-    // No shard of a file has waited too long, however long it is shown.
+    // The clock stands still, so that no shard seems to wait too long however long the file is shown.
     clock: { ...clock, now: () => 0 },
     timings: DEFAULT_BROKER_TIMINGS,
     planner: new InlinePlanner(node.state),

@@ -76,7 +76,10 @@ async function newest(client: AdminClient, filter: Filter, most: number, fromMs 
   return { ...page, items: [...items, ...page.items], next, completeFrom };
 }
 
-/** The same from a date. It is compared with the times of the events, since this machine's clock may differ. */
+/**
+ * Like `newest`, but from a date on. The date is compared with the events' own times, since this machine's
+ * clock may differ.
+ */
 async function newestSince(client: AdminClient, filter: Filter, most: number, fromMs: number): Promise<Page> {
   const page = await newest(client, filter, most, fromMs);
   const items = page.items.filter(({ wallMs }) => wallMs >= fromMs);

@@ -121,7 +121,7 @@ function checkUsage(command: CliCommand, options: Options): void {
     command.error('error: --execute needs --topic and --bootstrap-server');
 }
 
-/** The tables, and then the notes. */
+/** Returns the tables of a new topic's brokers and racks, followed by the notes. */
 function priceText(made: NewTopic, { showsBrokers }: { readonly showsBrokers: boolean }): string {
   const tables = [...(showsBrokers ? [table(COLUMNS, made.brokers)] : []), ...rackLossLines(made)];
   const notes = made.notes.map(

@@ -41,11 +41,11 @@ export interface Inputs extends BrokerOptions {
   readonly onDisk: ReadonlyMap<number, Sizes> | undefined;
   readonly minInsyncReplicas: number | undefined;
   readonly loads: Loads | undefined;
-  /** By the name of a file: what Kafka's tools have printed, with `--bootstrap-server`. */
+  /** What Kafka's tools have printed with `--bootstrap-server`, keyed by the file in which it is saved. */
   readonly printed: ReadonlyMap<string, string>;
 }
 
-/** What a command accepts although no plan could be made from it. */
+/** The input that a command accepts even though no plan could be made from it. */
 interface Leniency {
   readonly mayHaveNoTopic?: boolean;
   readonly mayBeMoving?: boolean;

@@ -26,7 +26,7 @@ import {
 } from './inputs.ts';
 import { rackLossLines, rackTradeLines } from './rack-text.ts';
 
-/** More brokers get their columns, and more violations their rows, only with `-o wide`. */
+/** The most broker columns and violation rows that are shown without `-o wide`. */
 const MOST_SHOWN = { brokers: 12, violations: 10 };
 
 export function defineLevels(command: CliCommand, environment: CliEnvironment): void {
@@ -85,7 +85,10 @@ function reportText(report: Report, wide: boolean): string {
   ].join('\n');
 }
 
-/** A topic is uneven by its preferred leaders or by its present ones. Small topics can be uneven only together. */
+/**
+ * Says which topics are unbalanced, by their preferred or their present leaders. It also catches small topics
+ * that are unbalanced only in total.
+ */
 function unevenText({ topics, brokers }: Report): string {
   const uneven = topics.filter((topic) => Math.max(topic.leaderSpread, topic.leadingNowSpread ?? 0) > 1);
   const counts = brokers
@@ -117,7 +120,7 @@ function topicColumns({ topics, brokers }: Report, hasBrokers: boolean): Column<
   ];
 }
 
-/** A column that no broker has a value for is left out. */
+/** Returns the columns of the broker table, without those that no broker has a value for. */
 function brokerColumns({ brokers, whyNotLive }: Report): Column<BrokerReport>[] {
   const rateText = (load: number | null = null): string | null => (load === null ? null : loadText(load));
   const columns: Column<BrokerReport>[] = [

@@ -36,7 +36,7 @@ import {
 import { summaryText } from './summary-text.ts';
 import type { ToolFlags } from './tools.ts';
 
-/** The file that `run.sh` starts. */
+/** The entry file of this program, which `run.sh` starts. */
 const MAIN = fileURLToPath(new URL('../../../main.js', import.meta.url));
 
 interface Options extends Omit<PlanOptions, 'racks'>, ToolFlags {

@@ -127,7 +127,7 @@ async function run(
   }
 }
 
-/** The variables of `run.sh` stand in for the options that are not given. */
+/** Fills in the options that are not given from the environment variables of `run.sh`. */
 function withVariables(options: Options, { env }: CliEnvironment): Options {
   const read = <T>(key: keyof Options, name: string, parse: (text: string) => T): Partial<Options> => {
     const text = env[name] ?? '';
@@ -151,7 +151,10 @@ function parsePause(text: string): number {
   return ms;
 }
 
-/** Node undoes what `nohup` has set, so a run whose output is not a terminal ignores SIGHUP by itself. */
+/**
+ * Returns a signal that aborts on an interrupt. SIGHUP is ignored if the output is not a terminal, since Node
+ * undoes what `nohup` has set.
+ */
 function untilInterrupted({ onInterrupt, terminal }: CliEnvironment): {
   signal: AbortSignal;
   release: () => void;

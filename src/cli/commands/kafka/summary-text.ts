@@ -65,7 +65,10 @@ const PRICE_COLUMNS: readonly Column<Price>[] = [
   { name: 'SIZE', cell: ({ bytes }) => sizeText(bytes) },
 ];
 
-/** @param out the directory that has the files, if they were written */
+/**
+ * Returns the summary of a plan for people.
+ * @param out The directory with the plan's files, if they were written.
+ */
 export function summaryText(
   summary: Summary,
   out: string | undefined,
@@ -98,7 +101,10 @@ export function summaryText(
     .join('\n\n');
 }
 
-/** If the other policy was planned too, its figures replace the estimate. */
+/**
+ * Returns the rack trade, with the other policy's planned figures in place of the estimate if it was planned
+ * too.
+ */
 function withPlannedAlternative({ rackTrade, prices: [own, planned] }: Summary): RackFigures {
   if (!rackTrade?.other || own === undefined || planned === undefined) return rackTrade ? { rackTrade } : {};
   const { withoutAppends: _estimate, zone: _zone, ...estimated } = rackTrade.other;
@@ -139,7 +145,7 @@ function pricesText({ prices, zonePolicy, rackTrade }: Summary): string {
       ? ['For a cluster this large, plan again with the other policy to see its price.']
       : [];
   const [, other] = prices;
-  // A note that offers the other policy has these figures already.
+  // The sentence is left out if a note on the other policy already has these figures.
   const risk =
     other?.rackRisk && !rackTrade?.other
       ? [
@@ -153,7 +159,7 @@ function costLines(summary: Summary): string[] {
   const { after, changes, lowerBound, batches, elections, notes, deferred } = summary;
   const against = (count: number, least: number, bound = 'the minimum is'): string =>
     count === 0 ? '0' : `${count} (${count === least ? 'the proven minimum' : `${bound} at least ${least}`})`;
-  // The proof knows only counts.
+  // The proven lower bound covers only counts, not load.
   const leaderBound = after.loadRatio === undefined ? undefined : 'for load and counts; counts alone need';
   const atLeast = notes.some(({ code }) => code === 'sizes_missing') ? 'at least ' : '';
   const size =

@@ -14,7 +14,7 @@ export function addToolOptions(command: CliCommand): CliCommand {
     .option('--command-config <path>', 'properties for the tools, as for TLS or SASL (COMMAND_CONFIG)');
 }
 
-/** The variables of `run.sh` stand in for the options that are not given. */
+/** Fills in the tool options that are not given from the environment variables of `run.sh`. */
 function toolFlagsOf({ kafkaBin, commandConfig }: ToolFlags, { env }: CliEnvironment): ToolFlags {
   return {
     kafkaBin: kafkaBin ?? (env['KAFKA_BIN'] || undefined),

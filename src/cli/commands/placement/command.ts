@@ -29,7 +29,7 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
       .example('placement levels --watch', 'placement levels --by load'),
     environment,
     async ({ client }, { by }: { by?: 'count' | 'load' }) => {
-      // A node of an earlier release does not know the parameter.
+      // The parameter is sent only for load, since a node of an earlier release refuses it.
       const levels = await client.call('placement.levels', by === 'load' ? { by } : {});
       const text = (): string => (levels.load === undefined ? levelsText(levels) : loadText(levels.load));
       return withPause(client, { data: levels, text });
@@ -88,12 +88,12 @@ export function levelsTable(levels: Levels): string {
   ].join('\n');
 }
 
-/** The reasons for which a broker is part of no spread. */
+/** The reasons for which a broker is left out of every spread. */
 const ABSENT: ReadonlySet<string> = new Set(['down', 'left', 'drained']);
 
 /** Returns the actual spreads, and then those without the brokers that should have no share. */
 function spreadLines(levels: Levels): string[] {
-  // A node of an earlier release sends neither.
+  // A node of an earlier release sends neither `actual` nor `leftOut`.
   const actual = levels.actual ?? levels;
   const leftOut = levels.leftOut ?? [];
   const resources = Object.keys(levels.leaders).length;

@@ -20,7 +20,7 @@ export function amountText(load: number): string {
   return `${Number((rounded / 1_000 ** power).toPrecision(3))}${PREFIXES[power]}`;
 }
 
-/** Returns the load by resource and broker, how level it is, and the hottest shards. */
+/** Returns the load by resource and broker, how balanced it is, and the hottest shards. */
 export function loadText(figures: LoadFigures): string {
   const { resources, brokers, hottest, tooHot } = figures;
   if (hottest.length === 0)

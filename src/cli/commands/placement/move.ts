@@ -114,7 +114,10 @@ function startedText(started: AdminResult<'move.start'>): string {
   return `${verb} the ${role} of ${shard} from ${from ?? '-'} to ${to ?? '-'}: ${facts.join(', ')}`;
 }
 
-/** Rejects with `refused` if the move has ended and the destination does not have the shard. */
+/**
+ * Returns the progress of a move. Rejects with `refused` if the move has ended and the destination does not
+ * have the shard.
+ */
 async function moveProgress({ client }: Session, started: AdminResult<'move.start'>): Promise<WaitProgress> {
   const { shard, role } = started;
   const to = started.to ?? '';
@@ -126,7 +129,8 @@ async function moveProgress({ client }: Session, started: AdminResult<'move.star
       const text = `${shard} to ${to}: ${catchUpText(catchUp)}`;
       return { done: false, text, left: catchUp.recordsLeft, hasTimeLeft: true };
     }
-    // The rates are not measured yet, or the Raft leader is older than release 0.5.0.
+    // The offsets are used in place of rates, which are not measured yet or unknown to a Raft leader before
+    // 0.5.0.
     const offsets = inSync.includes(to) ? null : (await client.call('shard.explain', { shard })).offsets;
     const end = offsets === null ? undefined : ownValue(offsets.followers, to);
     if (offsets === null || end === undefined) return { done: false, text: `${shard}: ${move.step}` };

@@ -30,7 +30,10 @@ export async function withPause(client: AdminClient, view: View): Promise<View> 
   return { ...view, data: { ...view.data, paused }, text: (wide) => view.text(wide) + ending };
 }
 
-/** Says after a write what may keep its moves from starting. The write has succeeded, so this never fails the command. */
+/**
+ * Warns after a write of any pause that may keep its moves from starting. The write has succeeded, so this
+ * never fails the command.
+ */
 export async function warnOfPauses({
   client,
   environment,

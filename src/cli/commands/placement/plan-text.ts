@@ -146,7 +146,10 @@ export function planText(
   return [...head, ...(moves.length === 0 ? [] : ['', tables.join('\n\n'), '']), ...tail].join('\n');
 }
 
-/** The layout's line counts its finished moves too, and the minimum does not. */
+/**
+ * Returns the line with the minimum of leader moves. It adds a remark if some have finished, since the
+ * layout's count includes those and the minimum does not.
+ */
 function minimumLines({ layout, minimumLeaderMoves: left }: Plan): string[] {
   const line = `minimum leader moves: ${left ?? 'unknown'}`;
   const isPartly = left !== null && left < (layout?.leaderMoves ?? 0);

@@ -9,7 +9,7 @@ import { parseList } from '../../framework/arguments.ts';
 
 const FIELDS: readonly (readonly [string, Field])[] = Object.entries(policyFields);
 
-/** The CLI writes the unit of a duration in its value, and so not in its key. */
+/** Returns a policy key without `Ms`, since the CLI writes a duration's unit in its value. */
 function settingName(key: string): string {
   return key.replace(/Ms$/, '');
 }
@@ -42,7 +42,7 @@ export function parseSetting(text: string): [string, unknown] {
     throw invalid(`no policy key named ${name}; ${hint}`);
   }
   const words = wordsOf(field);
-  // In a list, `NULL` may be the name of a zone.
+  // A list's value keeps its letter case, since `NULL` may be the name of a zone.
   const word = words.find((each) => String(each) === (field.type === 'list' ? value : value.toLowerCase()));
   if (word !== undefined) return [key, word];
   if (field.type === 'list') return [key, value === 'any' ? null : parseList(value)];
@@ -50,7 +50,8 @@ export function parseSetting(text: string): [string, unknown] {
     throw invalid(`${name} must be ${words.map(String).join(' or ')}, not ${quote(value)}`);
   if (key.endsWith('Bytes')) return [key, sizeSetting(name, value, field.max)];
   const isDuration = key.endsWith('Ms');
-  // Under the short key, a number without a unit could mean seconds as well.
+  // A number without a unit is accepted only under the key with `Ms`. Under the short key it could also mean
+  // seconds.
   const isNumber = /^\d+$/.test(value) && (name === key || value === '0');
   const number = isNumber ? Number(value) : isDuration ? parseDurationMs(value) : null;
   if (number !== null && number >= field.min && number <= field.max) return [key, number];

@@ -4,13 +4,16 @@ import { unlessDenied } from '../../framework/denied.ts';
 import { knownResources } from '../../framework/known-names.ts';
 import { findingsLines, layoutText } from './plan-text.ts';
 
-/** In a larger cluster only a dry run waits for the layout. */
+/**
+ * In a cluster with more shards than this, a write shows no preview of its layout. Only a dry run waits for
+ * one.
+ */
 const MAX_SHARDS_UNASKED = 20_000;
 
 /** The parameters that ask a method for a preview of the layout, which it returns as `price`. */
 const WITH_PREVIEW = { dryRun: true, price: true } as const;
 
-/** Calls a method with these parameters added. */
+/** Calls a method as a dry run, with these parameters added. */
 export type DryRun<Answer = object> = (how: {
   readonly dryRun: true;
   readonly price: boolean;

@@ -12,7 +12,9 @@ const FIGURES: readonly (readonly [figure: keyof Evenness, name: string])[] = [
   ['fullestBytes', 'fullest broker'],
 ];
 
-/** Returns why a layout makes its copies, what the optional ones buy, and what its budget leaves for later. */
+/**
+ * Returns lines on why a layout makes its copies, what the optional ones gain, and what its budget defers.
+ */
 export function priceLines({ price, gain, deferred }: LayoutHeader): string[] {
   const causes = COPY_CAUSES.flatMap((cause) =>
     price === undefined || price[cause].copies === 0 ? [] : `${costText(price[cause])} for ${cause}`,

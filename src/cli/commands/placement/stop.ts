@@ -83,7 +83,8 @@ function untilStill(session: Session, scope: Scope): Promise<void> {
   return waitUntil(session, {
     until: 'the moves in flight have finished',
     async check() {
-      // It returns after the passes that began before the pause.
+      // `placement.status` returns only after the passes that began before the pause, so no further move can
+      // start.
       await session.client.call('placement.status');
       const { items } = await session.client.call('move.list');
       moving = items

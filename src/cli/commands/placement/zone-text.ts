@@ -11,7 +11,10 @@ export function zoneLines({ zoneLosses, zoneTrade }: Levels): string[] {
   ];
 }
 
-/** @param before If given, a figure that differs from it is shown as `0 -> 24`. */
+/**
+ * Returns the table of what the loss of each zone would cost.
+ * @param before If given, a figure that differs from it is shown as `0 -> 24`.
+ */
 export function lossTable(losses: readonly ZoneLoss[], words: ZoneWords, before = losses): string {
   const figure =
     (key: Exclude<keyof ZoneLoss, 'zone'>) =>

@@ -12,7 +12,7 @@ import { waitIfAsked } from '../../framework/wait/placed.ts';
 import { changeMany } from './changes.ts';
 import { selectorOption, type TargetOptions } from './verb.ts';
 
-/** The rest of the request takes less than the difference. */
+/** The most bytes of the resource list in one request, which leaves room for the other parameters. */
 const MAX_LIST_BYTES = MAX_RPC_MESSAGE_BYTES - 8 * 1024;
 
 interface ApplyOptions extends TargetOptions {
@@ -72,7 +72,7 @@ async function readFiles({ readText }: CliEnvironment, paths: readonly string[])
   return listed;
 }
 
-/** The cluster begins a refusal with the key of the resource. This adds where the files list it. */
+/** Adds the file and line of a resource to the cluster's refusal, which begins with the resource's key. */
 function withLine(error: unknown, listed: readonly ListedResource[]): unknown {
   if (!(error instanceof EvenkeelError)) return error;
   const key = /^\w+:[^\s:]+/.exec(error.message)?.[0];

@@ -5,7 +5,7 @@ import { counted, resourceText } from '../../framework/output/output.ts';
 import { previewLines, notePreview, withPreview, type DryRun } from '../placement/preview.ts';
 import { finalQuestions, omissionQuestions } from './questions.ts';
 
-/** What a field means that a row lacks, if not `null`. */
+/** The values of the fields that a row may lack, where that is not `null`. */
 const IF_ABSENT: Partial<Resource> = { protected: false, exclusive: true, minInSync: 1 };
 
 /** The answer of a dry run. */

@@ -33,7 +33,7 @@ const COLUMNS: readonly Column<ResourceItem>[] = [
   { name: 'REVISION', wide: true, cell: ({ resourceRevision }) => resourceRevision },
 ];
 
-/** A table has each of these only if one of its resources uses it. */
+/** The columns that a table has only if one of its resources uses that setting. */
 const RARE_COLUMNS: readonly (Column<ResourceItem> & { readonly usual?: boolean })[] = [
   { name: 'MIN IN SYNC', cell: ({ minInSync }) => minInSync ?? null },
   { name: 'CONSTRAINTS', cell: ({ constraints }) => (constraints ? constraintsText(constraints) : null) },
@@ -116,7 +116,8 @@ function addDelete(noun: CliCommand, environment: CliEnvironment): void {
     const { kind, name } = target;
     const { resource } = await client.call('resource.show', { kind, name });
     const { shards, resourceRevision } = resource;
-    // While the user thinks, a rename may give the name to another resource.
+    // The delete names the revision that was shown, since a rename could give the name to another resource
+    // while the user decides.
     const seen = { kind, name, expectedRevision: target.expectedRevision ?? resourceRevision };
     if (dryRun) return showPreview(session, (how) => client.call('resource.delete', { ...seen, ...how }));
     await client.call('resource.delete', { ...seen, dryRun: true });

@@ -1,4 +1,4 @@
-// What the commands that change resources ask before they do.
+// The confirmations that commands ask for before they change resources.
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
 import { finalActsOf, protectionProblem, type FinalAct } from '../../../../placement/model/final-acts.ts';
 import type { Resource } from '../../../../placement/model/index.ts';
@@ -7,7 +7,7 @@ import { firstOf } from '../../../platform/text/lists.ts';
 import { finalAct, type Question } from '../../framework/confirm.ts';
 import { counted, resourceText } from '../../framework/output/output.ts';
 
-/** A resource before and after a change; `null`: it does not exist. */
+/** A resource before and after a change. `null` means that it does not exist. */
 export interface Change {
   readonly before: Resource | null;
   readonly after: Resource | null;
@@ -19,9 +19,10 @@ interface Alteration {
 }
 
 /**
- * Returns the questions for what the changes do for good.
+ * Returns the confirmations for the changes that cannot be undone.
  *
- * @throws EvenkeelError `refused` if a protected resource refuses one. Nodes below cluster version 5 would let it pass
+ * @throws EvenkeelError `refused` if a resource is protected. That is checked here because nodes below
+ * cluster version 5 do not.
  */
 export function finalQuestions(changes: readonly Change[]): Question[] {
   const [protection] = alterations(changes).flatMap(({ before, after }) =>
@@ -50,7 +51,7 @@ export function finalQuestions(changes: readonly Change[]): Question[] {
   ].filter((question) => question !== false);
 }
 
-/** Returns the questions for what a file does by merely leaving a setting out. */
+/** Returns the confirmations for what a file changes merely by leaving a setting out. */
 export function omissionQuestions(changes: readonly Change[]): Question[] {
   let copies = 0;
   const lowered: string[] = [];
@@ -65,7 +66,10 @@ export function omissionQuestions(changes: readonly Change[]): Question[] {
   ].filter((question) => question !== false);
 }
 
-/** The owners of a resource that is not exclusive need no lease, so they outlive its deletion. */
+/**
+ * Returns a caution for deleted non-exclusive resources. Their owners need no lease, and so may outlive the
+ * deletion.
+ */
 export function cutOffCautions(deleted: readonly Resource[]): string[] {
   const names = deleted.filter(({ exclusive }) => exclusive === false).map(nameOf);
   if (names.length === 0) return [];

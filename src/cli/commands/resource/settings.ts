@@ -120,7 +120,10 @@ export function constraintsText({ brokers = {}, notBrokers = {}, zones, notZones
   return parts.filter(Boolean).join(', ');
 }
 
-/** Zones add up. `any` and `default` are no zones, so they override an earlier flag, and a later flag overrides them. */
+/**
+ * Collects repeated `--leader-zones` into one list. `any` and `default` are not zones, so they replace
+ * earlier values, and later values replace them.
+ */
 function collectLeaderZones(text: string, before?: string): string {
   return [text, before].some((each) => each === 'any' || each === 'default') ? text : joinList(text, before);
 }
@@ -134,7 +137,9 @@ function leaderZonesIn(text: string): string[] | null {
   return text === 'any' ? [] : parseList(text);
 }
 
-/** A second value for a key would silently replace the first. */
+/**
+ * Collects labels, and refuses a second value for a key, which would otherwise silently replace the first.
+ */
 function collectOnce(text: string, before: Labels = {}): Labels {
   const pairs = [...Object.entries(before), ...parseLabels(text, false)];
   const all = Object.fromEntries(pairs) as Labels;

@@ -33,7 +33,10 @@ export function addVerb(noun: CliCommand, usage: string, ...examples: string[]):
   return command.addOption(new Option('--kind <kind>', 'kind of the resource').choices(['stream', 'cache']));
 }
 
-/** If the last of two selectors won, a command would reach more resources than either reader expects. */
+/**
+ * Returns the `--selector` option. It may be given only once, since letting the last one win could select
+ * more resources than the user expects.
+ */
 export function selectorOption(what: string): Option {
   return new Option(
     '-l, --selector <labels>',

@@ -15,7 +15,7 @@ import { readTlsFiles, tlsPathsIn } from '../../../platform/tls/files.ts';
 import { limitedTo } from './limit.ts';
 
 const YEAR_MS = 365 * 86_400_000;
-/** Short, because a certificate cannot be revoked. */
+/** The lifetime of an operator's certificate. It is short, because a certificate cannot be revoked. */
 const OPERATOR_LIFE_MS = 30 * 86_400_000;
 const CA_LIFE_MS = 10 * YEAR_MS;
 /** A certificate is valid from this long ago, for machines whose clocks are behind, ms. */
@@ -79,7 +79,10 @@ export class SecurityDirectory {
     }
   }
 
-  /** @param name - such as `member/n1`, `broker/b1` or `admin/ann`. */
+  /**
+   * Returns the directory of one certificate's files.
+   * @param name Such as `member/n1`, `broker/b1` or `admin/ann`.
+   */
   directoryOf(name: string): string {
     return join(this.#path, name);
   }
@@ -128,7 +131,7 @@ export class SecurityDirectory {
     const { cert = '', key = '' } = readTlsFiles({ cert: this.caFile, key: this.caKeyFile });
     const issued = await issueCertificate({ cert, key }, { ...subject, uris });
     const paths = tlsPathsIn(this.directoryOf(subject.name));
-    // During a change of CA this file is a bundle of both.
+    // An existing CA file is kept, since during a change of CA it is a bundle of the old and the new one.
     if (!existsSync(paths.ca)) writePrivateFile(paths.ca, cert);
     writePrivateFile(paths.key, issued.key);
     writePrivateFile(paths.cert, issued.cert);

@@ -104,7 +104,10 @@ function addCreate(token: CliCommand, environment: CliEnvironment): void {
   );
 }
 
-/** Opens the file first, so that no token is made whose secret has nowhere to go. */
+/**
+ * Writes a new token to a new file. The file is opened first, so that no token is made whose secret cannot be
+ * stored.
+ */
 async function intoNewFile(path: string, text: () => Promise<string>): Promise<void> {
   const file = await open(path, 'wx', 0o600).catch((error: Error) => {
     throw new EvenkeelError('invalid_argument', `--out must name a new file: ${error.message}`);

@@ -146,7 +146,7 @@ function addAbandon(noun: CliCommand, environment: CliEnvironment): void {
         'resource.show',
         resourceArgument(splitShard(assignment.shard).resource, undefined),
       );
-      // The refusal comes before the question.
+      // The protection is checked before the user is asked to confirm.
       const protection = protectionProblem(resource, 'abandon');
       if (protection !== null) throw new EvenkeelError('refused', protection);
       const cutOff = resource.exclusive === false && resource.durable ? [cutOffText(assignment.leader)] : [];
@@ -160,12 +160,15 @@ function addAbandon(noun: CliCommand, environment: CliEnvironment): void {
 
 function filterOf({ kind, resource, leader, broker }: ListOptions): AdminParams<'shard.list'> {
   if (resource === undefined) return { kind, leader, broker };
-  // A bare name matches streams and caches; `cache:kv` has the kind.
+  // A bare name matches both streams and caches, while `cache:kv` fixes the kind.
   const named = resourceArgument(resource, kind);
   return { kind: resource.includes(':') ? named.kind : kind, resource: named.name, leader, broker };
 }
 
-/** Rejects with `not_found` if a filter has a wrong name: an empty list would look like an answer. */
+/**
+ * Rejects with `not_found` if a filter names something that does not exist. An empty list would look like a
+ * real answer.
+ */
 async function checkNames(client: AdminClient, filter: AdminParams<'shard.list'>): Promise<void> {
   const { kind, resource, leader, broker } = filter;
   for (const id of [leader, broker]) if (id !== undefined) await client.call('broker.show', { id });
@@ -175,7 +178,10 @@ async function checkNames(client: AdminClient, filter: AdminParams<'shard.list'>
   throw notFound(kind ?? 'stream', resource);
 }
 
-/** Shows people what one node last knew. Programs get only the error, because the rows may be out of date. */
+/**
+ * Without a quorum, shows people what one node last knew. Programs get only the error, because the rows may
+ * be out of date.
+ */
 async function showLastKnown(
   { client, format, show }: Session,
   filter: AdminParams<'shard.list'>,

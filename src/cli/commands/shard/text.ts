@@ -8,7 +8,10 @@ import { historyTable } from '../history/table.ts';
 
 export type ShardList = Omit<AdminResult<'shard.list'>, 'next'>;
 
-/** `found` is absent for a shard that is served, and in the answers of release 0.3.0. */
+/**
+ * A row of the shard table. `found` is absent for a shard that is served, and in the answers of release
+ * 0.3.0.
+ */
 type Row = Assignment & { readonly found: AdminResult<'shard.show'>['condition'] };
 
 const COLUMNS: readonly Column<Row>[] = [
@@ -31,7 +34,7 @@ const COLUMNS: readonly Column<Row>[] = [
   { name: 'FAILED MOVES', wide: true, cell: ({ failedMoves }) => failedMoves },
 ];
 
-/** The state of the row, unless a client sees otherwise. */
+/** Returns the row's state, or the shard's condition if a client would see something worse. */
 function stateText({ state, found }: Row): string {
   const { condition = 'served', cause } = found ?? {};
   return condition === 'served' || cause === 'opening' || cause === 'fenced' ? state : condition;
@@ -74,7 +77,8 @@ function progressText({ assignment, offsets, copies }: AdminResult<'shard.explai
   if (offsets === null && copies === undefined)
     return ['the progress of its copies is not known yet to this Raft leader'];
   const own = new Map(Object.entries(copies ?? {}));
-  // A broker that has registered since the leader's report may have other data.
+  // The leader's report counts only at the current generation, since a broker that has registered since may
+  // have other data.
   const isCurrent = offsets !== null && offsets.generation === assignment?.generation;
   const reported = new Map(Object.entries(isCurrent ? offsets.followers : {}));
   const last = offsets === null ? '' : `; the leader last reported ${offsets.leaderOffset}`;
@@ -108,7 +112,7 @@ export function explainedText(explained: AdminResult<'shard.explain'>): string {
       ? []
       : [`aim: ${aim.leader} leads, copies on ${aim.replicas.join(',')} (${aim.reason})`]),
     ...moves.flatMap((move) => [...decidedLines(`move: ${move.role}`, move), `  ${MOVE_STATES[move.state]}`]),
-    // The lines above have the step that starts a move.
+    // The next pass's steps are left out if a move starts, since the lines above already show that step.
     ...next
       .filter(() => moves.every(({ state }) => state !== 'starts'))
       .flatMap((step) => decidedLines(`next pass: ${step.step}`, step)),

@@ -7,7 +7,7 @@ import type { ShownMove } from './moves.ts';
 export interface Frame {
   /** `starting`: `dev` has paused placement itself, and resumes it soon. */
   readonly state: 'starting' | 'paused' | 'levelling' | 'waiting' | 'level' | 'no quorum';
-  /** Nothing is left to move, and `finished` has every move. A paused cluster can be level too. */
+  /** Whether nothing is left to move, and `finished` has every move. A paused cluster can be balanced too. */
   readonly isLevel: boolean;
   readonly term: number;
   readonly leaderId: string | null;
@@ -21,7 +21,7 @@ export interface Frame {
   readonly finished: readonly ShownMove[];
   /** The fewest leadership moves needed from the start; `null` if that cannot be proven. */
   readonly minimum: number | null;
-  /** As `evenkeel placement levels` shows them. */
+  /** The counts and spreads, as `evenkeel placement levels` shows them. */
   readonly levels: Levels;
   /** What a scene has shown before the first frame. */
   readonly results?: readonly string[];
@@ -45,7 +45,7 @@ export interface Display {
   /** Says what the start is doing now. */
   step(text: string): void;
   show(frame: Frame): void;
-  /** Leaves the last frame behind. Nothing is shown afterwards. */
+  /** Ends the display, and leaves the last frame visible. */
   end(): void;
 }
 
@@ -61,7 +61,10 @@ export function rewound(frame: Frame, count: number): Frame {
   return { ...frame, state, now, finished: frame.finished.slice(0, count) };
 }
 
-/** The minimum is that of the start. A later change of the cluster may need more moves. */
+/**
+ * Returns `3 of 8`, or only the count once it exceeds the minimum. The minimum is that of the start, and a
+ * later change may need more moves.
+ */
 export function countText(done: number, minimum: number | null): string {
   return minimum === null || done > minimum ? String(done) : `${done} of ${minimum}`;
 }

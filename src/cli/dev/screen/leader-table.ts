@@ -7,16 +7,19 @@ const GAP = '   ';
 
 interface Row {
   readonly name: string;
-  /** For each broker, and then the spread. */
+  /** The row's cells: one for each broker, and then the spread. */
   readonly cells: readonly (readonly [before: number, now: number])[];
 }
 
 export interface LeaderTable {
   readonly head: string;
-  /** The widest spread, before or now, comes first. A resource that the user has just made follows it. */
+  /**
+   * The lines of the resources, with the widest spread first. A resource that the user has just made comes
+   * second.
+   */
   readonly resources: readonly string[];
   readonly total: string;
-  /** Brokers whose column does not fit. */
+  /** How many brokers have no column, because the terminal is too narrow. */
   readonly hiddenBrokers: number;
 }
 

@@ -13,7 +13,7 @@ export interface Size {
   readonly rows: number;
 }
 
-/** What a small terminal keeps, the most important first. */
+/** The parts of the screen, in the order in which a small terminal keeps them. */
 const PARTS = [
   'status',
   'warning',
@@ -63,7 +63,7 @@ export function picture(frame: Frame, setting: Setting, size: Size, mayTry = tru
     .slice(-MAX_MOVES)
     .reverse()
     .map((move, i) => line(i < 1 ? 'lastMove' : i < 3 ? 'recentMove' : 'olderMove', moveText(move)));
-  // A command that is cut off is useless, so the terminal wraps it.
+  // The commands are not clipped but wrapped by the terminal, since a command that is cut off is useless.
   const commands = suggestions(frame, setting).map((text): Line => ({ part: 'suggestion', text }));
   const isAtRest = mayTry && frame.state !== 'starting' && frame.state !== 'levelling';
   const legend = line('legend');

@@ -5,14 +5,20 @@ import { printableLines } from '../../framework/output/output.ts';
 import { rewound, type Display, type Frame, type Setting } from './frame.ts';
 import { picture, startPicture } from './picture.ts';
 
-/** The alternate screen without a cursor, and back: the user's own lines stay as they were. */
+/**
+ * The escape codes that enter and leave the alternate screen and hide the cursor. The user's own lines stay
+ * as they were.
+ */
 const ENTER = '\u001B[?1049h\u001B[?25l';
 const LEAVE = '\u001B[?25h\u001B[?1049l';
 const CLEAR = '\u001B[H\u001B[J';
 const TICK_MS = 250;
-/** A hand-over is too quick for the eye, so each tick shows one. The screen is never more moves behind than this. */
+/**
+ * How many moves the screen may lag behind. Each tick shows one move, since hand-overs are too quick for the
+ * eye.
+ */
 const MAX_MOVES_BEHIND = 16;
-/** For the last words of `dev` and the prompt. */
+/** The rows that are left free for the last lines of `dev` and the prompt. */
 const ROWS_AFTER_END = 4;
 
 /** Draws on a terminal, in place and at its present size. */
@@ -23,7 +29,7 @@ export class Screen implements Display {
   #frame: Frame | null = null;
   #movesShown = 0;
   #drawn = '';
-  /** Null after the end. */
+  /** The timer of the next tick, or `null` after the end. */
   #timer: Timer | null = null;
 
   constructor(environment: CliEnvironment, setting: Setting) {
@@ -68,7 +74,7 @@ export class Screen implements Display {
       this.#frame === null
         ? startPicture(this.#steps, this.#setting, size)
         : picture(rewound(this.#frame, this.#movesShown), this.#setting, size);
-    // Drawing the same again would end the user's selection of a command.
+    // An unchanged screen is not drawn again, since that would clear the user's text selection.
     const drawn = JSON.stringify([size, lines]);
     if (drawn !== this.#drawn) this.#environment.out(CLEAR + this.#text(lines));
     this.#drawn = drawn;

@@ -12,7 +12,7 @@ const SGR: Readonly<Record<string, number>> = {
   [END]: 39,
 };
 
-/** Marks a part of a view's text. */
+/** Marks a part of a view's text, so that `painted` colours it later. */
 export function paint(tone: Tone | null, text: string): string {
   return tone === null ? text : `${MARKS[tone]}${text}${END}`;
 }

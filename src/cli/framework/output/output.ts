@@ -6,7 +6,7 @@ import { yamlInPieces } from './yaml.ts';
 export const FORMATS = ['table', 'wide', 'json', 'yaml', 'name'] as const;
 export type Format = (typeof FORMATS)[number];
 
-/** The option of the offline commands. */
+/** Returns the `-o` option for commands that work without a cluster. */
 export function outputOption(...more: Format[]): Option {
   return new Option('-o, --output <format>', 'output format')
     .choices(['table', 'json', 'yaml', ...more])
@@ -16,9 +16,9 @@ export function outputOption(...more: Format[]): Option {
 /** The result of a command, for programs and for people. */
 export interface View {
   readonly data: object;
-  /** What `-o name` prints, a line each. */
+  /** The names that `-o name` prints, one per line. */
   readonly names?: readonly string[];
-  /** Without a newline at the end. */
+  /** Returns the text for people, without a newline at the end. */
   text(wide: boolean): string;
 }
 

@@ -13,14 +13,17 @@ export function barText(done: number, total: number): string {
 export class ProgressLine {
   readonly #environment: Pick<CliEnvironment, 'clock' | 'note' | 'status'>;
   #text = '';
-  /** The most work that was ever left, and when. */
+  /**
+   * The largest amount of work that was left at any time, and when that was. The bar measures progress from
+   * there.
+   */
   #start = { left: 0, atMs: 0 };
 
   constructor(environment: Pick<CliEnvironment, 'clock' | 'note' | 'status'>) {
     this.#environment = environment;
   }
 
-  /** @param left - the remaining work in any unit, if it is known. */
+  /** Shows a new state. `left` is the remaining work in any unit, if it is known. */
   update(text: string, left?: number, hasTimeLeft = false): void {
     const { note, status } = this.#environment;
     if (status !== null) status(left === undefined ? text : this.#withBar(text, left, hasTimeLeft));

@@ -7,7 +7,10 @@ import { render, type Format, type View } from './output.ts';
 import { poll } from '../wait/poll.ts';
 
 const POLL_MS = 1_000;
-/** Fields of an answer that change although the things in it do not. */
+/**
+ * The fields of an answer that change with time alone. A change in them is not a reason to print the view
+ * again.
+ */
 const RESTLESS: ReadonlySet<string> = new Set([
   'revision',
   'nowMs',
@@ -35,7 +38,10 @@ interface Printer {
 /** Shows the newest view. `trouble` says why it is out of date. */
 type Show = (view: View, trouble: string | null) => void;
 
-/** Shows a view until a signal comes. After the first answer it outlasts elections and restarts of nodes. */
+/**
+ * Shows a view and refreshes it every second until a signal arrives. Once the first answer has arrived,
+ * elections and restarts of nodes do not end the watch.
+ */
 export async function watchView(printer: Printer, read: () => Promise<View>): Promise<void> {
   const { environment, format } = printer;
   const isTable = format === 'table' || format === 'wide';

@@ -1,7 +1,7 @@
 import type { ScalarTag } from 'yaml';
 import { yamlPackage } from '../../../platform/encoding/yaml.ts';
 
-/** Text that no version of YAML takes for anything else. */
+/** Matches text that needs no quotes, because every version of YAML reads it as a string. */
 const PLAIN = /^(?!(?:true|false|null|yes|no|on|off|y|n|e-?\d+)$)[a-z][\w./-]*$/i;
 /** YAML forbids these characters, or version 1.1 takes them for line breaks. */
 const NEEDS_ESCAPE = /[\u007F-\u009F\u2028\u2029\uFEFF\uFFFE\uFFFF]/g;
@@ -12,7 +12,8 @@ const ITEMS_PER_PIECE = 1_000;
 const SCALARS: ScalarTag = {
   tag: 'tag:yaml.org,2002:str',
   default: true,
-  // Of the tags that identify a value, the package prefers the first that has a test.
+  // Among the tags that identify a value, the `yaml` package prefers the first that has a `test`. This one
+  // never matches.
   test: /(?!)/,
   identify: (value) => typeof value === 'number' || (typeof value === 'string' && !PLAIN.test(value)),
   resolve: (text) => text,
@@ -31,7 +32,10 @@ export function toYaml(value: unknown): string {
   });
 }
 
-/** Returns the same text for an object in pieces. The package would need gigabytes for a long list as a whole. */
+/**
+ * Yields the same text as `toYaml` for an object, in pieces. The `yaml` package would need gigabytes of
+ * memory for a long list as a whole.
+ */
 export function* yamlInPieces(data: object): Generator<string, void, void> {
   for (const [key, value] of Object.entries(data) as [string, unknown][]) {
     if (value === undefined) continue;

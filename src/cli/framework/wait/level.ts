@@ -5,9 +5,9 @@ import { waitUntil } from './wait.ts';
 import { waitingReasons } from './reasons.ts';
 
 /**
- * Waits until the cluster is level and the broker is ready.
+ * Waits until the cluster is balanced and the broker is ready.
  *
- * @param afterwards - what an error says if the wait ends before that.
+ * @param afterwards - what the error says happens next if the wait ends early.
  */
 export function waitUntilLevel(
   session: Session,
@@ -19,7 +19,8 @@ export function waitUntilLevel(
   return waitUntil(session, {
     until: `${id} is ready and the cluster is level`,
     async check() {
-      // The broker comes first: once it is ready, the cluster may have more to move.
+      // The broker is read before the cluster's status, because a broker that has just become ready may cause
+      // further moves.
       const wasReady = isReady((await client.call('broker.show', { id })).broker);
       const { level, paused, leaderMovesLeft, movesInFlight } = (await client.call('cluster.status'))
         .placement;

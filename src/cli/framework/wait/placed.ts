@@ -17,7 +17,10 @@ export function progressText({ layout, leaderMoves, copies, bytes }: Status): st
   return `leaderships ${leaderMoves.done} of ${leaderMoves.total}, copies ${copies.done} of ${copies.total}${sizes}`;
 }
 
-/** Returns the work of a layout for a bar: bytes where sizes are known, else moves. A move counts as one more byte. */
+/**
+ * Returns the progress of a layout for the progress bar: bytes where sizes are known, and otherwise moves.
+ * Each move adds one unit, so that moves without data advance the bar too.
+ */
 export function workOf({ leaderMoves, copies, bytes }: Status): Status['copies'] {
   return {
     done: leaderMoves.done + copies.done + (bytes?.done ?? 0),
@@ -25,16 +28,20 @@ export function workOf({ leaderMoves, copies, bytes }: Status): Status['copies']
   };
 }
 
-/** Carries out `--wait`, if it was given. */
+/** Waits until the resources are placed, if the command was given `--wait`. */
 export async function waitIfAsked(session: Session, resources: readonly string[] = []): Promise<void> {
   if (session.command.opts<WaitOptions>().wait === true) await waitUntilPlaced(session, resources);
 }
 
-/** Waits until the layout is reached, and these resources have their leaders, and all copies where they may be. */
+/**
+ * Waits until the cluster is balanced, and each shard of these resources has a leader and all the copies that
+ * can be placed.
+ */
 export function waitUntilPlaced(session: Session, resources: readonly string[]): Promise<void> {
   const { client } = session;
   const keys = new Set(resources);
-  // Until the layout is reached, any shard can keep the command waiting.
+  // Until the cluster is balanced, any shard can keep the command waiting, and not only those of these
+  // resources.
   let isLevel = false;
   return waitUntil(session, {
     until: 'every shard is in its place',

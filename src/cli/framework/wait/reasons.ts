@@ -10,7 +10,7 @@ export async function waitingReasons(
 ): Promise<string[]> {
   const plan = await client.call('placement.plan');
   const { waiting, unplaceable, paused } = plan;
-  // A node of an earlier release does not send it.
+  // A node of an earlier release does not send `later`.
   const later = plan.later ?? [];
   const rows = [...waiting, ...unplaceable].filter(({ shard }) => concerns(shard));
   const counts = new Map<string, number>();

@@ -11,9 +11,9 @@ import { ProgressLine } from '../output/progress.ts';
 const POLL_MS = 500;
 /** After this many polls without progress, the wait prints its reasons. */
 const POLLS_BEFORE_REASONS = 4;
-/** While nothing advances, it looks for new reasons at this interval. */
+/** While nothing advances, the wait fetches new reasons every time this many polls have passed. */
 const POLLS_BETWEEN_REASONS = 60;
-/** How long a wait whose time is up may look for its reasons, ms. */
+/** How long a wait that has timed out may take to fetch its reasons, in ms. */
 const LAST_REASONS_MS = 1_000;
 
 export interface WaitOptions {
@@ -21,7 +21,7 @@ export interface WaitOptions {
   readonly waitTimeout?: number;
 }
 
-/** Adds `--wait` and `--wait-timeout`. @param until - ends the sentence "wait until". */
+/** Adds `--wait` and `--wait-timeout`. `until` is the phrase that follows "wait until" in the help. */
 export function withWait(command: CliCommand, until: string): CliCommand {
   return command
     .option('--wait', `wait until ${until}`)
@@ -45,14 +45,14 @@ export function dryRunOption(): Option {
   ]);
 }
 
-/** How far a wait is. */
+/** The progress of a wait. */
 export interface WaitProgress {
   readonly done: boolean;
   /** One line, such as `b2: 1 leader, 2 copies left`. An empty one is not shown. */
   readonly text: string;
   /** The remaining work, in any unit. With it a terminal shows a bar and the time left. */
   readonly left?: number;
-  /** The text tells the time left, so the bar gets no estimate of its own. */
+  /** Whether `text` already tells the time left. The bar then shows no estimate of its own. */
   readonly hasTimeLeft?: boolean;
 }
 
@@ -63,8 +63,8 @@ export interface WaitCondition extends Pick<Unfinished, 'until' | 'afterwards'> 
 }
 
 /**
- * Says what it waits for, and shows progress on stderr until it is done. The wait outlasts elections and restarts of
- * nodes. If it ends early, its error says what is left.
+ * Prints what the command waits for, and shows progress on stderr until the condition is met. Elections and
+ * restarts of nodes do not end the wait. If it ends early, its error says what is left.
  *
  * @throws EvenkeelError `deadline_exceeded` after `--wait-timeout`, `refused` after a signal
  */
@@ -74,7 +74,7 @@ export async function waitUntil({ command, environment }: Session, wait: WaitCon
   let last = '';
   let unchanged = 0;
   let reasons: readonly string[] = [];
-  // The reasons are a courtesy: the next check reports a node that fails.
+  // A failure to read the reasons is ignored, because the next check reports a node that fails.
   const readReasons = async (): Promise<readonly string[]> =>
     (await wait.reasons?.().catch(() => null)) ?? reasons;
   const tell = (found: readonly string[]): void => {
@@ -103,7 +103,10 @@ export async function waitUntil({ command, environment }: Session, wait: WaitCon
   throw end === 'late' ? timedOut(unfinished, limitMs ?? 0) : cutShort(unfinished, 'interrupted');
 }
 
-/** A reason is not new because a time in it has run on. */
+/**
+ * Removes the durations from a reason, so that a reason does not count as new just because a time in it has
+ * grown.
+ */
 function withoutDurations(reason: string): string {
   return reason.replace(/( [\d.]+ (ms|s|m|h|d)\b)+/g, '');
 }

@@ -3,7 +3,10 @@ import { Queue } from '../../queue.ts';
 
 /** A turn of the event loop that takes this long shows that the process is short of CPU, ms. */
 export const LATE_TURN_MS = 50;
-/** After a late turn, deferred work rests as long, but at most this, ms: the process may have been suspended. */
+/**
+ * After a late turn, deferred work pauses for as long as that turn took, but at most this long, in ms. The
+ * limit matters if the process was suspended.
+ */
 export const LONGEST_REST_MS = 1_000;
 
 /**

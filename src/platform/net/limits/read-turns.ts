@@ -1,15 +1,18 @@
 import type { Duplex } from 'node:stream';
 
-/** A slice may have 50 HTTP requests or 170 WebSocket frames. */
+/**
+ * The bytes that a socket's parser gets at a time. They may hold 50 HTTP requests or 170 WebSocket frames.
+ */
 export const SLICE_BYTES = 1_024;
 export const SLICES_PER_TURN = 8;
 
 /**
- * Lets the sockets of strangers take turns with Raft, and with each other. Node gives a parser all that a socket has
- * received, and does so for every socket in one turn of the event loop. A megabyte of tiny requests takes seconds.
+ * Makes the sockets of unauthenticated clients take turns with Raft, and with each other. By itself, Node
+ * gives a parser all that a socket has received, and does so for every socket in one turn of the event loop.
+ * A megabyte of tiny requests then blocks the thread for seconds.
  */
 export class ReadTurns {
-  /** Each gives one socket its next slice. Oldest first. */
+  /** The callbacks of the sockets that wait for their next slice, oldest first. */
   readonly #waiting = new Set<() => void>();
   #left = SLICES_PER_TURN;
 
@@ -31,7 +34,7 @@ export class ReadTurns {
     socket.emit = (event: string | symbol, ...args: unknown[]): boolean => {
       if (event === 'close') {
         this.#waiting.delete(wake);
-        // `ws` would parse all that is left at once.
+        // The unread bytes are discarded, because `ws` would parse all of them at once.
         socket.read(socket.readableLength);
       }
       if (event !== 'data') return emit(event, ...args);

@@ -12,14 +12,20 @@ import { unawaited } from '../../unawaited.ts';
 
 /** How long a new socket may take for its first byte and its TLS handshake together, ms. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
-/** A handshake costs about a millisecond, and Raft shares the thread. */
+/**
+ * The most TLS handshakes that start in one turn of the event loop. A handshake costs about a millisecond,
+ * and Raft shares the thread.
+ */
 const HANDSHAKES_PER_TURN = 4;
-/** The check of a certificate's signatures costs about a tenth of that. */
+/** The most certificates that are checked again in one turn. A check costs about a tenth of a handshake. */
 const CHECKS_PER_TURN = 32;
 /** The first byte of a TLS handshake (RFC 8446, 5.1). No HTTP request begins with it. */
 const TLS_HANDSHAKE = 22;
 
-/** A socket with a restriction may only ask for the listener's probes. */
+/**
+ * Why a socket is restricted. Such a socket may only ask for the listener's probe paths, and gets this
+ * refusal for any other request.
+ */
 export type Restriction = ListenerRefusal & { readonly kind: RefusalKind };
 
 const NEEDS_TLS: Restriction = {
@@ -37,7 +43,7 @@ interface Visitor {
   /** Set during the TLS handshake: what to report if the socket closes now. */
   failure: string | null;
   isHandedOn: boolean;
-  /** Its certificate, if OpenSSL has verified one. */
+  /** The client's certificate, if OpenSSL has verified one. */
   chain: X509Certificate | null;
 }
 
@@ -45,7 +51,7 @@ interface Visitor {
 interface Secure {
   readonly keys: TlsKeys;
   readonly server: Server;
-  /** null: the public CAs. */
+  /** The trusted CAs, or `null` if the public CAs are trusted. */
   readonly anchors: TrustAnchors | null;
 }
 
@@ -54,7 +60,10 @@ export class SocketGate {
   readonly #options: ListenOptions;
   readonly #pass: (socket: Socket, restriction: Restriction | null) => void;
   readonly #shares: SocketShares;
-  /** By `endsOf`, which a TLS socket shares with the TCP socket beneath it. */
+  /**
+   * The open connections, by the addresses of both ends. A TLS socket has the same key as the TCP socket
+   * beneath it.
+   */
   readonly #visitors = new Map<string, Visitor>();
   readonly #waiting: Socket[] = [];
   readonly #unsubscribe: (() => void) | undefined;
@@ -96,7 +105,7 @@ export class SocketGate {
     onFirstByte(socket, (byte) => this.#sort(visitor, byte));
   }
 
-  /** Drops the sockets that it has not handed on. */
+  /** Closes the sockets that were not yet passed to the HTTP server. */
   close(): void {
     this.#unsubscribe?.();
     for (const { socket, isHandedOn } of this.#visitors.values()) if (!isHandedOn) socket.destroy();
@@ -106,7 +115,7 @@ export class SocketGate {
     const { tls } = this.#options;
     if (tls !== undefined && firstByte === TLS_HANDSHAKE) {
       visitor.failure = 'the TLS handshake was not finished: the client may not trust this node';
-      // Nothing is left to say to a client that ends a handshake halfway.
+      // If the client ends its side in the middle of the handshake, the socket can close at once.
       visitor.socket.allowHalfOpen = false;
       if (this.#waiting.push(visitor.socket) === 1) setImmediate(() => this.#shakeHands(tls));
       return;
@@ -126,7 +135,8 @@ export class SocketGate {
   #secureFor(tls: ListenTls): Secure {
     const keys = tls.keys.current;
     if (this.#secure?.keys === keys) return this.#secure;
-    // `#verify` acts on OpenSSL's verdict, so that both ends learn the reason.
+    // The server accepts any certificate, and `#verify` then acts on OpenSSL's verdict, so that both ends
+    // learn the reason for a refusal.
     const server = createServer(serverOptions(keys), (socket) => this.#verify(socket, tls));
     server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
       const visitor = this.#visitors.get(endsOf(socket));
@@ -150,7 +160,8 @@ export class SocketGate {
       refuseSocket(socket, { status: 403, reason });
       return;
     }
-    // Strangers' idle sockets must not keep out a client that the listener knows by its certificate.
+    // A client with a valid certificate is exempt from the limits, so that idle sockets of unauthenticated
+    // clients cannot keep it out.
     if (tls.check !== undefined && visitor.restriction !== null) {
       this.#shares.delete(visitor.socket);
       visitor.restriction = null;
@@ -168,7 +179,10 @@ export class SocketGate {
     return chain !== null && this.#secureFor(tls).anchors?.vouchFor(chain, Date.now()) === false;
   }
 
-  /** Spares the certificates of the remaining CAs: members that lose a new link too would hold an election. */
+  /**
+   * Closes the connections whose certificate is no longer trusted. Connections with a certificate of a
+   * remaining CA stay open, because members that lost those links too would hold an election.
+   */
   async #dropDistrusted(tls: ListenTls): Promise<void> {
     const certified = [...this.#visitors.values()].filter(({ chain }) => chain !== null);
     for (const [index, visitor] of certified.entries()) {
@@ -186,7 +200,10 @@ function clientProblem(socket: TLSSocket, { check }: ListenTls): string | null {
   return certificateProblem(verdict) ?? `is not valid: ${verdict}`;
 }
 
-/** Leaves the socket paused, with all its bytes unread. */
+/**
+ * Calls back with the first byte that a socket receives. The socket is left paused, with all its bytes
+ * unread.
+ */
 function onFirstByte(socket: Socket, callback: (byte: number | undefined) => void): void {
   const drop = (): void => void socket.destroy();
   socket.once('end', drop).once('data', (bytes: Buffer) => {

@@ -1,8 +1,8 @@
-/** Open sockets per listener, including HTTP. */
+/** The most open sockets of one listener, including those that carry HTTP. */
 export const MAX_CONNECTIONS = 10_000;
-/** How many of them one IP address may have, unless the listener is given another share. */
+/** How many open sockets one IP address may have, unless the listener is given another limit. */
 export const DEFAULT_CONNECTIONS_PER_ADDRESS = 2_500;
-/** Sockets beyond these limits, in all and of one address. */
+/** How many spare sockets may be open beyond these limits: in all, and for one address. */
 export const MAX_SPARE = 256;
 export const MAX_SPARE_PER_ADDRESS = 32;
 
@@ -25,7 +25,10 @@ export class SocketShares {
     this.#perAddress = perAddress;
   }
 
-  /** @returns null if the socket is within the limits; otherwise the limit that makes it spare, in words */
+  /**
+   * Counts a new socket. Returns null if it is within the limits, and otherwise a message about the limit
+   * that makes it spare.
+   */
   add(socket: Closable, host: string): string | null {
     const count = this.#counts.get(host) ?? 0;
     if (count < this.#perAddress && this.#counted.size < MAX_CONNECTIONS) {
