@@ -7,7 +7,7 @@ import { CLOSE } from '../platform/net/close-codes.ts';
 
 /** A connection that has no principal after this time is closed. */
 export const LOGIN_TIMEOUT_MS = 10_000;
-/** A longer message of a stranger is not parsed. A registration with a JWT fits. */
+/** The longest message that is parsed before a client has logged in. A registration with a JWT fits. */
 const MAX_LOGIN_BYTES = 64 * 1024;
 
 type Frame = string | Uint8Array;
@@ -79,7 +79,7 @@ export class GuardedConnection implements ClientConnection {
     this.#end();
   }
 
-  /** Reads nothing for a while, unless the connection waits already. */
+  /** Stops reading from the connection for this long, unless it is paused already. */
   hold(delayMs: number): void {
     if (this.#isWaiting || this.#isEnded) return;
     const timer = this.#clock.setTimeout(() => this.#continue(), delayMs);
@@ -87,7 +87,8 @@ export class GuardedConnection implements ClientConnection {
   }
 
   #limitLogin(): void {
-    // Twice the size: further requests may follow the login in the same packets.
+    // The limit is twice the size of a login, because further requests may follow the login in the same
+    // packets.
     this.#liftInputLimit = this.#connection.limitInput?.(2 * MAX_LOGIN_BYTES);
     this.#loginTimer = this.#clock.setTimeout(
       () => this.close(CLOSE.refused, `unauthenticated: no valid credentials within ${LOGIN_TIMEOUT_MS} ms`),
@@ -166,7 +167,7 @@ export class GuardedConnection implements ClientConnection {
     this.#frames = [];
     if (this.#loginTimer !== null) this.#clock.clearTimeout(this.#loginTimer);
     this.#cancelWait?.();
-    // The client's answer to the close message has to be read.
+    // Reading resumes, because the client's answer to the close message has to be read.
     this.#connection.resume?.();
     this.#authorization?.quota.readers.delete(this);
     this.#authorization?.close();

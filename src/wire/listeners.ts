@@ -9,7 +9,7 @@ import type { PeerTransportOptions } from './peer/transport.ts';
 
 /** How a node uses TLS. `accept` also allows plain text, while a running cluster moves to TLS. */
 export interface TlsConfig {
-  /** Has `ca.crt`, `tls.crt` and `tls.key`. */
+  /** The directory with `ca.crt`, `tls.crt` and `tls.key`. */
   readonly directory: string;
   readonly peers: 'accept' | 'require';
   readonly clients: 'accept' | 'require';
@@ -19,7 +19,7 @@ export interface TlsConfig {
 
 /** Who may connect to the two ports of a node. */
 export interface ListenerConfig {
-  /** Without it, both ports use plain text. */
+  /** The TLS settings. Without them, both ports use plain text. */
   readonly tls?: TlsConfig | undefined;
   /** Further host names by which clients reach this node. */
   readonly allowedHosts?: readonly string[];
@@ -32,7 +32,7 @@ export interface ListenerSettings {
   readonly client: Omit<ListenOptions, 'routes'>;
   readonly peer: Pick<PeerTransportOptions, 'tls' | 'onRefused'>;
   readonly refusals: Readonly<Record<'client' | 'peer', RefusalLog>>;
-  /** null without TLS. The caller stops them. */
+  /** The node's keys, or null without TLS. The caller must stop them. */
   readonly keys: WatchedKeys | null;
 }
 

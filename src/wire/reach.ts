@@ -8,12 +8,15 @@ export function keyOfResource(text: string): string {
   return parsed === null ? '' : `${parsed.kind}:${parsed.name}`;
 }
 
-/** The same for the name or the id of a shard. */
+/** Returns the key of the resource to which a shard belongs, given the shard's name or id. */
 export function keyOfShard(shard: string): string {
   return keyOfResource(shard.replace(/(?:@\d+)?\/\d+$/, ''));
 }
 
-/** A worker concerns the resources that it names. Any other broker may get shards of any resource. */
+/**
+ * Returns the resources that a broker with these labels concerns. A worker concerns the resources that it
+ * names. Any other broker may get shards of any resource, so it concerns the whole cluster.
+ */
 export function reachOfBroker(labels: Readonly<Record<string, string>> | undefined): Reach {
   const named = namedResources(labels).map(({ resource }) => resource);
   return named.length === 0 ? null : named;

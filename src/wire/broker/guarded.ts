@@ -7,9 +7,9 @@ import { reachOfRequest } from './reach.ts';
 import { readRequest, type BrokerRequest } from './requests.ts';
 import type { BrokerRequestType, PrincipalRole } from '../../protocol/index.ts';
 
-/** For the pace, this many shards of a report or a confirmation count as one more request. */
+/** For the rate limit, this many shards in a report or a confirmation count as one more request. */
 const SHARDS_PER_REQUEST = 20;
-/** A request that is a line of the audit log counts as this many more. */
+/** For the rate limit, a request that is written to the audit log counts as this many more requests. */
 const AUDITED_COST = 20;
 const CATCH_UP_MS = 5_000;
 
@@ -32,7 +32,8 @@ export async function runGuarded<T extends object>(
   const { type: _named, ...params } = request;
   const audited = { method, params: { requestId: String(fields['id']), ...flat(request, params) } };
   const { principal } = authorization;
-  // What a limited principal may register or watch depends on rows that this node may not have yet.
+  // What a limited principal may register or watch depends on rows that this node may not have applied yet,
+  // so the node catches up first.
   if (
     principal?.limited !== undefined &&
     (type === 'register' || (request.type === 'watch' && request.broker !== null))
@@ -68,7 +69,10 @@ export function isAudited(type: string): boolean {
   return type === 'register' || type === 'leave' || type === 'shutdown';
 }
 
-/** A registration's fields stand alone, so that long labels do not hide the id. */
+/**
+ * Returns the parameters for the audit log. A registration's fields are lifted to the top level, so that long
+ * labels do not crowd out the id.
+ */
 function flat(request: BrokerRequest, params: object): object {
   return request.type === 'register' ? { ...request.broker, incarnation: request.incarnation } : params;
 }
@@ -103,7 +107,8 @@ export function needOf(request: BrokerRequest, sender: Principal | null, state: 
   if (request.type !== 'watch') return BROKER_REQUEST_ROLES[request.type];
   if (request.broker !== null && hasRole(sender, brokerRole(request.broker)))
     return BROKER_REQUEST_ROLES['watch (own shards)'];
-  // A worker passes requests on by these routes, which `resolve` would tell it one by one.
+  // Any principal may watch the routes of services. A worker forwards requests by these routes, and `resolve`
+  // would reveal them one by one anyway.
   const isService = (key: string): boolean => hasWorkerLabel(state.resources.get(key)?.constraints?.brokers);
   const { resources = [] } = request;
   return BROKER_REQUEST_ROLES[
@@ -111,7 +116,10 @@ export function needOf(request: BrokerRequest, sender: Principal | null, state: 
   ];
 }
 
-/** The id is not checked yet. One that is cut here is still too long to be valid. */
+/**
+ * Returns the role that may act for the broker with this id. The id is not validated yet, so it is cut to 200
+ * characters, which is still too long to match a valid one.
+ */
 function brokerRole(id: string): PrincipalRole {
   return `broker:${id.slice(0, 200)}`;
 }

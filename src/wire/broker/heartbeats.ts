@@ -5,16 +5,21 @@ import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 
-/** A node passes heartbeats on at most this often in each `heartbeatMs`. */
+/**
+ * A node forwards its brokers' heartbeats to the Raft leader at most this many times in each `heartbeatMs`.
+ */
 const CALLS_PER_HEARTBEAT = 4;
 /** The most heartbeats in one call. */
 const MAX_GATHERED = 1_000;
 
-/** The heartbeat of a broker that has nothing else to say. */
+/** A heartbeat that reports no trouble, and can therefore wait for others. */
 export interface PlainHeartbeat {
   readonly params: HeartbeatParams;
   readonly heartbeatMs: number;
-  /** The leader must not hear a session after it was told of its end. */
+  /**
+   * Whether the broker's connection is still open. A heartbeat must not reach the Raft leader after the news
+   * that its session has ended.
+   */
   readonly isConnected: () => boolean;
 }
 
@@ -24,8 +29,9 @@ interface Waiting extends PlainHeartbeat {
 }
 
 /**
- * Lets the heartbeats of this node's brokers share a call to the Raft leader, and so a quorum round. A heartbeat goes at
- * once if the last call is long enough ago. The wait cannot lengthen a lease, which counts from when the broker has sent.
+ * Batches the heartbeats of this node's brokers into one call to the Raft leader, so that they share a quorum
+ * round. A heartbeat is sent at once if the last call was long enough ago. The wait cannot lengthen a lease,
+ * because a lease counts from the moment when the broker sent the heartbeat.
  */
 export class HeartbeatGatherer {
   readonly #node: Pick<ControlNode, 'askLeader' | 'state'>;
@@ -42,7 +48,7 @@ export class HeartbeatGatherer {
     this.#timer = new ResettableTimer(clock);
   }
 
-  /** Settles as if the heartbeat had a call of its own. */
+  /** Sends a heartbeat, alone or in a batch. The result is the same in both cases. */
   send(heartbeat: PlainHeartbeat): Promise<HeartbeatAnswer> {
     if (!hasFeature(this.#node.state, 'gatheredHeartbeats')) return this.#sendAlone(heartbeat);
     return new Promise((resolve, reject) => {
@@ -53,7 +59,7 @@ export class HeartbeatGatherer {
     });
   }
 
-  /** Passes on the heartbeats that wait. */
+  /** Sends the heartbeats that wait. */
   flush(): void {
     this.#timer.clear();
     this.#calledAtMs = this.#clock.now();
@@ -69,7 +75,8 @@ export class HeartbeatGatherer {
     try {
       const sessions = waiting.map(({ params }) => params);
       const answers = await this.#node.askLeader('broker.heartbeats', { sessions }, this.#deadlineMs);
-      // Refusals are rare, and a call of its own brings the cause.
+      // A heartbeat that was refused in the batch is sent again alone, because only a call of its own returns
+      // the cause. Refusals are rare.
       waiting.forEach((each, i) => each.resolve(answers[i] ?? this.#sendAlone(each)));
     } catch (error) {
       for (const { reject } of waiting) reject(error);

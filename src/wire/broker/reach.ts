@@ -8,9 +8,11 @@ import type { BrokerRequest } from './requests.ts';
 export function reachOfRequest(request: BrokerRequest, state: StateView): Reach {
   switch (request.type) {
     case 'register': {
-      // A worker keeps no records. The refusal of a store would be a finding of health.
+      // Limited credentials may not register a store. Workers keep no records, and a refused store would make
+      // the cluster's health fail.
       if (request.broker.storeId !== null) return null;
-      // Else a team could end another's worker by taking its id.
+      // The resources of the broker that has this id now count too. Otherwise a team could end another team's
+      // worker by taking its id.
       const before = state.brokers.get(request.broker.id);
       const [named, taken] = [
         reachOfBroker(request.broker.labels),
@@ -28,7 +30,7 @@ export function reachOfRequest(request: BrokerRequest, state: StateView): Reach 
       return request.shards.map(({ shard }) => keyOfShard(shard));
     case 'report': {
       const { shards, copies = [], loads = [], discards = [], prepared = [], kept } = request;
-      // A worker keeps no records.
+      // Workers keep no records, so limited credentials may not report kept copies.
       if (kept !== undefined) return null;
       return [...shards, ...copies, ...loads, ...discards, ...prepared].map(({ shard }) => keyOfShard(shard));
     }
@@ -46,7 +48,10 @@ export function reachOfRequest(request: BrokerRequest, state: StateView): Reach 
   }
 }
 
-/** A watch of an id that is not registered would show the shards of any team that takes it later. */
+/**
+ * Returns the resources that a watch of one broker's shards concerns. An unregistered id concerns the whole
+ * cluster, because the watch would show the shards of whichever team takes that id later.
+ */
 function reachOfOwner(broker: string, state: StateView): Reach {
   return reachOfBroker(state.brokers.get(broker)?.labels);
 }

@@ -34,7 +34,7 @@ import { STAMP_PATTERN } from '../../state/index.ts';
 export type BrokerRequest =
   | {
       readonly type: 'register';
-      /** `null`: any cluster. */
+      /** The cluster that the broker expects, or `null` if it accepts any. */
       readonly clusterId: string | null;
       readonly incarnation: number | null;
       readonly lineage?: number;
@@ -265,7 +265,7 @@ function readHeartbeat(f: Fields): BrokerRequest {
   };
 }
 
-/** The last moment that a date can name, ms since 1970. */
+/** The latest time that a `Date` can represent, in ms since 1970. */
 const LAST_DATE_MS = 8.64e15;
 
 function readCertificate(f: Fields): Pick<HeartbeatParams, 'certificate'> {

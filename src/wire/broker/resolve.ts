@@ -24,13 +24,13 @@ export async function resolve(
   }
   const answer = leaderOf(node.state, name, request);
   const found = Conditions.byRows(node.state).of(answer.shard);
-  // Brokers resolve a leader that is down too, to wait for its return.
+  // Only workers are checked. A broker may resolve a leader that is down, in order to wait for its return.
   const isWorker = hasWorkerLabel(node.state.brokers.get(answer.leader)?.labels);
   if (isWorker) checkServed(answer, found);
   return answer;
 }
 
-/** @throws EvenkeelError `unavailable` if the shard's leader is not worth a request, now or in a moment */
+/** Throws `unavailable` if the shard's owner does not serve it, so that a request to it would be in vain. */
 export function checkServed({ shard, leader }: BrokerAnswers['resolve'], found: ShardCondition): void {
   if (found.condition !== 'unserved' && found.condition !== 'unwanted') return;
   const mayPass = found.condition === 'unserved' && found.cause !== 'parked';

@@ -32,7 +32,7 @@ interface SurfaceOptions {
   readonly node: ControlNode;
   readonly clock: Clock;
   readonly guard: Guard;
-  /** Returns how long the shards of a silent owner wait now, ms. */
+  /** Returns how long it currently takes to fail over the shards of a silent owner, in ms. */
   readonly failoverMs?: () => number;
 }
 
@@ -127,7 +127,9 @@ class Surface implements BrokerSurface {
     if (this.#byBroker.get(broker)?.size === 0) this.#byBroker.delete(broker);
   }
 
-  /** Ends the sessions of a broker when it registers again, through any node. */
+  /**
+   * Follows the state's changes, and ends the sessions of a broker when it registers again through any node.
+   */
   #follow(): void {
     const { feed, state } = this.#node;
     this.#unsubscribe = feed.subscribe(

@@ -39,7 +39,7 @@ export function watchedResource(row: Resource): WatchedResource {
 export function watchedAssignment(row: AssignmentRow, state: StateView): WatchedAssignment {
   const shard = shardIdOf(row);
   const resource = resourceWithId(state, splitShard(shard).resource);
-  // V8 is several times slower at spreading a row and adding to it.
+  // The row is filled field by field, because V8 is several times slower at spreading a row and adding to it.
   const watched = withoutMeasures(row) as Writable<WatchedAssignment>;
   if (shard !== row.shard) Object.assign(watched, { shard, name: row.shard });
   watched.resourceRevision = resource?.createdRevision ?? null;

@@ -48,7 +48,10 @@ export const LEADER_DEADLINE_MS = 10_000;
 const CATCH_UP_MS = 5_000;
 
 export interface SessionHost {
-  /** The turns of snapshots. A broker, whose lease may depend on its few rows, does not wait behind routers. */
+  /**
+   * Limit how many snapshots are sent at once. Brokers have a queue of their own, so that a broker, whose
+   * lease may depend on its few rows, does not wait behind routers.
+   */
   readonly gates: { readonly brokers: Gate; readonly routers: Gate };
   readonly guard: Guard;
   readonly node: ControlNode;
@@ -84,11 +87,17 @@ export class BrokerSession {
   /** Whether a heartbeat has followed the last `register`. */
   #hasBeaten = false;
   #registering = false;
-  /** What the last `register` said that the broker has seen. An inventory follows its refusal. */
+  /**
+   * The position in the cluster's history that the broker gave in its last `register`. It is kept for the
+   * inventory that follows a refused registration.
+   */
   #seen: Request<'register'>['seen'];
   #closed = false;
   #isClosedByNode = false;
-  /** The broker's last message. It counts once the broker's end has closed, after its exit handlers. */
+  /**
+   * The broker's notice that it is dying. It takes effect only when the broker's side closes the connection,
+   * which happens after its exit handlers have run.
+   */
   #dying: Request<'dying'> | null = null;
 
   constructor(host: SessionHost, connection: Connection) {
@@ -161,7 +170,8 @@ export class BrokerSession {
       this.#send({ id, type: `${type}.ok`, ...result });
     } catch (error) {
       this.#sendError(id, error);
-      // The incarnation is this process's own, so its newer connection replaced this one. The broker may connect again.
+      // The incarnation still belongs to this process, so only a newer connection of the same broker has
+      // replaced this one. The close code lets the broker connect again.
       if (isReplaced(error)) this.close(CLOSE.tryLater, 'this broker has opened a newer connection');
     } finally {
       if (isHeartbeat) this.#heartbeatsInFlight--;
@@ -240,7 +250,10 @@ export class BrokerSession {
     }
   }
 
-  /** A broker's first heartbeat waits for no other, because the broker may have no lease until it is answered. */
+  /**
+   * Forwards a heartbeat to the Raft leader. A broker's first heartbeat is not batched, because the broker
+   * may have no lease until it is answered. Neither is one that reports trouble.
+   */
   #heartbeat({ type: _type, ...fields }: Request<'heartbeat'>): Promise<BrokerAnswers['heartbeat']> {
     const params = { ...fields, ...this.#signed(fields.incarnation) };
     const isFirst = !this.#hasBeaten;
@@ -260,12 +273,16 @@ export class BrokerSession {
     const { state } = this.#host.node;
     const row = state.brokers.get(self.broker);
     if (step !== 'stopping' || !hasWorkerLabel(row?.labels)) return answer;
-    // This node may not have applied the step yet, and then it cannot tell.
+    // This node may not have applied the shutdown yet. It cannot tell then whether the broker is needed, and
+    // says that it is.
     const knows = row?.incarnation === incarnation && row.shutdown === 'stopping';
     return { ...answer, needed: !knows || isNeeded(state, self.broker) };
   }
 
-  /** Returns the broker's identity, if the request names the current incarnation. */
+  /**
+   * Returns the identity with which requests are forwarded to the Raft leader. Throws unless the request
+   * names the incarnation that this connection registered.
+   */
   #signed(incarnation: number): SessionParams {
     if (this.#self === null) {
       throw new EvenkeelError(
@@ -313,7 +330,7 @@ export class BrokerSession {
       watchId,
       { ...filterOf(request), ...(isLimited(authorization) && { otherWorkers: false }) },
     );
-    // Before the wait, so that waiting watches count towards the limit.
+    // The watch is entered before the wait, so that waiting watches count towards the limit.
     this.#watches.set(watchId, {
       end() {
         release();
@@ -366,7 +383,10 @@ export class BrokerSession {
     this.#host.ended(this);
   }
 
-  /** Lets another process register the id at once. If the message is lost, the leader notices the silence later. */
+  /**
+   * Tells the Raft leader that the connection has closed, so that another process can register the id at
+   * once. If the message is lost, the leader notices the silence later.
+   */
   #tellDisconnected(): void {
     if (this.#self === null) return;
     const hasDied = this.#dying?.incarnation === this.#self.incarnation;
@@ -390,7 +410,10 @@ function filterOf({ broker, resources, otherBrokers, runs }: Request<'watch'>): 
   };
 }
 
-/** A malformed frame has none. It is refused once it is handled. */
+/**
+ * Returns the token in a frame, if it has one. A malformed frame yields `null` here, and is refused when it
+ * is handled.
+ */
 function tokenIn(frame: string | Uint8Array, codec: BrokerCodec): string | null {
   try {
     const { token } = readEnvelope(codec.decode(frame)).fields;
@@ -421,7 +444,10 @@ function errorBody(error: unknown): BrokerErrorBody {
 /** How long the linearizable read may take, ms. */
 const WAIT_MS = 5_000;
 
-/** Returns the count of starts with which a store last registered, so that an older copy of it can tell that it is one. */
+/**
+ * Returns the number of starts that a broker's store had when it last registered. A store with a lower number
+ * is an outdated copy.
+ */
 async function lastStart(
   node: ControlNode,
   { broker, storeId }: Extract<BrokerRequest, { type: 'lastStart' }>,

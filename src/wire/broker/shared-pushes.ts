@@ -5,10 +5,13 @@ import { snapshotParts, type SnapshotParts, type SnapshotPush } from './snapshot
 
 type Frame = ReturnType<BrokerCodec['encode']>;
 
-/** One watcher's way through a snapshot. */
+/** One watcher's position in a snapshot. */
 export interface SnapshotReader {
   readonly revision: number;
-  /** Returns the next message, or `null` if other work should get a turn first. Call it at once for the first. */
+  /**
+   * Returns the next message, or `null` if other work should get a turn first. The first call must happen in
+   * the turn in which the reader was opened.
+   */
   next(): SnapshotPush | null;
   close(): void;
 }
@@ -22,10 +25,13 @@ interface SharedSnapshot {
 
 /** Builds and encodes a message once for all watchers that get it. */
 export class SharedPushes {
-  /** Watchers get the same changes one after another, so only the messages for the latest are kept. */
+  /**
+   * The changes that the cached messages carry. Watchers get the same changes one after another, so only the
+   * messages for the latest changes are kept.
+   */
   #selection: Selection | null = null;
   readonly #byWatchId = new Map<number, BrokerPush>();
-  /** By watch id and filter, while somebody reads them. */
+  /** The snapshots that some watcher is still reading, by watch id and filter. */
   readonly #snapshots = new Map<string, SharedSnapshot>();
   readonly #frames = new WeakMap<BrokerPush, Map<BrokerCodec, Frame>>();
 
@@ -40,7 +46,10 @@ export class SharedPushes {
     return message;
   }
 
-  /** Opens a snapshot of `fromRevision` or later. Only one with runs is shared: rows would take too much memory. */
+  /**
+   * Opens a snapshot of `fromRevision` or later. Watchers share a snapshot only if it is in the compact form
+   * of runs, because keeping all rows would take too much memory.
+   */
   snapshot(
     state: StateView,
     filter: WatchFilter,
@@ -69,7 +78,7 @@ export class SharedPushes {
     };
   }
 
-  /** Encodes any push. */
+  /** Encodes a pushed message. A shared message is encoded only once for each codec. */
   frame(message: BrokerPush, codec: BrokerCodec): Frame {
     const frames = this.#frames.get(message);
     const frame = frames?.get(codec) ?? codec.encode(message);

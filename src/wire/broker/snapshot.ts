@@ -7,7 +7,7 @@ import { watchedAssignment, watchedBroker, watchedResource } from './rows.ts';
 
 /** The most rows in one message, about 100 KiB. */
 const MAX_CHUNK_ROWS = 250;
-/** This many shards of a run take the space of a row. */
+/** A run has at most this many shards, so that it takes about the space of one row. */
 const SHARDS_PER_RUN = 40;
 /** The most rows that one turn filters, in a few milliseconds. */
 const ROWS_AT_ONCE = 10_000;
@@ -17,7 +17,10 @@ export type SnapshotPush = Extract<BrokerPush, { type: 'watch.snapshot' }>;
 /** The messages of a snapshot, up to the one with `done`. At each `null`, other work should get a turn. */
 export type SnapshotParts = Generator<SnapshotPush | null, never>;
 
-/** Returns the rows of the present revision. Call its first `next` at once; the state may change after that. */
+/**
+ * Yields the messages of a snapshot of the present revision. Call the first `next` at once, because it
+ * captures the rows. The state may change after that.
+ */
 export function* snapshotParts(state: StateView, filter: WatchFilter, watchId: number): SnapshotParts {
   const { revision } = state;
   const { broker } = filter;
@@ -25,7 +28,7 @@ export function* snapshotParts(state: StateView, filter: WatchFilter, watchId: n
   const wanted = filter.resources && [...state.resources].filter(([key]) => wantsResource(key, filter));
   const resources = wanted?.map(([, resource]) => watchedResource(resource));
   const runs = filter.runs === true ? new Runs(wanted ?? []) : undefined;
-  // Few brokers can have more rows than one turn may look up.
+  // A broker's rows are looked up through the index, unless it has more of them than one turn may handle.
   const hasFew = broker !== undefined && (state.copies.get(broker) ?? 0) <= ROWS_AT_ONCE;
   const all = hasFew ? rowsWithCopyOn(state, broker) : state.assignments.list();
   const rows: AssignmentRow[] = [];
@@ -34,7 +37,7 @@ export function* snapshotParts(state: StateView, filter: WatchFilter, watchId: n
     for (const row of all.slice(from, from + ROWS_AT_ONCE))
       if (matchesFilter(row, filter) && runs?.take(row) !== true) rows.push(row);
   }
-  // One list of brokers, resources, assignments and runs, cut into chunks.
+  // Brokers, resources, assignments and runs are treated as one long list, which is cut into chunks.
   const rowsAt = brokers.length + (resources?.length ?? 0);
   const runsAt = rowsAt + rows.length;
   for (let from = 0; ; from += MAX_CHUNK_ROWS) {
@@ -56,10 +59,13 @@ export function* snapshotParts(state: StateView, filter: WatchFilter, watchId: n
 
 type OpenRun = WatchedRun & { readonly shards: number[]; readonly epochs: number[] };
 
-/** Gathers the shards that are simply served, by resource and leader. */
+/**
+ * Compresses a snapshot: shards that are served normally are grouped into runs by resource and leader, in
+ * place of a row for each.
+ */
 class Runs {
   readonly list: OpenRun[] = [];
-  /** By resource: its last run of each leader. */
+  /** For each resource, the last run of each leader, to which further shards are added. */
   readonly #open = new Map<string, { isExclusive: boolean; byLeader: Map<string, OpenRun> }>();
 
   constructor(resources: readonly (readonly [string, { readonly exclusive?: boolean | undefined }])[]) {
@@ -67,7 +73,9 @@ class Runs {
       this.#open.set(key, { isExclusive: exclusive !== false, byLeader: new Map() });
   }
 
-  /** Returns `false` for a row that has more to say than a run can. */
+  /**
+   * Adds a shard to a run. Returns `false` if the shard needs a full row, because it is not served normally.
+   */
   take(row: AssignmentRow): boolean {
     const { resource, number } = splitShard(row.shard);
     const open = this.#open.get(resource);

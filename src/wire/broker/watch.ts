@@ -25,7 +25,10 @@ const MAX_UNREAD_BYTES = 64 * 1024;
 export const UNREAD_TIMEOUT_MS = 30_000;
 const UNREAD_POLL_MS = 20;
 
-/** The most snapshots that one node sends at once to brokers, and as many to routers. So small, urgent messages do not wait. */
+/**
+ * The most snapshots that one node sends at once to brokers. The same number applies to routers. The limit
+ * keeps small, urgent messages from waiting behind snapshots.
+ */
 export const MAX_SNAPSHOTS_AT_ONCE = 4;
 
 export interface WatchHost {
@@ -60,7 +63,7 @@ export class BrokerWatch implements OpenWatch {
   #unsubscribe: (() => void) | null = null;
   #progress: Timer | null = null;
   #poll: Timer | null = null;
-  /** Work continues in a later turn. Until then the watch takes nothing from the ring. */
+  /** Whether the watch continues its work in a later turn. Until then it takes nothing from the ring. */
   #isWaiting = false;
   #ended = false;
   #snapshot: SnapshotReader | null = null;
@@ -87,7 +90,7 @@ export class BrokerWatch implements OpenWatch {
     const { feed, state } = this.#host.node;
     const resumes = fromRevision !== null && fromRevision >= feed.floor;
     this.#revision = resumes ? fromRevision : state.revision;
-    // Deferred, so that the response with the watch's id goes first.
+    // The first message is deferred, so that the response with the watch's id is sent before it.
     this.#host.clock.defer(() => {
       if (this.#ended) return;
       this.#host.node.activity.watches.add(this);
@@ -159,7 +162,7 @@ export class BrokerWatch implements OpenWatch {
   }
 
   #takeBacklog(set: ChangeSet): void {
-    // Paused within the same turn: the watch reads this set again from the ring later.
+    // The watch has paused earlier in this turn. It will read this set from the ring again later.
     if (this.#ended || this.#isWaiting) return;
     if (this.#isFull() || !this.#replay.admits(set)) {
       this.#whenRead(() => this.#follow());
@@ -218,7 +221,7 @@ export class BrokerWatch implements OpenWatch {
   #leaveGate(): void {
     const snapshot = this.#snapshot;
     this.#snapshot = null;
-    // In this order, the next watcher can still share it.
+    // The gate is left before the snapshot is closed, so that the next watcher can still share the snapshot.
     this.#host.gate.leave(this.#snapshotTask);
     snapshot?.close();
   }
@@ -239,7 +242,8 @@ export class BrokerWatch implements OpenWatch {
     if (part === undefined) return;
     if (part === null) return this.#host.clock.defer(() => this.#sendPart());
     this.#host.push(part);
-    // In a later turn, or a queue of watchers that share a short snapshot would be served in one recursion.
+    // The gate is left in a later turn. Otherwise a queue of watchers that share a short snapshot would be
+    // served in one deep recursion.
     if (part.done) this.#host.clock.defer(() => this.#leaveGate());
     this.#whenRead(() => (part.done ? this.#follow() : this.#sendPart()));
   }
@@ -258,7 +262,10 @@ export class BrokerWatch implements OpenWatch {
     }, PROGRESS_MS);
   }
 
-  /** A node without a leader may be missing moves. A router has no heartbeat to notice that, so silence sends it elsewhere. */
+  /**
+   * Whether a progress message would wrongly tell a router that its routes are current. A node without a Raft
+   * leader may be missing moves. It then stays silent, which makes the router connect to another node.
+   */
   #mayMislead(): boolean {
     return this.#filter.resources !== undefined && this.#host.node.leadership().leaderId === null;
   }

@@ -39,9 +39,13 @@ export async function checkWorker(node: ControlNode, { labels }: BrokerRegistrat
     throw new EvenkeelError('not_found', `no resource named ${missing.join(', ')}`, { resources: missing });
 }
 
-/** Whether a stopping worker should stay for some shard. It does not see the other workers, so it cannot tell itself. */
+/**
+ * Whether a stopping worker must keep running for one of its shards. The worker cannot tell that itself,
+ * because it does not see the other workers.
+ */
 export function isNeeded(state: StateView, worker: string): boolean {
-  // The search for a successor may read all brokers, and is the same for all shards of a resource that do not move.
+  // The search for a successor may read all brokers. Its result is the same for all shards of a resource that
+  // are not moving, so it runs once for each resource.
   const searched = new Set<string>();
   return rowsWithCopyOn(state, worker).some((row) => {
     if (row.move === null && row.replicas.length === 1 && row.inSync.length === 1) {

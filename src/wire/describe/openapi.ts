@@ -21,7 +21,7 @@ export function openApi(methods: readonly RpcMethod[]): MethodResult {
     openapi: '3.1.0',
     info: API_INFO,
     servers: [{ url: '/', description: 'The node that served this document' }],
-    // The empty choice is a client certificate, or a cluster without authentication.
+    // The empty alternative stands for a client certificate, or for a cluster without authentication.
     security: [{ token: [] }, {}],
     paths,
     components: {
@@ -34,7 +34,10 @@ export function openApi(methods: readonly RpcMethod[]): MethodResult {
   };
 }
 
-/** A node takes each param from the path, the query or the body. The document names the usual place. */
+/**
+ * Describes one method as an OpenAPI operation. A node accepts each parameter in the path, the query or the
+ * body, and the document names the usual place.
+ */
 function operation(method: RpcMethod, { verb, path }: HttpRoute, book: SchemaBook): object {
   const params = fieldsOf(book.convert(method.params));
   const inPath = params.filter(({ name }) => path.includes(`{${name}}`));

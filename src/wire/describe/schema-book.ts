@@ -6,7 +6,7 @@ import { counterSchema } from '../rpc/schemas/common.ts';
 
 export type JsonSchema = z.core.JSONSchema.JSONSchema;
 
-/** The head of both descriptions. */
+/** The `info` section of the OpenAPI and OpenRPC documents. */
 export const API_INFO = {
   title: 'evenkeel admin API',
   version: VERSION,
@@ -90,6 +90,6 @@ function tidy(schema: JsonSchema): void {
   // A generated client must accept the fields that a later release adds.
   if (schema.additionalProperties === false) delete schema.additionalProperties;
   if (schema.maxItems === Infinity) delete schema.maxItems;
-  // Generators take 32 bits unless they are told otherwise.
+  // Code generators assume 32-bit integers unless they are told otherwise.
   if (schema.type === 'integer' && (schema.maximum ?? Infinity) >= 2 ** 31) schema.format = 'int64';
 }

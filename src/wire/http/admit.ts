@@ -18,8 +18,10 @@ export function isOpenPath(path: string, { config }: Guard): boolean {
 }
 
 /**
- * Logs the sender of a request in, waits for its turn and runs `serve`. The body of a stranger is never parsed. If
- * the credentials lapse before the response is read, the connection is dropped.
+ * Logs the sender of a request in, waits until its rate limit allows the request, and runs `serve`. The body
+ * of an unauthenticated request is never parsed. If the credentials lapse before the response is read, the
+ * connection is dropped.
+ *
  * @throws EvenkeelError the reason why the login failed
  */
 export async function admitted(

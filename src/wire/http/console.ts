@@ -42,7 +42,10 @@ export function isConsolePath(path: string): boolean {
   return path === '/' || path.startsWith('/assets/');
 }
 
-/** Serves the console's files. They are read together at the first request, so a path never reaches the disk. */
+/**
+ * Serves the console's files. All are read into memory at the first request, so a path from a request is
+ * never used to open a file.
+ */
 export class ConsoleFiles {
   readonly #directory: URL;
   readonly #isDemo: boolean;
@@ -79,7 +82,7 @@ export class ConsoleFiles {
     response.writeHead(200, {
       'content-type': file.type,
       'content-length': body.length,
-      // The name of an asset has a hash of its content.
+      // An asset may be cached for ever, because its name contains a hash of its content.
       'cache-control': isPage ? 'no-cache' : 'public, max-age=31536000, immutable',
       ...(isGzipped && { 'content-encoding': 'gzip' }),
     });

@@ -1,4 +1,5 @@
-// The buttons that the console shows under `evenkeel dev`. No other node has this path, and it is not part of the API.
+// This file handles the buttons that the console shows under `evenkeel dev`. No other node has this path, and
+// it is not part of the API.
 import * as z from 'zod';
 import { EvenkeelError } from '../../errors.ts';
 import { parseStrictJson } from '../../platform/encoding/strict-json.ts';

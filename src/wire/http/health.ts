@@ -17,9 +17,12 @@ interface Check {
   readonly problem: string;
 }
 
-/** Checks whether the process should keep running. They never depend on a quorum, which a restart would not restore. */
+/**
+ * Returns the checks of `/livez`, which say whether the process should keep running. They never depend on a
+ * quorum, because a restart would not restore one.
+ */
 export function livenessChecks(health: NodeHealth): Check[] {
-  // This code runs, so the event loop does.
+  // The check of the event loop always passes: if this code runs, the loop is not blocked.
   return [
     { name: 'eventLoop', ok: true, problem: 'the event loop is blocked' },
     {
@@ -30,7 +33,7 @@ export function livenessChecks(health: NodeHealth): Check[] {
   ];
 }
 
-/** Checks whether the node should get clients. */
+/** Returns the checks of `/readyz`, which say whether the node should get clients. */
 export function readinessChecks(node: ControlNode, health: NodeHealth): Check[] {
   return [
     ...livenessChecks(health),

@@ -77,7 +77,7 @@ export function dropUnlessRead(response: ServerResponse, clock: Clock): void {
   });
 }
 
-/** Waits until the principal's pace allows a message of this size. */
+/** Waits until the principal's rate limit allows a message of this size. */
 export function keepPace({ throttle }: Quota, bytes: number): Promise<void> {
   return new Promise((resolve) => {
     if (throttle?.admit(bytes, resolve) ?? true) resolve();
@@ -111,7 +111,9 @@ export function sendError(
   sendJson(response, status, { error: { ...data, message } });
 }
 
-/** HEAD is served like GET: Node leaves the body out. */
+/**
+ * Returns the HTTP method of a request, with HEAD treated as GET. Node leaves the body of the response out.
+ */
 export function verbOf({ method }: IncomingMessage): string | undefined {
   return method === 'HEAD' ? 'GET' : method;
 }
@@ -146,7 +148,10 @@ export async function readJsonBody(request: IncomingMessage, clock: Clock, quota
   return body.toString('utf8');
 }
 
-/** After a refusal the request stays open, so that the response can still be sent. */
+/**
+ * Reads the body of a request. If it is refused, the rest is discarded but the request stays open, so that
+ * the error response can still be sent.
+ */
 function readBody(request: IncomingMessage, clock: Clock): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];

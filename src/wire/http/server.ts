@@ -172,8 +172,8 @@ async function respondToPost(
 const queued = new WeakMap<Socket, Set<ServerResponse>>();
 
 /**
- * Node tells only the current response that its connection has closed. This tells those of pipelined requests too,
- * which would else keep their memory and their principal's quota for ever.
+ * Closes the response of a pipelined request when its connection closes. Node does that only for the current
+ * response, so the queued ones would keep their memory and their principal's quota for ever.
  */
 function closeWithConnection({ socket }: IncomingMessage, response: ServerResponse): void {
   if (response.socket !== null) return;

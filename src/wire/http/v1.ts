@@ -12,7 +12,7 @@ import type { HttpVerb, RpcMethod } from '../rpc/method.ts';
 
 interface V1Route {
   readonly verb: HttpVerb;
-  /** `{id}` stands for one percent-encoded segment. */
+  /** The segments of the path. A name in braces, such as `{id}`, matches any one percent-encoded segment. */
   readonly segments: readonly string[];
   readonly method: RpcMethod;
   /** By parameter: the type in the schema, to which text from a path or query is converted. Set at first use. */
@@ -125,7 +125,10 @@ function parseBody(text: string): Record<string, unknown> {
   return Object.assign(Object.create(null) as Record<string, unknown>, body);
 }
 
-/** Returns the text itself if it cannot be converted: the schema check then names the expected type. */
+/**
+ * Converts text from a path or query to the parameter's type. Text that cannot be converted is returned as it
+ * is, so that the schema check names the expected type.
+ */
 function convert(text: string, type: string | undefined): unknown {
   if (type === 'integer' || type === 'number') return /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text;
   if (type === 'boolean' && (text === 'true' || text === 'false')) return text === 'true';

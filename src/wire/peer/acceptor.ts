@@ -27,22 +27,28 @@ import { MAX_CONFIGURATION_BYTES } from './messages.ts';
 
 /** How long a new connection may take to send its hello, ms; then it is closed. */
 export const HELLO_TIMEOUT_MS = 5_000;
-/** What a connection may send before it is welcomed: a hello with the largest roster. */
+/** The most bytes that a connection may send before it is welcomed. A hello with the largest roster fits. */
 export const MAX_HELLO_BYTES = MAX_CONFIGURATION_BYTES + 64 * 1024;
-/** The most connections without a hello: with each member's certificate, and without any. */
+/**
+ * The most connections that have not sent a hello yet. The limit applies separately to each member's
+ * certificate, and to connections without one.
+ */
 export const MAX_UNGREETED = 64;
 /** The most requests of one peer that run at once. Further ones are refused as `overloaded`. */
 export const MAX_RUNNING_REQUESTS = 4_096;
 /** A peer that leaves more response bytes than this unread is disconnected. */
 const MAX_UNREAD_ANSWER_BYTES = 32 * 1024 * 1024;
-/** How long the connections of a former peer stay open for answers, ms. */
+/**
+ * How long the connections of a removed peer stay open, so that it still gets the answers to its earlier
+ * requests, in ms.
+ */
 const FAREWELL_MS = 500;
 
 export interface AcceptorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly self: PeerIdentity;
-  /** Only with TLS. */
+  /** Reads member ids from certificates. It is present only with TLS. */
   readonly names?: MemberNames | undefined;
   readonly admit: (hello: HelloFrame) => EvenkeelError | null;
   readonly roster: () => Roster | null;
@@ -57,11 +63,16 @@ export interface AcceptorOptions {
  */
 export class PeerAcceptor {
   readonly #options: AcceptorOptions;
-  /** By member and lane. */
+  /** The connections that were welcomed, by member and lane. */
   readonly #greeted = new Map<string, { readonly connection: Connection; readonly hello: HelloFrame }>();
-  /** Each with the member that its certificate names, if it has one. */
+  /**
+   * The connections that have not sent a hello yet, each with the member that its certificate names, if any.
+   */
   readonly #ungreeted = new Map<Connection, MemberId | undefined>();
-  /** By member: why it was refused last. A refused member tries again and again. */
+  /**
+   * The last reason for which each member was refused. A refused member keeps trying, and each reason is
+   * logged only once.
+   */
   readonly #refusals = new Map<MemberId, string>();
 
   constructor(options: AcceptorOptions) {
@@ -126,7 +137,7 @@ export class PeerAcceptor {
     return certificate === null ? undefined : this.#options.names?.membersOf(certificate)[0];
   }
 
-  /** @returns whether the peer is welcome */
+  /** Handles the first frame of a connection, which must be a hello. Returns whether the peer was let in. */
   #greet(connection: Connection, lane: Lane, data: string | Uint8Array): boolean {
     const { self, admit, onHello, roster } = this.#options;
     const old = refusalOfOldPeer(data);
@@ -168,7 +179,7 @@ export class PeerAcceptor {
     return false;
   }
 
-  /** Logs each reason once, not for each attempt. */
+  /** Logs a refusal, unless the last refusal of this peer had the same reason. */
   #logRefusal(peer: MemberId, address: string, { code, message }: EvenkeelError): void {
     if (this.#refusals.get(peer) === message) return;
     if (this.#refusals.size >= MAX_UNGREETED) this.#refusals.clear();
@@ -176,7 +187,9 @@ export class PeerAcceptor {
     this.#options.logger.warn({ peer, address, code }, message);
   }
 
-  /** Closes the connection if its frame is malformed. Other errors go on. */
+  /**
+   * Runs `work`, and closes the connection if it throws for a malformed frame. Other errors are passed on.
+   */
   #guard(connection: Connection, work: () => void): void {
     try {
       work();

@@ -1,16 +1,16 @@
 import { parseAddress } from '../../platform/net/address.ts';
 
 /**
- * The addresses at which one peer may be, and the one to dial next. Changing the group's record takes a quorum, which
- * members that have all moved cannot form at their old addresses. Any address is safe to try: the welcome identifies
- * the peer.
+ * The known addresses of one peer, and the one to dial next. Members that have all moved to new addresses
+ * could not form the quorum that is needed to record those addresses, so other sources are tried too. Any
+ * address is safe to try, because the welcome identifies the peer.
  */
 export class PeerAddresses {
-  /** From the group's configuration. */
+  /** The address in the group's configuration. */
   #recorded: string;
-  /** From this node's `--members`. */
+  /** The address in this node's `--members`. */
   readonly #given: string | undefined;
-  /** From the peer's last hello. */
+  /** The address that the peer gave in its last hello. */
   #told: string | undefined;
   #next: string;
 
@@ -24,26 +24,27 @@ export class PeerAddresses {
     return this.#recorded;
   }
 
-  /** Stays the same for as long as it works. */
+  /** The address to dial. It stays the same for as long as it works. */
   get next(): string {
     return this.#next;
   }
 
-  /** The group's configuration has this address for the peer. */
+  /** Sets the address that the group's configuration has for the peer. */
   record(address: string): void {
     if (address !== this.#recorded) this.#next = address;
     this.#recorded = address;
   }
 
-  /** The peer runs, and gives this as its address. */
+  /** Notes the address that the running peer has given in its hello. */
   told(address: string): void {
     if (parseAddress(address) === null) return;
-    // An unchanged address that only the peer uses has had its turn: this node may have no route to it.
+    // An address that was told before, and that no other source confirms, is not preferred again: this node
+    // may have no route to it.
     if (address !== this.#told || address === this.#recorded || address === this.#given) this.#next = address;
     this.#told = address;
   }
 
-  /** An attempt at this address has failed. */
+  /** Notes that an attempt at this address has failed, and moves on to the next address. */
   failed(address: string): void {
     if (address !== this.#next) return;
     const all = [...new Set([this.#recorded, this.#given, this.#told])].filter((each) => each !== undefined);

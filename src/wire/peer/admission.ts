@@ -7,7 +7,9 @@ import type { HelloFrame, PeerIdentity, Roster } from './codec.ts';
 
 /** An applicant that has not tried to connect for this long has gone, ms. It tries every second. */
 const APPLICANT_EXPIRES_MS = 10_000;
-/** A retry of the change that let an applicant in is recognised for this long, ms. */
+/**
+ * For this long after an applicant was let in, a retry of that membership change is recognised as one, in ms.
+ */
 const NEWCOMER_EXPIRES_MS = 60_000;
 const MAX_APPLICANTS = 64;
 const MAX_DIRECTORIES = 1_024;
@@ -39,9 +41,9 @@ export class Admission {
   /** The roster with which this member formed or joined its group; `null` before that. */
   #joined: Roster | null = null;
   readonly #applicants = new Map<MemberId, Applicant & { readonly heardAtMs: number }>();
-  /** By data directory: its newest start that this member has heard of. */
+  /** For each data directory, the newest start that this member has heard of. */
   readonly #boots = new Map<string, { readonly count: number; readonly id: string }>();
-  /** By member: the data directory that it had when this one saw its removal. */
+  /** For each removed member, the data directory that it had when this member saw its removal. */
   readonly #removedWith = new Map<MemberId, string>();
 
   constructor(self: PeerIdentity, initial: ReadonlyMap<MemberId, string>, clock: Clock) {
@@ -67,8 +69,8 @@ export class Admission {
   }
 
   /**
-   * This member was let in by this configuration. Older ones may name the directory that it lost, so they say nothing
-   * about it. Neither do those of other groups.
+   * Notes the configuration that let this member in. Older configurations are ignored from now on, because
+   * they may name a directory that this member has lost. So are those of other groups.
    */
   joined(roster: Roster): void {
     this.#joined = roster;
@@ -83,12 +85,13 @@ export class Admission {
   configure(configuration: Configuration, index: number, isCommitted: boolean): void {
     this.#own = configuration;
     this.#ownIndex = index;
-    // A member that joins starts without voters. It has learned the roster from others.
+    // A member that joins starts with a configuration without voters, which is not a roster. It has learned
+    // the roster from others.
     if (isCommitted && configuration.voters.length > 0)
       this.learn({ group: this.#joined?.group ?? '', index, configuration });
   }
 
-  /** @returns whether the roster is newer than the known one */
+  /** Takes a roster that a peer has sent. Returns whether it is newer than the known one. */
   learn(roster: Roster | null): boolean {
     if (roster === null || this.#isForeign(roster)) return false;
     if (roster.index < Math.max(this.#joined?.index ?? 0, this.#roster?.index ?? 0)) return false;
@@ -119,7 +122,7 @@ export class Admission {
     );
   }
 
-  /** Returns why this process, which has told this roster, may not be a peer; `null` if it may. */
+  /** Returns why the process with this identity and roster may not be a peer, or `null` if it may. */
   refusal(identity: PeerIdentity, roster: Roster | null): EvenkeelError | null {
     const { clusterId, memberId, directoryId } = identity;
     if (clusterId !== this.#self.clusterId) {
@@ -145,7 +148,10 @@ export class Admission {
     return this.#oldDirectoryRefusal(identity);
   }
 
-  /** By this member's own log, or by the roster. Before either is known, everyone in `--members` is. */
+  /**
+   * Whether this member's own log or the roster names the member with this directory. Before either is known,
+   * everyone in `--members` counts.
+   */
   isMember(id: MemberId, directory: string): boolean {
     const own = this.#own;
     const agreed = this.#roster?.configuration ?? null;
@@ -153,7 +159,7 @@ export class Admission {
     return own?.members[id]?.directory === directory || agreed?.members[id]?.directory === directory;
   }
 
-  /** By this member's own log, or by the roster. */
+  /** Whether this member's own log or the roster lists the member as removed. */
   isRemoved(id: MemberId): boolean {
     return [this.#own, this.#roster?.configuration].some((known) => known?.removed.includes(id) === true);
   }
@@ -162,7 +168,8 @@ export class Admission {
     const newest = this.#newest;
     if (newest === null)
       return new EvenkeelError('not_member', `this node does not know ${memberId}, and has no group yet`);
-    // The former member exits when it hears of its removal. A node that goes on asking has a new directory.
+    // A removed member exits when it hears of its removal. So a node that knows of the removal and still asks
+    // has a new directory, and is an applicant.
     const isBack =
       told?.configuration.removed.includes(memberId) === true &&
       this.#removedWith.get(memberId) !== directoryId;
@@ -177,8 +184,8 @@ export class Admission {
   }
 
   /**
-   * A directory that was started less often than before is an older copy of itself: it has forgotten votes and
-   * acknowledgements (hazard 33).
+   * Refuses a data directory that was started less often than this member remembers. Such a directory is an
+   * older copy, which has forgotten votes and acknowledgements (hazard 33).
    */
   #oldDirectoryRefusal({ memberId, directoryId, bootCount, bootId }: PeerIdentity): EvenkeelError | null {
     const known = this.#boots.get(directoryId);
@@ -215,7 +222,7 @@ export class Admission {
       this.#applicants.delete([...this.#applicants.keys()][0] ?? '');
   }
 
-  /** Those that tried to connect a moment ago, sorted by id. */
+  /** The nodes that have recently tried to connect and wait to be let in, sorted by id. */
   get applicants(): readonly Applicant[] {
     return this.#heardSince(this.#clock.now() - APPLICANT_EXPIRES_MS)
       .filter((applicant) => !this.#isLetIn(applicant))
@@ -239,8 +246,9 @@ export class Admission {
   }
 
   /**
-   * Drops votes and acknowledgements of a data directory that this member's own log does not name yet: its quorums are
-   * made of the others (hazard 30). It may still follow such a member.
+   * Filters a peer's messages. Votes and acknowledgements are dropped if this member's own log names another
+   * data directory for that peer, because they must not count towards a quorum (hazard 30). Other messages
+   * pass, so this member may still follow the peer.
    */
   counted({ memberId, directoryId }: PeerIdentity, messages: readonly Message[]): readonly Message[] {
     const named = this.#own?.members[memberId]?.directory;

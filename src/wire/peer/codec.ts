@@ -36,7 +36,7 @@ export const MAX_LOG_FRAME_BYTES = FRAME_TARGET_BYTES + MAX_PEER_ENTRY_BYTES + F
 export type Lane = 'control' | 'log' | 'snapshots' | CallLane;
 /** A response uses the lane of its request. */
 export type CallLane = 'calls' | 'brokers';
-/** A peer that loses one of these counts as disconnected. */
+/** The lanes that stay open all the time. A peer that loses one of them counts as disconnected. */
 export const PERMANENT_LANES: readonly Lane[] = ['control', 'log', 'calls', 'brokers'];
 export const LANES: readonly Lane[] = [...PERMANENT_LANES, 'snapshots'];
 
@@ -51,7 +51,10 @@ export interface PeerIdentity {
 
 /** The newest configuration that a member knows to be committed, and its place in the log. */
 export interface Roster {
-  /** The random id of the group. Two clusters may have the same cluster id by mistake, but not this. */
+  /**
+   * The random id of the Raft group. Two clusters may have the same cluster id by mistake, but never the same
+   * group id.
+   */
   readonly group: string;
   readonly index: number;
   readonly configuration: Configuration;
@@ -109,7 +112,7 @@ export interface FailureFrame {
   readonly id: number;
   readonly code: string;
   readonly message: string;
-  /** As JSON. */
+  /** The error's `data`, as JSON. */
   readonly data: string;
 }
 
@@ -283,7 +286,8 @@ function readMessages(reader: MsgpackReader, last: LastHeader): MessagesFrame {
   for (let left = reader.array(MAX_MESSAGES_PER_FRAME); left > 0; left -= 1) {
     messages.push(readMessage(reader, from, to));
   }
-  // Spreading the header would cost more than all the rest of this function.
+  // The fields are listed one by one, because spreading the header would cost more than all the rest of this
+  // function.
   return { clusterId, from, to, fromDirectory, toDirectory, bootId, kind: 'messages', messages };
 }
 

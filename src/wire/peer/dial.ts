@@ -13,7 +13,7 @@ import {
 } from './codec.ts';
 import { LANE_RULES, PEER_SUBPROTOCOL } from './lanes.ts';
 
-/** Limit for the connection, and again for the hello after it. */
+/** The time limit for opening a connection, and again for the answer to the hello, in ms. */
 const CONNECT_TIMEOUT_MS = 1_000;
 
 export interface DialOptions {
@@ -25,13 +25,13 @@ export interface DialOptions {
   /** Where others reach this member. */
   readonly ownAddress: () => string;
   readonly roster: () => Roster | null;
-  /** The peer has told its roster, whether it lets this member in or not. */
+  /** Called when the peer has sent its roster, whether it lets this member in or not. */
   readonly onRoster: (roster: Roster | null) => void;
   /** Returns why this identity with this roster may not be the peer, or `null` if it may. */
   readonly admit: (identity: PeerIdentity, roster: Roster | null) => EvenkeelError | null;
-  /** A frame came on a lane after its hello. */
+  /** Called for each frame that arrives on a lane after the hello. */
   readonly onFrame: (data: string | Uint8Array) => void;
-  /** A lane closed after its hello. */
+  /** Called when a lane closes after the hello. */
   readonly onClosed: () => void;
 }
 

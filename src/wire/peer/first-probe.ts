@@ -1,12 +1,12 @@
 import type { MemberId, Message } from '../../../raft/index.ts';
 
 /**
- * Keeps the leader's first append for a new member until that can reply. The leader sends it as soon as its own
- * sockets are open, and would repeat it only one or two heartbeats later.
+ * Buffers the leader's first append to a new member until that member can reply. The leader sends the append
+ * as soon as its own sockets are open, and would repeat it only one or two heartbeats later.
  */
 export class FirstProbe {
   readonly #canReply: (peer: MemberId) => boolean;
-  /** No message has reached Raft yet. */
+  /** Whether no message has reached Raft yet. */
   #isNew: boolean;
   #kept: Message | null = null;
 
@@ -16,7 +16,10 @@ export class FirstProbe {
     this.#canReply = canReply;
   }
 
-  /** Returns whether it keeps the messages of this frame. */
+  /**
+   * Buffers the messages of a frame if they are the first probe and cannot be answered yet. Returns whether
+   * it did.
+   */
   keeps(messages: readonly Message[]): boolean {
     const [first] = messages;
     if (!this.#isNew || first === undefined) return false;

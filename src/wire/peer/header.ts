@@ -9,7 +9,7 @@ export interface MessagesHeader {
   readonly from: MemberId;
   readonly to: MemberId;
   readonly fromDirectory: string;
-  /** As given in the welcome. */
+  /** The receiver's directory id, as it gave it in its welcome. */
   readonly toDirectory: string;
   readonly bootId: string;
 }

@@ -21,7 +21,10 @@ export const LANE_RULES: Readonly<Record<Lane, LaneRules>> = {
   brokers: { path: '/peer/brokers', maxPayloadBytes: MAX_CALL_FRAME_BYTES, maxBufferedBytes: 16 * MIB },
 };
 
-/** Heartbeats, registrations and farewells are smaller; reports and confirmations of many shards are larger. */
+/**
+ * The size that separates small calls of brokers (heartbeats, registrations, departures) from large ones
+ * (reports and confirmations of many shards).
+ */
 const SMALL_CALL_BYTES = 16 * 1024;
 /**
  * While more bytes than this wait, the brokers' lane takes only small calls, so that a heartbeat does not wait behind
@@ -29,7 +32,7 @@ const SMALL_CALL_BYTES = 16 * 1024;
  */
 const MAX_REPORTS_BUFFERED_BYTES = 2 * MIB;
 
-/** Appends keep their order on their own lane. */
+/** Returns the lane of a Raft message. Appends have their own lane, on which they keep their order. */
 export function laneOf(message: Message): Lane {
   return message.type === 'append' ? 'log' : 'control';
 }

@@ -48,9 +48,9 @@ export interface PeerLinkOptions {
   readonly logger: Logger;
   readonly self: PeerIdentity;
   readonly peer: MemberId;
-  /** Its address in the group's configuration. */
+  /** The peer's address in the group's configuration. */
   readonly address: string;
-  /** Its address in this node's `--members`, if it has one. */
+  /** The peer's address in this node's `--members`, if it has one. */
   readonly givenAddress?: string | undefined;
   /** Returns why this identity with this roster may not be the peer, or `null` if it may. */
   readonly admit: (identity: PeerIdentity, roster: Roster | null) => EvenkeelError | null;
@@ -58,7 +58,7 @@ export interface PeerLinkOptions {
   readonly ownAddress: () => string;
   readonly roster: () => Roster | null;
   readonly onRoster: (roster: Roster | null) => void;
-  /** The peer does not let this member in. `code` is one of the closed list, or unknown to this release. */
+  /** Called when the peer does not let this member in. `code` may be one that this release does not know. */
   readonly onRefused: (code: string, message: string) => void;
   readonly onUp: (identity: PeerIdentity) => void;
   readonly onDown: () => void;
@@ -77,13 +77,13 @@ export class PeerLink {
   /** The identity in the last welcome. */
   #identity: PeerIdentity | null = null;
   #header: MessagesHeader;
-  /** `onUp` was called, and `onDown` not since. */
+  /** Whether `onUp` was called, and `onDown` not since. */
   #reported = false;
   readonly #backoff = new Backoff(BACKOFF);
   readonly #timer: ResettableTimer;
   /** Increases with each attempt and each stop. Events of an older attempt are ignored. */
   #attempt = 0;
-  /** The attempt under way began before a CA was removed. */
+  /** Whether the attempt under way began before a CA was removed. */
   #isDistrusted = false;
   /** By address: why the last attempt there failed. */
   readonly #complaints = new Map<string, string>();
@@ -170,7 +170,9 @@ export class PeerLink {
     return new EvenkeelError('unavailable', `cannot connect to ${this.#options.peer} now${why}`);
   }
 
-  /** The peer sent a hello. If it is a new process, the old sockets count as closed. */
+  /**
+   * Notes that the peer has sent a hello. If it is a new process, the sockets to the old one count as closed.
+   */
   heard(identity: PeerIdentity): void {
     if (this.#state === 'open' && this.#identity?.bootId !== identity.bootId) this.#lost();
     // The peer runs, so the next attempt need not wait.
@@ -183,8 +185,8 @@ export class PeerLink {
   }
 
   /**
-   * A CA is no longer trusted. Connects again: at once, or when the attempt under way has ended. That attempt must not
-   * count as failed, or Raft would take a healthy leader for gone.
+   * Connects again because a CA is no longer trusted: at once, or when the attempt under way has ended. That
+   * attempt must not count as failed, or Raft would consider a healthy leader gone.
    */
   distrust(): void {
     this.#isDistrusted = true;
@@ -255,7 +257,7 @@ export class PeerLink {
     this.#attempt += 1;
     this.#enter('waiting');
     const reason = messageOf(error);
-    // Logged once for each reason, not for each attempt.
+    // Each reason is logged once, and not for each attempt.
     if (reason !== this.#complaints.get(address))
       logger.warn({ peer, address, reason }, 'cannot connect to peer');
     this.#complaints.set(address, reason);

@@ -14,7 +14,8 @@ export class MemberNames {
 
   /** Returns the members that a certificate names. A wildcard names nobody. */
   membersOf({ uris, dnsNames }: Certificate): MemberId[] {
-    // The certificate of a broker, or of another cluster's member, may have the DNS name of the same machine.
+    // If a certificate has an `evenkeel:` URI, its DNS names are ignored. The certificate of a broker, or of
+    // another cluster's member, may have the DNS name of the same machine.
     if (uris.some((uri) => uri.startsWith('evenkeel:')))
       return uris.filter((uri) => uri.startsWith(this.#prefix)).map((uri) => uri.slice(this.#prefix.length));
     const names = new Set(dnsNames.map((name) => name.toLowerCase()));

@@ -17,7 +17,10 @@ export const MAX_MEMBER_ID_BYTES = 128;
 export const MAX_PEER_ENTRY_BYTES = 4 * 1024 * 1024;
 export const MAX_ENTRIES_PER_APPEND = 16_384;
 const MAX_UINT32 = 0xffff_ffff;
-/** Ids that were removed stay in the configuration for ever: this is room for thousands. */
+/**
+ * The largest encoded configuration. The ids of removed members stay in it for ever, and this is room for
+ * thousands.
+ */
 export const MAX_CONFIGURATION_BYTES = 1024 * 1024;
 
 /**

@@ -97,7 +97,7 @@ export class MsgpackReader {
     return this.#buffer.readUInt32BE(start) * TWO_POW_32 + this.#buffer.readUInt32BE(start + 4);
   }
 
-  /** `size` is 0, 1 or 2 for a length of 8, 16 or 32 bits. */
+  /** Reads a length field. `size` is 0, 1 or 2 for a field of 8, 16 or 32 bits. */
   #length(size: number, what: string, least = 0): number {
     if (size < least || size > 2) throw malformed(`expected ${what}`);
     const bytes = 1 << size;

@@ -1,4 +1,4 @@
-/** Most frames fit, and so little comes from the pool that Node keeps. */
+/** The first size of the buffer. Most frames fit, and Node serves so small a buffer from its pool. */
 const START_BYTES = 512;
 const TWO_POW_32 = 0x1_0000_0000;
 

@@ -8,8 +8,8 @@ import { dialLane, type DialOptions } from './dial.ts';
 import { malformed } from './msgpack-reader.ts';
 
 /**
- * The longest wait for a chunk, ms. On a slow link it waits for the chunks before it. Raft gives up a silent peer
- * sooner.
+ * The longest wait for a chunk, in ms. It is long because on a slow link a chunk waits for those before it.
+ * Raft gives up on a silent peer sooner.
  */
 const CHUNK_TIMEOUT_MS = 120_000;
 
@@ -41,7 +41,7 @@ export class SnapshotLane {
   /** Rejects if the peer cannot be reached, or if the chunk was damaged on its way. */
   async fetch(snapshot: Snapshot, offset: number): Promise<Uint8Array | null> {
     const connection = await this.#dialed;
-    // `close` has ended the calls already: it would not end this one.
+    // `close` has already rejected the pending calls, so nothing would end a call that starts now.
     if (this.#isClosed)
       throw new EvenkeelError(
         'unavailable',

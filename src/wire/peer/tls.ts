@@ -7,11 +7,14 @@ import type { MemberNames } from './member-names.ts';
 export interface PeerTls {
   readonly keys: RotatingKeys;
   readonly names: MemberNames;
-  /** While a cluster moves to TLS: also talk to members that do not use it yet. */
+  /** Whether members without TLS are accepted too, as is needed while a cluster moves to TLS. */
   readonly allowPlain: boolean;
 }
 
-/** The listener lets in any member's certificate. The hello then has to name that member. */
+/**
+ * Returns the TLS settings of the peer listener. It accepts the certificate of any member, and the hello then
+ * has to name that member.
+ */
 export function listenTls({ keys, names, allowPlain }: PeerTls): ListenTls {
   return { keys, allowPlain, check: (certificate) => names.problem(certificate) };
 }

@@ -22,7 +22,10 @@ import { listenTls, netTo, type PeerTls } from './tls.ts';
 import { belongsToOtherGroup } from './twins.ts';
 import { versionMismatch } from './versions.ts';
 
-/** Far more than the lanes of the largest group need if all its members share one address. */
+/**
+ * The most peer connections from one address. That is far more than the largest group needs, even if all its
+ * members share an address.
+ */
 const MAX_CONNECTIONS_PER_ADDRESS = 512;
 
 export interface PeerTransportOptions {
@@ -39,12 +42,12 @@ export interface PeerTransportOptions {
    */
   readonly peers: ReadonlyMap<MemberId, string>;
   /**
-   * This process must end: the group has removed or replaced the member, or its data directory is an older copy. Called
-   * once.
+   * Called once if this process must end: the group has removed or replaced the member, or its data directory
+   * is an older copy.
    */
   readonly onExcluded?: (error: EvenkeelError) => void;
   readonly tls?: PeerTls;
-  /** The listener has turned a connection away before its hello. */
+  /** Called when the listener has refused a connection before its hello. */
   readonly onRefused?: (refused: Refused) => void;
   /** Whether this member starts with a log, so that `configure` will tell which members were removed. */
   readonly hasLog?: boolean;
@@ -74,7 +77,10 @@ export class PeerTransport implements Transport {
   readonly #firstProbe: FirstProbe;
   readonly #acceptor: PeerAcceptor;
   readonly #admission: Admission;
-  /** Rosters that wait until the log is read, by the member that told them; null from then on. */
+  /**
+   * Rosters that arrived before this member's log was read, by the member that sent them. It is null once the
+   * log is read.
+   */
   #toldEarly: Map<MemberId, Roster | null> | null;
   readonly #unsubscribe: (() => void) | undefined;
   #excluded = false;
@@ -229,7 +235,7 @@ export class PeerTransport implements Transport {
     return (await Promise.all(asked)).flat();
   }
 
-  /** Call this before `configure`, with the group as it was when this member formed or joined it. */
+  /** Notes the group as it was when this member formed or joined it. Call this before `configure`. */
   joined(roster: Roster): void {
     this.#admission.joined(roster);
   }
@@ -245,7 +251,10 @@ export class PeerTransport implements Transport {
     for (const [from, roster] of told) this.#learn(roster, from);
   }
 
-  /** A removed member still has a valid certificate, and could forge a roster that lets it in again. */
+  /**
+   * Takes a roster that a peer has sent. With TLS, rosters of removed members are ignored: such a member
+   * still has a valid certificate, and could forge a roster that lets it in again.
+   */
   #learn(roster: Roster | null, from: MemberId): void {
     if (this.#options.tls !== undefined && this.#admission.isRemoved(from)) return;
     if (this.#toldEarly !== null) this.#toldEarly.set(from, roster);
@@ -359,12 +368,13 @@ export class PeerTransport implements Transport {
 
   #refusal(identity: PeerIdentity, roster: Roster | null): EvenkeelError | null {
     const refusal = this.#admission.refusal(identity, roster);
-    // A stranger of a release that cannot follow must not become an applicant.
+    // An unknown node whose release cannot follow this cluster gets the version error, so that it does not
+    // become an applicant.
     if (refusal !== null && refusal.code !== 'not_member') return refusal;
     return versionMismatch(identity, this.#options.clusterVersion?.() ?? 0) ?? refusal;
   }
 
-  /** Another member has said hello. Returns why it is not let in, or `null`. */
+  /** Handles the hello of another member. Returns why it is not let in, or `null`. */
   #greeted(hello: HelloFrame): EvenkeelError | null {
     if (hello.clusterId === this.#options.self.clusterId) this.#learn(hello.roster, hello.memberId);
     const refusal = this.#refusal(hello, hello.roster) ?? this.#admitBeside(hello);

@@ -17,7 +17,7 @@ export async function belongsToOtherGroup(asking: Asking): Promise<boolean> {
   };
   await dialLane(dialing, 'control').then(
     ({ connection }) => connection.terminate(),
-    // A node of another group refuses the hello, and tells its roster with that.
+    // A node of another group refuses the hello, and its refusal carries its roster.
     () => {},
   );
   return isOther;

@@ -6,8 +6,8 @@ import type { PeerIdentity } from './codec.ts';
 const STATED = /\+v(\d{1,6})-(\d{1,6})$/;
 
 /**
- * Returns a boot id that states the cluster versions of this release. Members of version 1 refuse a hello with one more
- * value or another protocol number, but they only compare boot ids.
+ * Appends the cluster versions that this release speaks to a boot id. They travel there because members of
+ * version 1 refuse a hello with one more value or another protocol number, but treat boot ids as opaque.
  */
 export function statingVersions(bootId: string): string {
   return `${bootId}+v${CLUSTER_VERSIONS.min}-${CLUSTER_VERSIONS.max}`;

@@ -1,6 +1,9 @@
 import { ERRORS, type ErrorCode } from '../../errors.ts';
 
-/** Only brokers, other members, a starting node or a client itself meet these. */
+/**
+ * The error codes that no admin call can return. They occur only for brokers, between members, at a node's
+ * start or within a client.
+ */
 const OF_OTHERS: ReadonlySet<ErrorCode> = new Set([
   'must_register',
   'stale_incarnation',

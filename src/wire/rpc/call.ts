@@ -32,7 +32,7 @@ export class Caller {
   readonly node: ControlNode;
   readonly clock: Clock;
   readonly guard: Guard;
-  /** Shared by all surfaces. */
+  /** The memory for unread answers, which all surfaces share. */
   readonly answers: AnswerMemory;
   /** Reports an internal error. */
   readonly fault: (error: unknown, where: string) => void;
@@ -106,7 +106,7 @@ export class Caller {
     const { node } = this;
     const { leaderId } = node.leadership();
     const data = {
-      // Like the message, the data may repeat what the caller sent.
+      // Secrets are removed from the data too, because it may repeat what the caller sent.
       ...(JSON.parse(withoutSecrets(JSON.stringify(error.data))) as object),
       code: error.code,
       retriable: error.retriable,
@@ -129,7 +129,10 @@ export class Caller {
   }
 }
 
-/** Runs the handler. A linearizable read first catches up with the leader, as does a write that may be revoked. */
+/**
+ * Runs the handler. Before a linearizable read, the node catches up with the Raft leader. It does the same
+ * before a write whose token may have been revoked.
+ */
 function handle(
   method: RpcMethod,
   context: RpcContext,

@@ -43,7 +43,7 @@ export class CallContext implements RpcContext {
   readonly endMs: number;
   readonly #host: Host;
   readonly #maxBytes: CallOptions['maxBytes'];
-  /** Made when the call first joins a queue. Most calls join none. */
+  /** The call's places in queues. It is created when the call first joins one, and most calls join none. */
   #permit: Permit | null = null;
   #hasEnded = false;
 
@@ -83,7 +83,10 @@ export class CallContext implements RpcContext {
     return this.#host.guard.mintToken();
   }
 
-  /** Bound, because handlers take it out of the context. */
+  /**
+   * Returns the function that waits for a turn to build a large result. It is bound, because handlers take it
+   * out of the context.
+   */
   get admitLarge(): () => Promise<void> {
     return async () => {
       await this.#enter(inSeries(this.authorization.quota.turns, this.#host.answers.large));

@@ -12,7 +12,7 @@ import type { Client } from './limits/call-slots.ts';
 
 /** The most requests in one batch. A longer one is refused as a whole. */
 export const MAX_BATCH = 100;
-/** Every response repeats its request's id. */
+/** The longest request id. It is limited because every response repeats its request's id. */
 const MAX_ID_CHARS = 256;
 
 /** Error codes of the protocol itself (JSON-RPC 2.0, section 5.1). */
@@ -75,7 +75,7 @@ class Answering {
     this.#left = maxBytes;
   }
 
-  /** @param writtenId a numeric id as the client wrote it */
+  /** Runs one request of a message. `writtenId` is a numeric id exactly as the client wrote it. */
   async one(message: unknown, writtenId?: string): Promise<Reply | null> {
     if (typeof message !== 'object' || message === null || Array.isArray(message)) {
       return this.fault(NO_ID, INVALID_REQUEST, 'a request must be an object');
@@ -92,7 +92,8 @@ class Answering {
       );
     }
     if (typeof method !== 'string') return this.fault(known, INVALID_REQUEST, '"method" must be a string');
-    // To a method without params, OpenRPC tools send an empty list, and clients in Go and Rust `null`.
+    // An empty list and `null` count as no parameters. OpenRPC tools send the first, and clients in Go and
+    // Rust the second.
     const isEmpty = params === null || (Array.isArray(params) && params.length === 0);
     let reply: Reply;
     if (params !== undefined && !isEmpty && (typeof params !== 'object' || Array.isArray(params))) {

@@ -5,7 +5,10 @@ import { Conditions, listDeploys, listDue, type DeployRow } from '../../views/in
 import type { RpcContext } from './method.ts';
 
 const TIMEOUT_MS = 500;
-/** Longer, because a busy leader must not make every shard unknown, ms. */
+/**
+ * How long to wait for the Raft leader's observations of shards, in ms. It is longer than the wait for hints,
+ * because a busy leader must not make every shard unknown.
+ */
 const OBSERVE_MS = 2_000;
 
 /** Asks the Raft leader for facts that a read can do without. Resolves with null if no leader replies soon. */

@@ -16,10 +16,13 @@ export const MAX_DEADLINE_MS = 60_000;
 
 /** The most problems, and the most unknown keys, that one error message names. */
 const MAX_ISSUES_SHOWN = 5;
-/** The path of a problem may contain a caller's key of any length. */
+/** The longest parameter path in an error message. The path may contain a caller's key of any length. */
 const MAX_PARAM_CHARS = 256;
 
-/** Parameters of this many values are within every general limit of length and depth. */
+/**
+ * Parameters with at most this many values cannot exceed any general limit on length or depth, so that check
+ * is skipped for them.
+ */
 const MAX_SHORT_PARAMS_NODES = 32;
 
 /** Where a `watch` sends its notifications: the WebSocket of its request. */
@@ -30,7 +33,7 @@ export interface Subscriber {
   bufferedBytes(): number;
   /** Returns the number of the next watch on this connection. Throws `unavailable` if it has closed. */
   nextWatchId(): number;
-  /** By number: a function that ends the watch. */
+  /** The function that ends each open watch, by the watch's number. */
   readonly watches: Map<number, () => void>;
 }
 
@@ -80,7 +83,7 @@ export interface RpcMethod {
   /** The weakest role that may call it. */
   readonly role: OperatorRole;
   readonly summary: string;
-  /** Strict: an unknown key is an error. */
+  /** The schema of the parameters. It is strict, so an unknown key is an error. */
   readonly params: z.ZodObject;
   /** The result without `{revision, term, leaderId}`, which every result has. */
   readonly answer: z.ZodObject;
@@ -179,7 +182,7 @@ function define<
   P extends z.ZodRawShape,
   A extends z.ZodRawShape,
 >(kind: K, common: C, definition: Definition<N, P, A>): TypedMethod<N, K, P & C, A> {
-  // Made at the first use: a node that starts needs none of them.
+  // The schemas are built at their first use, because a starting node needs none of them.
   let params: z.ZodObject<P & C> | undefined;
   let compiled: z.ZodObject | undefined;
   let answer: z.ZodObject<A> | undefined;
@@ -206,7 +209,8 @@ function define<
 }
 
 function parseParams(method: string, schema: z.ZodObject, raw: unknown): Record<string, unknown> {
-  // `parseBounded` bounds the work for a long value, and words the problems.
+  // Short, valid parameters take the fast path. All others go through `parseBounded`, which limits the work
+  // and puts the problems into words.
   const short = hasAtMostNodes(raw, MAX_SHORT_PARAMS_NODES) ? schema.safeParse(raw) : null;
   if (short?.success === true) return short.data;
   const result = parseBounded(schema, raw, method, (part, value) =>

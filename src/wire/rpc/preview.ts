@@ -6,7 +6,7 @@ import { conflictRowSchema, waitingRowSchema } from './schemas/plan.ts';
 import { counterSchema, layoutSchema } from './schemas/common.ts';
 import { zoneRisksSchema } from './schemas/zones.ts';
 
-/** The parameters of a write that can be tried first. */
+/** The parameters of a write that supports a dry run. */
 export const dryRunParams = {
   dryRun: z.boolean().default(false).describe('return the result, or the refusal, and write nothing'),
   price: z.boolean().default(false).describe('with `dryRun`: also return the `price`, which takes a layout'),

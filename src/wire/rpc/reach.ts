@@ -19,16 +19,25 @@ interface Naming {
 type ReachOf = (params: Naming, state: StateView) => Reach;
 
 const nothing: ReachOf = () => [];
-/** The handler leaves out what is not in the caller's `Scope`. So do those of all lists. */
+/**
+ * The reach of a list. Without a filter it needs no resource, because the handler leaves out what is not in
+ * the caller's `Scope`.
+ */
 const filtered: ReachOf = ({ resource }) => (resource === undefined ? [] : [keyOfResource(resource)]);
-/** Constraints could put its shards on the workers of another resource. A price is that of the whole cluster's next layout. */
+/**
+ * The reach of a call on one resource. It includes the resources that the constraints name, because
+ * constraints could put shards on their workers. A price concerns the whole cluster.
+ */
 const named: ReachOf = ({ kind, name, constraints, price }) =>
   price === true
     ? null
     : [`${kind}:${name}`, ...namedResources(constraints?.brokers).map(({ resource }) => resource)];
 const ofShard: ReachOf = ({ shard = '' }) => [keyOfShard(shard)];
 const ofWorker: ReachOf = ({ id = '' }, { brokers }) => reachOfBroker(brokers.get(id)?.labels);
-/** Without a kind, a list has the stream and the cache of that name. */
+/**
+ * The reach of a list that is filtered by a resource's name. Without a kind, the list has both the stream and
+ * the cache of that name.
+ */
 const listed: ReachOf = ({ kind, resource }, { resources }) => {
   if (resource === undefined) return [];
   if (kind !== undefined) return [`${kind}:${resource}`];

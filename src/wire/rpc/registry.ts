@@ -62,9 +62,9 @@ type Registered = (typeof ADMIN_METHODS)[number];
 export type AdminMethods = {
   readonly [M in Registered as M['name']]: {
     readonly kind: M['kind'];
-    /** Without those that every call carries and the client fills in. */
+    /** The parameters, without those that the client fills in for every call. */
     readonly params: Omit<z.input<M['params']>, 'deadlineMs' | 'requestId'>;
-    /** Without the envelope. */
+    /** The result, without the envelope `{revision, term, leaderId}`. */
     readonly answer: z.output<M['answer']>;
   };
 };

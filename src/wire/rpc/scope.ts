@@ -4,7 +4,7 @@ import { covers, viewLimitOf, type Principal } from '../../access/index.ts';
 
 /** What a caller's lists and health checks show: everything, or the resources to which its credentials are limited. */
 export class Scope {
-  /** Keys and prefixes; `null` for the whole cluster. */
+  /** The keys and prefixes of the visible resources, or `null` for the whole cluster. */
   readonly resources: readonly string[] | null;
 
   constructor(principal: Principal | null) {
@@ -23,7 +23,7 @@ export class Scope {
     return !this.isLimited || this.hasResource(splitShard(shard).resource);
   }
 
-  /** A limited caller sees the workers of its resources. Any other broker belongs to the whole cluster. */
+  /** Whether the caller may see this broker. A limited caller sees only the workers of its resources. */
   hasBroker(broker: Broker | undefined): boolean {
     return (
       !this.isLimited || namedResources(broker?.labels).some(({ resource }) => this.hasResource(resource))

@@ -10,9 +10,12 @@ import type { Caller } from './call.ts';
 import { answerJsonRpc } from './json.ts';
 import type { Subscriber } from './method.ts';
 
-/** The most unread bytes with which a connection may send another message. Past it the next message closes it. */
+/** If a client has left more bytes than this unread, its next message closes the connection. */
 export const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
-/** A connection is not read for this long after `overloaded`: refusals at full speed would occupy the node too. */
+/**
+ * After an `overloaded` error, a connection is not read for this long, in ms. Refusing requests at full speed
+ * would keep the node busy too.
+ */
 const OVERLOAD_HOLD_MS = 50;
 
 const NOT_READ = 'the client does not read its responses: connect again';
@@ -58,7 +61,8 @@ export class RpcSockets {
         try {
           const reply = await answerJsonRpc(data, this.#caller, client);
           if (reply === null) return;
-          // A client that got one response of a batch early would send its next request alone, and split the next batch.
+          // The responses of one turn are sent together. A client that got one response early would send its
+          // next request alone, and so split the next batch of writes.
           connection.gather?.();
           outbox.send(reply);
         } catch (error) {
@@ -79,7 +83,8 @@ function subscriberOf(outbox: Outbox, answers: AnswerMemory, isOpen: () => boole
       const text = `{"jsonrpc":"2.0","method":"${method}","params":${params}}`;
       outbox.send(answers.keep({ pieces: [text], bytes: Buffer.byteLength(text) }));
     },
-    // A watcher of a full node waits like one that has not read: it is sent a snapshot later.
+    // While the node's memory for answers is full, every watcher is treated as one that reads too slowly. It
+    // gets a snapshot later.
     bufferedBytes: () => (answers.isFull ? Infinity : outbox.waitingBytes),
     nextWatchId: () => {
       if (!isOpen()) throw new EvenkeelError('unavailable', 'the connection has closed');

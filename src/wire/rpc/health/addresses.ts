@@ -6,10 +6,13 @@ import { fact } from './facts.ts';
 import type { Observed } from './service.ts';
 import type { Finding } from './table.ts';
 
-/** A new worker may have the port of one whose closed connection does not count as an absence yet, ms. */
+/**
+ * A worker that registered less than this long ago is not checked, in ms. It may have the port of a
+ * predecessor that does not count as absent yet.
+ */
 const NEW_MS = 1_500;
 
-/** Fails while running workers of one resource have one address. */
+/** Returns a check that fails while two running workers of one resource have the same address. */
 export function addressChecks({ state, observed }: Observed): Finding[] {
   if (observed === null) return [];
   const absent = new Set(observed.absent.map(({ broker }) => broker));

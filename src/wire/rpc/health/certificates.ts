@@ -5,7 +5,7 @@ import { firstLines } from '../../../platform/text/lists.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
-/** The brokers' certificates often end together, so only some are named. */
+/** The most brokers named in one line. The certificates of many brokers often expire together. */
 const MAX_BROKERS_NAMED = 5;
 
 const answer = z.object({ problems: z.array(z.string()) });

@@ -3,7 +3,7 @@ import { durationText } from '../../../views/duration.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
-/** Fails while the wall clock of a member differs from those of the others. */
+/** Returns a check that fails while the wall clock of a member differs from those of the others. */
 export function clockChecks({ wrong, offsetsMs, isConfirmed }: ClockStatus, self: string): Finding[] {
   if (wrong.length === 0) return [];
   const found = wrong.map((member) => ({ member, offsetMs: offsetsMs.get(member) ?? 0 }));

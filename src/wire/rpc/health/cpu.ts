@@ -6,7 +6,10 @@ import type { Finding } from './table.ts';
 
 const cpuStatus = z.object({ latePart: z.number(), isShort: z.boolean() }) satisfies z.ZodType<CpuStatus>;
 
-/** Fails while a member lacks CPU. A member that does not answer is named by another check. */
+/**
+ * Returns a check that fails while a member lacks CPU. A member that does not answer is reported by another
+ * check.
+ */
 export async function cpuChecks(node: ControlNode, timeoutMs: number): Promise<Finding[]> {
   const asked = node.raftStatus().members.map(async ({ id: member }) => {
     try {

@@ -6,7 +6,10 @@ import { fact } from './facts.ts';
 import type { Observed } from './service.ts';
 import type { Finding } from './table.ts';
 
-/** Fails while a worker is damped for a crash loop, even if other workers serve all shards. */
+/**
+ * Returns a check that fails while a worker is damped for a crash loop, even if other workers serve all
+ * shards.
+ */
 export function crashChecks({ state }: Observed): Finding[] {
   const loops = new Map<string, { resource: string; release: string; broker: string }>();
   for (const row of state.brokers.values()) {

@@ -1,11 +1,12 @@
-// What checks have found, as data. Programs and the console read these, and never the sentence beside them.
+// This file defines the findings of health checks as data. Programs and the console read these findings, and
+// never the sentences for people.
 import * as z from 'zod';
 import { SHARD_CAUSE_CODES, type ShardCause } from '../../../../placement/model/index.ts';
 
 /** The fields of a finding whose code is the cause of some shards' condition. */
 const OF_SHARDS = ['resource', 'shards', 'shard', 'broker', 'forMs', 'error'] as const;
 
-/** By code: the fields. Both are stable. */
+/** The fields of each kind of finding, by its code. Codes and fields are stable across releases. */
 export const FACTS = {
   voters_unreached: ['reached', 'voters'],
   no_leader: ['term'],

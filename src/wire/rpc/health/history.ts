@@ -48,7 +48,10 @@ function refusalChecks(
   ];
 }
 
-/** Other checks report a leader that does not respond. */
+/**
+ * Asks the Raft leader which brokers it has refused. Returns none if the leader does not respond, which other
+ * checks report.
+ */
 async function askRefused(node: ControlNode, timeoutMs: number): Promise<readonly RefusedBroker[]> {
   try {
     return await node.askLeader('broker.refused', {}, timeoutMs);

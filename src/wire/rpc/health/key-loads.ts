@@ -38,7 +38,10 @@ export function loadLines({ state, observed }: Observed): LoadLine[] {
   return [...failures, ...halts];
 }
 
-/** @param healthy - how many other workers have loaded keys, and do not keep failing */
+/**
+ * Returns the line about workers that keep failing to load keys. `healthy` is the number of other workers
+ * whose loads succeed: if there are none, the store is blamed, and otherwise the way to it.
+ */
 function sickLine(resource: string, sick: readonly WorkerLoads[], healthy: number): LoadLine {
   const workers = firstOf(sick.map(({ broker }) => broker));
   const error = sick[0]?.failed?.error;

@@ -14,7 +14,10 @@ import { serviceChecks, type Observed } from './service.ts';
 import { copiesCheck } from './shards.ts';
 import type { Finding } from './table.ts';
 
-/** @param isCurrent whether this node has caught up with the Raft leader */
+/**
+ * Returns the health checks for the resources in a scope. `isCurrent` says whether this node has caught up
+ * with the Raft leader.
+ */
 export async function limitedChecks(
   conditions: Conditions,
   scope: Scope,
@@ -54,10 +57,16 @@ export async function limitedChecks(
   ];
 }
 
-/** Returns the workers in scope, as if they had no other resources. */
+/**
+ * Returns a view of the state with only the workers in scope, from which the labels of other resources are
+ * removed.
+ */
 function narrowed({ state, observed }: Conditions, scope: Scope): Observed {
   const brokers = new Map<string, BrokerRow>();
-  /** The last error of any other worker may come from a resource that is out of scope. */
+  /**
+   * The workers that serve only resources in scope. The last error of any other worker is hidden, because it
+   * may come from another resource.
+   */
   const unshared = new Set<string>();
   for (const row of state.brokers.values()) {
     if (!scope.hasBroker(row)) continue;

@@ -4,7 +4,10 @@ import type { LoadFigures } from '../../../views/index.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
-/** Fails while a broker is overloaded, whether or not the policy levels load. It names the broker that is furthest above its share. */
+/**
+ * Returns a check that fails while a broker is overloaded, whether or not the policy balances load. It names
+ * the broker that is furthest above its share.
+ */
 export function loadChecks({ brokers, tolerance }: LoadFigures): Finding[] {
   const [worst, ...others] = brokers
     .filter(({ overloaded }) => overloaded)

@@ -8,7 +8,7 @@ import { fact } from './facts.ts';
 import { differingState } from './hashes.ts';
 import type { Finding } from './table.ts';
 
-/** The check of the state's size fails above this, %. */
+/** The check of the state's size fails when the state fills more than this percentage of its limit. */
 const MAX_STATE_PERCENT = 80;
 
 const diskStatus = z.object({
@@ -61,7 +61,10 @@ export async function askDisk(node: ControlNode, id: string, timeoutMs: number):
   }
 }
 
-/** A Raft leader that has lost its majority does not know so at once, so the voters that answer count too. */
+/**
+ * Checks that there is a Raft leader and that a majority of voters answers. Both are needed, because a leader
+ * that has lost its majority does not know so at once.
+ */
 function leaderCheck(node: ControlNode, members: readonly MemberRow[]): Finding {
   const name = 'leader';
   const { leaderId, term } = node.leadership();
@@ -116,13 +119,16 @@ function membersCheck(
   return { name: 'members', ok: lacking.length === 0, detail, facts };
 }
 
-/** Limits a finding about the members to those that have answered. */
+/** Adds to a finding that it is unknown for the members that have not answered. */
 function exceptUnreached(finding: string, members: readonly MemberRow[]): string {
   const unreached = members.filter(({ role }) => role === 'unreachable').map(({ id }) => id);
   return unreached.length === 0 ? finding : `unknown for ${unreached.join(', ')}; otherwise ${finding}`;
 }
 
-/** A member without its data directory protects nothing until an operator takes it back, which needs a quorum. */
+/**
+ * Fails while a member has lost its data directory. Such a member stores nothing until an operator replaces
+ * it, which needs a quorum.
+ */
 function applicantsCheck(node: ControlNode, members: readonly MemberRow[], hasQuorum: boolean): Finding {
   const lost = node.raftStatus().applicants.filter(({ isMember }) => isMember);
   const advice = (id: string): string =>
@@ -137,7 +143,10 @@ function applicantsCheck(node: ControlNode, members: readonly MemberRow[], hasQu
   return { name: 'directories', ok: lost.length === 0, detail, facts, ...command };
 }
 
-/** A member stops when its disk is full, so an operator has to make room before that. */
+/**
+ * Fails while a member's disk is nearly full or slow, or has lost its files. A member stops when its disk is
+ * full, so an operator has to make room before that.
+ */
 function disksCheck(disks: ReadonlyMap<string, DiskStatus>, members: readonly MemberRow[]): Finding {
   const problems = [...disks].flatMap(([id, { freeBytes, reserveBytes, nearlyFull, syncMs, slow }]) => {
     const free = `${id} has ${bytesText(freeBytes ?? 0)} free, less than its reserve of ${bytesText(reserveBytes)}`;
@@ -178,7 +187,10 @@ function lossTexts(disks: ReadonlyMap<string, DiskStatus>, members: readonly Mem
   return [...losses.sort(), advice];
 }
 
-/** A full state takes nothing new, so an operator has to make it smaller before that. */
+/**
+ * Fails while the state is close to its size limit. A full state accepts nothing new, so an operator has to
+ * make it smaller before that.
+ */
 function sizeCheck({ state, maxStateBytes }: ControlNode): Finding {
   const percent = Math.ceil((100 * (state.bytes - state.history.bytes)) / maxStateBytes);
   const ok = percent <= MAX_STATE_PERCENT;

@@ -32,7 +32,8 @@ export async function modeChecks(
     const isGoneWorker = hasWorkerLabel(broker.labels) && !isServing(broker);
     if (!isGoneWorker || (maintenance ?? broker.cordon) !== undefined)
       modes.push(...modeLines(broker, nowMs).map((detail) => ({ ok: true, detail })));
-    // Each look visits every shard, so it ends once the check has no room for more failures.
+    // Each search for obstacles visits every shard, so the searches stop once the check has no room for more
+    // lines.
     if (maintenance !== undefined && isServing(broker) && modes.filter(({ ok }) => !ok).length <= MAX_LINES) {
       const obstacles =
         ledAlone.count > 0

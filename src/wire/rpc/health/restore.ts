@@ -36,7 +36,10 @@ export function restoreChecks(state: StateView, mute: readonly string[] = []): F
   return [{ name: 'restore', ok: false, detail, facts }];
 }
 
-/** While a restored cluster lets nobody in, that replaces the advice about absent brokers: they may be running. */
+/**
+ * While a restored cluster still lets no broker in, this replaces the advice about absent brokers with the
+ * advice to wait. Those brokers may well be running.
+ */
 export function withRestoreWait(
   findings: readonly Finding[],
   concerns: Concerns | string,

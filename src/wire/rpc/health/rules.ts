@@ -46,7 +46,10 @@ export function zoneChecks(breaches: readonly ZoneBreach[] | null, figures: Zone
   return [{ name: 'zones', ok: false, detail, facts }];
 }
 
-/** A risk that the policy has chosen fails nothing. */
+/**
+ * Returns a note on what the zone policy costs. The policy has chosen that risk, so it does not fail the
+ * check.
+ */
 function tradeNote({ zoneTrade, zoneLosses = [] }: ZoneFigures): string {
   if (zoneTrade === undefined) return '';
   const [worst] = zoneLosses.toSorted((a, b) => b.withoutAppends - a.withoutAppends);

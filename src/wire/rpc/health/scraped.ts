@@ -9,7 +9,7 @@ import type { CheckName } from './table.ts';
 import { tokenChecks } from './tokens.ts';
 import { twinChecks } from './twins.ts';
 
-/** The checks whose result no other series shows. */
+/** The checks that a scrape runs. The results of all others can be read from other metrics. */
 export const SCRAPED_CHECKS: readonly CheckName[] = [
   'twins',
   'hashes',

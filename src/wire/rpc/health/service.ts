@@ -1,4 +1,5 @@
-// The checks of what clients see. They only word the conditions of the shards.
+// This file has the checks of what clients see. They decide nothing themselves, but put the conditions of the
+// shards into words.
 import {
   compareStrings,
   hasFailingHandlers,
@@ -34,7 +35,7 @@ const startOrWait = ({ broker }: CauseCount, { brokers }: Rows): string =>
     ? 'another worker takes over, within seconds unless the nodes lack CPU'
     : `start ${broker}, or another broker with a copy in sync`;
 
-/** By cause: what to do. */
+/** The advice to the operator, by cause. */
 const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Rows) => string>> = {
   not_placed: () => 'evenkeel placement plan says what it waits for',
   no_worker: () => 'start a worker',
@@ -167,7 +168,7 @@ function failingText({ resource, shards, shard, broker }: CauseCount, { assignme
 /** Returns a line for each cause, which names the shard that has waited longest. */
 function linesOf(counts: readonly CauseCount[], state: Rows): string[] {
   const longestFirst = counts.toSorted(compareWaits);
-  // Each parked shard has evidence of its own.
+  // Parked shards get a line for each resource, because each was parked for a reason of its own.
   const lineOf = ({ cause, resource }: CauseCount): string => (cause === 'parked' ? resource : cause);
   const lines = [...new Set(longestFirst.map(lineOf))].map((line) => {
     const same = longestFirst.filter((count) => lineOf(count) === line);

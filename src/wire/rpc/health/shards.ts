@@ -47,7 +47,9 @@ const FAILING_MOVES = 2;
 const MAX_NAMED = 5;
 const WAITING = 'waiting since the restore: see the check restore';
 
-/** By the code of a wait: completes a count of shards. */
+/**
+ * For each reason why a move waits, the phrase that follows a count of shards, as in "3 shards without room".
+ */
 const BLOCKED: Readonly<Record<string, string>> = {
   no_destination: 'with nowhere to go',
   no_room: 'without room',
@@ -266,7 +268,10 @@ function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs
   return { name: 'moves', ok, detail: ok ? 'no move keeps failing' : lines.join('; '), facts };
 }
 
-/** An operator may pause placement. The check fails only if work waits for the end of the pause. */
+/**
+ * Checks whether placement is paused. An operator may pause it on purpose, so the check fails only if work
+ * waits for the end of the pause.
+ */
 function pausedCheck(state: StateView, resourcesOutOfLevel: number): Finding {
   const name = 'paused';
   if (!state.policy.paused) return { name, ok: true, detail: 'placement is not paused' };

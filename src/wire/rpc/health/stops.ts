@@ -6,7 +6,10 @@ import type { Finding } from './table.ts';
 
 const MAX_NAMED = 5;
 
-/** An operator may stop moves. The check fails only if a drain or re-replication waits for that. */
+/**
+ * Reports the moves that an operator has stopped. The check fails only if a drain or re-replication waits
+ * because of a stop.
+ */
 export function stopChecks(concerns: Concerns | null): Finding[] {
   const stops = concerns?.stops?.toSorted((a, b) => b.needed - a.needed) ?? [];
   if (stops.length === 0) return [];

@@ -14,7 +14,7 @@ interface CheckRow {
   readonly severity: (typeof SEVERITIES)[number];
   /** The name of a page in `docs/guides/`. */
   readonly guide: string;
-  /** Shows more. It changes nothing. */
+  /** A read-only command that shows more about the problem. */
   readonly command: string;
 }
 
@@ -29,9 +29,9 @@ const PLAN = 'evenkeel placement plan';
 
 /** Every check of `cluster health`. */
 export const CHECKS = {
-  // For limited credentials only
+  // This check appears only for limited credentials.
   scope: { severity: 'planned', guide: 'secure', command: 'evenkeel resource list' },
-  // The nodes
+  // These checks are about the nodes.
   leader: { severity: 'outage', guide: 'troubleshooting', command: STATUS },
   twins: { severity: 'outage', guide: 'recovery', command: STATUS },
   members: { severity: 'risk', guide: 'deploy', command: STATUS },
@@ -45,7 +45,7 @@ export const CHECKS = {
   tokens: { severity: 'risk', guide: 'secure', command: 'evenkeel security token list' },
   versions: { severity: 'planned', guide: 'upgrade', command: 'evenkeel cluster version' },
   epochs: { severity: 'planned', guide: 'upgrade', command: 'evenkeel cluster epochs' },
-  // The records
+  // These checks are about the records.
   history: { severity: 'outage', guide: 'recovery', command: BROKERS },
   restore: { severity: 'outage', guide: 'backup', command: SHARDS },
   kept: { severity: 'risk', guide: 'recovery', command: BROKERS },
@@ -53,7 +53,7 @@ export const CHECKS = {
   appends: { severity: 'outage', guide: 'troubleshooting', command: SHARDS },
   copies: { severity: 'risk', guide: 'brokers', command: SHARDS },
   lag: { severity: 'risk', guide: 'rebalancing', command: SHARDS },
-  // The brokers
+  // These checks are about the brokers.
   brokers: { severity: 'risk', guide: 'brokers', command: BROKERS },
   evicted: { severity: 'risk', guide: 'brokers', command: BROKERS },
   unresponsive: { severity: 'outage', guide: 'brokers', command: BROKERS },
@@ -68,7 +68,7 @@ export const CHECKS = {
   settings: { severity: 'risk', guide: 'brokers', command: BROKERS },
   deploy: { severity: 'planned', guide: 'workers', command: BROKERS },
   load: { severity: 'risk', guide: 'load', command: 'evenkeel placement levels --by load' },
-  // Placement
+  // These checks are about placement.
   moves: { severity: 'risk', guide: 'rebalancing', command: 'evenkeel move list' },
   paused: { severity: 'planned', guide: 'rebalancing', command: PLACEMENT },
   stops: { severity: 'planned', guide: 'rebalancing', command: PLACEMENT },
@@ -95,7 +95,7 @@ export interface Finding {
   readonly ok: boolean;
   readonly unknown?: true;
   readonly detail: string;
-  /** What it has found, as data. A check that fails has some, unless it is unknown. */
+  /** What the check has found, as data. A check that fails has at least one fact, unless it is unknown. */
   readonly facts?: readonly Fact[];
   /** How many shards a failed check is about. */
   readonly shards?: number;

@@ -3,10 +3,13 @@ import { firstOf } from '../../../platform/text/lists.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
-/** A token counts as ending in this last part of its lifetime. */
+/** A token counts as expiring during this last fraction of its lifetime. */
 const LAST_PART = 0.1;
 
-/** A broker whose token expires loses its shards, and after the last admin token nobody can make another. */
+/**
+ * Returns a check that fails while important tokens are about to expire. A broker whose token expires loses
+ * its shards, and after the last admin token has expired nobody can make another.
+ */
 export function tokenChecks(state: StateView, wallNowMs: number): Finding[] {
   const tokens = [...state.tokens.values()].filter(({ revoked }) => !revoked);
   const isEnding = ({ createdAtMs, expiresAtMs }: TokenRow): boolean =>

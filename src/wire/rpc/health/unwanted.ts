@@ -1,5 +1,6 @@
-// A service may stop its last worker. If that worker returns without the resource, the shards stay on it and have nowhere
-// to go. Nobody wants those shards, so they must fail no check.
+// This file keeps unwanted shards out of the health checks. A service may stop its last worker. If that
+// worker returns without the resource, the shards stay on it and have nowhere to go. Nobody wants those
+// shards, so they must fail no check.
 import type { Concerns } from '../../../node/index.ts';
 import type { Conditions, RulesRow } from '../../../views/index.ts';
 

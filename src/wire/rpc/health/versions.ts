@@ -5,8 +5,8 @@ import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
 
 /**
- * Returns a line while an upgrade is under way or the version is on hold. It passes, because the cluster works as usual,
- * and because an upgrade waits for health before each next node.
+ * Returns a passing check while an upgrade is under way or the version is on hold. It passes because the
+ * cluster works as usual, and because a rolling upgrade waits for health before each node.
  */
 export async function versionChecks(node: ControlNode, timeoutMs: number): Promise<Finding[]> {
   const survey = await surveyVersions(node, timeoutMs);
@@ -32,7 +32,10 @@ export async function versionChecks(node: ControlNode, timeoutMs: number): Promi
   ];
 }
 
-/** Returns a line while the cluster waits for an operator's word on large epochs. It passes: nothing is worse than before the upgrade. */
+/**
+ * Returns a passing check while the cluster waits for an operator to allow large epochs. It passes because
+ * nothing is worse than before the upgrade.
+ */
 export function epochChecks(state: StateView): Finding[] {
   if (!hasNarrowEpochs(state)) return [];
   const facts = [fact('epochs_narrow', { highest: state.maxGeneration })];

@@ -4,17 +4,17 @@ import { EvenkeelError } from '../../../errors.ts';
 import { isSmall, jsonInSlices, type JsonText } from '../../../platform/encoding/json-in-slices.ts';
 import { Semaphore } from '../../../platform/semaphore.ts';
 
-/** Each piece is a frame and a write of its own, so a response up to this size is sent as one. */
+/** A response up to this size is joined into one piece, because each piece costs a frame and a write. */
 const MAX_JOINED_BYTES = 16 * 1024;
 /** The longest answer of one call, bytes. The export of a full state fits, and a client can hold it in one string. */
 export const MAX_ANSWER_BYTES = 500 * 1024 * 1024;
 /** The most bytes in all results of one batch together. */
 export const MAX_BATCH_BYTES = 16 * 1024 * 1024;
-/** All answers that a node keeps for admin clients until they read them, bytes. */
+/** The most bytes of answers that a node keeps for admin clients that have not read them yet. */
 export const MAX_OUTBOUND_BYTES = 512 * 1024 * 1024;
 /**
- * Any answer up to this size is always sent, bytes. So an operator can ask a full node what is wrong, and every write of a batch
- * gets its result.
+ * An answer up to this size is always sent, however much is unread. An operator can therefore ask a full node
+ * what is wrong, and every write of a batch gets its result.
  */
 const SMALL_ANSWER_BYTES = 16 * 1024;
 /**
@@ -31,7 +31,7 @@ export interface Reply extends JsonText {
 export class AnswerMemory {
   readonly #clock: Clock;
   #bytes = 0;
-  /** A call enters before it builds an answer from the whole state. */
+  /** Limits how many calls build an answer from the whole state at the same time. */
   readonly large = new Semaphore(MAX_LARGE_CALLS);
 
   constructor(clock: Clock) {
@@ -46,7 +46,7 @@ export class AnswerMemory {
     return this.#bytes >= MAX_OUTBOUND_BYTES;
   }
 
-  /** Turns an answer into text at once if it is always sent, as most are. Otherwise returns `null`: call `write`. */
+  /** Turns a small answer into text at once. Returns `null` for a large one, which needs `write`. */
   writeShort(value: unknown): Reply | null {
     const text = isSmall(value) ? textOf(value) : null;
     return text !== null && text.bytes <= SMALL_ANSWER_BYTES ? this.keep(text) : null;
@@ -65,7 +65,7 @@ export class AnswerMemory {
     return this.keep(text, text.bytes > SMALL_ANSWER_BYTES ? quota?.take('unread', text.bytes) : undefined);
   }
 
-  /** Counts a text that is sent however much is unread. */
+  /** Counts a text as unread, without checking the limit. */
   keep({ pieces, bytes }: JsonText, onRelease?: () => void): Reply {
     let kept = bytes;
     this.#bytes += kept;
@@ -81,7 +81,7 @@ export class AnswerMemory {
   }
 }
 
-/** Small texts that the node writes itself: errors and notifications. */
+/** Turns a small value that the node itself sends, such as an error or a notification, into text. */
 export function textOf(value: unknown): JsonText {
   const text = JSON.stringify(value);
   return { pieces: [text], bytes: Buffer.byteLength(text) };

@@ -4,12 +4,17 @@ import type { Subscriber } from '../method.ts';
 
 /** The most calls that this node runs at once, over all surfaces, apart from the two reserves. */
 export const MAX_CALLS = 2_048;
-/** The most of one WebSocket. */
+/** The most calls that one WebSocket runs at once. */
 export const MAX_CALLS_PER_CLIENT = 1_024;
-/** Further calls for clients with fewer than `FEW_CALLS` running, so that a flood does not shut them out. */
+/**
+ * A reserve of further calls for clients that run fewer than `FEW_CALLS`, so that a flood does not shut them
+ * out.
+ */
 export const RESERVE_FOR_QUIET = 256;
 export const FEW_CALLS = 4;
-/** Further calls beyond these, for the methods by which an operator learns what is wrong and moves the leader. */
+/**
+ * A second reserve, for the methods by which an operator learns what is wrong and moves the Raft leadership.
+ */
 export const RESERVE_FOR_HEALTH = 64;
 const HEALTH_METHODS = /^(?:cluster|raft)\./;
 

@@ -53,7 +53,7 @@ export class Outbox {
     if (!this.#isCheckDue) this.#checkLater(hasSent);
   }
 
-  /** The connection is closed: drops everything that waits. */
+  /** Drops everything that waits. Call it when the connection has closed. */
   end(): void {
     this.#ended = true;
     for (const reply of this.#queue) reply.release();
@@ -78,11 +78,15 @@ export class Outbox {
     return this.#sentBytes - this.#connection.bufferedBytes;
   }
 
-  /** The connection gathers what is sent in one turn, so only bytes that outlast their turn show a slow reader. */
+  /**
+   * Schedules the next check of the client's reading. The check runs in a later turn, because the connection
+   * buffers what is sent in one turn, and only bytes that outlast their turn show a slow reader.
+   */
   #checkLater(hasSent: boolean): void {
     this.#isCheckDue = this.#pace !== null;
     if (!this.#isCheckDue) return;
-    // Deferred after the timer too: after a long turn of this process, the operating system first takes what it can.
+    // The check is deferred even after the timer, so that after a long turn of this process the operating
+    // system can first take what it can.
     const check = (): void => this.#clock.defer(() => this.#check());
     if (hasSent) check();
     else this.#clock.setTimeout(check, POLL_MS);

@@ -1,11 +1,17 @@
 import { EvenkeelError } from '../../../errors.ts';
 import type { Gate } from '../../../platform/semaphore.ts';
 
-/** The places of one call in gates and their queues. A call that is past its deadline keeps none. */
+/**
+ * Tracks the places that one call has in gates and their queues, so that all are given up when the call ends
+ * or passes its deadline.
+ */
 export class Permit {
   #exits: (() => void)[] | null = [];
 
-  /** Resolves once the call is inside, with a function to leave early. Rejects if the call ends before. */
+  /**
+   * Resolves once the call has passed the gate, with a function to leave early. Rejects if the call ends
+   * first.
+   */
   enter(gate: Gate): Promise<() => void> {
     return new Promise((resolve, reject) => {
       let isInside = false;
@@ -23,7 +29,7 @@ export class Permit {
     });
   }
 
-  /** Ends the call. */
+  /** Gives up all places of the call. */
   leave(): void {
     for (const exit of this.#exits ?? []) exit();
     this.#exits = null;

@@ -1,4 +1,7 @@
-/** A client that reads less than `MIN_BYTES_PER_WINDOW` in this time, with more to read, is disconnected. Ms. */
+/**
+ * A client that has more to read is disconnected if it reads less than `MIN_BYTES_PER_WINDOW` within this
+ * time, in ms.
+ */
 export const READ_WINDOW_MS = 30_000;
 const MIN_BYTES_PER_WINDOW = 64 * 1024;
 

@@ -22,7 +22,7 @@ const begin = defineRead({
   async handler(context, { willConfirm }) {
     const { node, authorization } = context;
     const begun = await node.askMember(node.nodeId, 'backup.begin', { willConfirm }, context.remainingMs());
-    // Reads are not audited, but this one hands out the whole state.
+    // Reads are usually not audited, but this one hands out the whole state.
     authorization.record({ method: 'backup.begin' }, 'ok', begun.revision);
     return { member: node.nodeId, ...begun };
   },
@@ -46,7 +46,8 @@ const read = defineRead({
   },
 });
 
-// It changes no replicated state, so it needs neither a session nor a quorum.
+// `backup.confirm` is defined as a read, because it changes no replicated state. It needs neither a session
+// nor a quorum.
 const confirm = defineRead({
   role: 'admin',
   name: 'backup.confirm',

@@ -37,7 +37,7 @@ const beginParams = (mode: OperatorMode) => ({
 
 const answer = { wasOn: z.boolean().describe('whether the broker was in this mode before the call') };
 
-/** Without `forMs` the mode ends. */
+/** Turns a mode of a broker on for `forMs`, or off if `forMs` is not given. */
 async function setMode(
   context: RpcContext,
   mode: Mode,

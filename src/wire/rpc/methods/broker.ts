@@ -194,7 +194,10 @@ const remove = defineWrite({
   },
 });
 
-/** Only the Raft leader's memory shows connections. The command itself refuses an unknown broker, and one with copies. */
+/**
+ * Refuses to remove a broker that is still connected. This cannot be checked in apply, because only the Raft
+ * leader's memory shows connections. The command itself refuses an unknown broker, and one with copies.
+ */
 async function refuseIfConnected(context: RpcContext, id: string): Promise<void> {
   const { node } = context;
   await node.readBarrier(context.remainingMs());
@@ -241,7 +244,8 @@ const canStop = defineRead({
   http: { verb: 'GET', path: '/brokers/{id}/can-stop' },
   async handler(context, { id }) {
     const { node, clock } = context;
-    // A broker that has just died is in sync until it is declared down. Only the Raft leader knows better.
+    // A broker that has just died still counts as in sync until it is declared down, so the Raft leader is
+    // asked which brokers it hears.
     const [{ brokers }, { unheard }] = await Promise.all([
       context.askLeader('broker.contacts', {}),
       context.askLeader('cluster.concerns', {}),

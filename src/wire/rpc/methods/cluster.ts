@@ -9,7 +9,8 @@ import { applicantSchema } from './member.ts';
 import { VERSION } from '../../../version.ts';
 
 /**
- * How long a member, or the leader, may take to report its status, ms. One that cannot be reached then delays nothing.
+ * How long a member, or the leader, may take to report its status, in ms. An unreachable member delays the
+ * answer by no more than this.
  */
 export const MEMBER_TIMEOUT_MS = 1_000;
 

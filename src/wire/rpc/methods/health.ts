@@ -45,8 +45,8 @@ async function checksFor(context: RpcContext): Promise<Finding[]> {
 }
 
 /**
- * A node without its files never catches up, so its unknown checks name that loss as their cause. The finding `files_lost` in an
- * unknown check makes `AdminClient` ask the next node.
+ * If this node has lost its files, names that loss as the cause of its unknown checks, because such a node
+ * never catches up. The finding `files_lost` in an unknown check makes `AdminClient` ask the next node.
  */
 async function withOwnLoss(context: RpcContext, checks: Finding[]): Promise<Finding[]> {
   const { node } = context;
@@ -96,7 +96,9 @@ async function clusterChecks(context: RpcContext): Promise<Finding[]> {
   ];
 }
 
-/** Stands in for `stateChecks` if this node's state may be out of date. Returns null if it is current. */
+/**
+ * Returns the state's checks as "unknown" if this node's state may be out of date, and null if it is current.
+ */
 function unknownChecks(node: ControlNode, hasQuorum: boolean): Finding[] | null {
   if (hasQuorum && node.raftStatus().ready) return null;
   const why = hasQuorum ? `unknown until ${node.nodeId} has caught up` : 'unknown without a quorum';

@@ -77,7 +77,7 @@ const begin = defineWrite({
   },
   http: { verb: 'POST', path: '/imports' },
   async handler(context) {
-    // A session's number is never reused, and an import's id needs no more than that.
+    // The import's id is the number of a new session, because such a number is never reused.
     const { revision, session } = await openSession(context);
     return {
       revision,
@@ -147,7 +147,8 @@ const commit = defineWrite({
     context,
     { importId: id, parts, timeMs, policy, stops, overwrite, discardRecords, recovers },
   ) {
-    // Discarding accounts for every store, like the rebuild of a cluster whose lineage no broker knows.
+    // `discardRecords` accepts the loss of what every store holds. Lineage 0 expresses that, because no
+    // broker knows that lineage.
     const accounted = recovers ?? (discardRecords ? 0 : undefined);
     const command = {
       type: 'importCommit',

@@ -276,7 +276,10 @@ const plan = defineRead({
   },
 });
 
-/** With many brokers and small resources, zeros are most of a plan. */
+/**
+ * Removes the counts of zero from the leader counts. With many brokers and small resources, they would be
+ * most of a plan.
+ */
 async function withoutZeros(all: Levels, clock: Clock): Promise<Levels> {
   const leaders: Record<string, Record<string, number>> = {};
   const add = ([resource, led]: [string, Readonly<Record<string, number>>]): void => {

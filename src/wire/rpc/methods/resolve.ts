@@ -35,10 +35,11 @@ const resolve = defineRead({
     const find = (): ReturnType<typeof leaderOf> =>
       leaderOf(context.node.state, { kind, name }, { key, shard });
     const known = await conditionsNow(context, find().shard);
-    // The row may have changed meanwhile.
+    // The owner is looked up again, because the row may have changed during the wait.
     const answer = find();
     const condition = known.of(answer.shard);
-    // Without a quorum, the rows may still rule the owner out.
+    // Without a quorum the condition is unknown, but the rows alone may still show that the owner does not
+    // serve the shard.
     checkServed(answer, known.observed ? condition : Conditions.byRows(known.state).of(answer.shard));
     return { ...answer, condition };
   },

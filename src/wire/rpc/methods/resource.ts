@@ -35,7 +35,10 @@ const expectedRevision = counterSchema
   .optional()
   .describe('refuse with `conflict` unless this is the `resourceRevision`');
 
-/** `resourceRevision` is the revision of the resource's last change, to give as `expectedRevision`. */
+/**
+ * Returns a resource for callers. `resourceRevision` is the revision of its last change, which a caller can
+ * pass as `expectedRevision`.
+ */
 function resourceView(row: ResourceRow): ResourceItem {
   return Object.assign(resourceRow(row), { resourceRevision: row.revision });
 }

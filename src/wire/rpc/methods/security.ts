@@ -70,7 +70,7 @@ const create = defineWrite({
     const createdBy = context.principal ?? ANONYMOUS.name;
     const row = { ...shown, verifier, bootstrap: false, createdBy, createdAtMs };
     const { revision, value } = await context.propose(tokenCreation(context.node, row));
-    // A retry gets the stored result of the first try, and the secret of that one is stored nowhere.
+    // A retry gets the stored result of the first try, but the secret of that token was never stored.
     if (!z.object({ id: z.literal(minted) }).safeParse(value).success) {
       const message = `an earlier try made the token ${params.name}, but its secret was lost with the answer: revoke it and create it again`;
       throw new EvenkeelError('conflict', message);

@@ -69,7 +69,7 @@ interface Wanted {
   readonly scope: Scope;
   readonly kind?: ResourceKind | undefined;
   readonly resource?: string | undefined;
-  /** Begins after this shard. */
+  /** The list begins after this shard. */
   readonly after?: string | undefined;
 }
 

@@ -13,7 +13,7 @@ const scopeParams = {
 };
 type ScopeParams = z.output<z.ZodObject<typeof scopeParams>>;
 
-/** Returns `null` for all moves. */
+/** Returns which moves the parameters select, or `null` if they select all. */
 function scopeOf({ broker, resource }: ScopeParams): Pick<PauseChange, 'scope' | 'name'> | null {
   if (broker === undefined) return resource === undefined ? null : { scope: 'resource', name: resource };
   if (resource !== undefined)
@@ -90,7 +90,8 @@ const cancelAll = defineWrite({
       .array(z.object({ shard: shardSchema, detail: z.string().describe('why, for people') }))
       .describe('the moves in flight that cannot be cancelled safely now'),
   },
-  // Not a DELETE of the list: a script with an empty variable for its shard would cancel everything.
+  // This is a POST, and not a DELETE of the list of moves. Otherwise a script with an empty variable for its
+  // shard would cancel everything.
   http: { verb: 'POST', path: '/placement/cancel' },
   async handler(context, params) {
     const { request, by } = context;

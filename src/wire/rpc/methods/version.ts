@@ -52,7 +52,10 @@ function answerOf({ node }: RpcContext, found: Survey): z.output<z.ZodObject<typ
   };
 }
 
-/** Tells the members a hold at the current version, or a release. Those that are away learn it from the others. */
+/**
+ * Tells the members to hold the cluster at its current version, or to release the hold. Members that are away
+ * learn it from the others.
+ */
 async function setHold(context: RpcContext, held: boolean): Promise<ReturnType<typeof answerOf>> {
   const { node, clock } = context;
   await node.readBarrier(context.remainingMs());

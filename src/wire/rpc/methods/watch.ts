@@ -113,7 +113,10 @@ class Watch implements OpenWatch {
   readonly #wantsHistory: boolean;
   readonly #replay: Replay;
   #ended = false;
-  /** A backlog, a long revision or a snapshot is being sent. Until its last part the watch takes nothing from the ring. */
+  /**
+   * Whether a backlog, a long revision or a snapshot is being sent. Until its last part is sent, the watch
+   * takes nothing from the ring.
+   */
   #isSending = false;
   #unsubscribe: (() => void) | null = null;
   readonly #progress: ResettableTimer;
@@ -142,7 +145,7 @@ class Watch implements OpenWatch {
   start(fromRevision: number): void {
     this.#node.activity.watches.add(this);
     this.#sent = fromRevision;
-    // Deferred, so that the response with the watch's number goes before its first notification.
+    // The first notification is deferred, so that the response with the watch's number is sent before it.
     this.#clock.defer(() => {
       if (!this.#ended) this.#follow();
     });
@@ -277,14 +280,17 @@ class Watch implements OpenWatch {
     this.#notifyText(method, JSON.stringify(params));
   }
 
-  /** @param params a JSON object, which gets `watchId` as its first key */
+  /** Sends a notification. `params` is a JSON object as text, which gets `watchId` as its first key. */
   #notifyText(method: string, params: string): void {
     const rest = params === '{}' ? '}' : `,${params.slice(1)}`;
     this.#subscriber.notify(method, `{"watchId":${this.#watchId}${rest}`);
   }
 }
 
-/** The watchers get a part in the same turn, so it is written once for all of them. */
+/**
+ * The part that was encoded last. All watchers get a part in the same turn, so it is encoded once for all of
+ * them.
+ */
 let lastPart: { set: ChangeSet; from: number; withHistory: boolean; text: string | null } | null = null;
 
 /** Returns the parameters of one `watch.changes` as JSON, or `null` if it would have no change. */

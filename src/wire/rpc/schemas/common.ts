@@ -98,7 +98,7 @@ export const causesSchema = z
 export const stepRowSchema = rowSchema(stepFields, VALUES);
 export const historyRowSchema = rowSchema(historyEventFields, VALUES).meta({ id: 'HistoryEvent' });
 
-/** The parameters that create a resource, and those that alter one. */
+/** The parameters that create a resource. */
 export const newResourceParams = inputSchemas(newResourceFields, VALUES);
 export const resourcePatchParams = {
   ...rowSchema(resourceSettings, VALUES).partial().shape,

@@ -1,4 +1,4 @@
-/** Fields that only clients of release 0.0.0 send or read. */
+/** This file has the fields that only clients of release 0.0.0 send or read. */
 import * as z from 'zod';
 import { wholePolicy, type OlderPolicy } from '../../../../placement/model/index.ts';
 import { assignmentRowSchema, counterSchema, policySchema } from './common.ts';
@@ -23,7 +23,7 @@ export const importedAssignmentSchema = converting(assignmentRowSchema, (given: 
 /** The policy of `import.commit`. The newer keys have defaults. */
 export const importedPolicySchema = converting(policySchema, (given) => wholePolicy(given as OlderPolicy));
 
-/** In the `offsets` of `shard.explain`. */
+/** The deprecated fields in the `offsets` of `shard.explain`. */
 export const deprecatedOffsetFields = {
   destination: z.string().nullable().optional().describe('deprecated: identifies the move in flight'),
   destinationOffset: counterSchema.optional().describe('deprecated: use `followers`'),

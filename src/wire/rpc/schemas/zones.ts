@@ -44,7 +44,7 @@ const alternative = z.object({
   withoutAppends,
 });
 
-/** What zones cost, as fields of an answer. */
+/** The fields of an answer that say what the loss of a zone and the zone policy cost. */
 export const zoneFields = {
   zoneLosses: z
     .array(zoneLoss)
