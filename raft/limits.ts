@@ -15,45 +15,63 @@ export interface RaftLimits {
    * time.
    */
   readonly snapshotIdleMs: number;
-  /** Data of a snapshot in one piece. All members need the same value, or a transfer may start over. */
+  /** The bytes in one chunk of a snapshot. All members need the same value, or a transfer may start over. */
   readonly snapshotChunkBytes: number;
-  /** Data of one proposal. */
+  /** The most bytes of data in one proposal. */
   readonly maxEntryBytes: number;
-  /** Entry data in one append message. A single entry may exceed it. */
+  /** The most bytes of entry data in one append message. A single entry may exceed it. */
   readonly maxAppendBytes: number;
   readonly maxAppendEntries: number;
-  /** Append messages to one follower that wait for a reply. */
+  /** The most append messages to one follower that wait for a reply. */
   readonly maxInflightMessages: number;
-  /** Entry data in those messages. */
+  /** The most bytes of entry data in the append messages to one follower that wait for a reply. */
   readonly maxInflightBytes: number;
-  /** Entry data in one storage write. A single entry may exceed it. */
+  /** The most bytes of entry data in one storage write. A single entry may exceed it. */
   readonly maxWriteBytes: number;
   readonly maxWriteEntries: number;
-  /** Entry data above the commit index. Beyond it the leader refuses proposals. */
+  /** The most bytes of entry data above the commit index. Beyond it the leader refuses proposals. */
   readonly maxUncommittedBytes: number;
-  /** Proposals of this member that wait to be applied. */
+  /** The most proposals of this member that wait to be applied. */
   readonly maxPendingProposals: number;
-  /** Read barriers of one kind that wait at this member. */
+  /** The most read barriers of one kind that wait at this member. */
   readonly maxPendingReads: number;
-  /** Read attempts of this member that are open at once. Later reads wait until one ends. */
+  /** The most read attempts of this member that are open at once. Later reads wait until one ends. */
   readonly maxReadAttempts: number;
-  /** Entries applied in one turn of the event loop. */
+  /** The most entries that are applied in one turn of the event loop. */
   readonly maxApplyEntries: number;
-  /** Entry data applied in one turn of the event loop. A single entry may exceed it. */
+  /**
+   * The most bytes of entry data that are applied in one turn of the event loop. A single entry may exceed
+   * it.
+   */
   readonly maxApplyBytes: number;
-  /** The node takes a snapshot at each multiple of this index, so that members have the same ones… */
+  /**
+   * The node takes a snapshot at each index that is a multiple of this, so that all members have the same
+   * snapshots.
+   */
   readonly snapshotEveryEntries: number;
-  /** …and after this much entry data. */
+  /** The node also takes a snapshot after this many bytes of entry data. */
   readonly snapshotEveryBytes: number;
-  /** It also takes one, to restart faster, once it has applied nothing for this long… */
+  /**
+   * To restart faster, the node also takes a snapshot once it has applied nothing for this long, if
+   * `snapshotAtRestBytes` is reached.
+   */
   readonly snapshotAtRestMs: number;
-  /** …if the entry data since the last one are this much, and a quarter of that snapshot's size. Long applies count too. */
+  /**
+   * An idle node takes a snapshot only if the entry data since the last one have this many bytes, and a
+   * quarter of that snapshot's size. Entries that took long to apply count extra.
+   */
   readonly snapshotAtRestBytes: number;
   /** Entries kept in memory behind a snapshot, so that a follower slightly behind needs no snapshot. */
   readonly trailingEntries: number;
-  /** …and their data at most. Behind a smaller snapshot only as much as its size is kept, or a quarter of this. */
+  /**
+   * The most bytes of data in the trailing entries. Behind a smaller snapshot only as much as its size is
+   * kept, but at least a quarter of this limit.
+   */
   readonly trailingBytes: number;
-  /** Entry data kept in memory behind a snapshot that a follower fetches, so that it needs no second one. */
+  /**
+   * The most bytes of entry data kept in memory behind a snapshot that a follower fetches, so that the
+   * follower needs no second snapshot.
+   */
   readonly pinnedBytes: number;
 }
 
@@ -98,7 +116,7 @@ export function checkedLimits(given: Partial<RaftLimits> = {}): RaftLimits {
   };
   const limits: RaftLimits = {
     ...DEFAULT_LIMITS,
-    // If only the election timeout is given, these follow it.
+    // If only the election timeout is given, these three limits are adjusted to fit it.
     failoverJitterMs: Math.max(1, Math.min(failoverJitterMs, electionTimeoutMs - 1)),
     snapshotRetryMs: Math.max(snapshotRetryMs, electionTimeoutMs),
     snapshotIdleMs: Math.max(snapshotIdleMs, snapshotRetryMs, electionTimeoutMs),

@@ -58,7 +58,7 @@ export class MemoryStorage implements RaftStorage {
     this.#mustBeOpen();
     const before = this.#received;
     if (before?.copies(snapshot) === true) return before;
-    // A whole one may be installed already and wait to be written.
+    // A finished snapshot is not discarded, because it may be installed already and wait to be written.
     if (before !== null && !this.#finished.includes(before)) await before.discard();
     this.#received = new MemoryWriter(snapshot.meta, snapshot, this.#changed);
     return this.#received;
@@ -114,7 +114,7 @@ export class MemoryStorage implements RaftStorage {
 }
 
 class MemoryWriter implements SnapshotWriter {
-  /** By offset. */
+  /** The chunks of the data, by offset. */
   readonly chunks = new Map<number, Uint8Array>();
   readonly #expected: Snapshot | null;
   readonly #meta: SnapshotMeta;
@@ -132,7 +132,7 @@ class MemoryWriter implements SnapshotWriter {
     this.#onChange = onChange;
   }
 
-  /** Whether these are the data of a peer's snapshot, and of this one. */
+  /** Whether this writer receives exactly this snapshot from a peer. */
   copies(snapshot: Snapshot): boolean {
     return this.#expected !== null && isSameSnapshot(this.#expected, snapshot);
   }

@@ -38,7 +38,7 @@ export interface RaftStatus {
   readonly snapshotBytes: number;
   /** The first entry that this member has in memory. */
   readonly firstIndex: number;
-  /** Entry data in memory. */
+  /** The bytes of entry data in memory. */
   readonly logBytes: number;
   /** The newest commit index heard from any leader, including itself; 0 before the first contact. */
   readonly leaderCommit: number;
@@ -49,7 +49,7 @@ export interface RaftStatus {
   /** Whether this member is the leader and has applied the no-op of its term. */
   readonly noopApplied: boolean;
   readonly configuration: Configuration;
-  /** By peer, sorted by id. Empty unless this member is the leader. */
+  /** The progress of each peer, sorted by id. It is empty unless this member is the leader. */
   readonly progress: Readonly<Record<MemberId, ProgressStatus>>;
   /** Bytes of entry data above the commit index; limited by `maxUncommittedBytes`. */
   readonly uncommittedBytes: number;

@@ -9,7 +9,7 @@ export interface StoredState {
 
 /** One synced batch: either all of it reaches the disk or nothing. */
 export interface StorageWrite {
-  /** Null: keep the stored one. */
+  /** The new term, vote and commit hint, or null to keep the stored ones. */
   readonly hardState: HardState | null;
   /**
    * Entries to append, in order. If `entries[0].index` is not past the end of the log, the same batch first
@@ -17,8 +17,9 @@ export interface StorageWrite {
    */
   readonly entries: readonly Entry[];
   /**
-   * Becomes the current snapshot. A `SnapshotWriter` has finished its data. It replaces the start of the log: removes
-   * entries up to `meta.index`, and keeps later ones only if the stored entry at `meta.index` has the same term.
+   * The snapshot that becomes the current one. A `SnapshotWriter` has finished its data. It replaces the
+   * start of the log: entries up to `meta.index` are removed, and later ones are kept only if the stored
+   * entry at `meta.index` has the same term.
    */
   readonly snapshot: Snapshot | null;
   /** Earlier snapshots whose data must stay, because peers fetch them. The data of all others are deleted. */

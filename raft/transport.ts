@@ -35,15 +35,15 @@ export interface Transport {
 
 /** What a transport tells the node. */
 export interface TransportHandler {
-  /** Messages from other members have arrived. */
+  /** Called when messages from other members have arrived. */
   onMessages(messages: readonly Message[]): void;
   /**
-   * A connection is open and both ends have identified themselves. `bootId` changes with every start of the
-   * peer's process.
+   * Called when a connection is open and both ends have identified themselves. `bootId` changes with every
+   * start of the peer's process.
    */
   onPeerUp(peer: MemberId, bootId: string): void;
-  /** The socket closed and one immediate reconnect failed. */
+  /** Called when the socket has closed and one immediate reconnect has failed. */
   onPeerDown(peer: MemberId): void;
-  /** A peer fetches a chunk. Returns null if this member does not have the snapshot. */
+  /** Called when a peer fetches a chunk. Returns null if this member does not have the snapshot. */
   onChunkAsked(peer: MemberId, snapshot: Snapshot, offset: number): Promise<Uint8Array | null>;
 }

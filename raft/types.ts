@@ -23,7 +23,7 @@ export interface Entry {
 export interface HardState {
   readonly term: number;
   readonly votedFor: MemberId | null;
-  /** A hint that shortens the replay. Safety never depends on it. */
+  /** The commit index, as a hint that shortens the replay. Safety never depends on it. */
   readonly commit: number;
 }
 

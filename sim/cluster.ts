@@ -65,7 +65,9 @@ export class VirtualCluster {
     return this.plan.members.filter((id) => id !== this.plan.newcomer);
   }
 
-  /** A restore has made a new group, whose log begins with a snapshot at that index. */
+  /**
+   * Starts new checks after a restore has made a new group, whose log begins with a snapshot at this index.
+   */
   beginGroup(founder: string, index: number): void {
     this.checks = new RaftChecks(this.plan.members, [founder], index);
   }
@@ -266,7 +268,7 @@ export class VirtualCluster {
     for (const host of this.#hosts.values()) Object.assign(host, { armed: null, lies: false });
   }
 
-  /** Brokers that can answer. A stopped process cannot. */
+  /** Returns the brokers that can answer, which leaves out those that are down or stalled. */
   #runningBrokers(): ReadonlyMap<string, RunningBroker> {
     const running = new Map<string, RunningBroker>();
     for (const id of this.plan.brokers) {
@@ -339,7 +341,10 @@ export class VirtualCluster {
     }
   }
 
-  /** A process exited by itself. That is correct after a disk failure or its removal, and an internal error otherwise. */
+  /**
+   * Handles a process that has exited by itself. That is correct after a disk failure or the member's
+   * removal, and an internal error otherwise.
+   */
   #ended(host: Host, process: SimProcess, error: Error): void {
     if (!process.alive || this.expectedExits.get(host.id)?.(error) === true) return;
     if (host.rotten && error instanceof EvenkeelError && error.code === 'corrupt') {
@@ -358,7 +363,7 @@ export class VirtualCluster {
     this.kill(host.id, { powerCut: false, downMs: SUPERVISOR_MS });
   }
 
-  /** An operator gives a broker with a damaged disk an empty one. */
+  /** Replaces a broker's damaged disk with an empty one, as an operator would. */
   #replaceDisk(host: Host): void {
     this.kill(host.id, { powerCut: false, downMs: SUPERVISOR_MS });
     host.disk.wipe();
@@ -402,11 +407,11 @@ interface Host {
   broker: RunningBroker | null;
   /** The process is killed after passing the point `skip` more times. */
   armed: { point: CrashPoint; skip: number; powerCut: boolean; downMs: number } | null;
-  /** Chunks of snapshots that it sends have a wrong bit. */
+  /** Whether the snapshot chunks that this host sends have a wrong bit. */
   lies: boolean;
-  /** A bit of its disk was flipped, so it may refuse to start. */
+  /** Whether a bit of its disk was flipped, so that it may refuse to start. */
   rotten: boolean;
-  /** It must stay down. */
+  /** Whether the host must stay down. */
   banned: boolean;
 }
 

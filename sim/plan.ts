@@ -11,16 +11,21 @@ import { drawOperations, drawRecords } from './workload/draw.ts';
 import { SimRandom } from './world/random.ts';
 
 const LEAST_FAULTS = 4;
-/** Enough for all clients at once, but not for a burst of writes. */
+/**
+ * A small limit on pending proposals. It is enough for all clients at once, but not for a burst of writes.
+ */
 const FEW_PROPOSALS = 24;
 /** The part of runs in which resources are renamed. */
 const RENAME_PART = 0.1;
-/** The part with workers, of the runs whose brokers meet only the common faults. */
+/** The fraction of runs that have workers, among those whose brokers meet only the common faults. */
 const WORKERS_PART = 0.3;
 const REPLICATION_FACTORS = [2, 2, 3] as const;
 /** The end of the faults in a run with a lasting fault. */
 const LASTING_END_MS = 60_000;
-/** This part of the seeds gets one kind from the pool. Each has its own random stream, so it changes no other draw. */
+/**
+ * The optional pools of faults. The fraction `part` of the seeds gets one kind from each. Each pool has its
+ * own random stream, so it changes no other draw.
+ */
 const OPTIONAL_POOLS = [
   { pool: 'rare', stream: 'one more', part: 0.6 },
   { pool: 'modes', stream: 'modes', part: 0.15 },
@@ -99,7 +104,8 @@ export function drawPlan(seed: number, options: DrawOptions): SimPlan {
     records: brokers.records,
     faultsEndMs: brokers.faults.some((kind) => LASTING.includes(kind)) ? LASTING_END_MS : FAULTS_END_MS,
     core: core.sort(),
-    // After a change of the members, the core may not be a quorum of the voters.
+    // After a change of members or a restore, all members are healed, because the core alone may not be a
+    // quorum of the voters.
     outsiders:
       group.faults.length + restore.faults.length > 0
         ? 'healed'
@@ -107,12 +113,15 @@ export function drawPlan(seed: number, options: DrawOptions): SimPlan {
   };
 }
 
-/** A flipped bit ends a node for good. With a lost disk, or with fewer voters, no quorum may be left. */
+/**
+ * Whether an action is a bit flip in a run that loses a disk or a voter already. A flipped bit ends a node
+ * for good, so no quorum might be left.
+ */
 function isSecondLoss(action: FaultAction, losses: readonly string[]): boolean {
   return action.type === 'flipBit' && losses.length > 0;
 }
 
-/** Bits flip on one member only, so a quorum always has good data. */
+/** Aims all bit flips at the same member, so that a quorum always has good data. */
 function aim(action: FaultAction, victim: string | undefined): FaultAction {
   return action.type === 'flipBit' && victim !== undefined ? { ...action, target: victim } : action;
 }
@@ -126,7 +135,7 @@ function drawSettings(seed: number, random: SimRandom, members: readonly string[
     heartbeatMs: electionTimeoutMs / 10,
     limits: {
       snapshotEveryEntries,
-      // The state has a few thousand bytes.
+      // The small sizes split the state, which has a few thousand bytes, into several chunks.
       snapshotChunkBytes: new SimRandom(seed, 'chunks').pick([300, 1_000, 256 * 1024]),
       trailingEntries: random.below(Math.min(snapshotEveryEntries, 50)),
       maxAppendEntries: random.pick([1, 3, 4_096]),
@@ -197,7 +206,10 @@ function drawOptionalKinds(seed: number): string[] {
   });
 }
 
-/** All records go to the resources that are renamed. The caps have no space for those. */
+/**
+ * Adds renames to a plan. All records then go to the resources that are renamed, and the caps are lifted,
+ * because they leave no room for those resources.
+ */
 function withRenames(part: BrokerPart, random: SimRandom): BrokerPart {
   const actions = [...part.actions, ...drawRenames(random)];
   return {

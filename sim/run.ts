@@ -59,7 +59,7 @@ const PROGRESS_ELECTIONS = 12;
 const PROGRESS_BASE_MS = 3_000;
 /** The time for clients to finish their operations after healing. */
 const REST_MS = 120_000;
-/** How long members with equal logs may have different states. */
+/** How long members with equal logs may have different states, in ms. */
 const CONVERGE_MS = 5_000;
 /** The time for brokers to register and catch up, and for all moves that balance them. */
 const SETTLE_MS = 180_000;
@@ -159,7 +159,8 @@ class Run {
     const clients = [...this.#startClients(), ...this.#startRecordClients()];
     await world.run({ untilMs: faultsEndMs });
     faults.heal();
-    // An import that is still under way would delete the probe's stream, which its file may lack.
+    // An import that is still under way must end first. It would delete the probe's stream, which its file
+    // may lack.
     if (faults.hasImported) await world.run({ untilMs: world.nowMs + IMPORT_MS });
     await world.run({ untilMs: disksHealedAtMs(this.#cluster) });
     await this.#progress();
@@ -177,7 +178,8 @@ class Run {
     await this.#compareCopies();
     const since = this.#cluster.checks.leaderCount - leaders;
     if (since > 0) throw new Error(`unstable: the leader changed ${since} more times after healing`);
-    // An import restores the registers to their values at the export.
+    // The history is not checked after an import, which sets the registers back to their values at the
+    // export.
     if (faults.hasImported) return;
     const wrong = judge(this.#history.records);
     if (wrong !== null) throw new Error(`unsafe: ${wrong}`);
@@ -221,7 +223,8 @@ class Run {
     if (round > MAX_STRANDED) return;
     const key = KEYS[round - 1] as string;
     const start = (name: string, at: readonly string[], type: 'read' | 'write'): void => {
-      // Each write given up early is one more unknown outcome for the linearizability checker.
+      // Only readers give up early. Each write that is given up is one more unknown outcome for the
+      // linearizability checker.
       const patience = type === 'read' ? { patienceMs: settings.electionTimeoutMs } : {};
       const options = { members: at, keys: [key], ...patience };
       const operations = Array.from({ length: STRANDED_OPERATIONS }, (_, i) => ({
@@ -282,8 +285,8 @@ class Run {
   }
 
   /**
-   * Without faults, all copies must come in sync, all resources must become level, and every acknowledged
-   * record must be readable.
+   * Checks the end of a run without faults: all copies must come in sync, all resources must become balanced,
+   * and every acknowledged record must be readable.
    */
   async #settle(operator: Operator): Promise<void> {
     operator.clientsDone();
@@ -316,7 +319,10 @@ class Run {
     });
   }
 
-  /** A copy that is kept aside calls for an operator, so only a lost or restored disk may lead to one. */
+  /**
+   * Throws if a broker keeps a copy aside although no disk was lost or restored. Such a copy needs an
+   * operator, so nothing else may cause one.
+   */
   #expectNothingKept(): void {
     const state = this.#cluster.newestPlacement?.state;
     if (
@@ -377,8 +383,8 @@ function disksHealedAtMs(cluster: VirtualCluster): number {
 }
 
 /**
- * From when the leader must stay. It sees its last slow sync at the next look at its disk, and may then rightly hand
- * over, which takes at most an election timeout.
+ * Returns the time from which the Raft leader must not change any more. The leader sees its last slow sync at
+ * the next check of its disk, and may then rightly hand over, which takes at most an election timeout.
  */
 function leaderStaysFromMs(cluster: VirtualCluster): number {
   return disksHealedAtMs(cluster) + LOOK_EVERY_MS + cluster.plan.settings.electionTimeoutMs;

@@ -19,11 +19,14 @@ export function isNonExclusive(shard: string): boolean {
 
 /** The number of shards of each register's resource. */
 export const SHARDS = 4;
-/** The first names of the resources that are renamed. They are no registers, because a rename changes the revision. */
+/**
+ * The first names of the resources that are renamed. They do not serve as registers, because a rename changes
+ * the revision.
+ */
 export const RENAMED = ['r1', 'r2'] as const;
 /** The resource of the workers, in a run that has some. */
 export const SERVICE = 'jobs';
-/** Their second resource, which is not exclusive. */
+/** The workers' second resource, which is not exclusive. */
 export const CACHE = 'sessions';
 
 /** One operation of a client. It starts `thinkMs` after the client's last operation ended. */
@@ -77,20 +80,23 @@ export interface Scenario {
   readonly members: readonly string[];
   /** The one of `members` that does not found the group, but waits to be added. */
   readonly newcomer: string | null;
-  /** Empty if consensus runs alone. */
+  /** The ids of the brokers. The list is empty if consensus runs alone. */
   readonly brokers: readonly string[];
   /** The cap on copies of every broker. `null`: no cap. */
   readonly maxShards: number | null;
-  /** Of every resource. */
+  /** The replication factor of every resource. */
   readonly replicationFactor: number;
   readonly settings: SimSettings;
   /** The kinds of fault in this plan, for output. */
   readonly faults: readonly string[];
   readonly operations: readonly SimOperation[];
   readonly records: readonly SimRecordOperation[];
-  /** Until then anything may fail. */
+  /** When the faults end, in ms. Until then anything may fail. */
   readonly faultsEndMs: number;
-  /** Members that are healed from then on. The others are healed too, down, cut off, or can only send. */
+  /**
+   * The members that are healed when the faults end. `outsiders` says what happens to the others: they are
+   * healed too, down, cut off, or can only send.
+   */
   readonly core: readonly string[];
   readonly outsiders: 'healed' | 'killed' | 'cut' | 'deaf';
 }

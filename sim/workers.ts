@@ -1,7 +1,10 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import type { SimResult } from './run.ts';
 
-/** A seed makes much garbage, little of it lives long, and other seeds need the other cores. */
+/**
+ * The flags of the worker processes. A seed makes much short-lived garbage, so the young generation is large.
+ * The collector gets one thread, because other seeds need the other cores.
+ */
 const WORKER_FLAGS = ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc'];
 
 /** A seed to run, and the options for drawing its plan. */

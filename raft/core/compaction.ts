@@ -11,14 +11,16 @@ export function snapshotAt({ log }: CoreState, index: number): SnapshotMeta {
 }
 
 /**
- * Adopts a snapshot. The next write makes it the current one. The log behind it goes, except for the trailing entries
- * and those that followers need: now if they reply, or once they have the snapshot that they fetch.
+ * Adopts a snapshot, which the next write makes the current one. The log behind it is dropped, except for the
+ * trailing entries and those that followers still need: followers that reply need them now, and followers
+ * that fetch a snapshot need them afterwards.
  */
 export function compact(core: CoreState, snapshot: Snapshot): void {
   const { log, limits } = core;
   const { index } = snapshot.meta;
   const within = (bytes: number) => (from: number) => from < index && log.bytesBetween(from, index) <= bytes;
-  // Past the size of the snapshot, entries take a follower longer than the snapshot does.
+  // Fewer trailing entries are kept behind a small snapshot. Beyond its size, sending entries takes longer
+  // than sending the snapshot.
   const maxBytes = Math.min(limits.trailingBytes, Math.max(snapshot.bytes, limits.trailingBytes / 4));
   const fetched = pinnedSnapshots(core).map(({ meta }) => meta.index);
   const following = [...core.progress.values()]

@@ -6,8 +6,8 @@ export interface ConfigurationChange {
   readonly type: 'addVoter' | 'addLearner' | 'remove' | 'update';
   readonly id: MemberId;
   /**
-   * Replaces what the configuration says of the member. A new member needs it. With another directory it
-   * replaces a lost member: then the type must be `addLearner`.
+   * Replaces the member's record in the configuration. A new member needs one. A record with another
+   * directory replaces a lost member, and the type must then be `addLearner`.
    */
   readonly record?: MemberRecord;
 }

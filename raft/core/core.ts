@@ -191,13 +191,15 @@ export class RaftCore {
     if (this.#state.role === 'leader') becomeFollower(this.#state, this.#state.term, null);
   }
 
-  /** The peer's socket closed and one reconnect failed. */
+  /** Notes that the peer's socket has closed and one reconnect has failed. */
   peerDown(peer: MemberId): void {
     this.#state.downPeers.add(peer);
     this.#socketClosed(peer);
   }
 
-  /** A socket to the peer opened. A new boot id means that its previous process is gone. */
+  /**
+   * Notes that a socket to the peer has opened. A new boot id means that the peer's previous process is gone.
+   */
   peerUp(peer: MemberId, bootId: string): void {
     const before = this.#state.bootIds.get(peer);
     this.#state.bootIds.set(peer, bootId);
@@ -208,7 +210,7 @@ export class RaftCore {
     if (this.#state.leaderId === peer) failReads(this.#state, this.#state.forwardedReads.giveUp());
   }
 
-  /** The write with this id is synced. */
+  /** Notes that the write with this id is synced. */
   written(writeId: number): void {
     const core = this.#state;
     if (writeId !== core.inFlightWriteId) throw new RaftInvariantError(`write ${writeId} is not under way`);
@@ -247,7 +249,7 @@ export class RaftCore {
     compaction.compact(this.#state, snapshot);
   }
 
-  /** The data of a snapshot that `Work` asked for are complete in the storage. */
+  /** Notes that the data of a snapshot that `Work` asked for are complete in the storage. */
   snapshotFetched(snapshot: Snapshot): void {
     follower.installSnapshot(this.#state, snapshot);
   }
@@ -257,7 +259,7 @@ export class RaftCore {
     return !follower.hasCovered(this.#state, snapshot);
   }
 
-  /** A peer asked for a chunk of a snapshot and got it: its transfer makes progress. */
+  /** Notes that a peer has asked for a chunk of a snapshot and got it, so its transfer makes progress. */
   chunkSent(peer: MemberId): void {
     this.#state.progress.get(peer)?.chunkSent();
   }
@@ -286,7 +288,8 @@ export class RaftCore {
 
   #lead(): void {
     const core = this.#state;
-    // Without sockets to a quorum the leader confirms nothing: they reopen soon, or it steps down.
+    // Without open sockets to a quorum, the leader neither commits nor confirms reads. The sockets reopen
+    // soon, or it steps down.
     const mayAnswer = leader.hasQuorumOfSockets(core);
     if (mayAnswer) replication.advanceCommit(core);
     membership.finishChange(core);

@@ -98,8 +98,9 @@ export function handlePreVote(core: CoreState, message: Of<'preVote'>): void {
 }
 
 /**
- * If two members ask for pre-votes at once, the one with the weaker claim waits, so that they do not split
- * the vote. It yields once per term: the other may be unable to reach a quorum and ask for ever.
+ * If two members ask for pre-votes at once, the one with the older log, or else the higher id, waits, so that
+ * they do not split the vote. A member yields only once per term, because the other may be unable to reach a
+ * quorum and keep asking for ever.
  */
 function yieldTo(core: CoreState, { from, lastIndex, lastTerm }: Of<'preVote'>): void {
   if (core.role !== 'preCandidate' || core.yieldedInTerm === core.term) return;
@@ -159,7 +160,10 @@ export function handleTimeoutNow(core: CoreState, message: Of<'timeoutNow'>): vo
   if (follows && !isLate && mayCampaign(core)) campaign(core, true);
 }
 
-/** The leader's process is gone: its socket closed and did not reopen, or a new process answered. */
+/**
+ * Schedules an early election because the leader's process is gone: its socket closed and did not reopen, or
+ * a new process answered.
+ */
 export function leaderIsGone(core: CoreState): void {
   core.leaderGone = true;
   core.leaderId = null;

@@ -30,7 +30,8 @@ export function handleAppend(core: CoreState, message: Of<'append'>): void {
   const lastNew = message.prevIndex + message.entries.length;
   core.matchedIndex = Math.max(core.matchedIndex, lastNew, rest === null ? log.commitIndex : 0);
   const commit = Math.min(message.commit, lastNew);
-  // The leader waits for no reply to an append that only brings the commit index. If it was a probe too, it comes again.
+  // An append that only brings the commit index needs no reply. If the leader meant it as a probe too, it
+  // sends it again.
   const isOnlyCommit = message.entries.length === 0 && lastNew <= core.ackedIndex && commit > log.commitIndex;
   log.commitTo(commit);
   if (!isOnlyCommit || core.lostThrough > 0) core.ackOwed = true;
@@ -185,7 +186,10 @@ export function handleHeartbeat(core: CoreState, message: Of<'heartbeat'>): void
   });
 }
 
-/** The leader offers a snapshot: fetch its data, unless the log has everything that it covers. */
+/**
+ * Handles the leader's offer of a snapshot. The follower fetches the data, unless its log already has
+ * everything that the snapshot covers.
+ */
 export function handleSnapshot(core: CoreState, { from, snapshot }: Of<'snapshot'>): void {
   followSender(core, from);
   core.leaderCommit = Math.max(core.leaderCommit, snapshot.meta.index);
@@ -212,7 +216,10 @@ export function hasCovered({ log }: CoreState, { meta: { index, term } }: Snapsh
   return index <= log.commitIndex || log.termAt(index) === term;
 }
 
-/** The log matches the leader's at least up to this snapshot, because all of it is committed. */
+/**
+ * Notes that the log matches the leader's at least up to this snapshot, which is so because all of a snapshot
+ * is committed.
+ */
 function matchSnapshot(core: CoreState, { meta: { index } }: Snapshot): void {
   core.log.commitTo(index);
   core.matchedIndex = Math.max(core.matchedIndex, core.log.commitIndex);

@@ -40,7 +40,9 @@ function hearsQuorum(core: CoreState): boolean {
   );
 }
 
-/** A socket counts as open until one reconnect has failed. */
+/**
+ * Whether the leader has open sockets to a quorum. A socket counts as open until one reconnect has failed.
+ */
 export function hasQuorumOfSockets(core: CoreState): boolean {
   return isQuorum(core.log.configuration, (id) => id === core.id || !core.downPeers.has(id));
 }

@@ -15,7 +15,7 @@ export class RaftLog {
   /** The index before `#entries[0]`; its term is `#offsetTerm`. */
   #offset: number;
   #offsetTerm: number;
-  /** Entry data in `#entries`. */
+  /** The bytes of entry data in `#entries`. */
   #bytes = 0;
   #snapshot: Snapshot | null;
   #commit: number;
@@ -55,7 +55,7 @@ export class RaftLog {
     return this.#offset + this.#entries.length;
   }
 
-  /** Entry data in memory. */
+  /** The bytes of entry data in memory. */
   get bytes(): number {
     return this.#bytes;
   }

@@ -47,16 +47,19 @@ class Inflight {
  * - `snapshot`: sends nothing but offers of a snapshot until the peer has confirmed one.
  */
 export class Progress {
-  /** The peer's data directory. A new one starts a new progress. */
+  /** The id of the peer's data directory. A peer with a new directory gets a new `Progress`. */
   readonly directory: string;
   state: ProgressState = 'probe';
   match = 0;
   next: number;
-  /** The single append of a probe is under way. */
+  /** Whether the single append of a probe is under way. */
   probeSent = false;
   /** Time since the last append to this peer. */
   sinceAppendMs = 0;
-  /** Lost peer only: the probe was repeated without entries, so its reply allows entries again. */
+  /**
+   * Whether the probe was repeated without entries, so that its reply allows entries to be sent again. It
+   * matters only for a peer that has lost entries.
+   */
   #repeated = false;
   /** The snapshot last offered. Its data stay in the storage, and the log behind it, while the peer fetches it. */
   pinned: Snapshot | null = null;
@@ -79,7 +82,8 @@ export class Progress {
   }
 
   becomeProbe(): void {
-    // The follower has the snapshot only once it says so: try right behind it first.
+    // After a snapshot, the probe starts right behind it. `match` is not raised yet, because the follower has
+    // the snapshot only once it says so.
     if (this.state === 'snapshot') this.next = Math.max(this.match, this.pinned?.meta.index ?? 0) + 1;
     // A probe that starts again keeps its `next`, because `match` says nothing until the logs are known to
     // match.
@@ -100,7 +104,7 @@ export class Progress {
     this.idleMs = 0;
   }
 
-  /** The peer asked for a chunk of a snapshot, and got it. */
+  /** Notes that the peer has asked for a chunk of a snapshot, and got it. */
   chunkSent(): void {
     this.sinceOfferMs = 0;
     this.idleMs = 0;
@@ -161,7 +165,8 @@ export class Progress {
   }
 
   /**
-   * A lost peer has the log up to `index`. It gets the next entries, although it counts towards no quorum.
+   * Continues after `index` for a peer that had lost entries and now has the log up to there. It gets the
+   * next entries, although it counts towards no quorum.
    */
   resumeAfter(index: number): void {
     if (this.state === 'snapshot' && index < (this.pinned?.meta.index ?? 0)) return;
@@ -171,7 +176,7 @@ export class Progress {
     this.next = index + 1;
   }
 
-  /** The probe was sent again without its entries. */
+  /** Notes that the probe was sent again without its entries. */
   markProbeRepeated(): void {
     this.#repeated = true;
   }

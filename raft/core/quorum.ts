@@ -5,7 +5,8 @@ export type VoteResult = 'won' | 'lost' | 'pending';
 type Voters = Pick<Configuration, 'voters' | 'outgoing'>;
 
 /**
- * The highest index that a majority has reached. `Infinity` without voters, so that an empty half has no say.
+ * Returns the highest index that a majority has reached. Without voters it is `Infinity`, so that the empty
+ * half of a configuration that is not joint has no effect.
  */
 function majorityIndex(voters: readonly MemberId[], indexOf: (id: MemberId) => number): number {
   if (voters.length === 0) return Infinity;
@@ -50,7 +51,10 @@ export function isQuorum(configuration: Voters, holds: (id: MemberId) => boolean
   return isMajority(configuration.voters, holds) && isMajority(configuration.outgoing, holds);
 }
 
-/** As in `majorityIndex`, an empty half decides nothing. */
+/**
+ * Whether `holds` is true for a majority of the voters. An empty list counts as a majority, as in
+ * `majorityIndex`.
+ */
 function isMajority(voters: readonly MemberId[], holds: (id: MemberId) => boolean): boolean {
   let holding = 0;
   for (const id of voters) if (holds(id)) holding += 1;

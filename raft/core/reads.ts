@@ -80,7 +80,8 @@ export class ForwardedReads {
   #elapsedMs = 0;
 
   /**
-   * Tokens start at a random number, so that a reply to an earlier run of this process matches none of them.
+   * The first token is a random number, so that a reply to an earlier run of this process matches no token of
+   * this run.
    */
   constructor(random: Random) {
     this.#token = random.nextUint32() * 2 ** 20;

@@ -87,7 +87,10 @@ export function sendHeartbeats(core: CoreState): void {
   }
 }
 
-/** Until its no-op is committed, a new leader does not know the commit index (paper, section 8; hazard 2). */
+/**
+ * Whether the no-op of this leader's term is committed. Until then, a new leader does not know the commit
+ * index (paper, section 8; hazard 2).
+ */
 export function ownTermCommitted(core: CoreState): boolean {
   return core.log.commitIndex >= core.termStartIndex;
 }
@@ -100,11 +103,13 @@ export function handleAppendReply(core: CoreState, message: Of<'appendReply'>): 
     handleLost(core, message, progress, agreeing);
     return;
   }
-  // Every log matches at 0. Such a refusal only told this member, in an earlier term, that its term was over.
+  // A refusal at index 0 is not about the log, because every log matches there. It only told this member, in
+  // an earlier term, that its term was over.
   if (!message.success && message.index === 0) return;
   if (!message.success) {
     const backedOff = progress.backOff(message.index, agreeing);
-    // The peer has restarted and no longer knows that it lost entries.
+    // The peer has restarted and no longer knows that it lost entries, so its reply must not count as a sign
+    // of activity.
     if (progress.lost) return;
     progress.silentMs = 0;
     // Either the refusal is old, or the peer's log was never compared with this leader's. Compare to find
@@ -183,7 +188,10 @@ export function advanceCommit(core: CoreState): void {
   core.leaderCommit = Math.max(core.leaderCommit, reached);
 }
 
-/** A leader counts its own entries only once they are on its disk. */
+/**
+ * Returns how far a member's log matches the leader's. The leader counts its own entries only once they are
+ * on its disk.
+ */
 function matchOf(core: CoreState, id: MemberId): number {
   if (id === core.id) return core.log.durableIndex;
   return core.progress.get(id)?.match ?? 0;

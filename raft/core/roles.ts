@@ -57,7 +57,10 @@ export function failReads(core: CoreState, keys: readonly number[]): void {
   for (const key of keys) core.readResults.push({ key, index: null });
 }
 
-/** Asks whether it could win an election, without starting a new term (thesis, section 9.6). */
+/**
+ * Becomes a pre-candidate, which asks whether it could win an election without starting a new term (thesis,
+ * section 9.6).
+ */
 export function becomePreCandidate(core: CoreState): void {
   const { heartbeatMs } = core.limits;
   core.role = 'preCandidate';

@@ -35,7 +35,7 @@ export class CoreState {
   readonly random: Random;
   readonly log: RaftLog;
 
-  /** Never decreases. */
+  /** The current term. It never decreases. */
   term: number;
   /** This member's vote in `term`. Changes at most once per term, from null. */
   votedFor: MemberId | null;
@@ -45,7 +45,8 @@ export class CoreState {
   /** The newest commit index heard from any leader, including itself. */
   leaderCommit = 0;
 
-  // Writes. At most one is under way: `inFlightWriteId` is null or `nextWriteId - 1`, and `writtenId < nextWriteId`.
+  // The next fields track writes. At most one is under way: `inFlightWriteId` is null or `nextWriteId - 1`,
+  // and `writtenId < nextWriteId`.
   nextWriteId = 1;
   writtenId = 0;
   /** The write that contains the current term and vote. */
@@ -55,9 +56,9 @@ export class CoreState {
   inFlightWriteId: number | null = null;
   snapshotToWrite: Snapshot | null = null;
 
-  // The contents of the next `Work`.
+  // The next fields are the contents of the next `Work`.
   outbox: Message[] = [];
-  /** All of the current term, each with `writeId > writtenId`. */
+  /** The messages that wait for a write. All are of the current term, and each has `writeId > writtenId`. */
   deferred: DeferredMessage[] = [];
   readResults: ReadResult[] = [];
   snapshotToRestore: Snapshot | null = null;
@@ -78,18 +79,19 @@ export class CoreState {
   /** Candidate: the write that contains its own vote and its log; 0 once that is on disk, and in other roles. */
   candidacyWriteId = 0;
 
-  // Follower. Reset for each leader and term. 0 <= ackedIndex <= matchedIndex <= log.lastIndex.
+  // The next fields belong to a follower, and are reset for each leader and term. 0 <= ackedIndex <=
+  // matchedIndex <= log.lastIndex.
   /** The log matches the leader's up to here. */
   matchedIndex = 0;
   ackedIndex = 0;
-  /** The leader waits for a reply to an append or a snapshot. */
+  /** Whether the leader waits for a reply to an append or a snapshot. */
   ackOwed = false;
   /** The newest heartbeat round of this leader. */
   heardRound = 0;
   /** A lower bound for the leader's `match` of this member. It may stem from before a restart. */
   heardMatch = 0;
 
-  /** A write has ended since the last reply to the leader. */
+  /** Whether a write has ended since the last reply to the leader. */
   durableAdvanced = false;
   /**
    * This member acknowledged entries up to here and lost some of them: it neither votes nor acknowledges until it
@@ -97,8 +99,8 @@ export class CoreState {
    */
   lostThrough = 0;
 
-  // Leader. Empty or 0 in other roles.
-  /** One for each other member of the newest configuration, sorted by id. 0 <= match < next. */
+  // The next fields belong to a leader, and are empty or 0 in other roles.
+  /** The progress of each other member of the newest configuration, sorted by id. */
   progress = new Map<MemberId, Progress>();
   /** The commit index at the last heartbeat. A learner that has it is at most one heartbeat behind. */
   commitAtHeartbeat = 0;
@@ -106,11 +108,11 @@ export class CoreState {
   termStartIndex = 0;
   /** Bytes of entry data in (commitIndex, lastIndex]. */
   uncommittedBytes = 0;
-  /** An index that the commit depends on has changed since the commit index was last computed. */
+  /** Whether the commit index must be computed again, because an index that it depends on has changed. */
   commitMayAdvance = false;
   /** How long the leader has been without open sockets to a quorum. */
   cutOffMs = 0;
-  /** `asked`: the target was told to campaign. */
+  /** The leadership transfer under way. `asked` says whether the target was told to campaign. */
   transfer: { readonly to: MemberId; elapsedMs: number; asked: boolean } | null = null;
 
   readonly leaderReads = new LeaderReads();

@@ -7,7 +7,10 @@ import type { RestoreSteps, StateMachine } from '../state-machine.ts';
 import type { RaftStorage } from '../storage.ts';
 import type { Entry, Snapshot } from '../types.ts';
 
-/** A short entry may take many turns to apply. Each turn is about as much work as entries of this size. */
+/**
+ * A short entry may take many turns to apply. For deciding on a snapshot, each such turn counts as this many
+ * bytes of entries.
+ */
 const SLICE_BYTES = 64 * 1024;
 
 interface ApplierParts {
@@ -109,7 +112,8 @@ export class Applier {
     const every = limits.snapshotEveryEntries;
     const entries = this.#appliedIndex - snapshotIndex;
     return (
-      // At a multiple, unless the last snapshot took so long that this would be too late.
+      // A snapshot is due at each multiple of the interval, or once two intervals have passed because the
+      // last snapshot took long.
       (entries > 0 && (this.#appliedIndex % every === 0 || entries >= 2 * every)) ||
       (entries > 0 && this.#bytesSinceSnapshot >= limits.snapshotEveryBytes) ||
       (entries > 0 && this.#restsAfterMuchWork) ||
@@ -117,7 +121,10 @@ export class Applier {
     );
   }
 
-  /** The work grows with the state, so that snapshots write a bounded multiple of the log (thesis, section 5.1.2). */
+  /**
+   * Whether the node is idle and has applied enough for a snapshot. The threshold grows with the state, so
+   * that snapshots write a bounded multiple of the log (thesis, section 5.1.2).
+   */
   get #restsAfterMuchWork(): boolean {
     const { core, clock, limits } = this.#parts;
     const muchBytes = Math.max(limits.snapshotAtRestBytes, (core.log.snapshot?.bytes ?? 0) / 4);

@@ -99,7 +99,10 @@ export class Deadlines<T extends Timed> {
     return true;
   }
 
-  /** An index past the end compares as false. */
+  /**
+   * Whether the item at one heap position expires before the item at the other. It is false if a position is
+   * past the end.
+   */
   #isBefore(one: number, other: number): boolean {
     const a = this.#heap[one];
     const b = this.#heap[other];

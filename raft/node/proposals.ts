@@ -108,7 +108,10 @@ export class PendingProposals {
     proposal.resolve({ index: entry.index, term: entry.term, result });
   }
 
-  /** A snapshot covered these indexes. Whether it contains the proposals is unknown. */
+  /**
+   * Rejects the proposals up to this index with `outcomeUnknown`. A snapshot has covered them, and whether it
+   * contains them is unknown.
+   */
   skippedTo(index: number): void {
     for (const at of this.#placed.keys()) {
       if (at > index) continue;
@@ -117,7 +120,10 @@ export class PendingProposals {
     }
   }
 
-  /** Runs every turn on a member that is not the leader, so it creates the error and its stack only when needed. */
+  /**
+   * Rejects the proposals that are not in the log yet. This runs every turn on a member that is not the
+   * leader, so the error and its stack are created only when needed.
+   */
   refuseInbox(why: () => RaftError): void {
     if (this.#inbox.size === 0) return;
     const refused = this.#inbox;

@@ -27,7 +27,7 @@ export class ReadBarriers {
    * expired: the core has as many keys.
    */
   readonly #asked = new Map<number, Set<Barrier>>();
-  /** By index. No set is empty. */
+  /** The confirmed barriers, by the index that they wait for. No set is empty. */
   readonly #confirmed = new Map<number, Set<Barrier>>();
   readonly #deadlines = new Deadlines<Barrier>();
   #lastKey = 0;

@@ -14,7 +14,7 @@ interface FetcherParts {
   /** Whether the log still lacks entries that the snapshot covers. */
   readonly isNeeded: (snapshot: Snapshot) => boolean;
   readonly onFetched: (snapshot: Snapshot) => void;
-  /** The storage has failed. */
+  /** Called when the storage has failed. */
   readonly onFailed: (error: unknown) => void;
 }
 

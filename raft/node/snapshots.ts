@@ -21,7 +21,7 @@ interface SnapshotsParts {
   readonly durableIndex: number;
   /** Passes an input to the core. */
   readonly input: (change: () => void) => void;
-  /** The storage or the state machine has failed: the node must stop. */
+  /** Called when the storage or the state machine has failed, so that the node must stop. */
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -90,7 +90,7 @@ export class Snapshots {
     return this.#waiters.reach(index);
   }
 
-  /** A snapshot at this index is on disk. */
+  /** Notes that a snapshot at this index is on disk. */
   written(index: number): void {
     this.#waiters.written(index);
   }

@@ -1,11 +1,14 @@
 import type { Message } from '../../raft/index.ts';
 
 const WINDOW_MS = 1_000;
-/** A leader may repeat entries that were refused or lost, but not after every heartbeat reply. */
+/**
+ * How often a leader may send the same entries to a member within one window. It may repeat entries that were
+ * refused or lost, but not after every heartbeat reply.
+ */
 const MOST_TIMES = 8;
 /**
- * On a link that reorders or doubles frames, which TCP does not, each stale refusal starts a probe and each stale
- * acknowledgement ends it. Both send entries again.
+ * The higher limit for a link that reorders or duplicates frames, which TCP does not. There each stale
+ * refusal starts a probe and each stale acknowledgement ends it, and both send entries again.
  */
 const MOST_TIMES_IN_DISORDER = 32;
 
@@ -18,7 +21,7 @@ interface Window {
 
 /** Checks that a leader does not send the same entries to the same member again and again. */
 export class AppendChecks {
-  /** By `from>to`. */
+  /** The current window of each link, by `from>to`. */
   readonly #windows = new Map<string, Window>();
   readonly #keepsOrder: (from: string, to: string) => boolean;
 

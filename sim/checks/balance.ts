@@ -3,19 +3,25 @@ import { hasWorkerLabel } from '../../placement/model/broker/workers.ts';
 import type { AssignmentRow, BrokerRow, StateView } from '../../src/state/index.ts';
 import { CACHE, SERVICE } from '../scenario.ts';
 
-/** The brokers that are no workers. Workers and their shards have checks of their own. */
+/**
+ * Returns the brokers that store records, which are all but the workers. Workers and their shards have checks
+ * of their own.
+ */
 export function storingBrokers({ brokers }: StateView): BrokerRow[] {
   return [...brokers.values()].filter(({ labels }) => !hasWorkerLabel(labels));
 }
 
-/** The shards of those brokers. */
+/** Returns the shards of the brokers that store records. */
 export function storedShards({ assignments }: StateView): AssignmentRow[] {
   return assignments
     .list()
     .filter(({ shard }) => [SERVICE, CACHE].every((name) => !shard.startsWith(`stream:${name}/`)));
 }
 
-/** What is not balanced in a cluster of equal live brokers without faults. `null`: nothing. */
+/**
+ * Describes what is not balanced in a cluster of equal live brokers without faults. Returns `null` if all is
+ * balanced.
+ */
 export function unbalancedPart(state: StateView): string | null {
   for (const broker of state.brokers.values()) {
     if (broker.lifecycle !== 'live') return `broker ${broker.id} is ${broker.lifecycle}`;
@@ -41,7 +47,8 @@ export function unbalancedPart(state: StateView): string | null {
     if (own.spread > 1) return `${resource.name} is led ${own.text}`;
     if (ownCopies.spread > 1) return `${resource.name} is copied ${ownCopies.text}`;
   }
-  // Single moves cannot always level the totals of copies. The planner has its own tests for them.
+  // The totals of copies are not checked, because single moves cannot always balance them. The planner has
+  // its own tests for them.
   return leaders.spread > 1 ? `leaders in total are ${leaders.text}` : null;
 }
 

@@ -1,7 +1,8 @@
 import type { VirtualCluster } from '../cluster.ts';
 
 /**
- * A member that lacks entries must apply some within this time, however slow its link. One frame takes less.
+ * A member that lacks entries must apply some within this time, however slow its link. Sending one frame
+ * takes less.
  */
 const CATCH_UP_BOUND_MS = 28_000;
 

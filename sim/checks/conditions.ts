@@ -78,7 +78,8 @@ function breachOf(
   const written = new Set<string>();
   for (const [i, { shard, generation }] of conditions.entries()) {
     const row = rows[i];
-    // If a command has two rows for one shard, the second builds on the first.
+    // Only the first accepted row of a shard is checked, because a second row in the same command builds on
+    // the first.
     if (row?.result !== 'accepted' || written.has(shard)) continue;
     written.add(shard);
     if (generation !== before[i])

@@ -11,9 +11,9 @@ export interface RunningBroker {
   readonly isRegistered: boolean;
   /** The shards for which it would answer a client now. */
   readonly serving: readonly string[];
-  /** The number of records of the shard that it has on disk. */
+  /** Returns how many records of the shard the broker has on disk. */
   endOf(shard: string): number;
-  /** Shuts it down in a controlled way. */
+  /** Shuts the broker down in a controlled way. */
   close(timeoutMs: number): Promise<void>;
 }
 
@@ -79,7 +79,7 @@ export class CopyChecks {
     };
   }
 
-  /** A node has applied a row. Other nodes may have applied it, or newer ones, before. */
+  /** Notes that a node has applied a row. Other nodes may have applied it, or newer ones, before. */
   applied(row: AssignmentRow): void {
     const before = this.#rows.get(row.shard);
     if ((before?.generation ?? -1) >= row.generation) return;
@@ -92,15 +92,18 @@ export class CopyChecks {
   }
 
   /**
-   * A fault has emptied or restored a broker's disk. Faults never do that to the only copy in sync. But
-   * another copy, silent already, may still leave the in-sync set before this broker registers again.
+   * Notes that a fault has emptied or restored a broker's disk. Faults never do that to the only copy in
+   * sync. But another copy that is already silent may still leave the in-sync set before this broker
+   * registers again.
    */
   wiped(broker: string): void {
     this.#wiped.add(broker);
     this.hasLostDisks = true;
   }
 
-  /** A client was told that its records are stored. */
+  /**
+   * Notes that a client was told that its records are stored, and checks that the copies in sync have them.
+   */
   acknowledged(shard: string): void {
     const row = this.#rows.get(shard);
     if (row !== undefined) this.#holdAcknowledged(row);
@@ -132,7 +135,7 @@ export class CopyChecks {
     this.#sharedSinceMs = shared;
   }
 
-  /** A broker answers a client. It must be allowed to serve the shard at this moment. */
+  /** Called when a broker answers a client. Throws unless the broker may serve the shard at this moment. */
   served(broker: string, type: 'append' | 'read', shard: string, mayServe: boolean): void {
     if (mayServe) return;
     throw new Error(`unsafe: ${broker} answers ${type} of ${shard} without the right to serve it`);
@@ -156,11 +159,14 @@ export class CopyChecks {
     }
   }
 
-  /** No decision may drop a copy in sync while all others in sync were silent for longer than a lease. */
+  /**
+   * Throws if a decision drops an in-sync copy on a running broker while all other copies in sync have been
+   * silent for longer than a lease.
+   */
   #keepsOneThatLives(before: AssignmentRow, { shard, replicas, inSync, generation }: AssignmentRow): void {
     const dropped = before.inSync.find((id) => !replicas.includes(id));
     if (dropped === undefined || this.#nowMs - this.#ledSinceMs < UNHEARD_MS) return;
-    // A broker may have started since the last look.
+    // A broker may have started since the last check.
     const running = this.#brokers();
     const lives = inSync.some(
       (id) => running.has(id) || this.#nowMs - (this.#ranAtMs.get(id) ?? 0) < UNHEARD_MS,

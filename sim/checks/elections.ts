@@ -2,13 +2,16 @@ import type { VirtualCluster } from '../cluster.ts';
 
 /** A connected quorum must have a leader within this many election timeouts. */
 const MAX_ELECTIONS = 8;
-/** After that, at most this part of the time may pass without one. */
+/** After the first election, at most this fraction of the time may pass without a leader. */
 const MAX_LEADERLESS_PART = 0.15;
 
 /** The facts that these checks need. */
 export interface ElectionView {
   readonly nowMs: number;
-  /** Names the running members and the working links. `null`: something else than links fails. */
+  /**
+   * A text that names the running members and the working links. It is `null` while something other than
+   * links fails.
+   */
   readonly topology: string | null;
   /** Whether a member reaches a quorum in which no log is newer than its own. */
   readonly isElectable: boolean;

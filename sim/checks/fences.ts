@@ -1,10 +1,14 @@
 import type { AssignmentRow } from '../../src/state/index.ts';
 
 /**
- * A destination is fenced only if it will be in sync within half of `fenceTimeoutMs`. This allows some more.
+ * How long a fence may last, in ms. The planner fences a shard only if its destination will be in sync within
+ * half of `fenceTimeoutMs`, and this bound allows some more.
  */
 const FENCE_BOUND_MS = 8_000;
-/** The planner uses measurements of this period. Nothing may have changed during it. */
+/**
+ * A link must have been unchanged for this long before a fence, because the planner's estimate uses
+ * measurements of this period.
+ */
 const SETTLED_MS = 4_000;
 
 /** The facts that these checks need, collected about once a second. */
@@ -21,8 +25,8 @@ export interface FenceView {
 interface Fence {
   readonly sinceMs: number;
   /**
-   * The destination was in sync when the fence was first seen, or at the look before: the fence began between the two.
-   * The planner cannot know that such a copy lags.
+   * Whether the destination was in sync when the fence was first seen, or at the check before. The planner
+   * cannot know that such a copy lags.
    */
   readonly wasInSync: boolean;
 }
@@ -36,11 +40,11 @@ interface Path {
  * Checks that a shard is fenced only if its destination will be in sync soon. A fenced shard has no service.
  */
 export class FenceChecks {
-  /** By `from>to`. */
+  /** The state of each link, by `from>to`. */
   readonly #paths = new Map<string, Path>();
-  /** By shard and generation of the fence. */
+  /** The fences, by shard and generation. */
   readonly #fenced = new Map<string, Fence>();
-  /** By shard: the copies in sync at the last look. */
+  /** For each shard, the copies that were in sync at the last check. */
   #inSyncBefore = new Map<string, readonly string[]>();
 
   look({ nowMs, shards, isWell, linkOf }: FenceView): void {

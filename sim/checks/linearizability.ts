@@ -35,7 +35,7 @@ export type Verdict =
   /** `report`: the longest prefix that could be linearized, and the operation that cannot follow it. */
   | { readonly ok: false; readonly key: string; readonly report: string };
 
-/** Far more than any history of a test needs. Beyond it the search throws. */
+/** The search throws after this many steps for one key. No history of a test comes near it. */
 const MAX_STEPS_PER_KEY = 20_000_000;
 
 /** Throws if the history is malformed (a return before its call) or the search takes too many steps. */
@@ -97,7 +97,8 @@ class Search<State, Input, Output> {
     let waiting = this.#operations.filter((operation) => operation.returned !== null).length;
     const stack: { event: Event; before: State }[] = [];
     let event = this.#head.next;
-    // Every known return is placed. The other operations may never have taken effect.
+    // The search ends once every operation with a known return is placed. The other operations may never have
+    // taken effect.
     while (waiting > 0) {
       if (++this.steps > MAX_STEPS_PER_KEY)
         throw new Error('the linearizability search grew past all bounds');

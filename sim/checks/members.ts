@@ -22,7 +22,7 @@ interface Disks {
 export class MemberChecks {
   readonly #disks: Disks;
   readonly #founders: Placed;
-  /** Ascending by index. */
+  /** The committed configurations, ascending by index. */
   readonly #committed: Placed[] = [];
   /** Every configuration that a leader has appended, by index and voters. */
   readonly #proposed = new Map<string, Placed>();
@@ -36,7 +36,10 @@ export class MemberChecks {
     this.#disks = disks;
   }
 
-  /** A member acts on this configuration from now on. The first to name an uncommitted one is its leader. */
+  /**
+   * Notes that a member acts on this configuration from now on. The first member to name an uncommitted
+   * configuration is the leader that proposed it, and its change is checked.
+   */
   configured(id: string, next: Placed, isCommitted: boolean): void {
     const key = `${next.index} ${textOf(next)}`;
     if (!isCommitted && !this.#proposed.has(key)) {
@@ -58,7 +61,10 @@ export class MemberChecks {
     throw unsafe(`${id} leads term ${term} by the votes of ${given}, not a quorum of ${textOf(voters)}`);
   }
 
-  /** The first member applies an entry. Its leader may have counted by any configuration from this entry on. */
+  /**
+   * Called when the first member applies an entry. Checks that a quorum has it on disk. Its leader may have
+   * counted by any configuration from this entry on.
+   */
   committed(id: string, { index, term, kind, data }: Entry): void {
     if (kind === 'config') this.#committed.push({ ...decodeConfiguration(data), index });
     const holds = (voter: string): boolean => this.#disks.logsOf(voter).some((log) => log.holds(index, term));

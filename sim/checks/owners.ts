@@ -9,7 +9,10 @@ export interface Claim {
 export class OwnerChecks {
   readonly #last = new Map<number, Claim>();
 
-  /** Takes all claims of one moment. Throws if they overlap, or if one goes back. */
+  /**
+   * Checks all claims of one moment. Throws if two workers own one shard, or if a shard's new owner has no
+   * higher epoch.
+   */
   look(claims: readonly Claim[]): void {
     const now = new Map<number, Claim>();
     for (const claim of claims) {

@@ -112,7 +112,10 @@ export class RaftChecks {
     shadow.appliedIndex = 0;
   }
 
-  /** A member has lost its disk. Its votes still bind it. What was committed with its help may not be applied yet. */
+  /**
+   * Notes that a member has lost its disk. Its votes still bind it. Its old log is kept for the checks,
+   * because what was committed with its help may not be applied yet.
+   */
   wiped(id: string): void {
     const shadow = this.#shadow(id);
     shadow.lostLogs.push(shadow.durableLog);
@@ -123,7 +126,7 @@ export class RaftChecks {
     shadow.appliedIndex = 0;
   }
 
-  /** A member hands a batch to storage. */
+  /** Called when a member hands a batch to storage. */
   issued(id: string, batch: StorageWrite): void {
     const shadow = this.#shadow(id);
     for (const entry of batch.entries) {
@@ -146,7 +149,7 @@ export class RaftChecks {
     this.#namedCommit = Math.max(this.#namedCommit, batch.hardState?.commit ?? 0);
   }
 
-  /** Storage confirms that the batch is synced. */
+  /** Called when storage confirms that the batch is synced. */
   durable(id: string, batch: StorageWrite): void {
     const shadow = this.#shadow(id);
     shadow.durableLog.apply(batch);
@@ -171,7 +174,7 @@ export class RaftChecks {
     }
   }
 
-  /** Entries reach the state machine. `stateHash` is the hash after the last of them. */
+  /** Called when entries reach the state machine. `stateHash` is the hash after the last of them. */
   applied(id: string, entries: readonly Entry[], stateHash: string): void {
     const shadow = this.#shadow(id);
     for (const entry of entries) {
@@ -194,7 +197,7 @@ export class RaftChecks {
     this.members.applied(id, shadow.appliedIndex);
   }
 
-  /** A snapshot replaces the state. */
+  /** Called when a snapshot replaces the state. */
   restored(id: string, index: number, stateHash: string): void {
     const shadow = this.#shadow(id);
     assert(

@@ -18,7 +18,10 @@ export class RecordChecks {
     return this.#lost.has(shard) ? 0 : (this.#acknowledgedEnds.get(shard) ?? 0);
   }
 
-  /** The faults have destroyed the last copy of the shard, so its earlier records are no longer expected. */
+  /**
+   * Notes that faults have destroyed the last copy of the shard, so its earlier records are no longer
+   * expected.
+   */
   lose(shard: string): void {
     this.#lost.add(shard);
   }
@@ -29,7 +32,7 @@ export class RecordChecks {
     this.#acknowledgedEnds.set(shard, Math.max(this.acknowledgedEnd(shard), offset + 1));
   }
 
-  /** `leastEnd` is the value of `acknowledgedEnd` when the read began. */
+  /** Checks the answer to a read. `leastEnd` is the value that `acknowledgedEnd` had when the read began. */
   read(
     shard: string,
     answer: { readonly records: readonly SeenRecord[]; readonly end: number },
@@ -47,7 +50,7 @@ export class RecordChecks {
     this.#acknowledgedEnds.set(shard, Math.max(this.acknowledgedEnd(shard), answer.end));
   }
 
-  /** A copy in sync, read from its disk: it must have every acknowledged record at its offset. */
+  /** Checks an in-sync copy as read from its disk. It must have every acknowledged record at its offset. */
   copy(shard: string, values: readonly string[], broker: string): void {
     const least = this.acknowledgedEnd(shard);
     if (values.length < least) {

@@ -2,9 +2,15 @@ import type { AssignmentRow } from '../../src/state/index.ts';
 
 /** A shard with a healthy copy in sync must take a write within this time. */
 const UNSERVED_BOUND_MS = 35_000;
-/** Each cut after the first may add this much: the leader waits that long for a copy before it reports it. */
+/**
+ * Each broken link to a follower after the first may add this much to the bound, because the leader waits
+ * that long for a copy before it reports it.
+ */
 const FURTHER_CUT_MS = 10_000;
-/** Without a limit, a leader in a restart loop would add time faster than it passes. */
+/**
+ * The most broken links that add time. Without a limit, a leader in a restart loop would add time faster than
+ * it passes.
+ */
 const MOST_FURTHER_CUTS = 2;
 /** After this long without a write, a client tries the shard. */
 const TRY_AFTER_MS = 12_000;
@@ -28,15 +34,21 @@ export interface ServiceView {
 /** A shard that should take a write and has not. */
 interface Wait {
   readonly sinceMs: number;
-  /** The copies in sync that its leader could not reach at the last look, as `leader#incarnation>copy`. */
+  /**
+   * The in-sync copies that the shard's leader could not reach at the last check, as
+   * `leader#incarnation>copy`.
+   */
   cuts: readonly string[];
-  /** How many cuts have begun. Each new leader, or new process of it, must wait for the copy again. */
+  /**
+   * How many times the leader has begun to wait for an unreachable copy. Each new leader, or new process of
+   * it, must wait for the copy again.
+   */
   cutsInARow: number;
 }
 
 /**
  * Checks that no shard is without service for long while the control plane works and a healthy broker has the
- * shard in sync. Towards `minInSync`, the healthy copies count that a healthy leader reaches.
+ * shard in sync. Only the healthy copies that a healthy leader reaches count towards `minInSync`.
  */
 export class ServiceChecks {
   readonly #waits = new Map<string, Wait>();
@@ -49,7 +61,7 @@ export class ServiceChecks {
     this.#minInSync = minInSync;
   }
 
-  /** A broker has answered an append. */
+  /** Notes that a broker has answered an append. */
   served(shard: string): void {
     this.#waits.delete(shard);
   }
@@ -94,10 +106,13 @@ export class ServiceChecks {
     return toTry;
   }
 
-  /** @param cuts `null` if the leader has not opened the shard, and so waits for no copy */
+  /**
+   * Notes that a shard is still unserved. `cuts` is `null` if the leader has not opened the shard, and so
+   * waits for no copy.
+   */
   #note(shard: string, nowMs: number, cuts: readonly string[] | null): Wait {
     const wait = this.#waits.get(shard) ?? { sinceMs: nowMs, cuts: [], cutsInARow: 0 };
-    // Cuts that begin together are waited for together.
+    // Links that break together count once, because the leader waits for them at the same time.
     if (cuts?.some((cut) => !wait.cuts.includes(cut)) === true) wait.cutsInARow++;
     wait.cuts = cuts ?? wait.cuts;
     this.#waits.set(shard, wait);

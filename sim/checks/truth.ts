@@ -13,7 +13,10 @@ export interface Statements {
   readonly gauge: Readonly<Record<string, number>>;
 }
 
-/** Checks that nothing goes on contradicting what the clients of a shard see (docs/reference/conditions.md). */
+/**
+ * Checks that no statement of health, lists or metrics keeps contradicting what the clients of a shard see
+ * (docs/reference/conditions.md).
+ */
 export class TruthChecks {
   /** By false statement: since when it has been made. */
   #sinceMs = new Map<string, number>();
@@ -22,14 +25,19 @@ export class TruthChecks {
     return this.#sinceMs.size > 0;
   }
 
-  /** Nobody has answered, so no statement has lasted. */
+  /**
+   * Forgets all false statements. Call it when no node has answered, because no statement has lasted then.
+   */
   forget(): void {
     this.#sinceMs.clear();
   }
 
   /**
+   * Compares what a node says with what clients see. Throws if a false statement has lasted too long.
+   *
    * @param isServed by shard: whether the request that a client has just sent to it has succeeded
-   * @param term a new Raft leader needs the whole time again
+   * @param term the Raft term. The time starts again in a new term, because a new leader must detect faults
+   * again
    */
   look(nowMs: number, term: number, isServed: ReadonlyMap<string, boolean>, said: Statements): void {
     const lies = liesAmong(isServed, said).map((lie) => `${lie} (term ${term})`);

@@ -8,7 +8,10 @@ const BOUNDS_EVERY_MS = 1_000;
 const ELECTIONS_EVERY_MS = 50;
 /** The most messages that a member may send in a virtual second. */
 const MAX_MESSAGES_PER_SECOND = 10_000;
-/** For a node or a broker. The whole state of a run has less than a hundred KiB. */
+/**
+ * The most bytes that a node or a broker may send in a virtual second. The whole state of a run has less than
+ * a hundred KiB.
+ */
 const MAX_BYTES_PER_SECOND = 8 * 1024 * 1024;
 const MAX_UNREAD_BYTES = 8 * 1024 * 1024;
 
@@ -38,7 +41,8 @@ export function watchMembers(cluster: VirtualCluster): void {
     world.schedule(BOUNDS_EVERY_MS, 'bounds', look);
   };
   world.schedule(BOUNDS_EVERY_MS, 'bounds', look);
-  // With other faults, messages of a dead leader may wait on a slow link for seconds.
+  // Elections are checked only in runs with topology faults. With other faults, messages of a dead leader may
+  // wait on a slow link for seconds.
   if (plan.faults.some((fault) => TOPOLOGIES.includes(fault))) {
     watchElections(cluster, new ElectionChecks(plan.settings.electionTimeoutMs));
   }

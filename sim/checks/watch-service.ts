@@ -44,8 +44,9 @@ export async function watchService(cluster: VirtualCluster, isOver: () => boolea
 }
 
 /**
- * A mute leader that has served a shard keeps it until its process ends or it is evicted. One whose disk crawls keeps it
- * while no other copy in sync may take it, or if operators cancel its hand-overs.
+ * Whether a shard may be unserved without failing the run. A leader that sends only heartbeats keeps a shard
+ * that it has served, until its process ends or it is evicted. A leader with a very slow disk keeps the shard
+ * while no other in-sync copy may take it, or if operators cancel its hand-overs.
  */
 function isExcused(
   { served, leader, inSync }: AssignmentRow,

@@ -9,7 +9,10 @@ import { SimProcess } from '../world/world.ts';
 import { askStatements } from './statements.ts';
 import { TruthChecks, type Statements } from './truth.ts';
 
-/** Looks are costly, so they come more often only while a false statement stands. */
+/**
+ * The time between two comparisons, in ms. They are costly, so they are frequent only while a false statement
+ * stands.
+ */
 const LOOK_EVERY_MS = { usual: 12_000, suspicious: 2_000 };
 /** How long a client waits for a shard, besides the longest sync of each copy. */
 const REQUEST_MS = 3_500;

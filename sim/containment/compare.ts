@@ -10,10 +10,13 @@ import { drawScene, type Scene } from './scene.ts';
  * a failover and another activation. Without a trial, a broken release may by luck never get a singleton.
  */
 const MARGIN = { factor: 1.25, ms: 10_000, activations: 2 };
-/** After its cause has ended, every shard works within the time that the cause has lasted, and this, ms. */
+/**
+ * After the cause has ended, every shard must work again within the time that the cause lasted plus this, in
+ * ms.
+ */
 const RECOVERY_MS = 30_000;
 const LONGEST_MS = 2_400_000;
-/** This part of the seeds also compares a trouble of a store. */
+/** This fraction of the seeds also compares a trouble of a store. */
 const STORE_PART = 0.3;
 
 /** Plays one scene with containment and without, and checks that containment does no more harm than the failure. */

@@ -13,7 +13,7 @@ const CAUSES = [
   { effect: 'throws', scope: 'all' },
 ] as const;
 
-/** The troubled resource is always `job`. */
+/** The sets of resources to draw from, as shard counts by name. The troubled resource is always `job`. */
 const SERVICES: readonly Record<string, number>[] = [
   { job: 1 },
   { job: 16 },
@@ -25,11 +25,11 @@ const SERVICES: readonly Record<string, number>[] = [
 export interface Scene {
   readonly cause: (typeof CAUSES)[number];
   readonly workers: number;
-  /** By resource. */
+  /** The number of shards, by resource. */
   readonly shards: Readonly<Record<string, number>>;
   readonly activationMs: number;
   readonly lastsMs: number;
-  /** The cause ends with the last worker that a hotfix replaces, and not by itself. */
+  /** Whether the cause ends only when a hotfix has replaced the last worker, and not by itself. */
   readonly needsHotfix: boolean;
   readonly electionAtMs: number | null;
 }

@@ -10,17 +10,26 @@ import {
 } from './family.ts';
 import { pairsBetween, type Injector } from './injector.ts';
 
-/** The fault comes once and early, and lasts longer than a member may stay behind. */
+/**
+ * When a trickle fault begins, in ms. It comes once and early, and lasts longer than a member may stay
+ * behind.
+ */
 const TRICKLE_FROM_MS = 4_000;
-/** Longer than a connection may be silent. */
+/**
+ * How long each large frame takes during a trickle fault, in ms. That is longer than a connection may be
+ * silent.
+ */
 const FRAME_MS = 11_500;
-/** The part of the seeds that has a fault of this file. */
+/** The fraction of the seeds that get a fault of this file. */
 const DRAWN_PART = 0.15;
 const HITS: readonly SnapshotHit[] = ['break', 'killFollower', 'killLeader', 'handOver', 'lie'];
-/** Together these writes are more than any log keeps behind its snapshot. */
+/**
+ * How many bursts of writes leave a follower behind. Together they are more than any log keeps behind its
+ * snapshot.
+ */
 const BURSTS = 8;
 const BURST_WRITES = 12;
-/** A small chunk takes 20 ms, and a heartbeat less than 10. */
+/** The speed of a slow link. A small chunk then takes 20 ms, and a heartbeat less than 10. */
 const SLOW_BYTES_PER_MS = 20;
 
 /**
@@ -37,7 +46,7 @@ export type BehindAction = { readonly atMs: number; readonly forMs: number } &
    */
   (
     | { readonly type: 'trickle'; readonly cutMs: number; readonly frameMs: number }
-    /** The same, but nobody asks for a snapshot, so the leader may still have the entries. */
+    /** Like `trickle`, but no snapshot is forced, so the leader may still have the entries. */
     | { readonly type: 'trickleEntries'; readonly cutMs: number; readonly frameMs: number }
     /** A follower that is behind has a slow disk, and one leader after another offers it a newer snapshot. */
     | { readonly type: 'raceSnapshots'; readonly cutMs: number; readonly everyMs: number }
@@ -96,7 +105,10 @@ const KINDS: Kinds<BehindAction> = {
   },
 };
 
-/** Without `--only`, only `snapshotInterrupted` is drawn. */
+/**
+ * Draws the faults of this file for a seed. Unless `--only` names others, only `snapshotInterrupted` is
+ * drawn.
+ */
 export function drawBehind(
   seed: number,
   basis: DrawBasis,
@@ -194,7 +206,7 @@ function trickle(
 ): void {
   const { network, plan } = injector.cluster;
   (type === 'trickle' ? leaveBehind : cutOff)(cutMs, injector, (follower) => {
-    // What waits on the old connections would arrive at full speed.
+    // The old connections are broken, because what waits on them would arrive at full speed.
     if (type === 'trickleEntries') for (const id of plan.members) network.breakConnections(follower, id);
     const links = plan.members.filter((id) => id !== follower).map((id) => network.link(id, follower));
     injector.during(

@@ -2,7 +2,8 @@ import { ANY_FOLLOWER, type HostSelector } from '../scenario.ts';
 import { aWhile, type Family, type Kinds } from './family.ts';
 
 /**
- * One stored bit flips while the process is down. Hits at most one member in a plan, and none of the core.
+ * One stored bit flips while the process is down. It hits at most one member in a plan, and never one that
+ * must recover (`Scenario.core`).
  */
 export interface BitFlipAction {
   readonly type: 'flipBit';

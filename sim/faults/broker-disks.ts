@@ -4,7 +4,7 @@ import type { Family, Kinds } from './family.ts';
 import { stall, type HostAction } from './hosts.ts';
 import { MOMENT_MS } from './injector.ts';
 
-/** By then a client's reads are in flight. */
+/** When the process is stalled after slow reads begin, in ms. By then a client's reads are in flight. */
 const STALL_AFTER_MS = 600;
 
 /** Faults of a broker's disk. Those that take data away wait until every shard is in sync elsewhere too. */
@@ -112,7 +112,10 @@ export const BROKER_DISKS: Family<BrokerDiskAction> = {
       }
     },
 
-    /** Never with a power cut, which could take back the mark as well and hide the loss. */
+    /**
+     * The broker is killed without a power cut. A power cut could also undo the broker's mark of how far it
+     * had written, and so hide the loss.
+     */
     loseTail({ target, writes, downMs }, injector) {
       injector.append(target);
       injector.loseData(target, downMs, () => injector.cluster.loseTail(target, writes), false);

@@ -9,7 +9,10 @@ import { pairsOf, type NetworkAction } from './network.ts';
 export const COUNTED_OUT_MS = 9_000;
 /** How long a broker hears nothing after an answer was lost. */
 const DEAF_MS = 200;
-/** The delay grows in these steps: a broker that hears nothing for half a lease connects elsewhere. */
+/**
+ * The delay of answers grows in steps of this size, because a broker that hears nothing for half a lease
+ * connects elsewhere.
+ */
 const DELAY_STEP_MS = 500;
 const DELAY_EVERY_MS = 1_000;
 /** With disks this slow, a proposal takes seconds to commit. */
@@ -21,7 +24,7 @@ const OVERLOAD_WRITES = 30;
 const OVERLOAD_LONGER_MS = 100;
 /** A report with an unknown outcome is applied within this time. */
 const DOUBT_MS = 5_000;
-/** Longer than the faults last. */
+/** A time that is longer than the faults last, in ms. */
 const LONG_MS = 60_000;
 
 /** Faults of a broker's connections to the nodes and to other brokers. */
@@ -229,7 +232,8 @@ export const BROKER_LINKS: Family<BrokerLinkAction> = {
 
     overload({ target, silentMs }, injector) {
       const { members, settings } = injector.cluster.plan;
-      // A leader that takes thousands of proposals cannot be filled.
+      // The fault is skipped if the leader takes thousands of proposals, because its queue cannot be filled
+      // then.
       if (settings.limits.maxPendingProposals > OVERLOAD_WRITES) return;
       injector.cut(pairsOf(target, members, 'out'), silentMs);
       for (let atMs = OVERLOAD_FROM_MS; atMs < silentMs + OVERLOAD_LONGER_MS; atMs += OVERLOAD_EVERY_MS) {

@@ -6,7 +6,7 @@ import { pairsBetween } from './injector.ts';
 import { pairsOf, type NetworkAction } from './network.ts';
 import type { OperatorAction } from './operator.ts';
 
-/** The part of broker faults that last until other brokers take over the shards. */
+/** The fraction of broker faults that last until other brokers take over the shards. */
 const LONG_PART = 0.25;
 
 /** The everyday faults of hosts and links, aimed at brokers. Only two of them need actions of their own. */
@@ -20,7 +20,10 @@ export type BrokerAction = { readonly atMs: number } &
     | { readonly type: 'wipe'; readonly target: HostSelector; readonly downMs: number }
   );
 
-/** From a moment to twice the silence after which a broker's shards move away. */
+/**
+ * Draws the length of a broker's outage, in ms: from a moment to twice the silence after which its shards
+ * move away.
+ */
 function anOutage(random: SimRandom): number {
   if (random.chance(LONG_PART)) return Math.round(random.between(7_000, 14_000));
   return Math.round(Math.exp(random.between(Math.log(100), Math.log(14_000))));
@@ -111,7 +114,7 @@ const KINDS: Kinds<BrokerAction | NetworkAction | HostAction | OperatorAction> =
 
 export const BROKERS: Family<BrokerAction> = {
   pools: { brokers: KINDS },
-  // `workload/service.ts` starts and restarts them.
+  // Workers need no action here, because `workload/service.ts` starts and restarts them.
   ownKinds: ['workers'],
   inject: {
     island({ brokers, forMs }, injector) {

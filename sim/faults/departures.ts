@@ -11,7 +11,10 @@ const RESTART_TAKES_MS = 100;
 
 /** A broker leaves while clients append. A deaf broker learns nothing of what the cluster does next. */
 export type BrokerExitAction = { readonly atMs: number; readonly target: HostSelector } &
-  /** It ends every `everyMs`, before it can confirm or report anything. `isClean`: only the first end is a kill. */
+  /**
+   * The broker's process ends every `everyMs`, before it can confirm or report anything. With `isClean`, only
+   * the first end is a kill.
+   */
   (
     | {
         readonly type: 'restartLoop';

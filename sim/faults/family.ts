@@ -2,7 +2,7 @@ import { ANY_FOLLOWER, ANY_LEADER, FAULTS_END_MS, type HostSelector } from '../s
 import type { SimRandom } from '../world/random.ts';
 import type { Injector } from './injector.ts';
 
-/** Before the first fault the cluster forms and clients start. */
+/** No fault comes during this first time, in ms, while the cluster forms and clients start. */
 const CALM_MS = 3_000;
 /** The faults that a family lists as `lasting` begin this early, and last this long. */
 export const EARLY_MS = 5_000;
@@ -56,7 +56,7 @@ export interface DrawnFaults<A> {
 
 /** Draws all actions of one kind of fault: first how often, then when and what. */
 export function drawActions<A>(random: SimRandom, draw: Draw<A>, basis: DrawBasis): A[] {
-  // Gives 2 to 25 actions in a run.
+  // This mean interval gives 2 to 25 actions in a run.
   const everyMs = Math.exp(random.between(Math.log(1_800), Math.log(20_000)));
   const actions: A[] = [];
   let atMs = CALM_MS;
@@ -74,7 +74,7 @@ export function anyMember({ random, members }: DrawContext): HostSelector {
   return draw < 0.7 ? ANY_FOLLOWER : random.pick(members);
 }
 
-/** From a moment to several elections. */
+/** Draws the length of a fault, in ms: from a moment to several election timeouts. */
 export function aWhile({ random, electionTimeoutMs }: DrawContext): number {
   return Math.round(electionTimeoutMs * Math.exp(random.between(Math.log(0.2), Math.log(12))));
 }

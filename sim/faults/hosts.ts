@@ -124,7 +124,10 @@ export function stall(injector: Injector, id: string, how: { forMs: number; time
   );
 }
 
-/** A write fails, later writes follow, and a restart shows what became of them. */
+/**
+ * Makes a write of a broker fail, appends more afterwards, and restarts the broker to see what became of
+ * those writes.
+ */
 function failBrokerDisk(injector: Injector, broker: string, full: boolean, forMs: number): void {
   injector.append(broker);
   injector.later(FAIL_AFTER_MS, () => injector.cluster.failDisk(broker, full, forMs));

@@ -18,11 +18,11 @@ export type HostPair = readonly [from: string, to: string];
 
 /** Clients that act at the critical moment of a fault. */
 export interface FaultClients {
-  /** This leader was cut off. */
+  /** Called when this leader was cut off. */
   onStranded(leader: string): void;
-  /** Another member leads now, and the old leader does not know it yet. */
+  /** Called when another member leads, and the old leader does not know it yet. */
   onSucceeded(old: string, next: string): void;
-  /** A fault is about to hit this broker. */
+  /** Called when a fault is about to hit this broker. */
   onBroker(broker: string): void;
 }
 
@@ -50,7 +50,10 @@ export class Injector {
     return this.#isHealed;
   }
 
-  /** A disk was restored recently: other brokers may have the only other copies, so they must not fail now. */
+  /**
+   * Whether faults must spare the brokers now. After a disk was restored, the other brokers may have the only
+   * remaining copies.
+   */
   get sparesBrokers(): boolean {
     return this.cluster.world.nowMs < this.#sparesUntilMs;
   }
@@ -102,14 +105,17 @@ export class Injector {
     });
   }
 
-  /** Opens unused sessions: the shortest entries that change the state. */
+  /**
+   * Sends a member many writes at once. They open unused sessions, which are the shortest entries that change
+   * the state.
+   */
   burst(id: string, writes: number): void {
     for (let i = 0; i < writes; i++) {
       this.ask(id, async (member) => void (await member.openSession(BURST_MS)));
     }
   }
 
-  /** Clients append for a moment to shards that the broker leads. */
+  /** Makes clients append for a moment to shards that the broker leads. */
   append(broker: string): void {
     this.clients.onBroker(broker);
   }

@@ -10,14 +10,14 @@ import { replaceMember } from './members.ts';
 const FIRST_AT_MS = 5_000;
 const MIN_LAST_MS = 8_000;
 const MAX_LAST_MS = 12_000;
-/** The cluster recovers between two faults. */
+/** The pause between two faults, in which the cluster recovers, in ms. */
 const REST_MS = 6_000;
-/** By then the cluster must have noticed a disk in trouble and acted. */
+/** Within this time the cluster must notice a disk in trouble and act, in ms. */
 const NOTICE_MS = 7_000;
 const ASK_MS = 500;
 const LITTLE_BYTES = 2 ** 20;
 const RESTART_TAKES_MS = 100;
-/** By then a node that has started has met all others. */
+/** Within this time a node that has started has met all others, in ms. */
 const MET_MS = 3_000;
 
 /** Faults of the members' disks. They come one at a time and without other faults. */
@@ -57,7 +57,7 @@ const KINDS: Kinds<MemberDiskAction, Context> = {
   }),
 };
 
-/** Only `--only` uses these kinds. */
+/** Draws the faults of members' disks. They occur only if `--only` names them. */
 export function drawMemberDisks(
   seed: number,
   basis: DrawBasis,
@@ -128,7 +128,10 @@ function onceNoticed(injector: Injector, check: () => void): void {
   });
 }
 
-/** The leader must take a write that can wait exactly if a quorum has free space. */
+/**
+ * Checks that the leader accepts a write that is not urgent if a quorum has free space, and refuses it
+ * otherwise.
+ */
 function askLeader(injector: Injector, nearlyFull: readonly string[], hasSpace: boolean): void {
   const { cluster } = injector;
   injector.ask(cluster.resolve(ANY_LEADER), async (member) => {

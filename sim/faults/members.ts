@@ -17,10 +17,13 @@ import type { Injector } from './injector.ts';
 const SEEDS_PER_KIND = 6;
 const LOSSES = ['memberLost'];
 const CHANGES = ['membersChange', 'silentLearner'];
-/** Shorter than most commits, so that a new leader is asked before the first entry of its term commits. */
+/**
+ * How often the operator checks for a new leader, in ms. That is shorter than most commits, so a new leader
+ * is asked before the first entry of its term commits.
+ */
 const LOOK_MS = 2;
 const PROMOTE_EVERY_MS = 200;
-/** A removed node stays down, so removals are rare. */
+/** The fraction of changes that remove a member. Removals are rare, because a removed node stays down. */
 const REMOVAL_PART = 0.02;
 const LEAST_VOTERS = 2;
 const LOOK_EVERY_MS = 200;
@@ -58,9 +61,15 @@ const KINDS: Kinds<MembershipAction> = {
 };
 
 interface MembersOptions {
-  /** Only whole nodes can be replaced. */
+  /**
+   * Whether nodes may lose their disks. That needs whole nodes, because consensus alone cannot replace a
+   * member.
+   */
   readonly mayLoseDisks: boolean;
-  /** The checks of long cuts count every node as a voter. */
+  /**
+   * Whether the members may change. They may not in runs with long cuts, whose checks count every node as a
+   * voter.
+   */
   readonly mayChange: boolean;
   readonly only: readonly string[] | undefined;
 }
@@ -106,7 +115,7 @@ export const MEMBERS: Family<MembershipAction> = {
       const { cluster } = injector;
       const { world, plan } = cluster;
       const random = world.random(`operator ${atMs}`);
-      /** By term. */
+      /** When the leader of each term was last asked. */
       const askedAtMs = new Map<number, number>();
       repeat(injector, { everyMs: LOOK_MS, forMs }, () => {
         for (const id of plan.members) {
@@ -183,7 +192,8 @@ export function replaceMember(
   onDone: () => void,
 ): void {
   const { world, plan } = cluster;
-  // The leader's configuration may not be committed yet. A leader that is cut off gives up sooner than this.
+  // The node must vote for this long before it counts as replaced, because the leader's configuration may not
+  // be committed yet. A leader that is cut off gives up sooner than this.
   const calmMs = 3 * plan.settings.electionTimeoutMs;
   let votesSinceMs: number | null = null;
   const look = (): void => {
@@ -197,7 +207,7 @@ export function replaceMember(
       return;
     }
     if (leader !== null && !votes) {
-      // It is refused until the node waits, and while another change is under way.
+      // The request is refused until the node waits to be let in, and while another change is under way.
       cluster.process(leader)?.deliver(() => void view?.replaceMember(id, ASK_MS).catch(() => {}));
     }
     world.schedule(LOOK_EVERY_MS, 'operator', look);

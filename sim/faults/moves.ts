@@ -6,18 +6,21 @@ import { EARLY_MS, LASTS_MS, type Family, type Kinds } from './family.ts';
 import { MOMENT_MS, OPERATOR_MS, pairsBetween, type Injector } from './injector.ts';
 import { cancelAllMoves, drain, setPolicy } from './operator.ts';
 
-/** The critical moment of a hand-over is short, so look often. */
+/** How often a fault polls for the critical moment of a hand-over, in ms. That moment is short. */
 const LOOK_MS = 5;
-/** How long to wait for that moment. */
+/** How long a fault waits for the critical moment of a hand-over, in ms. */
 const PATIENCE_MS = 20_000;
-/** A killed broker was silent for longer than a lease by then, but is not declared down yet. */
+/**
+ * After this time, in ms, a killed broker has been silent for longer than a lease, but is not declared down
+ * yet.
+ */
 const UNHEARD_MS = 5_700;
 const CANCELS_UNTIL_MS = 7_000;
 const CANCEL_EVERY_MS = 100;
-/** By then there are records to copy, and the leader has measured the rate of the thin link. */
+/** When the link becomes slow, in ms. By then there are records to copy. */
 const THIN_AFTER_MS = 2_000;
 const HANDED_AFTER_MS = 5_000;
-/** By then some shards of the drained broker have moved, and others have not. */
+/** After this time, in ms, some shards of the drained broker have moved and others have not. */
 const PART_DRAINED_MS = 1_000;
 
 /** Faults that meet a move at its critical moment. */
@@ -96,7 +99,8 @@ export const MOVES: Family<MoveAction> = {
 
     thinLink({ target, other, bytesPerMs, forMs }, injector) {
       const { network, world } = injector.cluster;
-      // A copy removed for its lag returns and lags again. Shards are served in between.
+      // Slow links are spaced out. A copy that is removed for its lag returns and lags again, and the shards
+      // must be served in between.
       if (world.nowMs < injector.nextThinLinkMs) return;
       injector.nextThinLinkMs = world.nowMs + 2 * forMs;
       const link = network.link(target, other);

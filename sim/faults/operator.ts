@@ -4,9 +4,12 @@ import type { Family, Kinds } from './family.ts';
 import { OPERATOR_MS, type Injector } from './injector.ts';
 
 const DRAIN_MS = 2_000;
-/** A day and a month. */
+/** The shifts of time in an import, in ms: a day and a month. */
 const FAR_MS = [86_400_000, 30 * 86_400_000];
-/** Imports come late, because records acknowledged before an import are not checked. */
+/**
+ * Imports come no earlier than this, in ms, because records that were acknowledged before an import are not
+ * checked.
+ */
 const IMPORTS_FROM_MS = 30_000;
 
 /** What an operator does. */
@@ -67,7 +70,10 @@ const MODE_KINDS: Kinds<OperatorAction> = {
   },
 };
 
-/** Nobody resumes: the cluster becomes level only if each pause ends by its time, under whichever Raft leader. */
+/**
+ * Pauses of moves. Nobody resumes them, so the cluster becomes balanced only if each pause ends on time,
+ * under whichever Raft leader.
+ */
 const PAUSE_KINDS: Kinds<OperatorAction> = {
   movesPaused: ({ random, atMs, brokers }) => {
     const scope = random.pick(['broker', 'resource'] as const);

@@ -4,7 +4,7 @@ import type { SimRandom } from '../world/random.ts';
 import type { Family } from './family.ts';
 import { OPERATOR_MS } from './injector.ts';
 
-/** With so few names, the resources pass through each other's names. */
+/** The names that renames use. There are so few that the resources take each other's former names. */
 const NAMES = [...RENAMED, 'r3'];
 const RENAMES = 40;
 

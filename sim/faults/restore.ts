@@ -5,11 +5,11 @@ import type { DrawBasis, DrawnFaults, Family } from './family.ts';
 import { OPERATOR_MS, type Injector } from './injector.ts';
 
 export const QUORUM_RESTORED = 'quorumRestored';
-/** A run of its own, without any other fault (`sim/mistakes/`). */
+/** An operator who makes mistakes. This is a run of its own, without any other fault (`sim/mistakes/`). */
 export const OPERATOR_MISTAKES = 'operatorMistakes';
-/** Another run of its own (`sim/services/`). */
+/** Deploys, crashes and outages of a service. This is a run of its own (`sim/services/`). */
 export const SERVICE_TROUBLES = 'serviceTroubles';
-/** And a third (`sim/services/overload.ts`). */
+/** Nodes that are short of CPU. This is a run of its own (`sim/services/overload.ts`). */
 export const NODES_OVERLOADED = 'nodesOverloaded';
 /** Restores after wrong wall clocks (`sim/mistakes/clocks.ts`). */
 export const WRONG_CLOCKS = 'wrongClocks';
@@ -37,7 +37,7 @@ const OWN_RUNS = [
   WORKER_DEATHS,
   STORE_TROUBLES,
 ];
-/** By then the founder's directory is written. */
+/** How long the nodes stay down for a restore, in ms. By then the founder's directory is written. */
 const DOWN_MS = 1_000;
 const ASK_EVERY_MS = 300;
 
@@ -49,7 +49,10 @@ export interface RestoreAction {
   readonly founder: string;
 }
 
-/** Only `--only` uses this kind. It goes with faults of brokers, which make the backup out of date. */
+/**
+ * Draws a restore of the quorum, which occurs only if `--only` names it. It goes with faults of brokers,
+ * which make the backup out of date.
+ */
 export function drawRestore(
   seed: number,
   { members }: DrawBasis,

@@ -6,12 +6,15 @@ import type { Injector } from './injector.ts';
 /** One seed in this many has such a fault. */
 const SEEDS_PER_TOPOLOGY = 8;
 const FIRST_AT_MS = 6_000;
-/** Longer than the cluster may be without a leader, so that endless elections are found. */
+/**
+ * The shortest cut, in ms. It is longer than the cluster may be without a leader, so that endless elections
+ * are found.
+ */
 const MIN_LAST_MS = 16_000;
 const MAX_LAST_MS = 36_000;
-/** Between two such faults all links work. */
+/** The pause between two long cuts, in which all links work, in ms. */
 const REST_MS = 3_000;
-/** A link with the largest delay still counts as healthy. */
+/** The delays of links to draw from, in ms. A link with the largest one still counts as healthy. */
 const DELAYS_MS = [0, 0, 25, 45];
 /** Election timeouts between two breaks. */
 const FLAP_ELECTIONS = 3;
@@ -26,7 +29,7 @@ export type TopologyAction = { readonly atMs: number; readonly forMs: number } &
       readonly sides: readonly (readonly string[])[];
       /** Kills the leader as the links are cut, so that the logs of the others are equal. */
       readonly killsLeader: boolean;
-      /** Of every link. 0: the delay of the settings. */
+      /** The delay of every link, in ms. 0 means the delay of the settings. */
       readonly delayMs: number;
     }
   | {
@@ -43,13 +46,16 @@ interface Context extends DrawContext {
   readonly forMs: number;
 }
 
-/** Often the largest id, because the others wait for it when several ask for votes at once. */
+/**
+ * Draws the member that reaches all others. It is often the one with the largest id, because that member
+ * yields when several ask for votes at once.
+ */
 function drawCenter({ random, members }: Context): string {
   return random.chance(LARGEST_ID_PART) ? (members.at(-1) as string) : random.pick(members);
 }
 
 function around(c: Context, center: string, sides: readonly (readonly string[])[]): TopologyAction {
-  // Of three members, only one would remain besides the center.
+  // The leader is not killed in a group of three, because only one member would remain besides the center.
   const killsLeader = c.members.length > 3 && c.random.chance(0.7);
   const delayMs = c.random.pick(DELAYS_MS);
   return { type: 'center', atMs: c.atMs, center, sides, killsLeader, delayMs, forMs: c.forMs };
@@ -115,7 +121,10 @@ export function isDisplaced(action: TimedAction, topologies: readonly TopologyAc
 export const TOPOLOGY: Family<TopologyAction> = {
   ownKinds: TOPOLOGIES,
   inject: {
-    /** Another member must lead first, because a center that already leads simply continues. */
+    /**
+     * Before the links are cut, the center hands its leadership over, because a center that already leads
+     * would simply continue.
+     */
     center(action, injector) {
       const { cluster } = injector;
       const { center, sides, killsLeader, forMs } = action;
@@ -138,7 +147,10 @@ export const TOPOLOGY: Family<TopologyAction> = {
       });
     },
 
-    /** No other member may fail, because a quorum needs all that run. */
+    /**
+     * Takes a minority down and breaks the leader's sockets again and again. No other member may fail,
+     * because a quorum needs all that run.
+     */
     flap({ bothWays, breakMs, everyMs, forMs }, injector) {
       const { cluster } = injector;
       const { members } = cluster.plan;

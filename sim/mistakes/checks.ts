@@ -1,11 +1,12 @@
-// What users must be able to rely on, whichever way the nodes have gone back (docs/internals/histories.md).
+// This file checks what users must be able to rely on, however the nodes have gone back in time
+// (docs/internals/histories.md).
 import { continues, decodeBackup, descentOf } from '../../src/backup/index.ts';
 import { shardIdOf, type StateView } from '../../src/state/index.ts';
 import { readAll, type Ledger } from './ledger.ts';
 import { ignoreRefusal } from './refusal.ts';
 import { BROKERS, type Site, type StoredCopy } from './site.ts';
 
-/** How long a read may take: its broker may be killed meanwhile. */
+/** How long a read may take, in ms. It needs a limit because its broker may be killed meanwhile. */
 const READ_MS = 500;
 
 /** Checks that a record which was read never changes, unless health says that something is wrong, or an operator has given it up. */
@@ -46,7 +47,7 @@ export class Epochs {
   /** By shard, and then by epoch: the process that led. */
   readonly #owners = new Map<string, Map<number, unknown>>();
 
-  /** @returns the broken rule, or `null` */
+  /** Notes that a process leads a shard at an epoch. Returns the rule that this breaks, or `null`. */
   note(shard: string, epoch: number, owner: unknown): string | null {
     const owners = this.#owners.get(shard) ?? new Map<number, unknown>();
     this.#owners.set(shard, owners);
@@ -75,7 +76,10 @@ export async function checkCopies(site: Site): Promise<void> {
   }
 }
 
-/** Each broker trims for itself, so copies may begin at different offsets. */
+/**
+ * Whether two copies end at the same offset with the same records. Their beginnings are not compared, because
+ * each broker trims for itself.
+ */
 function endAlike(a: StoredCopy | undefined, b: StoredCopy | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
   const shared = Math.min(a.records.length, b.records.length);
@@ -84,11 +88,14 @@ function endAlike(a: StoredCopy | undefined, b: StoredCopy | undefined): boolean
   );
 }
 
-/** The one file of a backup job. Checks that no backup replaces it which lacks one of its events. */
+/**
+ * The file that a backup job overwrites again and again. Checks that it is never replaced by a backup that
+ * lacks one of its events.
+ */
 export class BackupFile {
   #stored: StateView | null = null;
 
-  /** @returns whether the command would store the file */
+  /** Offers a new backup. Returns whether the `backup` command would store it over the old file. */
   offer(file: Buffer): boolean {
     const { state } = decodeBackup(file, 'the backup');
     const before = this.#stored;
@@ -102,7 +109,7 @@ export class BackupFile {
     return true;
   }
 
-  /** An operator has moved the file away. */
+  /** Forgets the file, as when an operator has moved it away. */
   clear(): void {
     this.#stored = null;
   }

@@ -10,7 +10,10 @@ import { ignoreRefusal } from './refusal.ts';
 const SHARDS = 8;
 const HOUR_MS = 3_600_000;
 const ERRORS_MS = [8 * HOUR_MS, 3 * 365 * 24 * HOUR_MS, -8 * HOUR_MS, -59 * 365 * 24 * HOUR_MS];
-/** Covers the wait for old leases after a restore, and a failover, ms. */
+/**
+ * Every shard must be served within this time, in ms. It covers the wait for old leases after a restore, and
+ * a failover.
+ */
 const SERVED_MS = 60_000;
 const ROUNDS = 2;
 
@@ -61,8 +64,9 @@ class FencedService {
 }
 
 /**
- * A wrong clock of a minority must leave no trace. After wrong clocks of all nodes, one worker that returns must be enough. Only
- * if none does, the operator raises the epochs.
+ * Plays a restore after wrong wall clocks. A wrong clock of a minority must leave no trace. After wrong
+ * clocks on all nodes, one returning worker must be enough to keep epochs rising. Only if none returns does
+ * the operator raise the epochs.
  */
 export async function playWrongClocks(world: SimWorld, seed: number): Promise<void> {
   await playOut(world, play(world, new SimRandom(seed, 'clocks')), HOUR_MS);

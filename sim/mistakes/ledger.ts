@@ -29,7 +29,10 @@ export interface Served extends Origin {
  */
 export class Ledger {
   readonly #site: Site;
-  /** By the text of the record. A record is here from before its append, so that a release in between counts. */
+  /**
+   * The written records, by their text. A record is entered before its append, so that a trim or deletion
+   * during the append releases it too.
+   */
   readonly #written = new Map<string, Origin & { isAcknowledged: boolean }>();
   /** The leaders of streams that are not exclusive, as clients last learned them. */
   readonly #known = new Map<string, Served>();
@@ -49,7 +52,10 @@ export class Ledger {
     return !this.#written.has(text);
   }
 
-  /** An operator has adopted a copy of this shard, or abandoned it. Its records must still be kept. */
+  /**
+   * Notes that an operator has adopted a copy of this shard, or abandoned it. Its records must still be kept
+   * aside.
+   */
   giveUp(row: AssignmentRow): void {
     this.#givenUp.set(shardIdOf(row), Math.max(row.epoch, this.#givenUp.get(shardIdOf(row)) ?? 0));
   }
@@ -108,7 +114,7 @@ export class Ledger {
     await Promise.all(brokers.map(async (id) => this.#site.brokers.get(id)?.trimById(served.shard, end)));
   }
 
-  /** An operator has asked to delete this creation of a resource. */
+  /** Stops expecting the records of this creation of a resource, which an operator has asked to delete. */
   release({ kind, name, id = `${kind}:${name}`, createdRevision }: ResourceRow): void {
     for (const [text, written] of this.#written) {
       if (splitShard(written.shard).resource === id && written.createdRevision === createdRevision)
@@ -116,7 +122,10 @@ export class Ledger {
     }
   }
 
-  /** A stopped broker is about to go back to a snapshot. That loses the records which no other copy in sync has. */
+  /**
+   * Stops expecting the records that a stopped broker loses by going back to a snapshot: those that no other
+   * in-sync copy has.
+   */
   async releaseLostWith(id: string, snapshot: SimDiskCopy): Promise<void> {
     const site = this.#site;
     const textsOf = (copies: readonly StoredCopy[]): string[] =>

@@ -19,12 +19,12 @@ export interface NodeSnapshots {
   readonly disks: ReadonlyMap<string, SimDiskCopy>;
 }
 
-/** Whole nodes, with every way back that an operator has. */
+/** The control-plane nodes of a site, with each way in which an operator can take them back in time. */
 export class Nodes {
   readonly ids: readonly string[];
   readonly #machines: Machines;
   readonly #admin: AdminClient;
-  /** `null`: the node does not serve yet. */
+  /** The nodes that have a process. The value is `null` while a node does not serve yet. */
   readonly #running = new Map<string, ControlNode | null>();
   readonly #metrics = new WeakMap<ControlNode, (() => Promise<string>) | undefined>();
   /** Numbers the Raft group: a restore makes a new one. */
@@ -54,7 +54,7 @@ export class Nodes {
     return this.leader && this.#metrics.get(this.leader)?.();
   }
 
-  /** The nodes lose their disks, and start as usual. */
+  /** Empties the disks of all nodes, and starts them as a new cluster. */
   async formEmpty(): Promise<void> {
     this.#beginGroup(null);
     await this.#startAll();
@@ -155,7 +155,7 @@ export class Nodes {
     await world.pause(500);
   }
 
-  /** A node that is not a member yet waits, so nobody waits for it. */
+  /** Starts a node without waiting for it, because a node that is not a member yet would wait for ever. */
   #start(nodeId: string, initialClusterState: 'new' | 'existing'): void {
     const config = {
       ...{ nodeId, clusterId: CLUSTER_ID, listen: `${nodeId}:7401`, peerListen: peerAddress(nodeId) },

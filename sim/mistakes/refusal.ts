@@ -1,6 +1,9 @@
 import { EvenkeelError } from '../../src/errors.ts';
 
-/** The cluster may refuse any step of a run. Any other error is a fault. */
+/**
+ * Ignores an error with which the cluster refuses a step, as it may do at any time. Any other error is
+ * thrown, because it is a bug.
+ */
 export function ignoreRefusal(error: unknown): void {
   if (!(error instanceof EvenkeelError) || error.code === 'internal') throw error;
 }

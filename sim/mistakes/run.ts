@@ -38,7 +38,7 @@ export async function playMistakes(world: SimWorld, seed: number): Promise<numbe
   return desk.ledger.count;
 }
 
-/** @param trims - draws the trims, in runs that have some */
+/** Plays the operator's steps. `trims` draws the trims, and is `null` in runs without any. */
 async function play(desk: Desk, taken: string[], trims: SimRandom | null): Promise<void> {
   const { site, ledger, random } = desk;
   const reader = new Reader(site, ledger);

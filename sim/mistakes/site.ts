@@ -9,10 +9,15 @@ import { Machines } from './machines.ts';
 import { CLUSTER_ID, Nodes } from './nodes.ts';
 
 export const BROKERS = ['b1', 'b2', 'b3'];
-/** So short that a copy which is only dropped is really gone at the end of a run. */
+/**
+ * How long a broker keeps a dropped copy, in ms. It is so short that such a copy is really gone at the end of
+ * a run.
+ */
 const KEEP_DROPPED_MS = 2_000;
 const CALL_MS = 5_000;
-/** Nodes of another history may know another incarnation of a broker. */
+/**
+ * The errors with which a broker may exit. Nodes that went back in time may know another incarnation of it.
+ */
 const EXITS = ['wrong_cluster', 'stale_incarnation'];
 
 /** A copy of a shard on a broker's disk. */

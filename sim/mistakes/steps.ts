@@ -8,7 +8,7 @@ import type { NodeSnapshots } from './nodes.ts';
 import { ignoreRefusal } from './refusal.ts';
 import { BROKERS, type Site } from './site.ts';
 
-/** With so few names, the streams pass through each other's names. */
+/** The names of the streams. There are so few that the streams take each other's former names. */
 const NAMES = ['orders', 'payments', 'archive'];
 /** A broker that has been silent for this long is down. */
 const DOWN_MS = 8_000;
@@ -70,7 +70,7 @@ const brokerGoesBack: Step = async ({ site, ledger, random, snapshots }) => {
 const brokerGoesBackAlone: Step = async (desk) => {
   const { site } = desk;
   await snapshot(desk);
-  // A leader saves how far it has acknowledged with its next heartbeat.
+  // The pause lets each leader save how far it has acknowledged, which it does with its next heartbeat.
   await site.world.pause(DOWN_MS);
   for (const id of BROKERS) site.killBroker(id);
   await brokerGoesBack(desk);

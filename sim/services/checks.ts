@@ -10,7 +10,7 @@ const OVER_BOUND_MS = 10_000;
 export class FleetChecks {
   readonly #fleet: Fleet;
   readonly #owners = new OwnerChecks();
-  /** By worker: since when it has been over the bound. */
+  /** For each worker, since when it has had more than twice its share. */
   #overSinceMs = new Map<string, number>();
 
   constructor(fleet: Fleet) {
@@ -31,7 +31,9 @@ export class FleetChecks {
     this.#checkBound(state, nowMs);
   }
 
-  /** Returns the sound shards that no worker serves. */
+  /**
+   * Returns the shards that no worker serves, apart from poison shards and those whose handlers have failed.
+   */
   unserved(state: StateView): number[] {
     const { running, poison } = this.#fleet;
     const owned = new Set(running.flatMap(({ worker }) => worker!.shards().map(({ shard }) => shard)));

@@ -49,7 +49,7 @@ class Deaths {
     const admin = new AdminClient({ endpoints: ENDPOINTS, net, clock });
     const nodes = new Nodes(this.#machines, NODES, admin);
     await nodes.formEmpty();
-    // Else most workers would soon be damped, and have no shard to lose.
+    // Damping is turned off. Otherwise most workers would soon be damped, and have no shard to lose.
     await admin.call('placement.policy.set', { dampForMs: 0 });
     for (let round = 0; round < ROUNDS; round++) {
       await this.#recover();
@@ -151,7 +151,10 @@ class Deaths {
     return life;
   }
 
-  /** A frozen process counts as the owner of what it would serve if it continued now. Returns the number of owned shards. */
+  /**
+   * Checks that no shard has two owners, and returns the number of owned shards. A frozen process counts as
+   * the owner of what it would serve if it continued now.
+   */
   #look(): number {
     const claims = this.#lives.flatMap(({ process, worker, orphans = [] }, life) =>
       (process.alive ? (worker?.shards() ?? []) : orphans).map(({ shard, epoch }) => ({

@@ -2,7 +2,10 @@ import type { Machines } from '../mistakes/machines.ts';
 import type { SimRandom } from '../world/random.ts';
 import { SHARDS, type Fleet, type Pod, type Release } from './fleet.ts';
 
-/** A sound release must be ready within this time. Crashes by other causes may damp its workers for two minutes, ms. */
+/**
+ * A healthy release must be ready within this time, in ms. Crashes by other causes may damp its workers for
+ * two minutes.
+ */
 const READY_MS = 300_000;
 /** When an operator rolls a stuck rollout back, ms. */
 const ROLL_BACK_MS = 15_000;
@@ -21,7 +24,7 @@ export interface Stage {
 
 type Event = (stage: Stage) => Promise<void>;
 
-/** A round has at most one of these. */
+/** The kinds of deploy. A round has at most one of them. */
 export const DEPLOYS = {
   async rollout(stage) {
     const old = [...stage.fleet.pods];
@@ -50,7 +53,7 @@ export const DEPLOYS = {
   },
 } satisfies Record<string, Event>;
 
-/** A round has any of these. */
+/** The kinds of trouble. A round may have any number of them. */
 export const TROUBLES = {
   async poison({ fleet, random }) {
     fleet.poison.add(random.below(SHARDS));

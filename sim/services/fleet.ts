@@ -19,7 +19,7 @@ export interface Release {
   readonly fault?: 'throws' | 'hangs' | 'crashes';
 }
 
-/** A place in a Deployment. Its supervisor keeps a process in it until it is stopped. */
+/** A pod of a Kubernetes Deployment. Its supervisor keeps a process running in it until it is stopped. */
 export interface Pod {
   readonly release: Release;
   /** The id of its present worker, which is also its host. */
@@ -34,11 +34,11 @@ export type Program = Partial<WorkerOptions<string, Set<string>>>;
 
 /** The workers of one service, and what can go wrong inside them. */
 export class Fleet {
-  /** The oldest first. */
+  /** The pods, oldest first. */
   readonly pods: Pod[] = [];
   /** The shards that end each process that runs them. */
   readonly poison = new Set<number>();
-  /** Those that no longer do, and may still be parked. */
+  /** The shards that were poison and no longer are. They may still be parked. */
   readonly cured = new Set<number>();
   /** By shard: the changes that its last save had. */
   readonly store = new Map<number, ReadonlySet<string>>();
@@ -46,7 +46,7 @@ export class Fleet {
   saveMs = (): number => SAVE_MS;
   program = (_pod: Pod, _clock: Clock): Program => ({});
   isDatabaseAway = false;
-  /** Those that have cost other shards too. */
+  /** How many crashes by a poison shard have taken other shards down too. */
   poisonCrashes = 0;
   readonly #machines: Machines;
   readonly #random: SimRandom;
@@ -108,12 +108,13 @@ export class Fleet {
     };
     const worker = await joinCluster({
       ...{ id: pod.id, release: name, endpoints: this.#endpoints, clock, random, net },
-      // It may be cut off while it joins.
+      // The time limit is long, because the worker may be cut off while it joins.
       timeoutMs: 30_000,
       resources: { [RESOURCE]: { shards: SHARDS } },
       onError: () => {},
       onActivate: async ({ shard, epoch }): Promise<Set<string>> => {
-        // A wrong ownership may be too short for the periodic checks.
+        // Owners are checked at each activation too, because a wrong ownership may be too short for the
+        // periodic checks.
         guarded(world, () => this.#loads.look([{ owner: pod.id, shard, epoch }]));
         const isRetry = epochs.get(shard) === epoch;
         epochs.set(shard, epoch);

@@ -13,11 +13,14 @@ const SMALL = { workers: 4, shards: 16 };
 const PAIR = { workers: 2, shards: 4 };
 const LARGE = { workers: 20, shards: 3_000 };
 const OVERLOAD_MS = { least: 20_000, most: 60_000 };
-/** After the overload, every worker has its share within this time, ms. */
+/** After the overload, every worker must have its share within this time, in ms. */
 const LEVEL_MS = 30_000;
 const LONGEST_MS = 600_000;
 
-/** The workers of one resource. A shard with two owners fails the run, and so does a sound worker that loses its lease. */
+/**
+ * The workers of one resource. A shard with two owners fails the run, and so does a healthy worker that loses
+ * its lease.
+ */
 class Service {
   readonly #workers: Promise<Worker<string, void>>[] = [];
   readonly #owned = new Map<string, number>();
@@ -54,7 +57,10 @@ class Service {
     await Promise.all(this.#workers.splice(0, count).map(async (worker) => (await worker).close()));
   }
 
-  /** Cuts the first worker off from the nodes for good, and evicts it, so that only its lease holds its shards back. */
+  /**
+   * Cuts the first worker off from the nodes for good, and evicts it, so that its shards wait only for its
+   * lease to end.
+   */
   async evictFirst(admin: AdminClient, nodes: readonly string[]): Promise<void> {
     const id = `${this.#name}-1`;
     this.#cutOff = id;

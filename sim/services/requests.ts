@@ -7,7 +7,7 @@ const REQUEST_EVERY_MS = 50;
 /** Some requests outlast a hand-over with its save, and some end during the save, ms. */
 const WORK_MS = { short: 200, slow: 15_000 };
 const SLOW_PART = 0.15;
-/** Just below the default `saveMs`. */
+/** The longest save, in ms. It is just below the default `saveMs`. */
 const LONGEST_SAVE_MS = 4_900;
 
 /**

@@ -11,12 +11,18 @@ import { Fleet, RESOURCE, SHARDS } from './fleet.ts';
 import { playCleanStops } from './requests.ts';
 
 const DRAWN_ROUNDS = 3;
-/** Only an outage without other events shows whom it counts against, and few seeds draw one. */
+/**
+ * The last round is always a plain outage. Only an outage without other events shows which workers it is
+ * counted against, and few seeds draw one.
+ */
 const LAST_ROUND = Object.entries(TROUBLES).filter(([name]) => name === 'outage');
 const LOOK_EVERY_MS = 250;
-/** After the last event of a round, every sound shard is served within this time, ms. A poison shard must be parked first. */
+/**
+ * After the last event of a round, every healthy shard must be served within this time, in ms. A poison shard
+ * must be parked first, which takes longer.
+ */
 const SERVED_MS = { usual: 20_000, withPoison: 90_000 };
-/** By then, no crash and no failure of a round counts any longer, ms. */
+/** The pause between rounds, in ms. After it, no crash or failure of the last round counts any longer. */
 const REST_MS = 130_000;
 /** The most crashes that a poison shard may cause, if nothing else happens and at least three workers run. */
 const MOST_CRASHES = 4;

@@ -5,7 +5,10 @@ import type { SimWorld } from '../world/world.ts';
 
 const LATENCY_MS = 1;
 
-/** One end of a connection. It has the few members of a socket that `node:http` and a worker use. */
+/**
+ * One end of a simulated connection. It has only the few members of a socket that `node:http` and a worker
+ * use.
+ */
 class SimSocket extends Duplex {
   peer: SimSocket | null = null;
   bytesWritten = 0;
@@ -41,7 +44,7 @@ class SimSocket extends Duplex {
 
 /** The HTTP servers of a site. */
 export class HttpNetwork {
-  /** By host. */
+  /** The servers, by host. */
   readonly servers = new Map<string, Server>();
   /** Reaches those servers, with a new connection for each request. */
   readonly agent = new Agent();

@@ -13,7 +13,10 @@ const LONGEST_MS = 2_400_000;
 const LONG_MS = 60_000;
 /** A worker that cannot save must try for this long before it exits, ms. */
 const LEAST_CLOSE_MS = 29_000;
-/** A worker without a store may fail at most this part of the calls that it would fail if it kept its shards. */
+/**
+ * A worker without a store may fail at most this fraction of the calls that it would fail if it kept its
+ * shards.
+ */
 const MOST_FAILED_PART = 0.6;
 /** With containment, callers may fail a quarter more often than without, and for one hand-over of a worker's shards. */
 const MARGIN = { factor: 1.25, calls: 100 };
@@ -67,7 +70,10 @@ function check(scene: StoreScene, outcome: StoreOutcome): void {
     );
 }
 
-/** Only a worker that must exit may lose changes. It must have used its time, and have named their shards. */
+/**
+ * Checks that changes are lost only by a worker that had to exit. That worker must have tried for its whole
+ * time limit, and must have named the unsaved shards in its error.
+ */
 function checkNothingIsLost({ lost, stoppedInTrouble }: StoreOutcome): void {
   const named = stoppedInTrouble
     .filter(({ tookMs }) => tookMs >= LEAST_CLOSE_MS)
@@ -77,7 +83,10 @@ function checkNothingIsLost({ lost, stoppedInTrouble }: StoreOutcome): void {
     throw new Error(`unsafe: planned moves have lost ${unexcused.length} acknowledged changes`);
 }
 
-/** In a small pool, the queries that wait for one key take the connections of the others. No worker can prevent that. */
+/**
+ * Checks that one bad key fails no call of other keys. Small pools are exempt, because there the queries that
+ * wait for the bad key take all connections, which no worker can prevent.
+ */
 function checkOtherKeys({ pool }: StoreScene, { calls }: StoreOutcome): void {
   const failed = countFailed(calls.filter(({ key }) => key !== BAD_KEY));
   if (pool > 2 && failed > 0)

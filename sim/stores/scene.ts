@@ -4,13 +4,13 @@ import type { SimRandom } from '../world/random.ts';
 export interface StoreScene {
   /** A query that `pauses` goes on when the trouble ends. A query that `hangs` never returns. */
   readonly effect: 'refuses' | 'pauses' | 'hangs' | 'slow';
-  /** Whose queries it hits. A `newcomer` is a worker that joins when the trouble begins. */
+  /** Whose queries the trouble hits. A `newcomer` is a worker that joins when the trouble begins. */
   readonly scope: 'key' | 'worker' | 'newcomer' | 'release' | 'all';
   readonly lastsMs: number;
   /** A planned move that begins together with the trouble. */
   readonly move: 'none' | 'join' | 'deploy';
   readonly workers: number;
-  /** The connections of each worker. */
+  /** How many connections to the store each worker has. */
   readonly pool: number;
   /** Whether changes reach the store only in `unload`. */
   readonly savesInUnload: boolean;

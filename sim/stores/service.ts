@@ -67,7 +67,10 @@ export async function startPod(site: Site, id: string, release: string, statedRe
       if (!scene.savesInUnload) await pool.save(key, epoch, [change], clockSignal());
       changes.add(change);
     });
-  /** A service limits its own queries, or one that hangs would keep its connection for ever. */
+  /**
+   * Returns a signal that limits a query to 2 s. A real service needs such a limit too, or a query that hangs
+   * would keep its connection for ever.
+   */
   const clockSignal = (): AbortSignal => {
     const limit = new AbortController();
     clock.setTimeout(() => limit.abort(), 2_000);

@@ -34,7 +34,10 @@ export class Store {
     return this.#rows.get(key)?.changes.has(change) === true;
   }
 
-  /** @param isHit - whether the trouble hits this worker's queries of a key now */
+  /**
+   * Opens a worker's pool of connections. `isHit` says whether the trouble hits this worker's queries of a
+   * key now.
+   */
   connect(clock: Clock, isHit: (key: string) => boolean): Pool {
     const connections = new Semaphore(this.#scene.pool);
     const query = async (key: string, epoch: number, signal?: AbortSignal): Promise<Row> => {

@@ -6,7 +6,9 @@ import { StreamSite, type Setting } from './site.ts';
 
 const LONGEST_MS = 600_000;
 const KIB = 1024;
-/** More than a broker works on at a time, and than a socket may buffer. */
+/**
+ * The bytes of one burst. That is more than a broker works on at a time, and more than a socket may buffer.
+ */
 const BURST_BYTES = 110 * KIB * KIB;
 const POLL_MS = 100;
 
@@ -24,7 +26,7 @@ function drawSetting(random: SimRandom): Setting {
   };
 }
 
-/** Returns how many records were acknowledged. */
+/** Plays one burst of appends. Returns how many records were acknowledged. */
 export async function playBursts(world: SimWorld, seed: number): Promise<number> {
   const site = new StreamSite(world, drawSetting(new SimRandom(seed, 'bursts')));
   try {

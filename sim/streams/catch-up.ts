@@ -3,9 +3,12 @@ import type { Producers } from './producers.ts';
 import type { StreamSite } from './site.ts';
 
 const POLL_MS = 200;
-/** For a registration, a layout, the last gap and a hand-over, ms. */
+/**
+ * The time that a catch-up gets beyond its copying, in ms. It covers a registration, a layout, the last gap
+ * and a hand-over.
+ */
 const SLACK_MS = 15_000;
-/** A backlog gets at least this part of a saturated disk or link, and of a throttle. */
+/** The least fraction of a saturated disk or link, and of a throttle, that the copying of a backlog gets. */
 const LEAST_SHARE = { hardware: 0.08, throttle: 0.5 };
 /** While all brokers run, a shard acknowledges an append at least this often, ms. One message can take seconds here. */
 const LONGEST_GAP_MS = 8_000;
@@ -44,7 +47,10 @@ function backlogOf({ brokers }: StreamSite, { shard, leader }: AssignmentRow, co
   return Math.max(0, endOn(leader) - endOn(copy));
 }
 
-/** All shards may share the disk, the link and the sender's budget. */
+/**
+ * Returns how long a backlog of this many records may take to copy, in ms, if all shards share the disk, the
+ * link and the sender's budget.
+ */
 function copyTimeMs({ setting }: StreamSite, records: number): number {
   const { shards, recordBytes, diskBytesPerMs, linkBytesPerMs, copyRate, copyBytesPerSecond } = setting;
   const hardware = LEAST_SHARE.hardware * Math.min(diskBytesPerMs, linkBytesPerMs);

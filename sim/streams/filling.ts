@@ -25,7 +25,7 @@ function drawSetting(random: SimRandom): Setting {
   };
 }
 
-/** Returns how many records were acknowledged. */
+/** Plays one run with disks that fill. Returns how many records were acknowledged. */
 export async function playFilling(world: SimWorld, seed: number): Promise<number> {
   const random = new SimRandom(seed, 'filling');
   const site = new StreamSite(world, drawSetting(random));

@@ -7,12 +7,14 @@ import { Producers } from './producers.ts';
 import { BROKERS, drawSetting, StreamSite } from './site.ts';
 
 const LONGEST_MS = 1_800_000;
-/** Shorter than many copies take here. */
+/**
+ * The time limit of a move, in ms. Many copies take longer here, so a move must survive by making progress.
+ */
 const MOVE_TIMEOUT_MS = 12_000;
 /** Long enough for the cluster to take a killed broker's copies out of sync, ms. */
 const DOWN_MS = 9_000;
 
-/** Returns how many records were acknowledged. */
+/** Plays one run with busy streams. Returns how many records were acknowledged. */
 export async function playStreams(world: SimWorld, seed: number): Promise<number> {
   const random = new SimRandom(seed, 'streams');
   const site = new StreamSite(world, drawSetting(random));

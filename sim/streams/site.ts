@@ -8,12 +8,17 @@ import type { SimRandom } from '../world/random.ts';
 import type { SimWorld } from '../world/world.ts';
 
 export const BROKERS = ['b1', 'b2', 'b3', 'b4'];
-/** While it is out of sync, the others acknowledge several writes during each of its round trips. */
+/**
+ * The broker with the slow link. While it is out of sync, the others acknowledge several writes during each
+ * of its round trips.
+ */
 const FAR_BROKER = 'b4';
 const FAR_MS = 30;
 const ENDPOINTS = ['n1:7401'];
 
-/** The hardware is slow, so that a few thousand records a second saturate it. */
+/**
+ * The load and hardware of a run. The hardware is slow, so that a few thousand records a second saturate it.
+ */
 export interface Setting {
   readonly shards: number;
   readonly producersPerShard: number;
@@ -55,7 +60,7 @@ export class StreamSite {
   readonly setting: Setting;
   readonly admin: AdminClient;
   readonly nodes: Nodes;
-  /** Those that run. */
+  /** The brokers that run. */
   readonly brokers = new Map<string, ReferenceBroker>();
   readonly machines: Machines;
 

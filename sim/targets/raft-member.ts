@@ -161,7 +161,7 @@ class RaftMember implements Member {
     await translated(this.#node.changeConfiguration(changes, this.#deadline(CHANGE_MS)));
   }
 
-  /** Every register exists from the start. */
+  /** Does nothing, because every register exists from the start. */
   prepare(): Promise<void> {
     return Promise.resolve();
   }

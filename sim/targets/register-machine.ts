@@ -30,7 +30,7 @@ export class RegisterMachine implements StateMachine {
     return this.#index;
   }
 
-  /** Depends on every command that took effect, in order. */
+  /** A hash that depends on every command that took effect, and on their order. */
   get stateHash(): string {
     return this.#hash.toString(16);
   }

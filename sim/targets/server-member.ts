@@ -309,7 +309,8 @@ class ServerMember implements Member, PlacementView {
   }
 
   async prepare(keys: readonly string[], deadlineMs: number): Promise<void> {
-    // A quiet time outlasts a run, so with 0 no leadership would return to a broker amid faults.
+    // Damping is set to begin only after a broker's second time down. Its quiet time outlasts a run, so
+    // otherwise no leadership would return to a broker amid faults.
     if (this.#node.state.policy.dampAfterDowns === undefined)
       await this.setPolicy({ dampAfterDowns: 1 }, deadlineMs);
     const hasRisen = hasFeature(this.#node.state, 'nonExclusive');
@@ -371,5 +372,8 @@ class ServerMember implements Member, PlacementView {
   }
 }
 
-/** Far more than the requests in flight in any run. */
+/**
+ * The most pending proposals or reads that a node may have. That is far more than the requests in flight in
+ * any run.
+ */
 const MAX_PENDING = 500;

@@ -23,11 +23,14 @@ export async function cancelMoves(node: ControlNode, deadlineMs: number): Promis
       await node.askLeader('move.start', { ...params, ...other }, deadlineMs);
     }
   }
-  // The faults that follow should still meet moves.
+  // The cancellation is ended at once, so that later faults still meet moves.
   if (node.state.stops.length > 0) await rebalance(node, deadlineMs);
 }
 
-/** Ends all cancellations, and lets the planner undo moves by hand. Without them it must need no help. */
+/**
+ * Ends all cancellations, and lets the planner undo moves that were made by hand. If there are none, nothing
+ * is sent, because the planner must then need no help.
+ */
 export async function rebalance(node: ControlNode, deadlineMs: number): Promise<void> {
   const { stops, assignments } = node.state;
   const isByHand = assignments.list().some(({ decision }) => decision?.reason === 'operator');
@@ -100,7 +103,10 @@ export async function rename(
   await node.propose({ type: 'createResource', resource }, { deadlineMs });
 }
 
-/** The checks follow a shard by its id, as brokers do. */
+/**
+ * Returns a row under the shard's id in place of its name. The checks follow a shard by its id, as brokers
+ * do.
+ */
 export function byId(row: AssignmentRow): AssignmentRow {
   return row.resourceId === undefined ? row : { ...row, shard: shardIdOf(row) };
 }

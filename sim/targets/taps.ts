@@ -57,7 +57,7 @@ export function tapStorage(storage: RaftStorage, tap: Tap): RaftStorage {
   };
 }
 
-/** A process can be killed at each write of a snapshot's data. */
+/** Wraps a snapshot writer, so that the process can be killed at each write of the snapshot's data. */
 function tapWriter(writer: SnapshotWriter, tap: Tap): SnapshotWriter {
   const during = async <T>(write: () => Promise<T>): Promise<T> => {
     if (tap.process.alive) tap.reached('beforeChunk');
@@ -158,7 +158,7 @@ export function restoringInSteps(
   };
 }
 
-/** The rest of a dead process never runs. */
+/** Returns a promise that never resolves, so that no further code of a dead process runs. */
 function never(): Promise<never> {
   return new Promise(() => {});
 }

@@ -41,7 +41,7 @@ export interface Member {
   readonly term: number;
   readonly appliedIndex: number;
   readonly stateHash: string;
-  /** The newest one in its log. */
+  /** The newest configuration in the member's log. */
   readonly configuration: Configuration;
   /** Does what `evenkeel member` does. */
   changeMember(action: MemberVerb, id: string): Promise<void>;
@@ -56,7 +56,7 @@ export interface Member {
   snapshotNow(): Promise<void>;
   /** Throws if the node exceeds a limit of what it may keep in memory. */
   checkBounds(): void;
-  /** `null` if consensus runs alone. */
+  /** The member's view of the shards, or `null` if consensus runs alone. */
   readonly placement: PlacementView | null;
 }
 
@@ -101,14 +101,17 @@ export interface PlacementView {
   lost(): string[];
   /** Abandons a lost shard, which starts again without records. */
   abandon(shard: string, deadlineMs: number): Promise<void>;
-  /** What still differs from a balanced cluster with all copies in sync. `null`: nothing. */
+  /**
+   * Describes what still differs from a balanced cluster with all copies in sync. Returns `null` if nothing
+   * does.
+   */
   unbalanced(): string | null;
 }
 
 /** The code that runs on the hosts: whole nodes and brokers, or consensus alone. */
 export interface SimTarget {
   member(context: BootContext): Promise<Member>;
-  /** `null`: consensus alone. */
+  /** How to run brokers, or `null` if consensus runs alone. */
   readonly broker: {
     boot(context: BootContext): Promise<RunningBroker>;
     /** The records on the disk of a stopped broker, by shard. */

@@ -21,7 +21,7 @@ export class SimClient {
   readonly #cluster: VirtualCluster;
   readonly #world: SimWorld;
   readonly #history: CallHistory;
-  /** Asked in turn. */
+  /** The members that the client asks, one after the other. */
   readonly #members: readonly string[];
   readonly #keys: readonly string[];
   readonly #patienceMs: number;
@@ -122,7 +122,10 @@ export class SimClient {
     }
   }
 
-  /** No request of these clients may fail for good, because their sessions exist. */
+  /**
+   * Fails the run because a request was refused for good. That must not happen, because the sessions of these
+   * clients exist.
+   */
   #unexpected(error: EvenkeelError): void {
     this.#world.fail(new Error(`${this.name} was refused with ${error.code}: ${error.message}`));
   }

@@ -8,12 +8,15 @@ import type { OperatorCommand, PlacementView } from '../targets/target.ts';
 
 /** The time between two rounds, and the deadline of a request. */
 const ROUND_MS = 1_000;
-/** The part of the runs in which damping ends by itself, if that takes no longer than this. */
+/**
+ * In this fraction of the runs, the operator lets damping end by itself, if that takes no longer than
+ * `PATIENCE_MS`.
+ */
 const PATIENT_PART = 0.1;
 const PATIENCE_MS = 120_000;
 /** A fault may fail a move for this long after healing: a lost request times out, and then a fence. */
 const AFTERMATH_MS = 25_000;
-/** A broker is restarted only if the cluster does not become level in this time. */
+/** The operator restarts brokers only if the cluster does not become balanced within this time, in ms. */
 const RESTART_AFTER_MS = 130_000;
 const RESTART_TAKES_MS = 10;
 
@@ -24,14 +27,14 @@ export class Operator {
   readonly #patienceMs: number;
   #restartAtMs = Infinity;
   #clientsAreDone = false;
-  /** In cluster time. */
+  /** When the cluster was healed, in cluster time. */
   #healedAtMs: number | null = null;
 
-  /** @param reverts end what operators began during the faults */
+  /** `reverts` are the requests that end what operators began during the faults. */
   constructor(cluster: VirtualCluster, reverts: readonly Revert[]) {
     this.#cluster = cluster;
     this.#reverts = [...reverts];
-    // The name of a random stream is part of what a seed means.
+    // This name must stay, because the name of a random stream is part of what a seed means.
     this.#patienceMs = cluster.world.random('caretaker').chance(PATIENT_PART) ? PATIENCE_MS : 0;
   }
 
@@ -39,7 +42,7 @@ export class Operator {
     return this.#reverts.length === 0;
   }
 
-  /** From now on the cluster must become level. */
+  /** Notes that the clients have finished. From now on the cluster must become balanced. */
   clientsDone(): void {
     this.#clientsAreDone = true;
     this.#restartAtMs = this.#cluster.world.nowMs + RESTART_AFTER_MS;

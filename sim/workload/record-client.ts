@@ -10,7 +10,7 @@ import { SimProcess } from '../world/world.ts';
 const REQUEST_MS = 2_000;
 const OPERATION_MS = 6_000;
 const RETRY_MS = 200;
-/** How often a client asks the broker that answered last, without looking up the leader. */
+/** The probability that a client asks the broker that answered last, without looking up the leader. */
 const HABIT = 0.5;
 
 /** Which broker to ask, and how long to wait for its answer. */
@@ -77,7 +77,7 @@ export class RecordClient {
     this.done = true;
   }
 
-  /** Only an operation that was `refused` may be tried again. */
+  /** Makes one attempt at an operation. Only an operation that was `refused` may be tried again. */
   async #attempt(
     { type, shard, value }: SimRecordOperation,
     route?: Route,

@@ -29,7 +29,10 @@ const DEPLOY_PART = 0.2;
 /** How soon after the faults a worker is replaced that is sick, or of an old release. */
 const MENDED_MS = 2_000;
 
-/** Its handlers throw, its `onActivate` never returns, or it no longer runs the resource that is not exclusive. */
+/**
+ * The ways in which a worker can be sick: its handlers throw, its `onActivate` never returns, or it no longer
+ * runs the resource that is not exclusive.
+ */
 const SICKNESSES = ['throws', 'hangs', 'drops'] as const;
 
 interface Traits {
@@ -40,13 +43,13 @@ interface Traits {
 /** How long a request that skips the router may take. */
 const STRAIGHT_MS = 100;
 
-/** By shard: a key of it. */
+/** A key of each shard, by shard. */
 const KEYS = new Map(Array.from({ length: 20 * SHARDS }, (_, n) => [shardOf(`k${n}`, SHARDS), `k${n}`]));
 
 interface Life {
   readonly name: string;
   readonly process: SimProcess;
-  /** `null` while it joins. */
+  /** The worker, or `null` while it joins. */
   worker: Worker | null;
 }
 
@@ -54,7 +57,7 @@ interface Life {
 export class Service {
   readonly #cluster: VirtualCluster;
   readonly #checks = new OwnerChecks();
-  /** By host. */
+  /** The worker of each host. */
   readonly #lives = new Map<string, Life>();
   /** By shard and process: the last epoch at which it owned a shard of the resource that is not exclusive. */
   readonly #cacheEpochs = new Map<string, number>();
@@ -114,7 +117,7 @@ export class Service {
     );
   }
 
-  /** Says how the shards are owned, unless they are all owned and level. */
+  /** Describes how the shards are owned, or returns `null` if all are owned and balanced. */
   unbalanced(): string | null {
     for (const name of [SERVICE, CACHE]) {
       const owned = this.#cluster.plan.brokers.map((host) =>
@@ -179,7 +182,10 @@ export class Service {
     });
   }
 
-  /** A stopped process is asked too: it would give that answer the moment it continued. */
+  /**
+   * Checks the owners of all shards. A stalled process is asked too, because it would act on that answer the
+   * moment it continued.
+   */
   #look(): void {
     const claims = [...this.#lives.values()].flatMap(({ name, process, worker }) =>
       process.alive ? (worker?.shards() ?? []).map((owned) => ({ ...owned, owner: name })) : [],
@@ -190,7 +196,10 @@ export class Service {
     });
   }
 
-  /** Such a shard may have two owners, but no process goes back to an earlier epoch. */
+  /**
+   * Checks that no process goes back to an earlier epoch of a non-exclusive shard. Such a shard may have two
+   * owners.
+   */
   #checkEpochRises({ owner, shard, epoch }: Claim): void {
     const last = this.#cacheEpochs.get(`${shard} ${owner}`) ?? epoch;
     if (epoch < last)

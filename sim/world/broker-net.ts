@@ -131,7 +131,7 @@ function watched(route: Route, onServed: OnServed): Route {
   return {
     ...route,
     onConnection(connection) {
-      /** By the number of the request. */
+      /** The shard of each request, by the request's number. */
       const shards = new Map<number, string>();
       const wrapped: Connection = {
         subprotocol: connection.subprotocol,

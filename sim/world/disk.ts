@@ -9,7 +9,7 @@ export interface DiskFaults {
   /** The range of durations of a synced write. */
   syncMinMs: number;
   syncMaxMs: number;
-  /** How fast a store writes, on top of that. */
+  /** How fast a store writes. The time for the bytes is added to that of the sync. */
   bytesPerMs: number;
   /** The probability that a write or sync fails. */
   failPart: number;

@@ -78,7 +78,7 @@ export class SimNetwork {
   readonly #refused = new Set<string>();
   readonly #lossyPaths: ReadonlySet<string>;
   #nextPort = FIRST_EPHEMERAL_PORT;
-  /** No frame that keeps its order arrives later. */
+  /** The latest arrival time of any frame that keeps its order. */
   #busyUntilMs = 0;
   readonly #lifetimes = new SimLifetimes();
 
@@ -119,7 +119,8 @@ export class SimNetwork {
     const { cut, delayMaxMs, bytesPerMs, bulkFrameMs, lossPart, resetPart } = this.link(from, to);
     const isFast = delayMaxMs <= WELL_MS && bytesPerMs === 0 && bulkFrameMs === 0;
     const isSafe = !cut && lossPart === 0 && resetPart === 0;
-    // What was sent while the link was slow is still on its way, and everything after it waits.
+    // A link that is fast again is still unhealthy while frames from its slow time are on their way, because
+    // all later frames wait behind them.
     const soonMs = this.world.nowMs + WELL_MS;
     if (!isFast || !isSafe) return false;
     if (this.#busyUntilMs <= soonMs) return true;
@@ -128,7 +129,7 @@ export class SimNetwork {
     return true;
   }
 
-  /** A socket has sent a frame that holds up all later ones until this time. */
+  /** Notes that a socket has sent a frame that delays all later ones until this time. */
   busyUntil(arrivalMs: number): void {
     this.#busyUntilMs = Math.max(this.#busyUntilMs, arrivalMs);
   }
@@ -183,15 +184,18 @@ export class SimNetwork {
     return !this.#downHosts.has(host);
   }
 
-  /** Switch the power off before you kill the host's processes, and on before you start new ones. */
+  /**
+   * Switches the power of a host. Switch it off before you kill the host's processes, and on before you start
+   * new ones.
+   */
   setPower(host: string, on: boolean): void {
     if (on) this.#downHosts.delete(host);
     else this.#downHosts.add(host);
   }
 
   /**
-   * For sockets: data reached a host without power. The sender's kernel retries until it gets an answer or
-   * gives up.
+   * Handles data that has reached a host without power. The sender's kernel retries until it gets an answer
+   * or gives up.
    */
   lostAtDeadHost(socket: SimSocket): void {
     const host = socket.peer.process.host;
@@ -204,7 +208,7 @@ export class SimNetwork {
     this.world.schedule(RETRANSMIT_MS, 'retransmit', repeat);
   }
 
-  /** For sockets: the other kernel does not know the connection and resets it, if its answer gets through. */
+  /** Resets a connection that the other kernel does not know, if that kernel's answer gets through. */
   reset(socket: SimSocket): void {
     const back = this.link(socket.peer.process.host, socket.process.host);
     if (back.cut) return;
@@ -259,7 +263,7 @@ export class SimNetwork {
     });
   }
 
-  /** Runs in the kernel of the host that was called. */
+  /** Accepts or refuses a connection, as the kernel of the called host would. */
   #accept(attempt: Attempt): void {
     const { host, address, process } = attempt;
     if (!this.isUp(host)) return;
@@ -329,7 +333,10 @@ function refuse(attempt: Attempt, message: string): void {
   attempt.reject(new EvenkeelError('unreachable', message));
 }
 
-/** The answer to the upgrade has arrived. A caller that has given up closes the connection. */
+/**
+ * Completes a connection attempt when the answer to the upgrade arrives. If the caller has given up, the
+ * connection is closed.
+ */
 function settle(attempt: Attempt, connection: SimSocket): void {
   if (attempt.settled) {
     connection.terminate();
@@ -344,7 +351,10 @@ function settle(attempt: Attempt, connection: SimSocket): void {
 const KERNEL_BUFFER_BYTES = 256 * 1024;
 /** How long a closing handshake waits for the other end, as in `ws`. */
 const CLOSE_TIMEOUT_MS = 30_000;
-/** As in `net-ws.ts`: a ping every 5 s, and the connection ends if nothing arrives until the next one. */
+/**
+ * A connection ends after this much silence, in ms. As in `ws-connection.ts`, a ping is sent every 5 s, and
+ * something must arrive before the next one.
+ */
 const SILENCE_MS = 10_000;
 /** The close code of a connection that ended without a close frame. */
 export const ABNORMAL = 1006;
@@ -369,7 +379,7 @@ export class SimSocket implements Connection {
   readonly remoteAddress: string;
   onMessage: (data: string | Uint8Array) => void = () => {};
   onClose: (code: number, reason: string) => void = () => {};
-  /** Set once, when both ends exist. */
+  /** The other end. It is set once, when both ends exist. */
   peer: SimSocket;
   readonly process: SimProcess;
   readonly path: string;
@@ -384,7 +394,7 @@ export class SimSocket implements Connection {
   /** When the last sent frame arrives. The next frame may not arrive earlier. */
   #lastArrivalMs = 0;
   #lineFreeMs = 0;
-  /** Counts only complete frames. */
+  /** The bytes of the frames that have arrived completely. */
   #bytesRead = 0;
   readonly #liveness = new SilenceDetector();
   /** Frames that wait for a cut link, in order. */
@@ -482,8 +492,8 @@ export class SimSocket implements Connection {
   }
 
   /**
-   * The kernel found the connection dead. The other end may have nothing to send, and notices by missing
-   * pongs.
+   * Closes this end, because its kernel has found the connection dead. The other end may have nothing to
+   * send, and notices by missing pongs.
    */
   kernelClosed(): void {
     this.process.deliver(() => this.#closed(ABNORMAL, ''));
@@ -495,7 +505,7 @@ export class SimSocket implements Connection {
     }
   }
 
-  /** The link works again, and TCP sends what it kept. */
+  /** Sends the frames that waited for a cut link, which works again. */
   healed(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
@@ -518,7 +528,7 @@ export class SimSocket implements Connection {
     if (link.cut || this.#waiting.length > 0) {
       if (this.#waiting.length === 0) {
         world.schedule(tcpTimeoutMs, 'tcp timeout', () => {
-          // No waiting frame has been sent since.
+          // The connection times out only if this frame is still the first that waits.
           if (this.#waiting[0] === frame) {
             this.#waiting = [];
             this.#broken = true;
@@ -542,8 +552,8 @@ export class SimSocket implements Connection {
   }
 
   /**
-   * While a large frame arrives slowly, the receiver checks repeatedly whether the sender lives, as
-   * `net-ws.ts` does.
+   * While a large frame arrives slowly, lets the receiver check repeatedly whether the sender lives, as
+   * `ws-connection.ts` does.
    */
   #trickle(frame: Frame, beginsMs: number, takesMs: number): void {
     const { peer } = this;
@@ -559,7 +569,7 @@ export class SimSocket implements Connection {
     }
   }
 
-  /** Runs in the other end's kernel. */
+  /** Delivers a frame to the other end, as its kernel would. */
   #arrive(frame: Frame): void {
     if (this.#broken) return;
     const { peer } = this;

@@ -114,6 +114,7 @@ export class SimStoreImage {
 }
 
 function latin1(key: Uint8Array): string {
-  // Asking a small array for its `buffer` moves it off the heap, which is slow.
+  // The key is not wrapped in a Buffer, because asking a small array for its `buffer` moves it off the heap,
+  // which is slow.
   return Reflect.apply(String.fromCharCode, null, key) as string;
 }

@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../src/platform/clock.ts';
 import { hashString, SimRandom } from './random.ts';
 import { TraceHash } from './trace.ts';
 
-/** After a stall, timers and inputs may run in either order. */
+/** The kind of an event. After a stall, timers and inputs may run in either order. */
 export type EventKind = 'timer' | 'input';
 
 /** A future step of the world. `cancelled` events are skipped. */
@@ -279,7 +279,7 @@ export class SimProcess {
     }
   }
 
-  /** For the world: keeps an event that was due while the process was stalled. */
+  /** Keeps an event that became due while the process was stalled. Only the world calls this. */
   hold(event: Pick<ScheduledEvent, 'kind' | 'run' | 'cancelled'>): void {
     this.#held.push(event);
   }
@@ -337,7 +337,7 @@ export class SimClock implements Clock {
   #wallOffsetMs: number;
   /** When the last deferred callback runs. The next one runs after it. */
   #nextTurnMs = 0;
-  /** Built once, because each scheduled timer needs it. */
+  /** The label of this clock's timers. It is built once, because each scheduled timer needs it. */
   readonly #timerLabel: string;
   readonly #deferLabel: string;
 
