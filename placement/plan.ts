@@ -1,8 +1,8 @@
-import { levelsOf, reasons } from './layout/index.ts';
+import { measureLevels, reasons } from './layout/index.ts';
 import {
   compareShards,
   stopText,
-  zoneRisksOf,
+  findZoneRisks,
   WAITS,
   wholeReports,
   wholeSnapshot,
@@ -36,11 +36,11 @@ const MOST_EXPLAINED = 5_000;
  */
 export function plan(rows: PlacementSnapshot | OlderSnapshot, reports: Reports | OlderReports): Plan {
   const snapshot = wholeSnapshot(rows);
-  return planOf(new Cluster(snapshot), snapshot, wholeReports(reports));
+  return planCluster(new Cluster(snapshot), snapshot, wholeReports(reports));
 }
 
 /** Like `plan`, for a `Cluster` that has already indexed the rows of the snapshot. */
-export function planOf(cluster: Cluster, snapshot: PlacementSnapshot, reports: Reports): Plan {
+export function planCluster(cluster: Cluster, snapshot: PlacementSnapshot, reports: Reports): Plan {
   const pass = new Pass(cluster, snapshot.nowMs, reports);
   const { result, queue, preview, explainer } = new Planner(pass.cluster).run(pass);
   const { decided, steps, findings, hold, pending, nextDeadlineMs } = result;
@@ -69,7 +69,7 @@ export function planOf(cluster: Cluster, snapshot: PlacementSnapshot, reports: R
     ...pass.waiting.values(),
     ...findings.waiting.filter(({ shard }) => !pass.waiting.has(shard)),
   ];
-  const zoneRisks = zoneRisksOf(snapshot, snapshot, moves);
+  const zoneRisks = findZoneRisks(snapshot, snapshot, moves);
   let levels: Levels | undefined;
   return {
     ...(zoneRisks.length > 0 && { zoneRisks }),
@@ -85,7 +85,7 @@ export function planOf(cluster: Cluster, snapshot: PlacementSnapshot, reports: R
     // The levels are a table of resources by brokers, which can be large. So they are computed only if the
     // caller reads them.
     get levels() {
-      return (levels ??= withBytesAfter(levelsOf(snapshot), entries));
+      return (levels ??= withBytesAfter(measureLevels(snapshot), entries));
     },
   };
 }

@@ -1,4 +1,4 @@
-import { besideStanding, causesOf, overlooksLate, replan, type Replanned } from './replan.ts';
+import { besideStanding, collectCauses, overlooksLate, replan, type Replanned } from './replan.ts';
 import { layout, PLACED, reasons, type ComputedLayout, type Reasons } from './layout/index.ts';
 import {
   awaitsColdStart,
@@ -12,7 +12,7 @@ import {
 import {
   compareShards,
   EVENTS,
-  hasLevelLeaders,
+  hasBalancedLeaders,
   isLive,
   namedObjective,
   type AimRow,
@@ -32,7 +32,7 @@ import {
   Pass,
   place,
   promote,
-  settlingOf,
+  decideSettling,
   spreadSuspects,
   startMoves,
   vacancies,
@@ -114,7 +114,7 @@ export class Planner {
     const header = adopted?.decided.header ?? cluster.facts.layout;
     const queue = adopted?.queue ?? cluster.queue;
     const events = adopted === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
-    const { dueAtMs: atMs, isOutdated } = settlingOf(cluster, events, pass.nowMs);
+    const { dueAtMs: atMs, isOutdated } = decideSettling(cluster, events, pass.nowMs);
     const hold = holdOn(pass, header, isOutdated);
     startUrgentHandOvers(pass, adopted?.decided.aims ?? []);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
@@ -130,7 +130,7 @@ export class Planner {
       ...(queue.bytesLeft > 0 && { bytesLeft: queue.bytesLeft }),
       hold,
       ...(stops.length > 0 && { stops }),
-      pending: events.length === 0 ? null : { because: causesOf(pass), atMs },
+      pending: events.length === 0 ? null : { because: collectCauses(pass), atMs },
       minimumLeaderMoves: events.length === 0 ? minimumLeft(pass, header, queue) : null,
       nextDeadlineMs: pass.nextDeadlineMs,
     };
@@ -220,12 +220,12 @@ function startUrgentHandOvers(pass: Pass, newAims: readonly AimRow[]): void {
 /** Whether the only reason for another layout is that new shards may fit by now. */
 function onlyRetriesPlacement(pass: Pass, vacant: Vacancies): boolean {
   const { facts, unplaced } = pass.cluster;
-  return facts.layout !== null && unplaced > 0 && vacant.size === 0 && causesOf(pass).length === 0;
+  return facts.layout !== null && unplaced > 0 && vacant.size === 0 && collectCauses(pass).length === 0;
 }
 
 /** Returns the causes for the new header. A layout that has given leaders must replace the standing layout. */
 function causesToRecord(pass: Pass, hasGivenLeaders: boolean): Cause[] {
-  const causes = causesOf(pass);
+  const causes = collectCauses(pass);
   const hasStanding = pass.cluster.facts.layout !== null;
   const replacesStanding = causes.some(({ event }) => EVENTS[event].replaces);
   return hasGivenLeaders && hasStanding && !replacesStanding
@@ -285,7 +285,7 @@ function isDue(pass: Pass): boolean {
   const dueMs =
     standing === null
       ? 0
-      : Math.min(settlingOf(pass.cluster, events, pass.nowMs).dueAtMs, standing.expiresAtMs ?? Infinity);
+      : Math.min(decideSettling(pass.cluster, events, pass.nowMs).dueAtMs, standing.expiresAtMs ?? Infinity);
   return pass.cluster.assignments.size > 0 && (pass.nowMs >= dueMs || overlooksLate(pass));
 }
 
@@ -307,7 +307,7 @@ function minimumLeft({ cluster }: Pass, header: LayoutHeader | null, queue: Move
   if (queue !== cluster.queue) return header.minimumLeaderMoves;
   const left = queue.left.leaderMoves;
   if (header.minimumLeaderMoves !== null) return left;
-  return left === 0 && hasLevelLeaders(namedObjective(header.objective.after)) && !capCutsShare(cluster)
+  return left === 0 && hasBalancedLeaders(namedObjective(header.objective.after)) && !capCutsShare(cluster)
     ? 0
     : null;
 }

@@ -7,7 +7,7 @@ import {
   emptyPrice,
   EVENTS,
   hasFeature,
-  homeOf,
+  decideHome,
   LASTING_PARTS,
   lostAtMs,
   MAX_COUNTER,
@@ -36,7 +36,7 @@ export interface Replanned {
  * Returns the causes of a new layout: the events that the state has noted, and the events that the passing of
  * time has brought.
  */
-export function causesOf(pass: Pass): Cause[] {
+export function collectCauses(pass: Pass): Cause[] {
   const { cluster, nowMs, policy } = pass;
   const { layout: standing, events } = cluster.facts;
   const noted = [...new Map(events.map(({ cause }) => [JSON.stringify(cause), cause])).values()];
@@ -58,7 +58,7 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
   const expiresAtMs = expiryMs(pass, made);
   const rows = aimedRows(pass, made);
   const queue = new MoveQueue(cluster, rows);
-  const aims = aimsOf(pass, made, rows);
+  const aims = selectAimsToWrite(pass, made, rows);
   const mustReplace = because.some(({ event }) => EVENTS[event].replaces);
   if (standing !== null && !mustReplace && mayStay(pass, standing, { made, queue, aims }))
     return { decided: { header: { ...standing, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
@@ -127,13 +127,16 @@ function createHeader(
       ...(made.minimumLeaderMovesForCopies !== undefined && {
         minimumLeaderMovesForCopies: made.minimumLeaderMovesForCopies + cutOvers,
       }),
-      ...pricesOf(made, queue),
+      ...priceWithCopiesInFlight(made, queue),
     }),
   };
 }
 
 /** Returns the header's fields about the cost of a layout's copies, including the copies in flight. */
-function pricesOf(made: ComputedLayout, queue: MoveQueue): Pick<LayoutHeader, 'price' | 'gain' | 'deferred'> {
+function priceWithCopiesInFlight(
+  made: ComputedLayout,
+  queue: MoveQueue,
+): Pick<LayoutHeader, 'price' | 'gain' | 'deferred'> {
   const price = emptyPrice();
   const add = (cause: CopyCause, { copies, bytes }: Cost): void => {
     price[cause] = { copies: price[cause].copies + copies, bytes: storedBytes(price[cause].bytes + bytes) };
@@ -175,10 +178,14 @@ function movesToLate(pass: Pass, { lanes }: MoveQueue): number {
  * Returns the aims to write with the layout. New shards are left out, because they get their aim with their
  * first row. A row that only changes its home is aimed at where it is.
  */
-function aimsOf({ cluster }: Pass, { absent }: ComputedLayout, rows: readonly Assignment[]): AimRow[] {
+function selectAimsToWrite(
+  { cluster }: Pass,
+  { absent }: ComputedLayout,
+  rows: readonly Assignment[],
+): AimRow[] {
   return rows.flatMap((row) => {
     const { shard, aim } = row;
-    const home = homeOf(row, cluster.brokers, absent);
+    const home = decideHome(row, cluster.brokers, absent);
     if (!cluster.assignments.has(shard) || (aim === undefined && home === row.home)) return [];
     return { shard, ...(aim ?? { ...afterMove(row), reason: 'balance' }), ...(home && { home }) };
   });
@@ -206,7 +213,7 @@ function isAsGood({ objective }: ComputedLayout, standing: LayoutHeader): boolea
 export function besideStanding(pass: Pass, snapshot: PlacementSnapshot): ComputedLayout | null {
   const { layout: standing, policy } = snapshot;
   const { queue } = pass.cluster;
-  const replacing = causesOf(pass).filter(({ event }) => EVENTS[event].replaces);
+  const replacing = collectCauses(pass).filter(({ event }) => EVENTS[event].replaces);
   if (standing === null || policy.approval === 'none' || queue.left.optional === 0) return null;
   if (replacing.length === 0 || replacing.some(({ event }) => event !== 'resource_created')) return null;
   if (pass.cluster.unserved.size > 0 || countsOnLaggard(queue)) return null;

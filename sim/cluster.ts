@@ -171,24 +171,25 @@ export class VirtualCluster {
   }
 
   /** Whether a leader has healthy links to a quorum of running members with healthy disks. */
-  get quorumIsWell(): boolean {
+  get quorumIsHealthy(): boolean {
     const { leader } = this;
     const member = leader === null ? null : this.member(leader);
     if (leader === null || member === null || !this.#runs(leader)) return false;
     return hasQuorum(
       member.configuration,
-      (id) => id !== this.lostMember && this.#runs(id) && this.#isLinked(leader, id) && this.disk(id).isWell,
+      (id) =>
+        id !== this.lostMember && this.#runs(id) && this.#isLinked(leader, id) && this.disk(id).isHealthy,
     );
   }
 
   /** Whether a broker could lead: it runs, is registered, has a healthy disk and reaches every node. */
-  isWell(broker: string): boolean {
+  isHealthy(broker: string): boolean {
     const { broker: running, line, disk } = this.#host(broker);
     if (!this.#runs(broker) || running?.isRegistered !== true) return false;
     return (
       this.isHeardOf(broker) &&
       line.answersToLose === 0 &&
-      disk.isWell &&
+      disk.isHealthy &&
       this.plan.members.every((id) => this.#isLinked(broker, id))
     );
   }
@@ -203,7 +204,7 @@ export class VirtualCluster {
   }
 
   #isLinked(a: string, b: string): boolean {
-    return a === b || (this.network.isWell(a, b) && this.network.isWell(b, a));
+    return a === b || (this.network.isHealthy(a, b) && this.network.isHealthy(b, a));
   }
 
   /**

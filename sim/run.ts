@@ -1,4 +1,4 @@
-import { LOOK_EVERY_MS } from '../src/node/index.ts';
+import { POLL_EVERY_MS } from '../src/node/index.ts';
 import { keptStores } from '../src/views/records-aside.ts';
 import type { StoredCopies } from './checks/copies.ts';
 import { judge } from './checks/register.ts';
@@ -8,7 +8,7 @@ import { watchTruth } from './checks/watch-truth.ts';
 import { VirtualCluster } from './cluster.ts';
 import { scheduleFaults } from './faults/families.ts';
 import { Injector } from './faults/injector.ts';
-import { revertsOf } from './faults/operator.ts';
+import { planReverts } from './faults/operator.ts';
 import {
   APPEND_BURSTS,
   BUSY_STREAMS,
@@ -166,7 +166,7 @@ class Run {
     await this.#progress();
     await world.run({ untilMs: leaderStaysFromMs(this.#cluster) });
     const leaders = this.#cluster.checks.leaderCount;
-    const operator = new Operator(this.#cluster, revertsOf(faults));
+    const operator = new Operator(this.#cluster, planReverts(faults));
     if (this.#plan.brokers.length > 0) this.#world.guard(operator.run(() => this.#settled));
     const idle = (): boolean => clients.every((client) => client.done);
     const busy = (): string => clients.flatMap(({ name, done }) => (done ? [] : [name])).join(', ');
@@ -364,7 +364,7 @@ class Run {
 
   #watchServing(): void {
     const cluster = this.#cluster;
-    cluster.copies.look(cluster.world.nowMs, cluster.leader, (broker) => cluster.isWell(broker));
+    cluster.copies.check(cluster.world.nowMs, cluster.leader, (broker) => cluster.isHealthy(broker));
     this.#world.schedule(SERVING_EVERY_MS, 'serving', () => this.#watchServing());
   }
 }
@@ -387,5 +387,5 @@ function disksHealedAtMs(cluster: VirtualCluster): number {
  * the next check of its disk, and may then rightly hand over, which takes at most an election timeout.
  */
 function leaderStaysFromMs(cluster: VirtualCluster): number {
-  return disksHealedAtMs(cluster) + LOOK_EVERY_MS + cluster.plan.settings.electionTimeoutMs;
+  return disksHealedAtMs(cluster) + POLL_EVERY_MS + cluster.plan.settings.electionTimeoutMs;
 }

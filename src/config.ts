@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { DEFAULT_LIMITS, checkedLimits } from '../raft/index.ts';
-import { ACCESS_FLAGS, accessConfigOf, accessFlags, type AccessConfig } from './access/index.ts';
+import { ACCESS_FLAGS, buildAccessConfig, accessFlags, type AccessConfig } from './access/index.ts';
 import { exactDuration, parseDurationMs } from './platform/text/durations.ts';
 import { isLoopback, parseAddress } from './platform/net/address.ts';
 import { parseBytes } from './platform/text/byte-sizes.ts';
@@ -246,7 +246,7 @@ export function readServeConfig(
   environment: Readonly<Record<string, string | undefined>>,
 ): ServeConfig {
   const given = Object.fromEntries(
-    SERVE_OPTIONS.map((each) => [each.key, valueOf(each, flags, environment)]),
+    SERVE_OPTIONS.map((each) => [each.key, parseValue(each, flags, environment)]),
   );
   const parsed = serveSchema.safeParse(given);
   if (!parsed.success) {
@@ -265,7 +265,7 @@ export function readServeConfig(
     dataDir,
     initialClusterState,
     logLevel,
-    tls: tlsOf(parsed.data),
+    tls: parseTls(parsed.data),
     allowedHosts: rest.allowedHosts,
     maxConnectionsPerAddress: rest.maxConnectionsPerAddress,
     nodeId,
@@ -275,7 +275,7 @@ export function readServeConfig(
     holdClusterVersion: rest.holdClusterVersion,
     raft: { heartbeatMs: raftHeartbeatMs, electionTimeoutMs },
     broker: { heartbeatMs, leaseMs, expiryMs, marginMs, loadWindowMs },
-    access: accessConfigOf(rest, rest.tlsDir !== ''),
+    access: buildAccessConfig(rest, rest.tlsDir !== ''),
     maxStateBytes: rest.maxStateBytes,
   };
   checkRelations(config);
@@ -283,7 +283,7 @@ export function readServeConfig(
   return config;
 }
 
-function tlsOf({
+function parseTls({
   tlsDir,
   peerTls,
   clientTls,
@@ -301,7 +301,7 @@ function tlsOf({
   throw invalid('--peer-tls, --client-tls and --peer-names need --tls-dir');
 }
 
-function valueOf(
+function parseValue(
   option: ServeOption,
   flags: Readonly<Record<string, unknown>>,
   environment: Readonly<Record<string, string | undefined>>,

@@ -36,7 +36,7 @@ export function defineServe(command: CliCommand, environment: CliEnvironment): v
       'serve --node-id n1 --cluster-id demo --members n1=127.0.0.1:7501 --data-dir n1 --initial-cluster-state new',
     )
     .action(async (flags: Record<string, unknown>) => {
-      throw new CliExit(await serve(configOf(command, flags), environment));
+      throw new CliExit(await serve(readConfig(command, flags), environment));
     });
   for (const { flag, value, environment, description, fallback } of SERVE_OPTIONS) {
     const ending = fallback === null || fallback === '' ? '' : `; default ${fallback}`;
@@ -47,7 +47,7 @@ export function defineServe(command: CliCommand, environment: CliEnvironment): v
 }
 
 /** Reports a missing or invalid option as a usage error, like every other command. */
-function configOf(command: CliCommand, flags: Readonly<Record<string, unknown>>): ServeConfig {
+function readConfig(command: CliCommand, flags: Readonly<Record<string, unknown>>): ServeConfig {
   try {
     return readServeConfig(flags, process.env);
   } catch (error) {

@@ -26,8 +26,16 @@ const { values } = parseArgs({
     release: { type: 'string' },
   },
 });
-const { filesOf, nameOf, ONLY, planReassignment, readLogDirs, readTopics, summaryOf, writePlan } =
-  await built<typeof Kafka>('src/kafka/index.js', values.release);
+const {
+  renderFiles: filesOf,
+  nameOf,
+  ONLY,
+  planReassignment,
+  readLogDirs,
+  readTopics,
+  summarisePlan: summaryOf,
+  writePlan,
+} = await built<typeof Kafka>('src/kafka/index.js', values.release);
 const brokers = Number(values.brokers);
 const topicSizes = values['topic-sizes'].split(',').map(Number);
 const only = ONLY.find((each) => each === values.only);

@@ -6,11 +6,11 @@ import { parseArgs } from 'node:util';
 import { simulate, type ClusterFile } from '../../placement/index.ts';
 import { broker, snapshot } from '../../tests/placement/support/rows.ts';
 import { levelCluster, skewed, SKEWS } from '../../tests/placement/support/skewed.ts';
-import { layout, loadLevels, type ComputedLayout } from '../../placement/layout/index.ts';
+import { layout, measureLoadRatios, type ComputedLayout } from '../../placement/layout/index.ts';
 import { LayoutInput } from '../../placement/layout/input/input.ts';
-import { aboveFairShare, limitOf } from '../../placement/layout/load/levels.ts';
-import { levelLoad } from '../../placement/layout/load/stage.ts';
-import { targetsOf } from '../../placement/layout/rules/targets.ts';
+import { aboveFairShare, toleranceToRatio } from '../../placement/layout/load/ratios.ts';
+import { balanceLoad } from '../../placement/layout/load/stage.ts';
+import { computeTargets } from '../../placement/layout/rules/targets.ts';
 
 const ON = { loadTolerance: 5 };
 const { values } = parseArgs({
@@ -44,9 +44,9 @@ for (const shards of [12, 100]) {
   const level = levelCluster({ brokers: 100, streams: Math.round(shardCount / shards), shards }, ON);
   for (const skew of [0.5, 0.8, 1]) {
     const input = new LayoutInput(snapshot(skewed(level, 'load', { skew, seed: 1 })));
-    const targets = targetsOf(input);
+    const targets = computeTargets(input);
     const proofs = { fewestMoves: null, fewestCopies: 0, leadersFit: false };
-    const { made, ms } = timed(() => levelLoad(input, targets, { places: input, proofs }).load!);
+    const { made, ms } = timed(() => balanceLoad(input, targets, { places: input, proofs }).load!);
     const ratios = `${made.ratios.before.toFixed(2)} | ${made.ratios.after.toFixed(2)}`;
     console.log(`| ${shards}, ${skew} | ${ratios} | ${made.handedOver.size} | ${ms} ms |`);
   }
@@ -69,12 +69,12 @@ for (const size of [
 }
 
 function ratioOf(file: ClusterFile): number {
-  return loadLevels(file)?.busiest.ratio ?? NaN;
+  return measureLoadRatios(file)?.busiest.ratio ?? NaN;
 }
 
 /** How many brokers are above their fair share by more than the tolerance. */
 function aboveShareOf(file: ClusterFile): number {
-  return aboveFairShare(loadLevels(file)?.brokers ?? [], limitOf(ON.loadTolerance)).length;
+  return aboveFairShare(measureLoadRatios(file)?.brokers ?? [], toleranceToRatio(ON.loadTolerance)).length;
 }
 
 /** The median, and the range if there is one. */

@@ -3,8 +3,8 @@ export type { Pin } from './input/input.ts';
 export { layout, type ComputedLayout } from './layout.ts';
 export { leadersForLoad } from './load/alone.ts';
 export { loadText } from './load/texts.ts';
-export { limitOf, LoadCount, loadLevels, type LoadLevels } from './load/levels.ts';
-export { Balance, levelsOf } from './report/levels.ts';
+export { toleranceToRatio, LoadCount, measureLoadRatios, type LoadRatios } from './load/ratios.ts';
+export { Balance, measureLevels } from './report/levels.ts';
 export { PLACED, reasons, type Reasons } from './report/reasons.ts';
 export {
   SHARE_ROLES,
@@ -15,4 +15,4 @@ export {
 } from './report/share-table.ts';
 export { NO_CAP, shares, type Shares } from './input/shares.ts';
 export type { ShardAim } from './report/aims.ts';
-export { zoneTradeOf } from './report/zone-trade.ts';
+export { estimateZoneTrade } from './report/zone-trade.ts';

@@ -19,16 +19,16 @@
  *    there.
  */
 import type { Cost, Findings, LayoutHeader, Objective, PlacementSnapshot } from '../model/index.ts';
-import { levelDisks, sizeConflicts } from './disks/stage.ts';
+import { balanceDisks, sizeConflicts } from './disks/stage.ts';
 import { LayoutInput, type LateReports, type LayoutLocks } from './input/input.ts';
 import type { Places } from './input/sets.ts';
 import type { LoadRatios } from './load/findings.ts';
-import { levelLoad } from './load/stage.ts';
-import { pricesOf, type Prices } from './price/price.ts';
+import { balanceLoad } from './load/stage.ts';
+import { computePrices, type Prices } from './price/price.ts';
 import { keepToBudget } from './price/stage.ts';
-import { aimsOf, firstLeaders, type ShardAim } from './report/aims.ts';
-import { conflictsOf, ruleConflictsOf } from './report/conflicts.ts';
-import { figuresOf, type FinalPlaces, type LayoutFigures } from './report/figures.ts';
+import { listAims, firstLeaders, type ShardAim } from './report/aims.ts';
+import { findZoneConflicts, findRuleConflicts } from './report/conflicts.ts';
+import { computeFigures, type FinalPlaces, type LayoutFigures } from './report/figures.ts';
 import { Reasons } from './report/reasons.ts';
 import { listUnmet } from './report/unmet.ts';
 import { makesCopies, snapshotWithoutAbsence, withAbsence } from './rules/absence.ts';
@@ -36,15 +36,15 @@ import { admit, type AdmissionResult } from './rules/admission.ts';
 import { fitsInTheEnd, misplacedAboveCaps } from './rules/caps.ts';
 import { touchedShards } from './rules/classes.ts';
 import { fitLeaders } from './rules/hand-overs.ts';
-import { improves, objectiveOf } from './rules/objective.ts';
+import { improves, measureObjective } from './rules/objective.ts';
 import { evenPairs, spreadNewShards } from './rules/pairs.ts';
 import { search, shouldRegain } from './rules/search.ts';
-import { memoized, regaining, targetsOf } from './rules/targets.ts';
+import { memoized, regaining, computeTargets } from './rules/targets.ts';
 import { wholeSets } from './rules/whole-sets.ts';
 import type { Stage, Staged } from './stage.ts';
 
 /** The stages that refine the result of the search by count, in the order in which they run. */
-const STAGES: readonly Stage[] = [evenPairs, levelDisks, keepToBudget, fitLeaders, levelLoad];
+const STAGES: readonly Stage[] = [evenPairs, balanceDisks, keepToBudget, fitLeaders, balanceLoad];
 
 /** Where every shard should be. */
 export interface ComputedLayout extends Findings, LayoutFigures, Prices {
@@ -89,18 +89,18 @@ export function layout(
   locks?: LayoutLocks,
 ): ComputedLayout {
   const input = new LayoutInput(snapshot, reports, locks);
-  return layoutOf(admit(input, { reserves: true })) ?? layoutOf(admit(input))!;
+  return computeLayout(admit(input, { reserves: true })) ?? computeLayout(admit(input))!;
 }
 
 /**
  * Computes the layout for the admitted shards. Returns `null` if the reserved shards do not fit after all,
  * because they must not take capacity from shards that exist.
  */
-function layoutOf(
+function computeLayout(
   { admitted, waits }: AdmissionResult,
-  targets = targetsOf(admitted),
+  targets = computeTargets(admitted),
 ): ComputedLayout | null {
-  const before = objectiveOf(admitted, targets, admitted);
+  const before = measureObjective(admitted, targets, admitted);
   let start = withAbsence(admitted, targets);
   // While a broker is absent, copies for balance are skipped, but that must not stall a join. A second layout
   // without the absence shows whether copies are due anyway. No broker is absent in that layout, so the
@@ -109,14 +109,16 @@ function layoutOf(
   if (allPresent !== null && makesCopies(start, layout(allPresent).aims))
     start = start.with({ skipBalancingCopies: undefined });
   const found = search(start, targets);
-  if (shouldRegain(found, targets)) return layoutOf({ admitted, waits }, regaining(admitted, targets));
+  if (shouldRegain(found, targets)) return computeLayout({ admitted, waits }, regaining(admitted, targets));
   const { cluster, places, proofs } = found;
   if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, places)) return null;
   spreadNewShards(cluster, targets, places);
   const whole = { leader: places.leader, copies: wholeSets(cluster, targets, places) };
   if (cluster.reserved.size > 0 && misplacedAboveCaps(cluster, whole.copies).some((count) => count > 0))
     return null;
-  const measured = memoized((own: Places) => (own === cluster ? before : objectiveOf(cluster, targets, own)));
+  const measured = memoized((own: Places) =>
+    own === cluster ? before : measureObjective(cluster, targets, own),
+  );
   const returns = [...cluster.preferredLeaders].some(
     ([s, b]) => whole.leader[s] === b && cluster.leader[s] !== b,
   );
@@ -136,12 +138,12 @@ function layoutOf(
     objective: measured(chosen),
   };
   return {
-    aims: aimsOf(cluster, targets, end, load?.handedOver),
+    aims: listAims(cluster, targets, end, load?.handedOver),
     awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),
     absent: cluster.absent.map((b) => cluster.brokers.id(b)),
     reasons: new Reasons(cluster, targets),
-    ...figuresOf(cluster, targets, end, staged.proofs),
-    ...pricesOf(cluster, targets, end),
+    ...computeFigures(cluster, targets, end, staged.proofs),
+    ...computePrices(cluster, targets, end),
     ...(deferred && { deferred }),
     objective: { before, after: end.objective },
     ...(load && { load: load.ratios }),
@@ -149,8 +151,8 @@ function layoutOf(
     waiting: waits.waiting,
     unplaceable: waits.unplaceable,
     conflicts: [
-      ...conflictsOf(cluster, targets),
-      ...ruleConflictsOf(cluster, targets, end, waits),
+      ...findZoneConflicts(cluster, targets),
+      ...findRuleConflicts(cluster, targets, end, waits),
       ...(load?.conflicts ?? []),
       ...sizeConflicts(cluster, targets, end),
     ],

@@ -130,7 +130,7 @@ export function guardedActs(): string[] {
 }
 
 /** Returns the acts that cannot be undone in a change of a resource's settings. */
-export function finalActsOf(before: Resource, after: Resource): FinalAct[] {
+export function findFinalActs(before: Resource, after: Resource): FinalAct[] {
   const acts: FinalAct[] = [];
   if (before.exclusive !== false && after.exclusive === false) acts.push('endExclusivity');
   if (after.shards > before.shards) acts.push('addShards');

@@ -48,7 +48,7 @@ export function deployAmong(workers: readonly Broker[], nowMs: number): Deploy |
   if (serving.every((worker) => releaseOf(worker) === releaseOf(serving[0]))) return null;
   const shrankAtMs = ({ lastStopMs, lastJoinMs }: Times): number =>
     lastStopMs > lastJoinMs ? lastStopMs : 0;
-  const times = timesOf(workers, nowMs);
+  const times = collectReleaseTimes(workers, nowMs);
   const [newest] = times
     .filter(({ lastJoinMs }) => lastJoinMs > 0)
     .sort(
@@ -84,7 +84,7 @@ function haveStartedTogether(times: readonly Times[], lastStopMs: number): boole
   );
 }
 
-function timesOf(workers: readonly Broker[], nowMs: number): Times[] {
+function collectReleaseTimes(workers: readonly Broker[], nowMs: number): Times[] {
   const byRelease = new Map<string, Times>();
   for (const worker of workers) {
     const { registeredAtMs, downSinceMs, shutdown, drain, damping, untried } = worker;

@@ -44,7 +44,7 @@ export function failingReleases(
   traffic: readonly WorkerTraffic[],
 ): FailingRelease[] {
   if (!traffic.some((each) => each.failed > 0 || each.isUnreachable)) return [];
-  const all = releasesOf(brokers, traffic);
+  const all = sumByRelease(brokers, traffic);
   return all.flatMap((own) => {
     const failsRequests = failsNearlyAll(own);
     if (!failsRequests && !isUnreachable(own)) return [];
@@ -65,7 +65,7 @@ export function failsNearlyAll({ requests, failed }: Pick<WorkerTraffic, 'reques
 
 /** Returns the releases that run beside an older release of the same resource. */
 export function newerReleases(brokers: Iterable<Broker>): ServiceRelease[] {
-  const all = releasesOf(brokers, []);
+  const all = sumByRelease(brokers, []);
   return all.filter((own) =>
     all.some(({ resource, sinceMs }) => resource === own.resource && sinceMs < own.sinceMs),
   );
@@ -75,7 +75,7 @@ function isUnreachable({ reachable, unreachable }: Release): boolean {
   return unreachable > reachable;
 }
 
-function releasesOf(brokers: Iterable<Broker>, traffic: readonly WorkerTraffic[]): Release[] {
+function sumByRelease(brokers: Iterable<Broker>, traffic: readonly WorkerTraffic[]): Release[] {
   const byWorker = new Map(traffic.map((each) => [each.broker, each]));
   const releases = new Map<string, Release>();
   for (const worker of [...brokers].filter(isServing)) {

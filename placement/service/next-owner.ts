@@ -3,19 +3,19 @@ import {
   compareStrings,
   isSuccessor,
   splitShard,
-  successorsOf,
+  listSuccessors,
   whyNoNewLeaders,
   type Assignment,
   type Broker,
   type Suspicion,
 } from '../model/index.ts';
-import { portionsOf, type Portion } from './portions.ts';
+import { dividePortions, type Portion } from './portions.ts';
 import type { Service, ServicePass } from './service.ts';
 import { isIndependentOf } from './blame.ts';
 import type { PassView } from './pass-view.ts';
 import { resourcesOf } from './services.ts';
 import { isSpare } from './spare.ts';
-import { bestOf, compareRanks, successorRank, type Rank } from './standing.ts';
+import { pickBest, compareRanks, successorRank, type Rank } from './standing.ts';
 
 /**
  * The progress of one pass in dividing the shards of a resource's stopping workers among the other workers.
@@ -50,7 +50,7 @@ export class Successors {
   }
 
   count({ shard }: Assignment, id: string): void {
-    const portion = this.#divisionOf(shard).portions?.findLast((each) => each.id === id);
+    const portion = this.#getDivision(shard).portions?.findLast((each) => each.id === id);
     if (portion !== undefined) portion.left--;
   }
 
@@ -62,7 +62,7 @@ export class Successors {
    */
   choose(row: Assignment, aim: string | undefined, hasSlot = (_id: string) => true): string | undefined {
     const { brokers } = this.#pass.cluster;
-    const division = this.#divisionOf(row.shard);
+    const division = this.#getDivision(row.shard);
     const isAimed =
       division.service.deploy === null &&
       aim !== undefined &&
@@ -106,7 +106,7 @@ export class Successors {
     const pass = this.#pass;
     const { cluster } = pass;
     const ranked = this.#candidates(row).map((id) => ({ id, drawbacks: this.#drawbacks(row, id) }));
-    const least = leastOf(ranked.map(({ drawbacks }) => drawbacks));
+    const least = lowestRank(ranked.map(({ drawbacks }) => drawbacks));
     const takers = ranked
       .filter(({ drawbacks }) => compareRanks(drawbacks, least) === 0)
       .map(({ id }) => ({
@@ -119,7 +119,7 @@ export class Successors {
     const shards = service.workers
       .filter(({ shutdown }) => shutdown === 'stopping')
       .reduce((sum, { id }) => sum + service.shardsOf(id), 0);
-    return portionsOf(takers, shards).reverse();
+    return dividePortions(takers, shards).reverse();
   }
 
   #best(row: Assignment, aim: string | undefined): string | undefined {
@@ -136,10 +136,10 @@ export class Successors {
    */
   #candidates(row: Assignment): string[] {
     const { brokers } = this.#pass.cluster;
-    const division = this.#divisionOf(row.shard);
+    const division = this.#getDivision(row.shard);
     const isForAny = this.#isForAnyWorker(row);
     if (isForAny && division.isEmpty) return [];
-    const found = successorsOf(row, brokers);
+    const found = listSuccessors(row, brokers);
     if (isForAny) division.isEmpty = found.length === 0;
     return found.filter((id) => this.#mayTake(row, id));
   }
@@ -151,7 +151,7 @@ export class Successors {
 
   #drawbacks(row: Assignment, id: string): Rank {
     const pass = this.#pass;
-    const { service } = this.#divisionOf(row.shard);
+    const { service } = this.#getDivision(row.shard);
     return successorRank(pass.cluster.brokers.get(id)!, {
       deploy: service.deploy,
       hasFailedThere: row.failed?.on.includes(id) === true,
@@ -162,7 +162,7 @@ export class Successors {
     });
   }
 
-  #divisionOf(shard: string): Division {
+  #getDivision(shard: string): Division {
     const { resource } = splitShard(shard);
     let division = this.#divisions.get(resource);
     if (division === undefined) {
@@ -181,7 +181,7 @@ export class Successors {
  * Chooses the worker that gets a shard from a worker over its quota. The `takers` are all under their share.
  */
 export function ownerForSurplus(service: Service, takers: readonly Broker[]): Broker | undefined {
-  return bestOf(takers, (to) => [...successorRank(to, service), service.shardsOf(to.id) / to.weight]);
+  return pickBest(takers, (to) => [...successorRank(to, service), service.shardsOf(to.id) / to.weight]);
 }
 
 /**
@@ -211,7 +211,7 @@ export function ownerForSuspect(
   { row, suspicion, isLast, dealt }: Suspect,
 ): Broker | undefined {
   const { crashes, independent } = suspicion;
-  return bestOf(able, (worker) => [
+  return pickBest(able, (worker) => [
     Number(worker.untried === true),
     // Prefer an empty spare. The spare counts as empty even if the suspect's own row still names it as the
     // leader.
@@ -230,12 +230,12 @@ export function ownerForSuspect(
  * workers it takes the next by id, so a shard that fails on several workers does not swing between two.
  */
 export function ownerForGivenUp(row: Assignment, brokers: ReadonlyMap<string, Broker>): string | undefined {
-  return bestOf(successorsOf(row, brokers).sort(), (id) => [
+  return pickBest(listSuccessors(row, brokers).sort(), (id) => [
     ...successorRank(brokers.get(id)!, { deploy: null }),
     Number(id < row.leader),
   ]);
 }
 
-function leastOf(ranks: readonly Rank[]): Rank {
+function lowestRank(ranks: readonly Rank[]): Rank {
   return ranks.reduce((least, rank) => (compareRanks(rank, least) < 0 ? rank : least), ranks[0] ?? []);
 }

@@ -29,10 +29,11 @@ const HALVINGS = 48;
  *
  * @returns the portions that are not empty, starting with that of the emptiest worker
  */
-export function portionsOf(takers: readonly Taker[], shards: number): Portion[] {
-  const upTo = (level: number, { weight, has, free }: Taker): number =>
-    Math.max(0, Math.min(free, Math.ceil(level * weight) - has));
-  const sumUpTo = (level: number): number => takers.reduce((sum, taker) => sum + upTo(level, taker), 0);
+export function dividePortions(takers: readonly Taker[], shards: number): Portion[] {
+  const upTo = (perWeight: number, { weight, has, free }: Taker): number =>
+    Math.max(0, Math.min(free, Math.ceil(perWeight * weight) - has));
+  const sumUpTo = (perWeight: number): number =>
+    takers.reduce((sum, taker) => sum + upTo(perWeight, taker), 0);
   let low = 0;
   let high = takers.reduce((most, { has, weight }) => Math.max(most, (has + shards + 1) / weight), 0);
   for (let step = 0; step < HALVINGS; step++) {

@@ -1,7 +1,7 @@
 import { isLive, type Broker } from '../model/index.ts';
 import type { Deploy } from './deploy.ts';
 import type { PassView } from './pass-view.ts';
-import { isSound } from './standing.ts';
+import { isInGoodStanding } from './standing.ts';
 
 /** No worker keeps more than this many times its equal share, whatever the standings of the workers are. */
 const MOST_SHARES = 2;
@@ -73,7 +73,7 @@ export class Quotas {
       (worker) =>
         isLive(worker) &&
         worker.shutdown === undefined &&
-        (isSound(worker) || cluster.leadershipsIn(this.#service.resource, worker.id) > 0),
+        (isInGoodStanding(worker) || cluster.leadershipsIn(this.#service.resource, worker.id) > 0),
     );
     const best = zones.find((zone) => staying.some((worker) => worker.zone === zone));
     const workers = best === undefined ? staying : staying.filter(({ zone }) => zone === best);

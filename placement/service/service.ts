@@ -1,4 +1,4 @@
-import { arrivalsOf, isLive, type Arrivals, type Assignment, type Broker } from '../model/index.ts';
+import { computeArrivals, isLive, type Arrivals, type Assignment, type Broker } from '../model/index.ts';
 import { deployAmong, type Deploy } from './deploy.ts';
 import type { PassView } from './pass-view.ts';
 import { Quotas } from './quotas.ts';
@@ -48,7 +48,7 @@ export class Service {
   balancesAtMs(broker: Broker): number {
     const { cluster, nowMs } = this.#pass;
     if (cluster.facts.layout?.because.some(({ event }) => event === 'rebalance') === true) return 0;
-    this.#arrivals ??= arrivalsOf(cluster.resources.get(this.resource)!, this.workers, {
+    this.#arrivals ??= computeArrivals(cluster.resources.get(this.resource)!, this.workers, {
       ...cluster.facts,
       nowMs,
     });

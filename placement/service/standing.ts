@@ -39,7 +39,7 @@ export function placeOf(
 }
 
 /** Whether nothing is known against a worker, and no operator keeps shards from it. */
-export function isSound(worker: Broker): boolean {
+export function isInGoodStanding(worker: Broker): boolean {
   return worker.untried !== true && whyNoNewLeaders(worker) === null;
 }
 
@@ -70,7 +70,7 @@ export function successorRank(candidate: Broker, known: Circumstances): Rank {
     known.failedMoves ?? 0,
     // The deploy is left out here and counts last, because a worker that the deploy replaces is still better
     // than a worker that fails or is full. A cordoned broker ranks with the damped workers.
-    Math.max(placeOf(candidate, { ...known, deploy: null }), isSound(candidate) ? 0 : DAMPED_PLACE),
+    Math.max(placeOf(candidate, { ...known, deploy: null }), isInGoodStanding(candidate) ? 0 : DAMPED_PLACE),
     Number(known.isFailing === true),
     Number(known.isFull === true),
     placeOf(candidate, known),
@@ -83,7 +83,7 @@ export function compareRanks(a: Rank, b: Rank): number {
 }
 
 /** Returns the first of the candidates with the lowest rank. */
-export function bestOf<T>(candidates: Iterable<T>, rankOf: (candidate: T) => Rank): T | undefined {
+export function pickBest<T>(candidates: Iterable<T>, rankOf: (candidate: T) => Rank): T | undefined {
   let best: { readonly candidate: T; readonly rank: Rank } | undefined;
   for (const candidate of candidates) {
     const rank = rankOf(candidate);

@@ -21,7 +21,7 @@ export function resolveFull(pass: Pass, blocked: readonly QueuedMove[]): void {
   );
   // Prefer the detour of a follower, because a leader's detour would move the leadership twice.
   const leads = ({ row, drops }: QueuedMove): number => Number(drops === row.leader);
-  for (const entry of ringOf(pass, blocked).sort((a, b) => leads(a) - leads(b))) {
+  for (const entry of findRing(pass, blocked).sort((a, b) => leads(a) - leads(b))) {
     const { row, drops } = entry;
     const zones = (id: string): number =>
       zonesOf([id, ...row.replicas.filter((one) => one !== drops)], brokers);
@@ -54,7 +54,7 @@ export function resolveFull(pass: Pass, blocked: readonly QueuedMove[]): void {
  * Finds a ring among the blocked moves, in which each move waits for the next move to free its destination.
  * Returns an empty list if there is no ring.
  */
-function ringOf({ cluster }: Pass, blocked: readonly QueuedMove[]): QueuedMove[] {
+function findRing({ cluster }: Pass, blocked: readonly QueuedMove[]): QueuedMove[] {
   // Only a broker that is exactly at its cap can be part of a ring. A broker above its cap is still full
   // after one copy has left.
   let open = blocked.filter(

@@ -9,5 +9,5 @@ export { obstacleTo, startMoves } from './start.ts';
 export { handOverForShutdown } from './shutdown.ts';
 export { handOverAll, spreadSuspects } from './service-moves.ts';
 export { stopWait } from './stopped.ts';
-export { settlingOf } from './settling.ts';
+export { decideSettling } from './settling.ts';
 export { cutOvers } from './cut-over.ts';

@@ -2,7 +2,7 @@ import {
   compareStrings,
   isOptional,
   MAX_COUNTER,
-  routeOf,
+  planRoute,
   splitShard,
   type Assignment,
   type Broker,
@@ -119,12 +119,12 @@ export class MoveQueue {
   /** Replaces the moves of a shard by those of its new row. */
   update(shard: string, row: Assignment | undefined): void {
     for (const entry of this.#entries.get(shard) ?? []) {
-      this.#laneOf(entry).splice(this.#placeOf(entry), 1);
+      this.#laneOf(entry).splice(this.#findPlace(entry), 1);
       this.#count(entry, -1);
     }
     this.#entries.delete(shard);
     if (row === undefined) return;
-    for (const entry of this.#enter(row)) this.#laneOf(entry).splice(this.#placeOf(entry), 0, entry);
+    for (const entry of this.#enter(row)) this.#laneOf(entry).splice(this.#findPlace(entry), 0, entry);
   }
 
   #enter(row: Assignment): readonly QueuedMove[] {
@@ -137,7 +137,7 @@ export class MoveQueue {
     ): QueuedMove => {
       return { role, from, to, drops, reason, adds, row, copied, isDurable, index, resource, number };
     };
-    const entries = routeOf(row, this.#rows.brokers, this.#rows.resources.get(resource) ?? {}).map(
+    const entries = planRoute(row, this.#rows.brokers, this.#rows.resources.get(resource) ?? {}).map(
       (leg, index) => {
         // A failed attempt may have left a copy that has not caught up. The move must then still copy data,
         // although it adds no replica.
@@ -167,7 +167,7 @@ export class MoveQueue {
     return copied ? this.lanes.copies : this.lanes.handOvers;
   }
 
-  #placeOf(entry: QueuedMove): number {
+  #findPlace(entry: QueuedMove): number {
     const lane = this.#laneOf(entry);
     let low = 0;
     let high = lane.length;

@@ -1,6 +1,6 @@
 import {
   compareStrings,
-  conditionOf,
+  rankCopyHealth,
   shardKey,
   zonesOf,
   type Assignment,
@@ -40,7 +40,7 @@ export function dropAtCutOver(
   );
   const candidates = others.map((id) => ({
     id,
-    condition: conditionOf(row, id, cluster.brokers, resource),
+    condition: rankCopyHealth(row, id, cluster.brokers, resource),
     isAimedAt: Number(row.aim?.replicas.includes(id) === true),
     zonesLeft: zonesOf([to, ...others.filter((other) => other !== id)], cluster.brokers),
     copies: rows.filter((other) => other?.replicas.includes(id)).length,

@@ -29,7 +29,7 @@ export interface Settling {
  * resources has their short settle time. But one layout answers all events, so while an event for durable
  * resources is waiting, the other events wait with it.
  */
-export function settlingOf(cluster: Cluster, events: readonly PendingEvent[], nowMs: number): Settling {
+export function decideSettling(cluster: Cluster, events: readonly PendingEvent[], nowMs: number): Settling {
   const { policy } = cluster.facts;
   const usual: PendingEvent[] = [];
   const quick: PendingEvent[] = [];
@@ -101,7 +101,7 @@ function ownSettleMs(cluster: Cluster, cause: Cause, nowMs: number): number | nu
   for (const resource of concerned(cluster, cause)) {
     if (!hasOwnPace(resource, cluster.facts)) return null;
     const { settleMs: own } = paceOf(resource, policy);
-    // A join waits here for at most the policy's time. `arrivalsOf` enforces the rest of a resource's longer
+    // A join waits here for at most the policy's time. `computeArrivals` enforces the rest of a resource's longer
     // time, so that other resources do not wait for it.
     const settleMs = isJoin(cause) ? Math.min(own, policyInForce(policy).ephemeralSettleMs) : own;
     const workers =

@@ -25,7 +25,7 @@ export type DepartureAction = { readonly broker: string } & (
 /** Applies the event, or returns why the cluster refuses it. */
 export function depart(cluster: WhatIfCluster, broker: Broker, action: DepartureAction): string | null {
   if (action.type === 'evict') {
-    const cost = costOf(cluster, broker);
+    const cost = measureEvictionCost(cluster, broker);
     if (cost.refusal !== null && !action.force) return cost.refusal;
     putGone(cluster, evicted(broker, 'operator', cluster.nowMs));
   } else if (action.type === 'readmit') cluster.putBroker(readmitted(broker));
@@ -45,14 +45,14 @@ export function depart(cluster: WhatIfCluster, broker: Broker, action: Departure
 function evictUnresponsive(cluster: WhatIfCluster, broker: Broker): string | null {
   const spared = policyInForce(cluster.facts.policy).evictUnresponsive
     ? (evictionUnderWay(cluster.brokers.values(), (id) => cluster.copiesOn(id) > 0) ??
-      costOf(cluster, broker).text)
+      measureEvictionCost(cluster, broker).text)
     : 'evictUnresponsive is off';
   if (spared !== null) return `the cluster would not evict ${broker.id}: ${spared}`;
   putGone(cluster, evicted(broker, 'unresponsive', cluster.nowMs));
   return null;
 }
 
-function costOf(cluster: WhatIfCluster, { id }: Broker): EvictionCost {
+function measureEvictionCost(cluster: WhatIfCluster, { id }: Broker): EvictionCost {
   const cost = new EvictionCost(id, cluster.brokers);
   for (const row of cluster.rowsOn(id)) cost.add(row, cluster.resourceOf(row.shard));
   return cost;

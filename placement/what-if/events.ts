@@ -122,12 +122,12 @@ export class EventRefused extends Error {
  */
 export function applyAction(cluster: WhatIfCluster, action: WhatIfAction): readonly Step[] {
   if (action.type === 'move') {
-    return rowsOf(cluster, action.shard).map(({ shard }) =>
+    return matchRows(cluster, action.shard).map(({ shard }) =>
       carryOut(cluster, operatorMove(cluster.snapshot(), cluster.reports(), { ...action, shard })),
     );
   }
   if (action.type === 'cancel') {
-    return rowsOf(cluster, action.shard).map(({ shard }) => {
+    return matchRows(cluster, action.shard).map(({ shard }) => {
       const step = carryOut(cluster, operatorCancel(cluster.snapshot(), cluster.reports(), shard));
       const scope = { scope: 'shard', name: shard } as const;
       setStops(cluster, scope, withCancellation(cluster.stops, scope));
@@ -199,7 +199,7 @@ function applyChange(
     case 'measure':
       return measure(cluster, action.shards);
     case 'inSync':
-      for (const row of rowsOf(cluster, action.shard)) setInSync(cluster, row, action.inSync);
+      for (const row of matchRows(cluster, action.shard)) setInSync(cluster, row, action.inSync);
   }
 }
 
@@ -374,7 +374,10 @@ function measure(cluster: WhatIfCluster, changes: readonly MeasureChange[]): voi
   let hasNewLoad = false;
   let hasNewSize = false;
   for (const change of changes) {
-    for (const { load: oldLoad = null, sizeBytes: oldSize = null, ...row } of rowsOf(cluster, change.shard)) {
+    for (const { load: oldLoad = null, sizeBytes: oldSize = null, ...row } of matchRows(
+      cluster,
+      change.shard,
+    )) {
       const { load = oldLoad, sizeBytes = oldSize } = change;
       hasNewLoad ||= load !== oldLoad;
       hasNewSize ||= sizeBytes !== oldSize;
@@ -400,7 +403,7 @@ function resourceAt(cluster: WhatIfCluster, key: string): Resource {
 }
 
 /** The assignments that a pattern names: one shard, or `<resource>/*`. */
-function rowsOf(cluster: WhatIfCluster, pattern: string): Assignment[] {
+function matchRows(cluster: WhatIfCluster, pattern: string): Assignment[] {
   const every = pattern.endsWith('/*') ? pattern.slice(0, -2) : null;
   if (every === null) {
     const row = cluster.assignments.get(pattern);

@@ -18,8 +18,8 @@ import {
   wholePolicy,
   type ZoneRisk,
 } from '../model/index.ts';
-import { levelsOf } from '../layout/index.ts';
-import { plan, planOf } from '../plan.ts';
+import { measureLevels } from '../layout/index.ts';
+import { plan, planCluster } from '../plan.ts';
 import { Planner } from '../planner.ts';
 import type { Cluster } from '../walk/index.ts';
 import { applyAction, EventRefused, type WhatIfAction, type WhatIfRows } from './events.ts';
@@ -128,7 +128,7 @@ export function simulate(
   const phases: Phase[] = [];
   const events = [null, ...given];
   for (const [i, event] of events.entries()) {
-    const lossesBefore = (phases.at(-1)?.levels ?? levelsOf(cluster.snapshot())).zoneLosses;
+    const lossesBefore = (phases.at(-1)?.levels ?? measureLevels(cluster.snapshot())).zoneLosses;
     const byHand = event === null ? [] : happen(cluster, event, i);
     log.update();
     const untilMs = cluster.nowMs + (events[i + 1]?.afterMs ?? Infinity);
@@ -179,7 +179,7 @@ export function planFile(
   const snapshot = cluster.snapshot();
   const due = new DueLater(snapshot);
   if (due.needsAssignments) for (const row of snapshot.assignments) due.add(row);
-  return Object.assign(planOf(cluster, snapshot, cluster.reports()), { later: due.list() });
+  return Object.assign(planCluster(cluster, snapshot, cluster.reports()), { later: due.list() });
 }
 
 function whole(given: ClusterFile): ClusterFile {

@@ -66,7 +66,7 @@ interface Draft {
   readonly removed: Set<MemberId>;
 }
 
-function draftOf(configuration: Configuration, outgoing: readonly MemberId[]): Draft {
+function beginDraft(configuration: Configuration, outgoing: readonly MemberId[]): Draft {
   return {
     voters: new Set(configuration.voters),
     outgoing: new Set(outgoing),
@@ -130,7 +130,7 @@ export function simpleChange(
 ): Configuration {
   if (isJoint(configuration))
     throw new ConfigurationRefusal('a joint configuration must be left before another change');
-  const draft = draftOf(configuration, []);
+  const draft = beginDraft(configuration, []);
   for (const change of changes) applyChange(draft, change);
   const next = finish(draft);
   const changed =
@@ -149,7 +149,7 @@ export function enterJoint(
   if (isJoint(configuration)) throw new ConfigurationRefusal('the configuration is already joint');
   if (configuration.voters.length === 0)
     throw new ConfigurationRefusal('a configuration without voters cannot become joint');
-  const draft = draftOf(configuration, configuration.voters);
+  const draft = beginDraft(configuration, configuration.voters);
   for (const change of changes) applyChange(draft, change);
   return finish(draft);
 }

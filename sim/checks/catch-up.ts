@@ -25,7 +25,7 @@ export interface CatchUpView {
 export class CatchUpChecks {
   readonly #since = new Map<string, { readonly follower: Follower; readonly sinceMs: number }>();
 
-  look({ nowMs, behind }: CatchUpView): void {
+  check({ nowMs, behind }: CatchUpView): void {
     const ids = new Set(behind.map(({ id }) => id));
     for (const id of this.#since.keys()) if (!ids.has(id)) this.#since.delete(id);
     for (const follower of behind) {
@@ -45,7 +45,7 @@ export class CatchUpChecks {
 export function catchUpView(cluster: VirtualCluster): CatchUpView {
   const { network, world, leader } = cluster;
   const leading = leader === null ? null : cluster.member(leader);
-  const isUp = (id: string): boolean => cluster.process(id)?.stalled === false && cluster.disk(id).isWell;
+  const isUp = (id: string): boolean => cluster.process(id)?.stalled === false && cluster.disk(id).isHealthy;
   if (leader === null || leading === null || !isUp(leader)) return { nowMs: world.nowMs, behind: [] };
   const behind = Object.keys(leading.configuration.members).flatMap((id): Follower[] => {
     const appliedIndex = cluster.member(id)?.appliedIndex ?? leading.appliedIndex;

@@ -36,7 +36,7 @@ export function checkConditions(
         if (finished.length === 0) return results;
         const result = finished[0] as CommandResult | null;
         const rows = command !== null && result?.ok === true ? rowResultsOf(command, result.value) : [];
-        const breach = breachOf(conditions, before, rows);
+        const breach = findBreach(conditions, before, rows);
         if (breach !== null) fail(new Error(`unsafe: entry ${entry.index} ${breach}`));
         results.push(finished[0]);
       }
@@ -70,7 +70,7 @@ function rowResultsOf(command: Command, value: unknown): readonly (RowResult | u
   });
 }
 
-function breachOf(
+function findBreach(
   conditions: readonly Condition[],
   before: readonly number[],
   rows: readonly (RowResult | undefined)[],

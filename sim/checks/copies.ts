@@ -113,7 +113,7 @@ export class CopyChecks {
    * Checks that at most one broker serves each exclusive shard now, and that the others soon have one owner again. A new Raft leader counts silence from its own
    * election.
    */
-  look(nowMs: number, raftLeader: string | null, isWell = (_broker: string): boolean => true): void {
+  check(nowMs: number, raftLeader: string | null, isHealthy = (_broker: string): boolean => true): void {
     this.#nowMs = nowMs;
     if (raftLeader === null || raftLeader !== this.#raftLeader) this.#ledSinceMs = nowMs;
     this.#raftLeader = raftLeader;
@@ -129,7 +129,7 @@ export class CopyChecks {
         const sinceMs = Math.max(this.#sharedSinceMs.get(shard) ?? nowMs, this.#ledSinceMs);
         if (!isNonExclusive(shard) || nowMs - sinceMs > TWO_OWNERS_MS)
           throw new Error(`unsafe: ${other} and ${id} both serve ${shard}`);
-        if (isWell(id) && isWell(other)) shared.set(shard, sinceMs);
+        if (isHealthy(id) && isHealthy(other)) shared.set(shard, sinceMs);
       }
     }
     this.#sharedSinceMs = shared;

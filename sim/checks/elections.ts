@@ -27,16 +27,16 @@ export class ElectionChecks {
   readonly #maxElectionMs: number;
   #topology: string | null = null;
   #sinceMs = 0;
-  #lookedMs = 0;
+  #checkedMs = 0;
   #leaderlessMs = 0;
 
   constructor(electionTimeoutMs: number) {
     this.#maxElectionMs = MAX_ELECTIONS * electionTimeoutMs;
   }
 
-  look({ nowMs, topology, isElectable, isLed }: ElectionView): void {
-    const passedMs = nowMs - this.#lookedMs;
-    this.#lookedMs = nowMs;
+  check({ nowMs, topology, isElectable, isLed }: ElectionView): void {
+    const passedMs = nowMs - this.#checkedMs;
+    this.#checkedMs = nowMs;
     if (topology === null || topology !== this.#topology || !isElectable) {
       this.#topology = topology;
       this.#sinceMs = nowMs;
@@ -60,9 +60,9 @@ export function electionView(cluster: VirtualCluster): ElectionView {
   const pairs = running.flatMap((from) =>
     running.filter((to) => to !== from).map((to) => [from, to] as const),
   );
-  const works = ([from, to]: readonly [string, string]): boolean => cluster.network.isWell(from, to);
+  const works = ([from, to]: readonly [string, string]): boolean => cluster.network.isHealthy(from, to);
   const isCalm =
-    running.every((id) => cluster.process(id)?.stalled === false && cluster.disk(id).isWell) &&
+    running.every((id) => cluster.process(id)?.stalled === false && cluster.disk(id).isHealthy) &&
     pairs.every((pair) => works(pair) || cluster.network.link(...pair).cut);
   const links = pairs.filter(works).map(([from, to]) => `${from}>${to}`);
   const open = new Set(links);
@@ -76,6 +76,6 @@ export function electionView(cluster: VirtualCluster): ElectionView {
     nowMs: cluster.world.nowMs,
     topology: isCalm ? `${running.join(' ')} up, links ${links.join(' ')}` : null,
     isElectable: running.some((id) => votes(id) * 2 > members.length),
-    isLed: cluster.quorumIsWell,
+    isLed: cluster.quorumIsHealthy,
   };
 }

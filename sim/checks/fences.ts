@@ -9,7 +9,7 @@ const FENCE_BOUND_MS = 8_000;
  * A link must have been unchanged for this long before a fence, because the planner's estimate uses
  * measurements of this period.
  */
-const SETTLED_MS = 4_000;
+const STEADY_MS = 4_000;
 
 /** The facts that these checks need, collected about once a second. */
 export interface FenceView {
@@ -17,7 +17,7 @@ export interface FenceView {
   /** The row of every shard in the newest state. `null`: no leader reaches a quorum. */
   readonly shards: readonly AssignmentRow[] | null;
   /** Whether a broker runs, is registered, has a healthy disk and reaches the nodes. */
-  readonly isWell: (broker: string) => boolean;
+  readonly isHealthy: (broker: string) => boolean;
   /** Describes the speed and health of a link. Changes when either does. */
   readonly linkOf: (from: string, to: string) => string;
 }
@@ -47,14 +47,14 @@ export class FenceChecks {
   /** For each shard, the copies that were in sync at the last check. */
   #inSyncBefore = new Map<string, readonly string[]>();
 
-  look({ nowMs, shards, isWell, linkOf }: FenceView): void {
+  check({ nowMs, shards, isHealthy, linkOf }: FenceView): void {
     const fenced = (shards ?? []).filter(({ move }) => move?.step === 'fenced');
     const known = new Set(fenced.map(keyOf));
     for (const key of this.#fenced.keys()) if (!known.has(key)) this.#fenced.delete(key);
     const brokers = new Set((shards ?? []).flatMap(({ replicas }) => replicas));
     for (const from of brokers) {
       for (const to of brokers) {
-        const link = isWell(from) && isWell(to) ? linkOf(from, to) : 'broken';
+        const link = isHealthy(from) && isHealthy(to) ? linkOf(from, to) : 'broken';
         const path = this.#paths.get(`${from}>${to}`);
         if (path?.link !== link) this.#paths.set(`${from}>${to}`, { link, sinceMs: nowMs });
       }
@@ -74,7 +74,7 @@ export class FenceChecks {
     if (wasInSync) return;
     const paths = [`${leader}>${to}`, `${to}>${leader}`].map((id) => this.#paths.get(id));
     const isAsBefore = paths.every(
-      (path) => path !== undefined && path.link !== 'broken' && path.sinceMs <= sinceMs - SETTLED_MS,
+      (path) => path !== undefined && path.link !== 'broken' && path.sinceMs <= sinceMs - STEADY_MS,
     );
     if (!isAsBefore || nowMs - sinceMs <= FENCE_BOUND_MS) return;
     throw new Error(

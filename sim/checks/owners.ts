@@ -13,7 +13,7 @@ export class OwnerChecks {
    * Checks all claims of one moment. Throws if two workers own one shard, or if a shard's new owner has no
    * higher epoch.
    */
-  look(claims: readonly Claim[]): void {
+  check(claims: readonly Claim[]): void {
     const now = new Map<number, Claim>();
     for (const claim of claims) {
       const { owner, shard, epoch } = claim;

@@ -25,7 +25,7 @@ export interface ServiceView {
   readonly shards:
     readonly Pick<AssignmentRow, 'shard' | 'leader' | 'replicas' | 'inSync' | 'state'>[] | null;
   /** Whether a broker runs, is registered, has a healthy disk and reaches the nodes. */
-  readonly isWell: (broker: string) => boolean;
+  readonly isHealthy: (broker: string) => boolean;
   /** Whether records get from one broker to another. */
   readonly canCopy: (from: string, to: string) => boolean;
   readonly incarnationOf: (broker: string) => number;
@@ -69,7 +69,7 @@ export class ServiceChecks {
   /**
    * Checks the leader's cluster time, which is `null` without a healthy leader. Throws if it stands still.
    */
-  lookAtTime(nowMs: number, clusterMs: number | null): void {
+  checkTime(nowMs: number, clusterMs: number | null): void {
     if (clusterMs === null || clusterMs !== this.#clusterMs) {
       this.#clusterMs = clusterMs ?? -1;
       this.#stillSinceMs = nowMs;
@@ -79,12 +79,12 @@ export class ServiceChecks {
   }
 
   /** Returns the shards that a client should try now. Throws if one has been without service for too long. */
-  look({ nowMs, shards, isWell, canCopy, incarnationOf }: ServiceView): string[] {
+  check({ nowMs, shards, isHealthy, canCopy, incarnationOf }: ServiceView): string[] {
     const owed = (shards ?? []).filter(({ leader, replicas, inSync }) => {
       const counts = (id: string): boolean =>
-        isWell(leader) ? id === leader || canCopy(leader, id) : inSync.includes(id);
-      const hasEnough = replicas.filter((id) => isWell(id) && counts(id)).length >= this.#minInSync;
-      return hasEnough && inSync.some(isWell);
+        isHealthy(leader) ? id === leader || canCopy(leader, id) : inSync.includes(id);
+      const hasEnough = replicas.filter((id) => isHealthy(id) && counts(id)).length >= this.#minInSync;
+      return hasEnough && inSync.some(isHealthy);
     });
     const names = new Set(owed.map(({ shard }) => shard));
     for (const shard of this.#waits.keys()) if (!names.has(shard)) this.#waits.delete(shard);
@@ -96,7 +96,7 @@ export class ServiceChecks {
       const { sinceMs, cutsInARow } = this.#note(shard, nowMs, state === 'assigning' ? null : cuts);
       const further = Math.min(Math.max(0, cutsInARow - 1), MOST_FURTHER_CUTS);
       if (nowMs - sinceMs > UNSERVED_BOUND_MS + further * FURTHER_CUT_MS) {
-        const well = inSync.filter((id) => isWell(id));
+        const well = inSync.filter((id) => isHealthy(id));
         throw new Error(
           `unserved: ${shard} has taken no write for ${Math.round(nowMs - sinceMs)} ms, though ${well.join(', ')} of in sync [${inSync.join(', ')}] is well`,
         );

@@ -39,7 +39,7 @@ export class TruthChecks {
    * @param term the Raft term. The time starts again in a new term, because a new leader must detect faults
    * again
    */
-  look(nowMs: number, term: number, isServed: ReadonlyMap<string, boolean>, said: Statements): void {
+  check(nowMs: number, term: number, isServed: ReadonlyMap<string, boolean>, said: Statements): void {
     const lies = liesAmong(isServed, said).map((lie) => `${lie} (term ${term})`);
     this.#sinceMs = new Map(lies.map((lie) => [lie, this.#sinceMs.get(lie) ?? nowMs]));
     for (const [lie, sinceMs] of this.#sinceMs)

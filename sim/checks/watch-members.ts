@@ -21,8 +21,8 @@ export function watchMembers(cluster: VirtualCluster): void {
   const before = new Map<string, number>();
   const bytesBefore = new Map<string, number>();
   const catchUp = new CatchUpChecks();
-  const look = (): void => {
-    catchUp.look(catchUpView(cluster));
+  const check = (): void => {
+    catchUp.check(catchUpView(cluster));
     for (const id of plan.members) {
       cluster.member(id)?.checkBounds();
       const sent = cluster.sent.get(id) ?? 0;
@@ -38,9 +38,9 @@ export function watchMembers(cluster: VirtualCluster): void {
       const unread = cluster.network.unreadBytes(id);
       if (unread > MAX_UNREAD_BYTES) throw new Error(`bound: ${unread} bytes wait in the sockets of ${id}`);
     }
-    world.schedule(BOUNDS_EVERY_MS, 'bounds', look);
+    world.schedule(BOUNDS_EVERY_MS, 'bounds', check);
   };
-  world.schedule(BOUNDS_EVERY_MS, 'bounds', look);
+  world.schedule(BOUNDS_EVERY_MS, 'bounds', check);
   // Elections are checked only in runs with topology faults. With other faults, messages of a dead leader may
   // wait on a slow link for seconds.
   if (plan.faults.some((fault) => TOPOLOGIES.includes(fault))) {
@@ -49,6 +49,6 @@ export function watchMembers(cluster: VirtualCluster): void {
 }
 
 function watchElections(cluster: VirtualCluster, checks: ElectionChecks): void {
-  checks.look(electionView(cluster));
+  checks.check(electionView(cluster));
   cluster.world.schedule(ELECTIONS_EVERY_MS, 'elections', () => watchElections(cluster, checks));
 }

@@ -6,7 +6,7 @@ import { ANY_LEADER } from '../scenario.ts';
 import { RecordClient } from '../workload/record-client.ts';
 import { FenceChecks } from './fences.ts';
 
-const LOOK_EVERY_MS = 1_000;
+const CHECK_EVERY_MS = 1_000;
 /** How long a try waits for its answer, besides the longest sync of each copy. */
 const TRY_MS = 2_000;
 
@@ -16,10 +16,10 @@ export async function watchService(cluster: VirtualCluster, isOver: () => boolea
   const client = new RecordClient('trier', cluster);
   const fences = new FenceChecks();
   const trying = new Set<string>();
-  const isWell = (broker: string): boolean => cluster.isWell(broker);
+  const isHealthy = (broker: string): boolean => cluster.isHealthy(broker);
   const linkOf = (from: string, to: string): string => JSON.stringify(network.link(from, to));
   const canCopy = (from: string, to: string): boolean =>
-    !network.isRefused(from, COPY_PATH) && network.isWell(from, to) && network.isWell(to, from);
+    !network.isRefused(from, COPY_PATH) && network.isHealthy(from, to) && network.isHealthy(to, from);
   const tryOnce = async ({ shard, epoch, inSync }: AssignmentRow, address: string | null): Promise<void> => {
     const key = `${shard} ${epoch}`;
     if (address === null || trying.has(key)) return;
@@ -29,15 +29,15 @@ export async function watchService(cluster: VirtualCluster, isOver: () => boolea
     trying.delete(key);
   };
   while (!isOver()) {
-    await world.pause(LOOK_EVERY_MS);
+    await world.pause(CHECK_EVERY_MS);
     const { nowMs } = world;
-    const view = cluster.quorumIsWell ? cluster.member(cluster.resolve(ANY_LEADER))?.placement : null;
-    service.lookAtTime(nowMs, view?.clusterTimeMs ?? null);
+    const view = cluster.quorumIsHealthy ? cluster.member(cluster.resolve(ANY_LEADER))?.placement : null;
+    service.checkTime(nowMs, view?.clusterTimeMs ?? null);
     const shards = view?.shards ?? null;
-    fences.look({ nowMs, shards, isWell, linkOf });
+    fences.check({ nowMs, shards, isHealthy, linkOf });
     const owed = view?.shards.filter((row) => !isExcused(row, cluster, view.state)) ?? [];
     const incarnationOf = (broker: string): number => view?.state.brokers.get(broker)?.incarnation ?? 0;
-    const toTry = service.look({ nowMs, shards: owed, isWell, canCopy, incarnationOf });
+    const toTry = service.check({ nowMs, shards: owed, isHealthy, canCopy, incarnationOf });
     for (const row of owed.filter(({ shard }) => toTry.includes(shard)))
       world.guard(tryOnce(row, view?.addressOf(row.shard) ?? null));
   }
@@ -54,7 +54,8 @@ function isExcused(
   { brokers }: StateView,
 ): boolean {
   if (served === 'leader' && !cluster.isHeardOf(leader)) return true;
-  const mayTakeIt = (id: string): boolean => cluster.isWell(id) && whyNoNewLeaders(brokers.get(id)) === null;
+  const mayTakeIt = (id: string): boolean =>
+    cluster.isHealthy(id) && whyNoNewLeaders(brokers.get(id)) === null;
   if (cluster.disk(leader).longestSyncMs <= TRY_MS) return false;
   return !inSync.some(mayTakeIt) || cluster.plan.faults.includes('movesCancelled');
 }

@@ -13,7 +13,7 @@ import { TruthChecks, type Statements } from './truth.ts';
  * The time between two comparisons, in ms. They are costly, so they are frequent only while a false statement
  * stands.
  */
-const LOOK_EVERY_MS = { usual: 12_000, suspicious: 2_000 };
+const CHECK_EVERY_MS = { usual: 12_000, suspicious: 2_000 };
 /** How long a client waits for a shard, besides the longest sync of each copy. */
 const REQUEST_MS = 3_500;
 const CALL_MS = 4_000;
@@ -54,7 +54,7 @@ export async function watchTruth(
   };
 
   for (let turn = 0; !isOver(); turn++) {
-    await world.pause(checks.isSuspicious ? LOOK_EVERY_MS.suspicious : LOOK_EVERY_MS.usual);
+    await world.pause(checks.isSuspicious ? CHECK_EVERY_MS.suspicious : CHECK_EVERY_MS.usual);
     const running = plan.members.filter(
       (id) => cluster.member(id) !== null && cluster.process(id)?.stalled === false,
     );
@@ -67,6 +67,6 @@ export async function watchTruth(
     );
     const said = await ask(id, view);
     if (said === null) checks.forget();
-    else checks.look(world.nowMs, cluster.member(id)?.term ?? 0, new Map(outcomes), said);
+    else checks.check(world.nowMs, cluster.member(id)?.term ?? 0, new Map(outcomes), said);
   }
 }

@@ -49,7 +49,7 @@ export class Play {
     this.#fleet = new Fleet(this.#machines, NODES, random);
     this.#service = new TroubledService(world, this.#fleet, scene);
     this.#fleet.program = (...given) => ({
-      ...this.#service.programOf(...given),
+      ...this.#service.createProgram(...given),
       ...(!contains && { release: 'any' }),
     });
   }
@@ -120,7 +120,7 @@ export class Play {
         Promise.race([this.#nodes.metricsText(), this.#world.pause(ASK_EVERY_MS)]),
       );
       if (said === null) checks.forget();
-      else checks.look(this.#world.nowMs, this.#nodes.node.raftStatus().term, served, said);
+      else checks.check(this.#world.nowMs, this.#nodes.node.raftStatus().term, served, said);
     }
   }
 

@@ -37,7 +37,7 @@ export class TroubledService {
     return scope === 'resource' ? !shard.startsWith('stream:job/') : scope !== 'all';
   }
 
-  programOf(pod: Pod, clock: Clock): Program {
+  createProgram(pod: Pod, clock: Clock): Program {
     const { shards, activationMs, cause } = this.#scene;
     this.#badMachine ??= pod;
     return {

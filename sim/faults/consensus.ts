@@ -4,7 +4,7 @@ import type { Injector } from './injector.ts';
 import { isolate } from './network.ts';
 
 /** How often the injector checks whether a second member leads. */
-const LOOK_MS = 1;
+const POLL_MS = 1;
 
 /** Requests to members, and faults that meet a leader at a critical moment. */
 export type ConsensusAction = { readonly atMs: number } & (
@@ -74,5 +74,5 @@ function awaitTwoLeaders(injector: Injector, old: string, next: string, untilMs:
   const leads = (id: string): boolean => injector.cluster.member(id)?.leads === true;
   if (injector.isHealed || !leads(old) || world.nowMs > untilMs) return;
   if (leads(next)) injector.clients.onSucceeded(old, next);
-  else world.schedule(LOOK_MS, 'two leaders', () => awaitTwoLeaders(injector, old, next, untilMs));
+  else world.schedule(POLL_MS, 'two leaders', () => awaitTwoLeaders(injector, old, next, untilMs));
 }

@@ -6,7 +6,7 @@ const BURST_MS = 2_000;
 /** After a disk was restored, the other brokers are spared for this time, so that its broker can catch up. */
 const SPARE_MS = 15_000;
 /** How often the injector checks whether a disk may be restored, and how long it keeps trying. */
-const LOOK_MS = 200;
+const POLL_MS = 200;
 const PATIENCE_MS = 5_000;
 /** How long a process is down if it restarts at once. */
 export const MOMENT_MS = 10;
@@ -134,8 +134,8 @@ export class Injector {
     const { cluster } = this;
     const { world } = cluster;
     if (this.sparesBrokers || world.nowMs > untilMs) return;
-    if (!this.#brokersAreWell || !cluster.isSpare(broker)) {
-      this.later(LOOK_MS, () => this.loseData(broker, downMs, change, powerCut, untilMs));
+    if (!this.#brokersAreHealthy || !cluster.isSpare(broker)) {
+      this.later(POLL_MS, () => this.loseData(broker, downMs, change, powerCut, untilMs));
       return;
     }
     cluster.kill(broker, { powerCut, downMs });
@@ -145,7 +145,7 @@ export class Injector {
   }
 
   /** Whether no earlier fault still keeps a broker from the others. */
-  get #brokersAreWell(): boolean {
+  get #brokersAreHealthy(): boolean {
     const { brokers } = this.cluster.plan;
     const isCut = [...this.#cuts].some(
       ([pair, count]) => count > 0 && pair.split('>').some((id) => brokers.includes(id)),

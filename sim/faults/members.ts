@@ -21,12 +21,12 @@ const CHANGES = ['membersChange', 'silentLearner'];
  * How often the operator checks for a new leader, in ms. That is shorter than most commits, so a new leader
  * is asked before the first entry of its term commits.
  */
-const LOOK_MS = 2;
+const POLL_MS = 2;
 const PROMOTE_EVERY_MS = 200;
 /** The fraction of changes that remove a member. Removals are rare, because a removed node stays down. */
 const REMOVAL_PART = 0.02;
 const LEAST_VOTERS = 2;
-const LOOK_EVERY_MS = 200;
+const RETRY_MS = 200;
 const ASK_MS = 1_000;
 
 /** Changes of the members of the group. */
@@ -117,7 +117,7 @@ export const MEMBERS: Family<MembershipAction> = {
       const random = world.random(`operator ${atMs}`);
       /** When the leader of each term was last asked. */
       const askedAtMs = new Map<number, number>();
-      repeat(injector, { everyMs: LOOK_MS, forMs }, () => {
+      repeat(injector, { everyMs: POLL_MS, forMs }, () => {
         for (const id of plan.members) {
           const member = cluster.member(id);
           if (member?.leads !== true || world.nowMs - (askedAtMs.get(member.term) ?? -Infinity) < everyMs)
@@ -196,7 +196,7 @@ export function replaceMember(
   // be committed yet. A leader that is cut off gives up sooner than this.
   const calmMs = 3 * plan.settings.electionTimeoutMs;
   let votesSinceMs: number | null = null;
-  const look = (): void => {
+  const poll = (): void => {
     const { leader } = cluster;
     const view = leader === null ? null : (cluster.member(leader)?.placement ?? null);
     const found = view?.memberOf(id);
@@ -210,7 +210,7 @@ export function replaceMember(
       // The request is refused until the node waits to be let in, and while another change is under way.
       cluster.process(leader)?.deliver(() => void view?.replaceMember(id, ASK_MS).catch(() => {}));
     }
-    world.schedule(LOOK_EVERY_MS, 'operator', look);
+    world.schedule(RETRY_MS, 'operator', poll);
   };
-  look();
+  poll();
 }

@@ -7,7 +7,7 @@ import { MOMENT_MS, OPERATOR_MS, pairsBetween, type Injector } from './injector.
 import { cancelAllMoves, drain, setPolicy } from './operator.ts';
 
 /** How often a fault polls for the critical moment of a hand-over, in ms. That moment is short. */
-const LOOK_MS = 5;
+const POLL_MS = 5;
 /** How long a fault waits for the critical moment of a hand-over, in ms. */
 const PATIENCE_MS = 20_000;
 /**
@@ -87,14 +87,14 @@ export const MOVES: Family<MoveAction> = {
       const inTime = { fenceTimeoutMs: UNHEARD_MS };
       if (hit === 'kill') setPolicy(injector, inTime, PATIENCE_MS + CANCELS_UNTIL_MS);
       drain(injector, target, PATIENCE_MS);
-      const look = (): void => {
+      const poll = (): void => {
         if (injector.isHealed || world.nowMs > untilMs) return;
         const row = cluster.newestPlacement?.shards.find((shard) => isRipe(shard, hit));
-        if (row === undefined) world.schedule(LOOK_MS, 'hand-over', look);
+        if (row === undefined) world.schedule(POLL_MS, 'hand-over', poll);
         else if (hit === 'kill') killOthers(row, forMs, injector);
         else mute(injector, row.move?.to as string, forMs, false);
       };
-      look();
+      poll();
     },
 
     thinLink({ target, other, bytesPerMs, forMs }, injector) {

@@ -142,7 +142,7 @@ export function cancelAllMoves(injector: Injector): void {
 export type Revert = (placement: PlacementView, deadlineMs: number) => Promise<void>;
 
 /** Returns the requests that end what these actions may have left behind. */
-export function revertsOf({ leftBehind }: Injector): Revert[] {
+export function planReverts({ leftBehind }: Injector): Revert[] {
   const reverts = [...leftBehind.drains].map(
     (broker): Revert =>
       (placement, deadlineMs) =>

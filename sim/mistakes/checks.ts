@@ -1,6 +1,6 @@
 // This file checks what users must be able to rely on, however the nodes have gone back in time
 // (docs/internals/histories.md).
-import { continues, decodeBackup, descentOf } from '../../src/backup/index.ts';
+import { continues, decodeBackup, readDescent } from '../../src/backup/index.ts';
 import { shardIdOf, type StateView } from '../../src/state/index.ts';
 import { readAll, type Ledger } from './ledger.ts';
 import { ignoreRefusal } from './refusal.ts';
@@ -99,7 +99,7 @@ export class BackupFile {
   offer(file: Buffer): boolean {
     const { state } = decodeBackup(file, 'the backup');
     const before = this.#stored;
-    if (before !== null && !continues(descentOf(state), descentOf(before))) return false;
+    if (before !== null && !continues(readDescent(state), readDescent(before))) return false;
     this.#stored = state;
     const isWorthKeeping = before !== null && before.brokers.size > 0;
     const events = new Set(state.history.list().map((event) => JSON.stringify(event)));

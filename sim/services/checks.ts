@@ -17,9 +17,9 @@ export class FleetChecks {
     this.#fleet = fleet;
   }
 
-  look(state: StateView, nowMs: number): void {
+  check(state: StateView, nowMs: number): void {
     const { pods, poison, cured } = this.#fleet;
-    this.#owners.look(
+    this.#owners.check(
       pods.flatMap(({ id, worker }) => (worker?.shards() ?? []).map((own) => ({ ...own, owner: id }))),
     );
     for (const { id, release, worker } of pods)
@@ -45,19 +45,19 @@ export class FleetChecks {
   }
 
   #checkBound(state: StateView, nowMs: number): void {
-    const sound = this.#fleet.running
+    const healthy = this.#fleet.running
       .filter(
         ({ id, worker }) => worker!.ready && worker!.state === 'serving' && !state.brokers.get(id)?.damping,
       )
       .map(({ id, worker }) => ({ id, count: worker!.shards().length }));
-    const share = SHARDS / sound.length;
-    const hasIdle = sound.some(({ count }) => count < Math.floor(SHARDS / this.#fleet.pods.length));
-    const over = sound.filter(({ count }) => hasIdle && count > 2 * share);
+    const share = SHARDS / healthy.length;
+    const hasIdle = healthy.some(({ count }) => count < Math.floor(SHARDS / this.#fleet.pods.length));
+    const over = healthy.filter(({ count }) => hasIdle && count > 2 * share);
     this.#overSinceMs = new Map(over.map(({ id }) => [id, this.#overSinceMs.get(id) ?? nowMs]));
     for (const [id, sinceMs] of this.#overSinceMs)
       if (nowMs - sinceMs > OVER_BOUND_MS)
         throw new Error(
-          `bound: ${id} has over twice its share: ${sound.map(({ count }) => count).join(' ')}`,
+          `bound: ${id} has over twice its share: ${healthy.map(({ count }) => count).join(' ')}`,
         );
   }
 }

@@ -118,7 +118,7 @@ class Deaths {
     const endMs = this.#world.nowMs + 40_000;
     for (
       await this.#world.pause(this.#random.pick([2_000, 12_000]));
-      this.#look() < SHARDS;
+      this.#checkOwners() < SHARDS;
       await this.#world.pause(250)
     )
       if (this.#world.nowMs > endMs) throw new Error('no progress: some shard has no owner');
@@ -143,7 +143,7 @@ class Deaths {
       net: { ...net, lifetime: net.lifetime && { ...net.lifetime, isThread } },
       resources: { jobs: { shards: SHARDS } },
       onError: () => {},
-      onShard: () => guarded(this.#world, () => this.#look()),
+      onShard: () => guarded(this.#world, () => this.#checkOwners()),
     }).then(
       (worker) => (life.worker = worker),
       () => process.kill(),
@@ -155,7 +155,7 @@ class Deaths {
    * Checks that no shard has two owners, and returns the number of owned shards. A frozen process counts as
    * the owner of what it would serve if it continued now.
    */
-  #look(): number {
+  #checkOwners(): number {
     const claims = this.#lives.flatMap(({ process, worker, orphans = [] }, life) =>
       (process.alive ? (worker?.shards() ?? []) : orphans).map(({ shard, epoch }) => ({
         owner: `${process.host}#${life}`,
@@ -163,7 +163,7 @@ class Deaths {
         epoch,
       })),
     );
-    this.#owners.look(claims);
+    this.#owners.check(claims);
     return claims.length;
   }
 }

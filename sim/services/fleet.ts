@@ -115,7 +115,7 @@ export class Fleet {
       onActivate: async ({ shard, epoch }): Promise<Set<string>> => {
         // Owners are checked at each activation too, because a wrong ownership may be too short for the
         // periodic checks.
-        guarded(world, () => this.#loads.look([{ owner: pod.id, shard, epoch }]));
+        guarded(world, () => this.#loads.check([{ owner: pod.id, shard, epoch }]));
         const isRetry = epochs.get(shard) === epoch;
         epochs.set(shard, epoch);
         if (pod.worker?.state === 'closing' && !isRetry)

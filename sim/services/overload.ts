@@ -14,7 +14,7 @@ const PAIR = { workers: 2, shards: 4 };
 const LARGE = { workers: 20, shards: 3_000 };
 const OVERLOAD_MS = { least: 20_000, most: 60_000 };
 /** After the overload, every worker must have its share within this time, in ms. */
-const LEVEL_MS = 30_000;
+const BALANCE_MS = 30_000;
 const LONGEST_MS = 600_000;
 
 /**
@@ -40,7 +40,7 @@ class Service {
     this.#shards = shards;
   }
 
-  get isLevel(): boolean {
+  get isBalanced(): boolean {
     const counts = [...this.#owned.values()].filter((count) => count > 0);
     const total = counts.reduce((sum, count) => sum + count, 0);
     const isEven = Math.max(...counts) - Math.min(...counts) <= 1;
@@ -134,13 +134,13 @@ async function play(world: SimWorld, random: SimRandom): Promise<void> {
   await world.pause(random.between(OVERLOAD_MS.least, OVERLOAD_MS.most));
   for (const id of ids) machines.slowDown(id, null);
 
-  const endMs = world.nowMs + LEVEL_MS;
+  const endMs = world.nowMs + BALANCE_MS;
   await pair.evictFirst(admin, ids);
   await deployed;
-  const isLevel = (): boolean => [small, pair, large].every((service) => service.isLevel);
-  while (!isLevel() && world.nowMs < endMs) await world.pause(250);
-  if (!isLevel())
+  const isBalanced = (): boolean => [small, pair, large].every((service) => service.isBalanced);
+  while (!isBalanced() && world.nowMs < endMs) await world.pause(250);
+  if (!isBalanced())
     throw new Error(
-      `overload: not level ${LEVEL_MS} ms after nodes were ${Math.round(slowness)} times slower`,
+      `overload: not level ${BALANCE_MS} ms after nodes were ${Math.round(slowness)} times slower`,
     );
 }

@@ -16,7 +16,7 @@ const DRAWN_ROUNDS = 3;
  * counted against, and few seeds draw one.
  */
 const LAST_ROUND = Object.entries(TROUBLES).filter(([name]) => name === 'outage');
-const LOOK_EVERY_MS = 250;
+const CHECK_EVERY_MS = 250;
 /**
  * After the last event of a round, every healthy shard must be served within this time, in ms. A poison shard
  * must be parked first, which takes longer.
@@ -49,11 +49,11 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
   const stage: Stage = { machines, nodes: nodes.ids, fleet, random, current: { name: 'v1' }, releases: 1 };
   for (let count = 4 + random.below(5); count > 0; count--) fleet.add(stage.current);
   const checks = new FleetChecks(fleet);
-  const look = (): void => {
-    guarded(world, () => checks.look(nodes.node.state, world.nowMs));
-    world.schedule(LOOK_EVERY_MS, 'service', look);
+  const check = (): void => {
+    guarded(world, () => checks.check(nodes.node.state, world.nowMs));
+    world.schedule(CHECK_EVERY_MS, 'service', check);
   };
-  look();
+  check();
   await world.pause(10_000);
   for (let round = 0; round <= DRAWN_ROUNDS; round++) {
     const events = round < DRAWN_ROUNDS ? drawEvents(random) : LAST_ROUND;
@@ -76,7 +76,7 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
       [...fleet.poison].every(isParked) && checks.unserved(nodes.node.state).length === 0;
     const endMs = world.nowMs + SERVED_MS.withPoison;
     await world.pause(SERVED_MS.usual);
-    while (fleet.poison.size > 0 && !isContained() && world.nowMs < endMs) await world.pause(LOOK_EVERY_MS);
+    while (fleet.poison.size > 0 && !isContained() && world.nowMs < endMs) await world.pause(CHECK_EVERY_MS);
     const unserved = checks.unserved(nodes.node.state);
     if (unserved.length > 0) throw new Error(`unserved: the sound shards ${unserved.join(', ')}`);
     if (names === 'outage' && epochs() !== before.epochs)
@@ -92,7 +92,7 @@ async function play(world: SimWorld, random: SimRandom, taken: string[]): Promis
     }
     fleet.poison.clear();
     fleet.poisonCrashes = 0;
-    while ([...fleet.cured].some(isParked)) await world.pause(LOOK_EVERY_MS);
+    while ([...fleet.cured].some(isParked)) await world.pause(CHECK_EVERY_MS);
     fleet.cured.clear();
     if (round < DRAWN_ROUNDS) await world.pause(REST_MS);
   }

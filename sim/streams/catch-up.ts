@@ -28,7 +28,7 @@ export async function expectCatchUp(site: StreamSite, producers: readonly Produc
       if (row.failedMoves > 0) throw new Error(`no progress: a move of ${row.shard} was given up`);
       for (const copy of row.replicas.filter((id) => !row.inSync.includes(id) || row.move?.to === id)) {
         const name = `the copy of ${row.shard} on ${copy}`;
-        const backlog = backlogOf(site, row, copy);
+        const backlog = measureBacklog(site, row, copy);
         const dueAtMs = deadlines.get(name) ?? world.nowMs + SLACK_MS + copyTimeMs(site, backlog);
         if (world.nowMs > dueAtMs) throw new Error(`no progress: ${name} is still ${backlog} records behind`);
         open.set(name, dueAtMs);
@@ -42,7 +42,7 @@ export async function expectCatchUp(site: StreamSite, producers: readonly Produc
   } while (deadlines.size > 0 || !(await admin.call('placement.status')).level);
 }
 
-function backlogOf({ brokers }: StreamSite, { shard, leader }: AssignmentRow, copy: string): number {
+function measureBacklog({ brokers }: StreamSite, { shard, leader }: AssignmentRow, copy: string): number {
   const endOn = (id: string): number => brokers.get(id)?.offsets(shard)?.end ?? 0;
   return Math.max(0, endOn(leader) - endOn(copy));
 }

@@ -60,7 +60,7 @@ export const SERVER_TARGET: SimTarget = {
 async function bootNode(context: BootContext): Promise<Member> {
   const { process, net, disk, tap } = context;
   const running = await startNode({
-    config: configOf(context),
+    config: buildConfig(context),
     clock: process.clock,
     net,
     disk,
@@ -109,7 +109,7 @@ function checkRows({ state, feed }: LocalNode, world: SimWorld, copies: CopyChec
   follow();
 }
 
-function configOf({ id, founders, settings }: BootContext): ServeConfig {
+function buildConfig({ id, founders, settings }: BootContext): ServeConfig {
   const { electionTimeoutMs, heartbeatMs, limits } = settings;
   const raft = { electionTimeoutMs, heartbeatMs, ...limits, snapshotRetryMs: 2 * electionTimeoutMs };
   return {

@@ -67,7 +67,7 @@ export class Operator {
     const { state, clusterTimeMs } = placement;
     this.#healedAtMs ??= clusterTimeMs;
     await placement.readmitAll(ROUND_MS);
-    for (const change of resetsOf(state, this.#healedAtMs + this.#patienceMs))
+    for (const change of planResets(state, this.#healedAtMs + this.#patienceMs))
       await placement.operate(change, ROUND_MS);
     while (!this.hasReverted && (this.#clientsAreDone || lacksRoom(state) || lacksBrokers(state))) {
       await this.#reverts[0]?.(placement, ROUND_MS);
@@ -110,7 +110,7 @@ function failedDestinations({ brokers, assignments }: StateView, beforeMs: numbe
 }
 
 /** The changes that end all overrides, and damping that would last beyond a cluster time. */
-function resetsOf({ brokers }: StateView, byMs: number): OperatorCommand[] {
+function planResets({ brokers }: StateView, byMs: number): OperatorCommand[] {
   const changes: OperatorCommand[] = [];
   for (const { id: broker, damping, registered } of brokers.values()) {
     if (damping && (damping.untilMs ?? Infinity) > byMs)

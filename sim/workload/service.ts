@@ -17,7 +17,7 @@ import { PORT } from '../targets/server-broker.ts';
 import { guarded, SimProcess } from '../world/world.ts';
 
 const SHARDS = 12;
-const LOOK_EVERY_MS = 100;
+const CHECK_EVERY_MS = 100;
 /** How long a worker runs before it is restarted, while the faults last. */
 const LIFE_MS = { min: 3_000, max: 60_000 };
 /** The longest time that a handler needs to stop. */
@@ -77,8 +77,8 @@ export class Service {
       if (process !== null && !process.stalled && this.#lives.get(host)?.process !== process)
         world.guard(this.#live(process));
     }
-    this.#look();
-    world.schedule(LOOK_EVERY_MS, 'service', () => this.start());
+    this.#checkOwners();
+    world.schedule(CHECK_EVERY_MS, 'service', () => this.start());
   }
 
   has(shard: string): boolean {
@@ -124,8 +124,8 @@ export class Service {
         (this.#lives.get(host)?.worker?.shards() ?? []).filter(({ resource }) => resource === name),
       );
       const counts = owned.map(({ length }) => length);
-      const isLevel = counts.every((count) => count === SHARDS / counts.length);
-      if (!isLevel || new Set(owned.flat().map(({ shard }) => shard)).size < SHARDS)
+      const isBalanced = counts.every((count) => count === SHARDS / counts.length);
+      if (!isBalanced || new Set(owned.flat().map(({ shard }) => shard)).size < SHARDS)
         return `the workers own ${counts.join(', ')} of ${SHARDS} shards of ${name}`;
     }
     return null;
@@ -149,7 +149,7 @@ export class Service {
       random.between(LIFE_MS.min, LIFE_MS.max),
       Math.max(0, plan.faultsEndMs - world.nowMs) + MENDED_MS,
     );
-    await sleep(clock, life.worker === null ? LOOK_EVERY_MS : lifeMs);
+    await sleep(clock, life.worker === null ? CHECK_EVERY_MS : lifeMs);
     const isFit = life.worker !== null && sickness === null && traits.release === this.#release;
     if (isFit && world.nowMs >= plan.faultsEndMs) return;
     await life.worker?.close();
@@ -174,7 +174,7 @@ export class Service {
       onPrepare: () => sleep(clock, random.between(0, STOP_MS)),
       onActivate: () => (sickness === 'hangs' ? new Promise<undefined>(() => {}) : undefined),
       onShard: async ({ signal }) => {
-        this.#look();
+        this.#checkOwners();
         if (sickness === 'throws') throw new Error('the worker is sick');
         await new Promise((resolve) => signal.addEventListener('abort', resolve));
         await sleep(clock, random.between(0, STOP_MS));
@@ -186,12 +186,12 @@ export class Service {
    * Checks the owners of all shards. A stalled process is asked too, because it would act on that answer the
    * moment it continued.
    */
-  #look(): void {
+  #checkOwners(): void {
     const claims = [...this.#lives.values()].flatMap(({ name, process, worker }) =>
       process.alive ? (worker?.shards() ?? []).map((owned) => ({ ...owned, owner: name })) : [],
     );
     guarded(this.#cluster.world, () => {
-      this.#checks.look(claims.filter(({ resource }) => resource === SERVICE));
+      this.#checks.check(claims.filter(({ resource }) => resource === SERVICE));
       for (const claim of claims) if (claim.resource === CACHE) this.#checkEpochRises(claim);
     });
   }

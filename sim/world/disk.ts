@@ -60,7 +60,7 @@ interface Image {
 /** A drive that lies about syncs stores its cache after this time at the latest. */
 const LIE_MS = 2_000;
 /** A disk at most this slow counts as healthy. */
-const WELL_MS = 50;
+const HEALTHY_MS = 50;
 /** The duration of a write without a sync. */
 const SYSTEM_CALL_MS = 0.02;
 
@@ -115,10 +115,10 @@ export class SimDisk {
   }
 
   /** Whether the disk has no fault that a process could notice. */
-  get isWell(): boolean {
+  get isHealthy(): boolean {
     const { syncMaxMs, readMaxMs, full, failPart } = this.faults;
     if (this.world.nowMs < this.#faultyUntilMs) return false;
-    return !full && !this.#failNext && failPart === 0 && syncMaxMs <= WELL_MS && readMaxMs <= WELL_MS;
+    return !full && !this.#failNext && failPart === 0 && syncMaxMs <= HEALTHY_MS && readMaxMs <= HEALTHY_MS;
   }
 
   /** When the last write ends that began on a slow disk, or that fails. */
@@ -274,7 +274,7 @@ export class SimDisk {
         this.#idleAtMs = Math.max(this.#idleAtMs, world.nowMs) + tookMs;
       }
       const dueMs = sync ? this.#idleAtMs - world.nowMs : SYSTEM_CALL_MS;
-      if (fails || faults.syncMaxMs > WELL_MS)
+      if (fails || faults.syncMaxMs > HEALTHY_MS)
         this.#faultyUntilMs = Math.max(this.#faultyUntilMs, world.nowMs + dueMs);
       world.schedule(dueMs, this.#labels.sync, () => {
         if (!process.alive) return;

@@ -55,7 +55,7 @@ const TCP_TIMEOUT_MS = 20_000;
  */
 const RETRANSMIT_MS = 1_000;
 /** A link at most this slow counts as healthy. */
-const WELL_MS = 50;
+const HEALTHY_MS = 50;
 const FIRST_EPHEMERAL_PORT = 40_000;
 
 /**
@@ -115,13 +115,13 @@ export class SimNetwork {
   }
 
   /** Whether frames on this link arrive, and soon. */
-  isWell(from: string, to: string): boolean {
+  isHealthy(from: string, to: string): boolean {
     const { cut, delayMaxMs, bytesPerMs, bulkFrameMs, lossPart, resetPart } = this.link(from, to);
-    const isFast = delayMaxMs <= WELL_MS && bytesPerMs === 0 && bulkFrameMs === 0;
+    const isFast = delayMaxMs <= HEALTHY_MS && bytesPerMs === 0 && bulkFrameMs === 0;
     const isSafe = !cut && lossPart === 0 && resetPart === 0;
     // A link that is fast again is still unhealthy while frames from its slow time are on their way, because
     // all later frames wait behind them.
-    const soonMs = this.world.nowMs + WELL_MS;
+    const soonMs = this.world.nowMs + HEALTHY_MS;
     if (!isFast || !isSafe) return false;
     if (this.#busyUntilMs <= soonMs) return true;
     for (const { busyUntilMs, process, peer } of this.#sockets)

@@ -19,7 +19,9 @@ export function auditedRequest(method: string, params: unknown): string {
   const shown: string[] = [];
   let requestId = 'null';
   let left = MAX_PARAMS_CHARS;
-  for (const [key, whole] of typeof params === 'object' && params !== null ? fieldsOf(params, 1) : []) {
+  for (const [key, whole] of typeof params === 'object' && params !== null
+    ? serialiseFields(params, 1)
+    : []) {
     let json = whole;
     if (json.length > Math.min(left, MAX_PARAM_CHARS)) json = '"[too long]"';
     else left -= json.length;
@@ -42,7 +44,7 @@ function pruned(value: unknown, depth: number): string {
     return `[${value.map((item) => pruned(item, depth + 1)).join(',')}]`;
   }
   const pairs: string[] = [];
-  for (const [key, json] of fieldsOf(value, depth + 1)) pairs.push(`${JSON.stringify(key)}:${json}`);
+  for (const [key, json] of serialiseFields(value, depth + 1)) pairs.push(`${JSON.stringify(key)}:${json}`);
   return `{${pairs.join(',')}}`;
 }
 
@@ -50,7 +52,7 @@ function pruned(value: unknown, depth: number): string {
  * Returns the JSON of each field of an object, with secrets redacted.
  * @param depth How deeply the fields' values are nested.
  */
-function fieldsOf(from: object, depth: number): Map<string, string> {
+function serialiseFields(from: object, depth: number): Map<string, string> {
   const keys = Object.keys(from);
   const fields = new Map<string, string>();
   for (const key of keys.slice(0, MAX_KEYS)) {

@@ -53,7 +53,10 @@ export interface AuthorizationHost {
 }
 
 /** Returns the error for a principal whose credentials were revoked or have expired, or `null`. */
-export function lapseOf({ tokenId, expiresAtMs }: Principal, host: AuthorizationHost): EvenkeelError | null {
+export function checkLapse(
+  { tokenId, expiresAtMs }: Principal,
+  host: AuthorizationHost,
+): EvenkeelError | null {
   if (tokenId !== null && host.tokens.isRevoked(tokenId)) return unauthenticated('the token was revoked');
   if (expiresAtMs === null || host.clock.wallNow() < expiresAtMs) return null;
   return unauthenticated(`the credentials expired at ${new Date(expiresAtMs).toISOString()}: get new ones`);
@@ -84,11 +87,11 @@ export function grantedAuthorization(
     quota,
     record,
     close,
-    refusal: () => lapseOf(principal, host),
+    refusal: () => checkLapse(principal, host),
     require(need, request, reach) {
       if (principal === ANONYMOUS) return;
       if (principal.tokenId !== null) tokens.noteUse(principal.tokenId);
-      const error = lapseOf(principal, host) ?? denialOf(principal, need, request, reach);
+      const error = checkLapse(principal, host) ?? findDenial(principal, need, request, reach);
       if (error === null) return;
       quota.throttle?.charge(DENIAL_COST);
       host.onDenied(error.code);
@@ -98,7 +101,7 @@ export function grantedAuthorization(
     mayBeRevoked: () => principal.tokenId !== null && !node.raftStatus().ready,
     async readBarrier(deadlineMs) {
       await node.readBarrier(deadlineMs);
-      const lapse = lapseOf(principal, host);
+      const lapse = checkLapse(principal, host);
       if (lapse !== null) throw lapse;
     },
   };
@@ -136,7 +139,7 @@ export function refusedAuthorization(
   };
 }
 
-function denialOf(
+function findDenial(
   principal: Principal,
   need: Need,
   { method }: AuditedRequest,

@@ -19,14 +19,14 @@ export interface Credentials {
  * Reads the credentials of a request or an upgrade. A token in the URL is never accepted, since proxies log
  * URLs.
  */
-export function credentialsOf({ host, headers, certificate }: Handshake, clusterId: string): Credentials {
+export function readCredentials({ host, headers, certificate }: Handshake, clusterId: string): Credentials {
   const offered = headers['sec-websocket-protocol']?.split(',').map((name) => name.trim());
   const token =
     headers.authorization?.replace(/^Bearer +/i, '') ??
     offered
       ?.find((name) => name.startsWith(BEARER_SUBPROTOCOL_PREFIX))
       ?.slice(BEARER_SUBPROTOCOL_PREFIX.length);
-  const certified = certificate === null ? null : principalOf(certificate, clusterId);
+  const certified = certificate === null ? null : findCertifiedPrincipal(certificate, clusterId);
   return { address: host, token: token ?? null, certified };
 }
 
@@ -34,7 +34,7 @@ export function credentialsOf({ host, headers, certificate }: Handshake, cluster
  * Returns the principal from the certificate's first name of the form `evenkeel://<cluster>/<role>/<name>`,
  * which may end in `@<resources>`. A member's certificate has no such name.
  */
-function principalOf(certificate: Certificate, clusterId: string): Principal | null {
+function findCertifiedPrincipal(certificate: Certificate, clusterId: string): Principal | null {
   const { expiresAtMs } = certificate;
   for (const { kind, name, limit } of namesIn(certificate, clusterId)) {
     const rights = parseRights(`${kind === 'broker' ? `broker:${name}` : kind}${limit}`);

@@ -77,7 +77,7 @@ type AccessFlags = z.output<typeof accessFlags>;
  * Builds the access configuration from the flags of `serve`.
  * @throws EvenkeelError `invalid_argument` if the options contradict each other
  */
-export function accessConfigOf(flags: AccessFlags, hasTls: boolean): AccessConfig {
+export function buildAccessConfig(flags: AccessFlags, hasTls: boolean): AccessConfig {
   const jwt = jwtOf(flags);
   const hasLogins = jwt !== null || flags.adminVerifierFile !== '';
   if (flags.auth === 'off' && hasLogins) {

@@ -6,13 +6,13 @@ import type { ControlNode } from '../node/index.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 import type { Handshake } from '../platform/net/net.ts';
 import { AuditLog, type AuditSink } from './audit.ts';
-import { credentialsOf, type Credentials } from './credentials.ts';
+import { readCredentials, type Credentials } from './credentials.ts';
 import { FailedLogins } from './failed-logins.ts';
 import type { JwtVerifier } from './jwt.ts';
 import type { AccessConfig } from './options.ts';
 import {
   grantedAuthorization,
-  lapseOf,
+  checkLapse,
   refusedAuthorization,
   type Authorization,
   type AuthorizationHost,
@@ -93,7 +93,7 @@ export class Guard {
    */
   credentialsOf(from: Handshake | string): Credentials {
     if (typeof from === 'string') return { address: from, token: null, certified: null };
-    return credentialsOf(from, this.#options.node.clusterId);
+    return readCredentials(from, this.#options.node.clusterId);
   }
 
   needsLogin({ token, certified }: Credentials): boolean {
@@ -148,7 +148,7 @@ export class Guard {
   }
 
   #grant(principal: Principal, address: string): Authorization {
-    const lapse = lapseOf(principal, this.#host);
+    const lapse = checkLapse(principal, this.#host);
     if (lapse !== null) throw lapse;
     const { name } = principal;
     const quota =

@@ -9,4 +9,4 @@ export { QUOTAS, type Quota, type ClientConnection } from './quota.ts';
 export { BYTES_PER_REQUEST } from './throttle.ts';
 export { mintToken } from './token.ts';
 export { prepareAccess, type PreparedAccess } from './prepare.ts';
-export { ACCESS_FLAGS, accessConfigOf, accessFlags } from './flags.ts';
+export { ACCESS_FLAGS, buildAccessConfig, accessFlags } from './flags.ts';

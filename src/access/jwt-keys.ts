@@ -54,7 +54,7 @@ export class IssuerKeys {
     try {
       if (!keys.#isUrl) await keys.#read();
     } catch (error) {
-      const message = `--jwt-keys: ${source} is not a readable JSON Web Key Set: ${reasonOf(error)}`;
+      const message = `--jwt-keys: ${source} is not a readable JSON Web Key Set: ${describeFailure(error)}`;
       throw new EvenkeelError('invalid_argument', message);
     }
     return keys;
@@ -88,7 +88,7 @@ export class IssuerKeys {
     const nowMs = this.#around.clock.now();
     if (nowMs - this.#readAtMs < maxAgeMs || nowMs < (this.#outage?.retryAtMs ?? -Infinity)) return;
     this.#reading ??= this.#read()
-      .catch((error: unknown) => this.#failed(reasonOf(error)))
+      .catch((error: unknown) => this.#failed(describeFailure(error)))
       .finally(() => (this.#reading = null));
     await this.#reading;
   }
@@ -131,10 +131,10 @@ async function download(url: string): Promise<Uint8Array> {
  * Returns the underlying reason of an error. `fetch` itself says only "fetch failed", and puts the reason
  * into `cause`.
  */
-function reasonOf(error: unknown): string {
+function describeFailure(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ');
-  if (error.cause !== undefined) return reasonOf(error.cause);
+  if (error instanceof AggregateError) return error.errors.map(describeFailure).join('; ');
+  if (error.cause !== undefined) return describeFailure(error.cause);
   const isUntrusted = /SELF_SIGNED|^UNABLE_TO_(?:GET_ISSUER|VERIFY)/.test(
     String((error as { code?: unknown }).code),
   );

@@ -30,7 +30,7 @@ export function parseRoleMap(text: string): RoleRule[] | string {
  * Returns the rights that a JWT's claims give: the strongest operator role, or else the first broker role,
  * plus any limited roles. `sharedRole` is set if a rule has given the subject one of many brokers' roles.
  */
-export function rightsOf(
+export function deriveRights(
   claims: Claims,
   { rolesClaim, roleMap = [] }: JwtConfig,
 ): Rights & { readonly sharedRole: string | null } {

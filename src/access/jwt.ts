@@ -2,7 +2,7 @@ import type * as joseModule from 'jose';
 import type { JSONWebKeySet, JWTVerifyGetKey, JWTVerifyOptions, JWTVerifyResult } from 'jose';
 import { EvenkeelError } from '../errors.ts';
 import { IssuerKeys, type Surroundings } from './jwt-keys.ts';
-import { rightsOf } from './jwt-roles.ts';
+import { deriveRights } from './jwt-roles.ts';
 import type { JwtConfig } from './options.ts';
 import { unauthenticated, type Principal } from './principal.ts';
 
@@ -54,7 +54,7 @@ export async function createJwtVerifier(config: JwtConfig, around: Surroundings)
     }
     if (NOT_FOR_LOGIN.test(String(protectedHeader.typ)))
       throw unauthenticated(`a JWT of the type ${protectedHeader.typ} is not meant for a login`);
-    const { sharedRole, ...rights } = rightsOf(payload, config);
+    const { sharedRole, ...rights } = deriveRights(payload, config);
     // A shared role becomes part of the name, so that brokers with one service account do not share the
     // limits of one principal.
     const name = sharedRole === null ? `jwt:${sub}` : `jwt:${sub}/${sharedRole}`;

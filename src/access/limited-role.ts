@@ -18,7 +18,7 @@ export function parseRights(text: string): Rights | null {
   const [role = '', limit, ...more] = text.split('@');
   if (!isRole(role) || more.length > 0) return null;
   if (limit === undefined) return { role };
-  const resources = limit.split('+').map(patternOf);
+  const resources = limit.split('+').map(parsePattern);
   if (resources.length > MAX_PATTERNS || !resources.every((pattern) => pattern !== null)) return null;
   return { role: null, limited: [{ role, resources }] };
 }
@@ -48,7 +48,7 @@ export function hasRole(rights: Rights | null, role: PrincipalRole): boolean {
 /**
  * Parses one resource pattern into a key, or a key prefix followed by `*`. Returns `null` if it is invalid.
  */
-function patternOf(text: string): string | null {
+function parsePattern(text: string): string | null {
   const isPrefix = text.endsWith('*');
   // A prefix is valid if a name can begin with it.
   const parsed = parseResource(isPrefix ? `${text.slice(0, -1)}x` : text);

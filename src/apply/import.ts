@@ -25,7 +25,7 @@ import {
   type Assignment,
   type Resource,
 } from '../../placement/model/index.ts';
-import { bytesOf, type ClusterState, type ImportPart } from '../state/index.ts';
+import { countBytes, type ClusterState, type ImportPart } from '../state/index.ts';
 import { leaveStore } from './brokers/stranded.ts';
 import { growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced, MAX_LISTED } from './outcome.ts';
@@ -35,7 +35,7 @@ type Rows = Pick<ImportPart, 'brokers' | 'resources' | 'assignments'>;
 
 /** Stages one part of an import. Readers do not see its rows until the import is committed. */
 export function importPart(state: ClusterState, { type: _type, ...part }: CommandOf<'importPart'>): Outcome {
-  const full = growthProblem(state, `part ${part.part} of import ${part.importId}`, bytesOf(part));
+  const full = growthProblem(state, `part ${part.part} of import ${part.importId}`, countBytes(part));
   if (full !== null) return full;
   state.imports.stage(part, { index: state.appliedIndex, timeMs: state.timeMs });
   return done({ part: part.part });

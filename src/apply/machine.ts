@@ -160,7 +160,7 @@ export class Machine implements StateMachine {
     }
     const envelope = decodeCommand(entry.data);
     const { timeMs, wallMs = 0, request, inTerm, maxStateBytes, command } = envelope;
-    if (rowsOf(state, command) > ROWS_PER_SLICE) state.freeze();
+    if (estimateRows(state, command) > ROWS_PER_SLICE) state.freeze();
     state.begin(entry.index, timeMs);
     state.maxBytes = maxStateBytes;
     state.epochFloor = hasClockEpochs(state) ? epochFloorAt(wallMs) : 0;
@@ -188,7 +188,7 @@ function withHistory(set: ChangeSet, history: readonly HistoryRow[]): ChangeSet 
 /**
  * Returns how many rows a command may touch. The readers' view is frozen before a command that touches many.
  */
-function rowsOf(state: ClusterState, command: Command): number {
+function estimateRows(state: ClusterState, command: Command): number {
   switch (command.type) {
     case 'registerBroker':
       return state.copies.get(command.broker.id) ?? 0;
@@ -208,7 +208,7 @@ function rowsOf(state: ClusterState, command: Command): number {
     case 'setMeasures':
       return command.shards.length;
     case 'batch':
-      return commandsOf(command).reduce((rows, each) => rows + Math.max(1, rowsOf(state, each)), 0);
+      return commandsOf(command).reduce((rows, each) => rows + Math.max(1, estimateRows(state, each)), 0);
     case 'layout':
       if (command.last === null) return 1;
       return command.part > 0 ? Infinity : command.aims.length + state.aimed.size;

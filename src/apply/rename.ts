@@ -1,6 +1,6 @@
 import { renamed, resourceKey, shardKey, stopsRenamed } from '../../placement/model/index.ts';
 import { awaitedProblem, isForWorkers, namedResource, type Command } from '../command/index.ts';
-import { bytesOf, type ClusterState, type ResourceRow } from '../state/index.ts';
+import { countBytes, type ClusterState, type ResourceRow } from '../state/index.ts';
 import { growthProblem } from './growth.ts';
 import { done, refuse, type Outcome, type Sliced } from './outcome.ts';
 
@@ -47,5 +47,5 @@ export function* moveToName(state: ClusterState, before: ResourceRow, name: stri
 }
 
 function namesBytes(key: string, resourceId: string | undefined): number {
-  return bytesOf({ key, ...(resourceId !== undefined && { resourceId }) });
+  return countBytes({ key, ...(resourceId !== undefined && { resourceId }) });
 }

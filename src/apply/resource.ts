@@ -21,7 +21,7 @@ import {
   type ResourceChange,
   type ResourceCommand,
 } from '../command/index.ts';
-import { bytesOf, type ClusterState, type ResourceRow } from '../state/index.ts';
+import { countBytes, type ClusterState, type ResourceRow } from '../state/index.ts';
 import { growthProblem } from './growth.ts';
 import { done, MAX_LISTED, refuse, type Outcome, type Sliced } from './outcome.ts';
 import { servingIn } from './row.ts';
@@ -56,7 +56,7 @@ function addsShards({ before, after }: ResourceChange): boolean {
 
 function growthOf({ before, after }: ResourceChange): number {
   if (after === null) return 0;
-  const longer = before === null ? bytesOf(after) : bytesAdded(before, after);
+  const longer = before === null ? countBytes(after) : bytesAdded(before, after);
   return Math.max(0, longer) + (after.shards - (before?.shards ?? 0)) * SHARD_BYTES;
 }
 
@@ -72,7 +72,7 @@ function bytesAdded(before: Resource, after: Resource): number {
 }
 
 function fieldBytes(key: string, value: unknown): number {
-  return value === undefined ? 0 : bytesOf(key) + bytesOf(value);
+  return value === undefined ? 0 : countBytes(key) + countBytes(value);
 }
 
 function* write(state: ClusterState, { action, before, after }: ResourceChange): Sliced<void> {

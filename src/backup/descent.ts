@@ -19,7 +19,7 @@ export interface Descent {
   readonly lastId: number;
 }
 
-export function descentOf({ revision, origin, history, brokers, resources }: StateView): Descent {
+export function readDescent({ revision, origin, history, brokers, resources }: StateView): Descent {
   const { any, major } = history.lastUpTo(revision);
   return {
     revision,

@@ -6,7 +6,7 @@ import { openDataDirectory, type DataDirectory } from '../log/index.ts';
 import { readGroup } from '../node/index.ts';
 import { encodeSnapshot, type ClusterState } from '../state/index.ts';
 import { decodeBackup, type Backup } from './file.ts';
-import { backupOf, openNode, type Place } from './stopped-node.ts';
+import { buildBackup, openNode, type Place } from './stopped-node.ts';
 
 /** File systems put this into the root of a new volume. */
 const LOST_AND_FOUND = 'lost+found';
@@ -57,7 +57,7 @@ export async function recoverDirectory(
 ): Promise<{ readonly revision: number; readonly saved: string }> {
   const opened = await openNode(place);
   try {
-    const file = await backupOf(opened, place);
+    const file = await buildBackup(opened, place);
     const { header, state: old } = decodeBackup(file, place.directory);
     const state = restoredState(old, place.wallMs, `the data directory of ${header.member}`);
     const saved = join(place.directory, `before-recovery-${old.revision}.backup`);

@@ -32,7 +32,7 @@ export interface Place {
 export async function backupOfDirectory(place: Place): Promise<Buffer> {
   const opened = await openNode(place);
   try {
-    return await backupOf(opened, place);
+    return await buildBackup(opened, place);
   } finally {
     await opened.storage.close();
   }
@@ -50,7 +50,7 @@ export async function openNode(place: Place): Promise<DataDirectory> {
 }
 
 /** Loads the storage, applies its whole log, and returns a backup file of the resulting state. */
-export async function backupOf({ storage, identity }: DataDirectory, place: Place): Promise<Buffer> {
+export async function buildBackup({ storage, identity }: DataDirectory, place: Place): Promise<Buffer> {
   const { hardState, snapshot, entries } = await storage.load();
   const group = await readGroup(place.disk, join(place.directory, 'group.json'));
   if (snapshot === null && entries.length === 0)
@@ -59,7 +59,7 @@ export async function backupOf({ storage, identity }: DataDirectory, place: Plac
       `${place.directory} has no log: its node never took part in a cluster`,
     );
   const machine = new Machine({ push: () => {}, reset: () => {} });
-  if (snapshot !== null) machine.restore(await dataOf(storage, snapshot), snapshot.meta.index);
+  if (snapshot !== null) machine.restore(await readSnapshotData(storage, snapshot), snapshot.meta.index);
   for (let at = 0; at < entries.length;) at += machine.apply(entries.slice(at, at + 1)).length;
   const changed = entries.findLast(({ kind }) => kind === 'config');
   const configuration = changed ? decodeConfiguration(changed.data) : snapshot?.meta.configuration;
@@ -77,7 +77,7 @@ export async function backupOf({ storage, identity }: DataDirectory, place: Plac
   return Buffer.concat([...backupParts(header, machine.capture())]);
 }
 
-async function dataOf(storage: RaftStorage, snapshot: Snapshot): Promise<Uint8Array> {
+async function readSnapshotData(storage: RaftStorage, snapshot: Snapshot): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   for (let offset = 0; offset < snapshot.bytes;) {
     const chunk = await storage.readChunk(snapshot, offset);

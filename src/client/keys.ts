@@ -22,7 +22,7 @@ export function shardOf(key: string, shards: number): number {
  * Parses a resource name such as `jobs`, `stream:jobs` or `cache:sessions`. Whether the name is valid is left
  * to the cluster.
  */
-export function resourceOf(text: string): { kind: ResourceKind; name: string; key: string } {
+export function parseResource(text: string): { kind: ResourceKind; name: string; key: string } {
   if (typeof text !== 'string' || text === '')
     throw new EvenkeelError('invalid_argument', 'a resource must be a name, such as jobs or cache:sessions');
   const kind = text.startsWith('cache:') ? 'cache' : 'stream';

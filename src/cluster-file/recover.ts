@@ -47,7 +47,7 @@ export function recoverCluster(
   lost: readonly string[] = [],
 ): RecoveredCluster {
   checkComplete(file, reports, lost);
-  const recovers = lineageOf(reports);
+  const recovers = findLineage(reports);
   const found = newestCopies(reports);
   checkCovered(file, found);
   const gone = new Set(lost);
@@ -60,7 +60,7 @@ export function recoverCluster(
       const known = rows.get(shard);
       rows.set(
         shard,
-        withMeasures({ shard, ...rowOf(copies, resource.replicationFactor, known?.leader) }, known),
+        withMeasures({ shard, ...recoverRow(copies, resource.replicationFactor, known?.leader) }, known),
       );
     }
     return { ...resource, createdRevision: stored.createdRevision };
@@ -76,7 +76,11 @@ export function recoverCluster(
   return { ...file, brokers: [...brokers.values()], resources, assignments: [...rows.values()], recovers };
 }
 
-function rowOf(copies: readonly Copy[], count: number, led: string | undefined): Omit<Assignment, 'shard'> {
+function recoverRow(
+  copies: readonly Copy[],
+  count: number,
+  led: string | undefined,
+): Omit<Assignment, 'shard'> {
   const chosen = chooseNewest(copies, { count, leader: led });
   if (chosen === null) throw new Error('a shard was found without a copy');
   const { best, replicas, inSync } = chosen;
@@ -166,7 +170,7 @@ function checkComplete(file: ClusterFile, reports: readonly StoreReport[], lost:
   );
 }
 
-function lineageOf(reports: readonly StoreReport[]): number {
+function findLineage(reports: readonly StoreReport[]): number {
   const [first, ...rest] = reports.filter(({ content }) => content.lineage !== null);
   const other = rest.find(({ content }) => content.lineage !== first?.content.lineage);
   if (other === undefined) return first?.content.lineage ?? 0;

@@ -52,7 +52,7 @@ export function inUsualForm(value: unknown, issues: readonly Issue[]): unknown {
 
 function usualValue(issue: Issue): unknown {
   const { input } = issue;
-  if (typeof input === 'string') return meaningOf(input, issue);
+  if (typeof input === 'string') return interpretText(input, issue);
   if (issue.code !== 'invalid_type') return undefined;
   const key = issue.path.at(-1);
   if (input !== null || typeof key === 'number') return undefined;
@@ -64,7 +64,7 @@ function usualValue(issue: Issue): unknown {
  * Returns the value that a text stands for. Templates put every value in quotes, and YAML 1.1 has more words
  * for true and false.
  */
-function meaningOf(text: string, issue: Issue): unknown {
+function interpretText(text: string, issue: Issue): unknown {
   const word = text.toLowerCase();
   if (issue.code === 'invalid_value')
     return issue.values.find((choice) => String(choice).toLowerCase() === word);

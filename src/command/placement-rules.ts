@@ -45,12 +45,12 @@ export function idleRulesProblem(rules: Rules, all: readonly Broker[]): string |
   const { brokers = {}, notBrokers = {}, zones = [], notZones = [] } = rules.constraints ?? {};
   const leaderZones = rules.leaderZones ?? [];
   const unknown =
-    unknownOf(
+    findUnknown(
       'label',
       [...pairsOf(brokers), ...pairsOf(notBrokers)],
       all.flatMap(({ labels = {} }) => pairsOf(labels)),
     ) ??
-    unknownOf(
+    findUnknown(
       'zone',
       [...zones, ...notZones, ...leaderZones],
       all.flatMap(({ zone }) => zone ?? []),
@@ -71,7 +71,7 @@ function zonesProblem(field: string, zones: readonly string[] = []): string | nu
   return bad ?? (twice === undefined ? null : `${field} has zone ${twice} twice`);
 }
 
-function unknownOf(what: string, wanted: readonly string[], found: readonly string[]): string | null {
+function findUnknown(what: string, wanted: readonly string[], found: readonly string[]): string | null {
   const known = new Set(found);
   const unknown = wanted.find((each) => !known.has(each));
   if (unknown === undefined) return null;

@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../errors.ts';
-import { asMap, asString, readerOf } from '../state/index.ts';
+import { asMap, asString, createRowReader } from '../state/index.ts';
 import { COMMANDS, type Command } from './types.ts';
 
 type Reader = (value: unknown, path: string) => object;
@@ -7,7 +7,7 @@ type Reader = (value: unknown, path: string) => object;
 const READERS: ReadonlyMap<string, Reader> = new Map(
   Object.entries(COMMANDS).map(([type, fields]) => [
     type,
-    readerOf({ type: { type: 'text', meaning: 'which command it is' }, ...fields }),
+    createRowReader({ type: { type: 'text', meaning: 'which command it is' }, ...fields }),
   ]),
 );
 

@@ -1,6 +1,6 @@
 import {
   compareStrings,
-  finalActsOf,
+  findFinalActs,
   hasFeature,
   patchLabels,
   protectionProblem,
@@ -241,7 +241,7 @@ export function changeChecker(state: ResourceState): (change: ResourceChange) =>
         message: `${key} cannot become exclusive again: ${why}. Create another resource`,
       };
     }
-    const acts = before !== null && hasFeature(state, 'finalExclusivity') ? finalActsOf(before, after) : [];
+    const acts = before !== null && hasFeature(state, 'finalExclusivity') ? findFinalActs(before, after) : [];
     const [protection] = acts.flatMap((act) => protectionRefusal(before ?? undefined, act) ?? []);
     if (protection !== undefined) return protection;
     const problem = resourceProblem(after);

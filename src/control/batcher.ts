@@ -58,7 +58,7 @@ export class Batcher {
     if (!hasFeature(state, 'batches')) return propose(command);
     return new Promise((resolve, reject) => {
       this.#waiting.push({ command, resolve, reject });
-      this.#rows += rowsOf(command);
+      this.#rows += estimateRows(command);
       const isFull = this.#waiting.length >= MAX_BATCHED_COMMANDS || this.#rows >= ROWS_PER_BATCH;
       if (isFull || this.#inFlight === 0) this.flush();
       else this.#timer ??= clock.setTimeout(() => this.flush(), MAX_WAIT_MS);
@@ -115,7 +115,7 @@ function isInvalid(error: unknown): boolean {
   );
 }
 
-function rowsOf(command: Batchable): number {
+function estimateRows(command: Batchable): number {
   if (command.type === 'setLifecycle') return 1 + (command.unheard?.length ?? 0) / IDS_PER_ROW;
   if (command.type === 'placement') return command.rows.length;
   return 'shards' in command ? command.shards.length : 1;

@@ -3,7 +3,7 @@ import type { PlacementRow, RowResult } from '../command/index.ts';
 import type { CancelAllAnswer, CancelAllParams } from '../node/index.ts';
 import type { StateView } from '../state/index.ts';
 import type { LeaderTerm } from './leader-term.ts';
-import { RowBatcher, rowOf } from './placement-rows.ts';
+import { RowBatcher, toPlacementRow } from './placement-rows.ts';
 
 /**
  * The most rounds of cancelling. A cancellation is refused if its move has just advanced, but a move has
@@ -30,7 +30,7 @@ export async function cancelAll(
   const cancelled: string[] = [];
   for (let round = 1; ; round++) {
     const { steps, refused } = await leaderTerm.passes.ask('cancelAll', scope);
-    const rows = steps.flatMap((step) => rowOf(step, state) ?? []);
+    const rows = steps.flatMap((step) => toPlacementRow(step, state) ?? []);
     const results = await write(leaderTerm, rows, by);
     const failed = results.filter(({ result }) => result !== 'accepted');
     for (const { shard, result } of results) if (result === 'accepted') cancelled.push(shard);

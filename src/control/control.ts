@@ -10,7 +10,7 @@ import type { LastPlan } from './passes/passes.ts';
 import { newPassStats, type PassStats } from './passes/stats.ts';
 import { serveOperators } from './operator-service.ts';
 import type { ControlOptions } from './options.ts';
-import { confirm, report } from './reports/report-service.ts';
+import { confirm, report } from './reports/take-reports.ts';
 import { LeaderTerm } from './leader-term.ts';
 import { checkTimings } from './leases/timings.ts';
 import { BrokerUpkeep } from './upkeep/upkeep.ts';

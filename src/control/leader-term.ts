@@ -15,8 +15,8 @@ import { affectsPlan } from './planner/affects-plan.ts';
 import type { LeaseOver } from './leases/proofs-of-death.ts';
 import { Leases } from './leases/leases.ts';
 import { Outages } from './outages/outages.ts';
-import { Registrations } from './registration/registrations.ts';
-import { BrokerReports } from './reports/broker-reports.ts';
+import { BrokersInTransition } from './registration/in-transition.ts';
+import { TermReports } from './reports/term-reports.ts';
 
 /** The pause before `proposalsResolved` tries again, ms. */
 const RESOLVE_RETRY_MS = 1_000;
@@ -37,8 +37,8 @@ interface Caller {
 export class LeaderTerm {
   readonly term: number;
   readonly leases: Leases;
-  readonly registrations: Registrations;
-  readonly reports: BrokerReports;
+  readonly registrations: BrokersInTransition;
+  readonly reports: TermReports;
   readonly outages: Outages;
   readonly workers: Containment;
   readonly passes: Passes;
@@ -55,7 +55,7 @@ export class LeaderTerm {
     this.term = term;
     this.#batcher = new Batcher({ clock, state: node.state, propose: (command) => this.propose(command) });
     this.leases = new Leases(this, options);
-    this.registrations = new Registrations(node.state, () => this.nowMs());
+    this.registrations = new BrokersInTransition(node.state, () => this.nowMs());
     this.pace = new Pace(options, this.leases.rounds);
     const writing: PassesOptions = {
       clock,
@@ -69,7 +69,7 @@ export class LeaderTerm {
       propose: async (command) => (await this.propose(command)).value,
     };
     this.passes = new Passes(writing);
-    this.reports = new BrokerReports(this, options, writing);
+    this.reports = new TermReports(this, options, writing);
     this.outages = new Outages(this, options, writing);
     this.workers = new Containment(this, options);
   }

@@ -37,16 +37,16 @@ export function observe(
   const reports: Report[] = [];
   let room = MAX_REPORTED;
   for (const owner of owners) {
-    const report = reportOf(leaderTerm, state, owner, room > 0);
+    const report = buildOwnerReport(leaderTerm, state, owner, room > 0);
     if (report === null) continue;
     reports.push(report);
     room -= report.unserved.reduce((sum, { shards }) => sum + shards.length, 0);
   }
   const { unserved } = leaderTerm.outages;
-  const waits = waitsOf(shard === undefined ? unserved.list() : [unserved.get(shard) ?? []].flat(), nowMs);
+  const waits = listWaits(shard === undefined ? unserved.list() : [unserved.get(shard) ?? []].flat(), nowMs);
   return {
     nowMs,
-    absent: owners.flatMap((owner) => absenceOf(leaderTerm, owner)),
+    absent: owners.flatMap((owner) => describeAbsence(leaderTerm, owner)),
     reports,
     waits,
     ...(shard === undefined && {
@@ -71,7 +71,7 @@ function troubledKeys({ workers, reports }: LeaderTerm): Pick<Observations, 'key
  * Lists the unserved shards with the time for which each has waited. Shards that are opening come first,
  * because their condition depends on that time.
  */
-function waitsOf(unserved: Iterable<Unserved>, nowMs: number): [string, number][] {
+function listWaits(unserved: Iterable<Unserved>, nowMs: number): [string, number][] {
   const opening: [string, number][] = [];
   const others: [string, number][] = [];
   for (const { shard, cause, sinceMs } of unserved) {
@@ -83,7 +83,7 @@ function waitsOf(unserved: Iterable<Unserved>, nowMs: number): [string, number][
   return [...opening, ...others].slice(0, MAX_WAITS);
 }
 
-function absenceOf(leaderTerm: LeaderTerm, row: BrokerRow): Observations['absent'] {
+function describeAbsence(leaderTerm: LeaderTerm, row: BrokerRow): Observations['absent'] {
   const { liveness } = leaderTerm.leases;
   if (row.imported || liveness.sessionLives(row)) return [];
   const forMs = Math.round(liveness.silentForMs(row.id, row.incarnation));
@@ -92,7 +92,7 @@ function absenceOf(leaderTerm: LeaderTerm, row: BrokerRow): Observations['absent
   return [{ broker: row.id, presence: forMs > leaseMs ? 'silent' : 'disconnected', forMs }];
 }
 
-function reportOf(
+function buildOwnerReport(
   leaderTerm: LeaderTerm,
   state: StateView,
   owner: BrokerRow,

@@ -22,8 +22,8 @@ import { shardIdOf, type AssignmentRow, type StateView } from '../state/index.ts
 import { adopt } from './adopt.ts';
 import { cancelAll } from './cancel-all.ts';
 import { observe } from './observations.ts';
-import { rowOf } from './placement-rows.ts';
-import { progressOf, statusOf } from './progress.ts';
+import { toPlacementRow } from './placement-rows.ts';
+import { reportProgress, reportStatus } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
 import { failoverMsAt, restoreWaitMs } from './leases/long-leases.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './leases/timings.ts';
@@ -47,8 +47,8 @@ export function serveOperators(
   leaderTerm: () => LeaderTerm,
 ): void {
   const { state } = node;
-  node.serve('placement.status', async () => statusOf(leaderTerm(), state));
-  node.serve('placement.progress', async () => progressOf(leaderTerm(), state));
+  node.serve('placement.status', async () => reportStatus(leaderTerm(), state));
+  node.serve('placement.progress', async () => reportProgress(leaderTerm(), state));
   node.serve('cluster.concerns', async () => concerns(leaderTerm(), state, timings));
   node.serve('cluster.time', async () => leaderTerm().nowMs());
   node.serve('cluster.lease', async () => ({
@@ -212,7 +212,7 @@ async function carryOut(
   const drops = next.move?.drops ?? step.drops;
   const summary = { step: name, shard, role, from, to, copies, drops, zonesBefore, zonesAfter };
   if (dryRun) return { revision: state.revision, generation: step.expect, written: false, ...summary };
-  const row = rowOf(step, state);
+  const row = toPlacementRow(step, state);
   if (row === null) throw new EvenkeelError('not_found', `the resource of ${shard} was just deleted`);
   const { revision, value } = await leaderTerm.propose(
     { type: 'placement', rows: [row], ...(name === 'abandon' && { cancels: shard }) },
@@ -245,7 +245,7 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
     shard,
     assignment: row === undefined ? null : assignmentRow(row),
     decision: row?.decision ?? null,
-    place: [...answer.place, ...(row ? keptCopiesOf(state, row) : [])],
+    place: [...answer.place, ...(row ? describeKeptCopies(state, row) : [])],
     moves: answer.moves,
     offsets: leaderTerm.reports.shards.offsets(shard),
     ...(copies.length > 0 && { copies: Object.fromEntries(copies.map(({ broker, end }) => [broker, end])) }),
@@ -295,7 +295,7 @@ function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContact
   return { nowMs: leaderTerm.nowMs(), brokers };
 }
 
-function keptCopiesOf({ brokers }: StateView, row: AssignmentRow): string[] {
+function describeKeptCopies({ brokers }: StateView, row: AssignmentRow): string[] {
   return [...brokers.values()]
     .filter(({ kept }) => kept?.shards.includes(shardIdOf(row)))
     .map(({ id }) => `${id} keeps a copy aside, which may have acknowledged records that the shard lacks`);

@@ -18,7 +18,7 @@ export function placesNewShards(entry: PlanEntry): boolean {
 }
 
 /** Returns a planner's step as the log stores it, or `null` if the shard's resource was deleted. */
-export function rowOf(step: Step, state: StateView): PlacementRow | null {
+export function toPlacementRow(step: Step, state: StateView): PlacementRow | null {
   const resource = state.resources.get(splitShard(step.shard).resource);
   if (resource === undefined) return null;
   // The fields are listed one by one, because copying the step with a rest pattern is several times slower in
@@ -70,17 +70,17 @@ export const ROWS_PER_ENTRY = 100;
  * layout. A failover is the exception: its steps do not wait for thousands of aims, and its event stays in
  * the state until the layout follows.
  */
-export async function* entriesOf(
+export async function* generateEntries(
   { summary: { decided }, aims, slices }: OpenPlan,
   state: StateView,
 ): AsyncGenerator<PlanEntry, void> {
-  const steps = stepEntriesOf(slices, state);
+  const steps = generateStepEntries(slices, state);
   if (decided === null) return yield* steps;
   const isFailover = decided.header.because.some(({ event }) => event === 'broker_down');
   // If the pass also places new shards, the layout must come first even in a failover. Written afterwards, it
   // would remove the aims that come with those shards.
   const shards = [...state.resources.values()].reduce((sum, resource) => sum + resource.shards, 0);
-  const parts = [layoutEntriesOf(decided, aims), steps];
+  const parts = [generateLayoutEntries(decided, aims), steps];
   for (const part of isFailover && shards === state.assignments.size ? parts.reverse() : parts) yield* part;
 }
 
@@ -88,7 +88,7 @@ export async function* entriesOf(
  * Yields the entries that write a plan, in the order of its steps. Reads the next slice only when an entry needs
  * rows.
  */
-export async function* stepEntriesOf(
+export async function* generateStepEntries(
   slices: AsyncIterable<readonly Step[]> | Iterable<readonly Step[]>,
   state: StateView,
 ): AsyncGenerator<PlacementCommand, void> {
@@ -96,7 +96,7 @@ export async function* stepEntriesOf(
   for await (const slice of slices) {
     for (const step of slice) {
       if (isOvertaken(step, state)) continue;
-      const row = rowOf(step, state);
+      const row = toPlacementRow(step, state);
       // Skip the step if its resource has been deleted since the plan was made.
       const full = row === null ? null : batcher.add(row);
       if (full !== null) yield { type: 'placement', rows: full };
@@ -113,7 +113,7 @@ function isOvertaken({ step, shard, from }: Step, state: StateView): boolean {
 }
 
 /** Yields the entries that write a layout. The last entry has the header. */
-async function* layoutEntriesOf(
+async function* generateLayoutEntries(
   last: Omit<DecidedLayout, 'aims'>,
   slices: AsyncIterable<readonly AimRow[]>,
 ): AsyncGenerator<LayoutCommand, void> {

@@ -6,7 +6,7 @@ import type { LeaderTerm } from './leader-term.ts';
 import type { PlanSummary } from './planner/plan-summary.ts';
 
 /** Returns the status of placement, including whether the last pass found the cluster balanced. */
-export function statusOf(leaderTerm: LeaderTerm, state: StateView): PlacementStatus {
+export function reportStatus(leaderTerm: LeaderTerm, state: StateView): PlacementStatus {
   const { last, isCurrent } = leaderTerm.passes;
   const movesInFlight = state.moving.size;
   const isQuiet = last !== null && isCurrent && wantsNothing(last.plan);
@@ -33,9 +33,9 @@ function wantsNothing({ steps, decided, pending, left }: PlanSummary): boolean {
  * Returns how far the moves to the layout have come, according to a pass that has seen every change before
  * the call.
  */
-export async function progressOf(leaderTerm: LeaderTerm, state: StateView): Promise<PlacementProgress> {
+export async function reportProgress(leaderTerm: LeaderTerm, state: StateView): Promise<PlacementProgress> {
   const { plan, layout } = await leaderTerm.passes.current();
-  const { paused, level, movesInFlight } = statusOf(leaderTerm, state);
+  const { paused, level, movesInFlight } = reportStatus(leaderTerm, state);
   const { left, pending, bytesLeft = 0 } = plan;
   // A discarded layout's totals no longer apply, because only its drains and re-replications are left to do.
   const planned = layout?.discarded === true ? null : layout;
@@ -49,7 +49,7 @@ export async function progressOf(leaderTerm: LeaderTerm, state: StateView): Prom
     copies: partOf(left.copies, planned?.copies),
     ...(bytes.total > 0 && { bytes }),
     movesInFlight,
-    waiting: waitingOf(plan),
+    waiting: listWaiting(plan),
     ...(plan.stops && {
       stops: plan.stops.map((stop) => ({
         ...stop,
@@ -65,7 +65,7 @@ function partOf(left: number, planned = 0): PlacementProgress['copies'] {
   return { done: total - left, total };
 }
 
-function waitingOf({
+function listWaiting({
   left: all,
   hold,
   stops = [],

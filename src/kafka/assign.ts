@@ -2,7 +2,7 @@ import { EvenkeelError } from '../errors.ts';
 import { counted } from '../platform/text/counted.ts';
 import { brokersToPlanOn, type BrokerOptions, type Brokers } from './brokers.ts';
 import { checkRacksAreNotLost, inputNotes } from './input-check.ts';
-import { levelsOf, type Levels } from './levels.ts';
+import { measureBalance, type Levels } from './levels.ts';
 import {
   groupBy,
   MAX_PARTITIONS,
@@ -17,7 +17,13 @@ import {
 import { fixedRows } from './plan/arrange.ts';
 import { orderFollowers } from './plan/followers.ts';
 import { place } from './plan/planner.ts';
-import { rackLossesOf, rackLossNotes, rackTradeOf, type RackFigures, type RackOptions } from './racks.ts';
+import {
+  computeRackLosses,
+  rackLossNotes,
+  computeRackTrade,
+  type RackFigures,
+  type RackOptions,
+} from './racks.ts';
 import { brokersText, invalid } from './words.ts';
 
 /**
@@ -114,9 +120,9 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
     state: null,
   }));
   const [own, all] = [old.concat(added), existing.concat(added)];
-  const levels = levelsOf(all, brokers);
+  const levels = measureBalance(all, brokers);
   const cluster = { listing, brokers, minInsyncReplicas };
-  const { rackLosses } = rackLossesOf(own, cluster);
+  const { rackLosses } = computeRackLosses(own, cluster);
   const minimum = found?.minInSync ?? minInsyncReplicas ?? 1;
   return {
     replicaAssignment: own.map(({ replicas }) => replicas.join(':')).join(','),
@@ -124,13 +130,13 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
     existing: old.length,
     brokers: brokersAfter(levels, topic),
     ...(rackLosses && { rackLosses }),
-    ...rackTradeOf(all, levels, cluster, zonePolicy),
+    ...computeRackTrade(all, levels, cluster, zonePolicy),
     notes: [
       ...listing.notes.filter(({ code }) => code === 'in_flight'),
       ...inputNotes({ ...cluster, sizes: options.sizes }),
       // A topic without a spare replica stops when any of its brokers fails, so a note on racks would not
       // help.
-      ...(factor > minimum ? rackLossNotes(rackLossesOf(old, cluster).rackLosses, rackLosses) : []),
+      ...(factor > minimum ? rackLossNotes(computeRackLosses(old, cluster).rackLosses, rackLosses) : []),
       ...belowMinimumNotes(factor, minimum),
       ...(existing.length === 0 ? [] : unevenNotes(levels, topic, brokers, zonePolicy)),
       ...(found === undefined ? [] : [keysMove(found, partitions)]),
@@ -168,11 +174,11 @@ function factorToGrow(
 }
 
 function checkFactor(factor: number, { targets, broken, down }: Brokers): void {
-  const sound = targets.length - broken.size;
-  if (factor <= sound) return;
+  const healthy = targets.length - broken.size;
+  if (factor <= healthy) return;
   const but = broken.size === 0 ? '' : `, not counting the broken ${brokersText([...broken.keys()])}`;
   throw invalid(
-    `${factor} replicas do not fit on ${counted(sound, 'live broker')}${but}${down.length === 0 ? '' : `: start ${brokersText(down)}`}`,
+    `${factor} replicas do not fit on ${counted(healthy, 'live broker')}${but}${down.length === 0 ? '' : `: start ${brokersText(down)}`}`,
   );
 }
 

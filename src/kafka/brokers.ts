@@ -67,7 +67,7 @@ export function brokersToPlanOn(listing: Listing, options: BrokerOptions): Broke
       'the racks are unknown, and a plan without them could put all replicas of a partition on one rack. Give the output of kafka-broker-api-versions with --brokers, or --racks 1=a,2=b, or --no-racks',
     );
   }
-  const brokers = brokersOf(listing, options);
+  const brokers = resolveBrokers(listing, options);
   if (brokers.targets.length === 0) throw invalid('no live broker is left to take the partitions');
   return brokers;
 }
@@ -76,7 +76,7 @@ export function brokersToPlanOn(listing: Listing, options: BrokerOptions): Broke
  * Works out which brokers are live, and their racks.
  * @throws EvenkeelError `invalid_argument` if the options contradict each other, or only some brokers have racks
  */
-export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
+export function resolveBrokers(listing: Listing, options: BrokerOptions): Brokers {
   const { list, add = new Map<number, string | null>(), remove = [], demote = [] } = options;
   const { withReplicas, silent } = seenIn(listing);
   const named = options.racks === undefined || options.racks === 'none' ? [] : [...options.racks.keys()];
@@ -109,7 +109,7 @@ export function brokersOf(listing: Listing, options: BrokerOptions): Brokers {
   const unconfirmed = reported === null ? silent.filter((id) => targets.includes(id)) : [];
   const unstarted = reported === null ? [] : ascending(add.keys()).filter((id) => !running.has(id));
   const source = list?.source ?? 'the output of kcat';
-  const racks = racksOf(options, targets);
+  const racks = resolveRacks(options, targets);
   return {
     live,
     removed: new Set(remove),
@@ -182,7 +182,7 @@ function seenIn({ topics }: Listing): Seen {
   return { withReplicas, silent: ascending(withReplicas).filter((id) => !active.has(id)) };
 }
 
-function racksOf(
+function resolveRacks(
   { list, racks: given, add }: BrokerOptions,
   targets: readonly number[],
 ): Map<number, string> {

@@ -18,13 +18,13 @@ export {
   type Sizes,
 } from './model.ts';
 export { writePlan } from './output/directory.ts';
-export { filesOf, MOST_STEPS_WITH_FILES } from './output/files.ts';
+export { renderFiles, MOST_STEPS_WITH_FILES } from './output/files.ts';
 export { DEFAULT_BYTES_PER_BROKER, DEFAULT_MOVES_PER_BROKER } from './plan/batches.ts';
 export type { Copies } from './plan/causes.ts';
 export { DEFAULT_LOAD_TOLERANCE } from './plan/load.ts';
 export { planReassignment, type PlanOptions } from './plan/plan.ts';
 export { ONLY } from './plan/scope.ts';
-export { summaryOf, type BrokerSummary, type Figures, type Price, type Summary } from './plan/summary.ts';
+export { summarisePlan, type BrokerSummary, type Figures, type Price, type Summary } from './plan/summary.ts';
 export { reportOn, type BrokerReport, type Report, type TopicReport } from './report.ts';
 export type { RatesInForce, RunEvent, RunOptions } from './run/context.ts';
 export { askCluster, TOOL_INPUTS, type ToolInput } from './run/inputs.ts';
@@ -33,7 +33,7 @@ export { readStoredPlan } from './run/stored-plan.ts';
 export { findTools, type ToolOptions } from './run/tools.ts';
 export type { RunResult } from './run/verdict.ts';
 export { openWorkspace } from './run/workspace.ts';
-export { DEFAULT_THROTTLE_BYTES, rollbackOf, type Step, type Steps } from './steps.ts';
+export { DEFAULT_THROTTLE_BYTES, reversePlan, type Step, type Steps } from './steps.ts';
 export type { Capacities } from './plan/capacity.ts';
 export type { RackFigures } from './racks.ts';
 export { confirmTopic, runTopicCommand, topicArguments } from './run/topic-command.ts';

@@ -74,10 +74,10 @@ export function checkRacksAreNotLost(placements: readonly Placement[], brokers: 
   const { down, broken, targets, racks, whyNotLive } = brokers;
   const absent = [...down, ...broken.keys()];
   if (absent.length === 0 || racks.size === 0) return;
-  const sound = targets.filter((id) => !broken.has(id));
+  const healthy = targets.filter((id) => !broken.has(id));
   const helps = (id: number, factor: number): boolean =>
-    leastCrowding([...sound, id], factor, racks) < leastCrowding(sound, factor, racks);
-  const narrow = placements.filter(({ from, to }) => crowdingOf(to, racks) > crowdingOf(from, racks));
+    leastCrowding([...healthy, id], factor, racks) < leastCrowding(healthy, factor, racks);
+  const narrow = placements.filter(({ from, to }) => countRackPairs(to, racks) > countRackPairs(from, racks));
   const factors = [...new Set(narrow.map(({ to }) => to.length))];
   const missed = absent.filter((id) => factors.some((factor) => helps(id, factor)));
   const [first] = missed;
@@ -103,7 +103,7 @@ function countByRack(ids: readonly number[], racks: Brokers['racks']): number[] 
 }
 
 /** Returns how many pairs of the replicas share a rack. */
-function crowdingOf(replicas: Replicas, racks: Brokers['racks']): number {
+function countRackPairs(replicas: Replicas, racks: Brokers['racks']): number {
   return countByRack(replicas, racks).reduce((pairs, count) => pairs + (count * (count - 1)) / 2, 0);
 }
 

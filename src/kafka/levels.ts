@@ -53,16 +53,16 @@ export interface Levels {
  * Counts leaders and copies by topic and by broker, and computes their spreads.
  * @param among The brokers that the spreads compare. Default: the targets.
  */
-export function levelsOf(
+export function measureBalance(
   partitions: readonly Partition[],
   brokers: Brokers,
   { sizes, among = brokers.targets }: { sizes?: Sizes | undefined; among?: readonly number[] } = {},
 ): Levels {
-  const violations = rackViolationsOf(partitions, brokers);
+  const violations = findRackViolations(partitions, brokers);
   const violationsByTopic = groupBy(violations ?? [], ({ topic }) => topic);
-  const total = countsOf([]);
+  const total = countByBroker([]);
   const topics = [...groupBy(partitions, ({ topic }) => topic)].map(([topic, own]): TopicLevels => {
-    const { leaders, copies } = countsOf(own);
+    const { leaders, copies } = countByBroker(own);
     leaders.forEach((count, id) => add(total.leaders, id, count));
     copies.forEach((count, id) => add(total.copies, id, count));
     return {
@@ -109,7 +109,7 @@ export function rackCount(replicas: Replicas, { racks }: Brokers): number {
   return names.reduce<number>((count, name, i) => count + Number(names.indexOf(name) === i), 0);
 }
 
-function rackViolationsOf(partitions: readonly Partition[], brokers: Brokers): RackViolation[] | null {
+function findRackViolations(partitions: readonly Partition[], brokers: Brokers): RackViolation[] | null {
   if (brokers.racks.size === 0) return null;
   const all = rackCount(brokers.targets, brokers);
   const violations: RackViolation[] = [];
@@ -121,7 +121,7 @@ function rackViolationsOf(partitions: readonly Partition[], brokers: Brokers): R
   return violations;
 }
 
-function countsOf(partitions: readonly Partition[]): Record<'leaders' | 'copies', Map<number, number>> {
+function countByBroker(partitions: readonly Partition[]): Record<'leaders' | 'copies', Map<number, number>> {
   const leaders = new Map<number, number>();
   const copies = new Map<number, number>();
   for (const { replicas } of partitions) {

@@ -1,4 +1,4 @@
-import { zoneTradeOf } from '../../placement/layout/index.ts';
+import { estimateZoneTrade } from '../../placement/layout/index.ts';
 import {
   DEFAULT_POLICY,
   raisedLosses,
@@ -10,7 +10,7 @@ import {
 import type { Brokers } from './brokers.ts';
 import type { Levels } from './levels.ts';
 import { groupBy, type Listing, type Note, type Partition, type RackPolicy } from './model.ts';
-import { brokerOf, resourceOf, zonePolicyOf } from './plan/planner.ts';
+import { toBroker, resourceOf, zonePolicyOf } from './plan/planner.ts';
 
 export interface RackOptions {
   /** The `min.insync.replicas` of the topics whose listing shows none. Default: 1, as in Kafka. */
@@ -40,7 +40,7 @@ function minimumsIn({ listing, minInsyncReplicas = 1 }: RackedCluster): (topic: 
  * Computes what the loss of each rack would cost. It counts the in-sync replicas, or all replicas if the
  * listing shows no state.
  */
-export function rackLossesOf(
+export function computeRackLosses(
   partitions: readonly Partition[],
   cluster: RackedCluster,
 ): Pick<RackFigures, 'rackLosses'> {
@@ -58,7 +58,7 @@ export function rackLossesOf(
  * Computes what uneven racks cost these partitions under the policy.
  * @param levels The counts of the same partitions.
  */
-export function rackTradeOf(
+export function computeRackTrade(
   partitions: readonly Partition[],
   levels: Levels,
   cluster: RackedCluster,
@@ -72,16 +72,16 @@ export function rackTradeOf(
     minInSync: minimumOf(own[0]!.topic),
   }));
   const copies = new Map(levels.brokers.map((row) => [String(row.id), row.copies]));
-  const trade = zoneTradeOf(
+  const trade = estimateZoneTrade(
     {
-      brokers: brokers.targets.map((id) => brokerOf(id, brokers.racks.get(id) ?? null, false)),
+      brokers: brokers.targets.map((id) => toBroker(id, brokers.racks.get(id) ?? null, false)),
       resources,
       policy: { ...DEFAULT_POLICY, zonePolicy: zonePolicyOf(policy, brokers) },
     },
     {
       copiesOn: (id) => copies.get(id) ?? 0,
       onFewerZones: levels.rackViolations?.length ?? 0,
-      losses: rackLossesOf(partitions, cluster).rackLosses ?? [],
+      losses: computeRackLosses(partitions, cluster).rackLosses ?? [],
     },
     true,
   );

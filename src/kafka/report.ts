@@ -1,11 +1,11 @@
 import { SharedShards, type WorstPair } from '../../placement/model/index.ts';
-import { brokersOf, type BrokerOptions, type Brokers } from './brokers.ts';
+import { resolveBrokers, type BrokerOptions, type Brokers } from './brokers.ts';
 import { brokersToStart, inputNotes } from './input-check.ts';
-import { levelsOf, spreadOf, type BrokerLevels, type Levels, type TopicLevels } from './levels.ts';
+import { measureBalance, spreadOf, type BrokerLevels, type Levels, type TopicLevels } from './levels.ts';
 import { add, nameOf, type Listing, type Loads, type Note, type Partition } from './model.ts';
-import { checkLoads, loadOf, type Measured } from './plan/load.ts';
+import { checkLoads, measureLoad, type Measured } from './plan/load.ts';
 import { noteOn } from './words.ts';
-import { rackLossesOf, rackTradeOf, type RackFigures, type RackOptions } from './racks.ts';
+import { computeRackLosses, computeRackTrade, type RackFigures, type RackOptions } from './racks.ts';
 
 export interface TopicReport extends TopicLevels {
   /** The spread of the partitions that the brokers lead at this moment; `null` if the listing does not tell. */
@@ -40,11 +40,11 @@ export interface Report extends Levels, RackFigures {
  */
 export function reportOn(listing: Listing, options: BrokerOptions & Measured & RackOptions): Report {
   const { sizes, loads } = options;
-  const brokers = brokersOf(listing, options);
+  const brokers = resolveBrokers(listing, options);
   const partitions = listing.topics.flatMap((topic) => topic.partitions);
   if (loads !== undefined) checkLoads(partitions, loads);
-  const levels = levelsOf(partitions, brokers, { sizes });
-  const load = loadOf(partitions, brokers.targets, options);
+  const levels = measureBalance(partitions, brokers, { sizes });
+  const load = measureLoad(partitions, brokers.targets, options);
   const loadNow = loads === undefined ? null : sumByLeader(partitions, loads);
   const spreads = new Map(
     listing.topics.map(({ name, partitions: own }) => {
@@ -52,7 +52,7 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
       return [name, counts && spreadOf(counts, brokers.targets)];
     }),
   );
-  const worstPair = worstPairOf(
+  const worstPair = findWorstPair(
     partitions,
     levels.brokers.map(({ id }) => id),
   );
@@ -68,9 +68,9 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
       ...(load && { load: load.byBroker.get(row.id) ?? 0, loadNow: loadNow && (loadNow.get(row.id) ?? 0) }),
     })),
     ...(worstPair && { worstPair }),
-    ...rackLossesOf(partitions, { ...options, listing, brokers }),
+    ...computeRackLosses(partitions, { ...options, listing, brokers }),
     // Kafka stores no zone policy. Balanced copies suggest `broker`, which gives up racks for balance.
-    ...rackTradeOf(
+    ...computeRackTrade(
       partitions,
       levels,
       { ...options, listing, brokers },
@@ -92,7 +92,7 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
  * Finds the two brokers that share the most partitions.
  * @param ids The ids of all brokers that have a replica.
  */
-function worstPairOf(partitions: readonly Partition[], ids: readonly number[]): WorstPair<number> | null {
+function findWorstPair(partitions: readonly Partition[], ids: readonly number[]): WorstPair<number> | null {
   const pairs = new SharedShards(ids);
   const indexOf = new Map(ids.map((id, b) => [id, b]));
   for (const { replicas } of partitions) pairs.add(replicas.map((id) => indexOf.get(id)!));

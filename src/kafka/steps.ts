@@ -47,7 +47,7 @@ export function topicsOf(moves: readonly Move[]): string[] {
  * Returns the plan that undoes this one: the batches reversed, the last first, and without the steps that
  * only elect.
  */
-export function rollbackOf(plan: Steps): Steps {
+export function reversePlan(plan: Steps): Steps {
   const steps = plan.steps
     .filter(({ kind }) => kind !== 'election')
     .map(({ name, kind, moves }): Step => ({

@@ -9,7 +9,7 @@ import type { FileTracker } from '../platform/disk/disk.ts';
  */
 export class LossWatch {
   readonly #tracker: FileTracker;
-  readonly #held: ((error: Error) => void)[] = [];
+  readonly #waiting: ((error: Error) => void)[] = [];
   #loss: string | null = null;
   #isReleased = false;
 
@@ -33,7 +33,7 @@ export class LossWatch {
   /** Returns a promise that never resolves. It rejects once `release` is called. */
   hold(): Promise<never> {
     return new Promise((_, reject) => {
-      this.#held.push(reject);
+      this.#waiting.push(reject);
       if (this.#isReleased) this.release();
     });
   }
@@ -41,6 +41,6 @@ export class LossWatch {
   /** Fails the writes that wait, so that the member can stop. */
   release(): void {
     this.#isReleased = true;
-    for (const reject of this.#held.splice(0)) reject(new EvenkeelError('disk_failed', this.#loss ?? ''));
+    for (const reject of this.#waiting.splice(0)) reject(new EvenkeelError('disk_failed', this.#loss ?? ''));
   }
 }

@@ -45,17 +45,17 @@ function cpuMs(): number {
 function sampleDelays(onDelay: (lateMs: number) => void): void {
   let periodMs = LOOP_RESOLUTION_MS;
   let armedAtMs = performance.now();
-  let lookedAtMs = armedAtMs;
+  let sampledAtMs = armedAtMs;
   let usedMs = cpuMs();
   const sample = (): void => {
     const nowMs = performance.now();
     onDelay(Math.max(0, nowMs - armedAtMs - periodMs));
-    if (nowMs - lookedAtMs >= LOOK_BACK_MS) {
+    if (nowMs - sampledAtMs >= LOOK_BACK_MS) {
       const beforeMs = usedMs;
       usedMs = cpuMs();
-      const isIdle = usedMs - beforeMs < IDLE_CPU_SHARE * (nowMs - lookedAtMs);
+      const isIdle = usedMs - beforeMs < IDLE_CPU_SHARE * (nowMs - sampledAtMs);
       periodMs = isIdle ? IDLE_RESOLUTION_MS : LOOP_RESOLUTION_MS;
-      lookedAtMs = nowMs;
+      sampledAtMs = nowMs;
     }
     armedAtMs = nowMs;
     setTimeout(sample, periodMs).unref();

@@ -63,7 +63,7 @@ async function takeFigures(state: StateView, clock: Clock): Promise<PlacementFig
   const { leaderless, handingOver, short } = sumReplication(replication);
   return {
     maxLeaderSpread: spreads.maxLeaderSpreadPerResource,
-    outOfLevel: spreads.resourcesOutOfLevel,
+    outOfLevel: spreads.unbalancedResources,
     leaderSpreadTotal: spreads.leaderSpreadTotal,
     copySpreadTotal: spreads.copySpreadTotal,
     actual: spreads.actual,

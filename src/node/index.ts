@@ -12,7 +12,7 @@ export type {
 } from './control-node.ts';
 export { CpuWatch, type CpuStatus } from './cpu-watch.ts';
 export { watchDisk } from './disk/guard.ts';
-export { LOOK_EVERY_MS, type DiskStatus } from './disk/watch.ts';
+export { POLL_EVERY_MS, type DiskStatus } from './disk/watch.ts';
 export { ClientListener, type Surfaces } from './client-listener.ts';
 export { followLeaderTime } from './leader-time.ts';
 export { LocalNode } from './local-node.ts';

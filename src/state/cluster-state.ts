@@ -14,7 +14,7 @@ import {
 import { CopyIndex } from './tables/copy-index.ts';
 import { hashRow, StateHash, type RowHash } from './hash/hash.ts';
 import { EMPTY_HEADER, HEADER_BYTES, STOP_BYTES, STRANDED_BYTES, strandedOf, type Header } from './header.ts';
-import { layoutEventOf } from './layout-events.ts';
+import { findLayoutEvent } from './layout-events.ts';
 import { History } from './tables/history.ts';
 import { canonicalHeader, hashAssignment, hashBroker, hashResource, valueHasherOf } from './hash/rows.ts';
 import { PreviousRows } from './view/previous-rows.ts';
@@ -54,7 +54,7 @@ interface FrozenState {
 /**
  * The replicated state. Only `src/apply` writes it, one entry at a time: it calls `begin`, any number of writes, and
  * `end`, which returns the changes. Every write also updates the hash, the counts and the indexes, and notes
- * the event that `layoutEventOf` finds in it.
+ * the event that `findLayoutEvent` finds in it.
  */
 export class ClusterState implements StateView {
   readonly #hash = new StateHash();
@@ -422,7 +422,7 @@ export class ClusterState implements StateView {
   }
 
   #changed(change: Change, keepsLayout = false): void {
-    if (!keepsLayout) this.noteEvent(layoutEventOf(change));
+    if (!keepsLayout) this.noteEvent(findLayoutEvent(change));
     this.#changes.push(change);
     this.markRevision();
   }

@@ -1,8 +1,8 @@
 export { ClusterState } from './cluster-state.ts';
 export { asMap, asString, Fields, Malformed } from './read/fields.ts';
-export { readerOf } from './read/table.ts';
+export { createRowReader } from './read/table.ts';
 export { hashRow } from './hash/hash.ts';
-export { bytesOf } from './hash/row-encoder.ts';
+export { countBytes } from './hash/row-encoder.ts';
 export { EMPTY_HEADER, strandedOf } from './header.ts';
 export {
   GROUP_EVENTS,

@@ -2,7 +2,7 @@ import { brokerEvent, policyEvent, resourceEvent, type Cause } from '../../place
 import type { Change } from './types.ts';
 
 /** Returns the event with which a change asks for a new layout, or `null` if the current layout still holds. */
-export function layoutEventOf(change: Change): Cause | null {
+export function findLayoutEvent(change: Change): Cause | null {
   switch (change.kind) {
     case 'broker': {
       const { previous, broker } = change;

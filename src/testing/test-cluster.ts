@@ -8,8 +8,8 @@ import {
   type JoinedWorker,
   type WorkerOptions,
 } from '../client/index.ts';
-import { resourceOf, shardOf } from '../client/keys.ts';
-import { workerOf } from '../client/worker/worker.ts';
+import { parseResource, shardOf } from '../client/keys.ts';
+import { createWorker } from '../client/worker/worker.ts';
 import { EvenkeelError } from '../errors.ts';
 import { createSystemClock, type Clock } from '../platform/clock.ts';
 import type { Net } from '../platform/net/net.ts';
@@ -92,11 +92,18 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   await checkRealTimers();
   const [clock, net, failure] = [createSystemClock(), createWebSocketNet(), new AbortController()];
   const node = await startTestNode({ clock, net, leaseMs, onFatal: (error) => failure.abort(error) });
-  return testClusterOf({ clock, net, node, timeoutMs, failure: failure.signal, checkClock: checkRealTimers });
+  return buildTestCluster({
+    clock,
+    net,
+    node,
+    timeoutMs,
+    failure: failure.signal,
+    checkClock: checkRealTimers,
+  });
 }
 
 /** Builds a test cluster around a running node, on any clock and network. */
-export async function testClusterOf(parts: ClusterParts): Promise<TestCluster> {
+export async function buildTestCluster(parts: ClusterParts): Promise<TestCluster> {
   const cluster = new LocalCluster(parts);
   try {
     await cluster.admin.call('placement.policy.set', POLICY);
@@ -150,7 +157,7 @@ class LocalCluster implements TestCluster {
     this.#closers.push(() => control.kill());
     await session.join();
     this.#workers.set(options.id, control);
-    return workerOf(options.id, session);
+    return createWorker(options.id, session);
   };
 
   readonly router: TestCluster['router'] = async (options) => {
@@ -161,7 +168,7 @@ class LocalCluster implements TestCluster {
   };
 
   async move(resource: string, shard: number | string, to: string): Promise<void> {
-    const { kind, name, key } = resourceOf(resource);
+    const { kind, name, key } = parseResource(resource);
     const { shards } = (await this.admin.call('resource.show', { kind, name })).resource;
     const id = `${key}/${typeof shard === 'number' ? shard : shardOf(shard, shards)}`;
     const rowOf = async (): Promise<Row> => (await this.admin.call('shard.show', { shard: id })).assignment;

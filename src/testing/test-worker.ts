@@ -1,5 +1,5 @@
 import type { WorkerOptions } from '../client/index.ts';
-import { resourceOf } from '../client/keys.ts';
+import { parseResource } from '../client/keys.ts';
 import { WorkerSession } from '../client/worker/session.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Net } from '../platform/net/net.ts';
@@ -67,7 +67,7 @@ export function createTestWorker<Name extends string, State>(
     onEvent(event) {
       if (event.type === 'state') onStateChange();
       else {
-        const name = `${resourceOf(event.resource).key}/${event.shard}`;
+        const name = `${parseResource(event.resource).key}/${event.shard}`;
         if (event.type === 'activated') active.set(name, event.epoch);
         else active.delete(name);
       }

@@ -1,7 +1,7 @@
-// Gathers the facts that `causeOf` needs, from the state and from what the Raft leader has observed.
+// Gathers the facts that `diagnoseShard` needs, from the state and from what the Raft leader has observed.
 import { worksOn } from '../../placement/model/broker/workers.ts';
 import {
-  causeOf,
+  diagnoseShard,
   conditionFor,
   fenceTimeoutOf,
   hasWorkerLabel,
@@ -94,7 +94,7 @@ export class Conditions {
     const reported = this.#reported.get(shard);
     const waitedMs = ofRow === null ? reported?.forMs : this.#waits.get(shard);
     const isRun = owner?.presence === 'up' && owner.resources?.has(resource) !== false;
-    const cause = causeOf({
+    const cause = diagnoseShard({
       resource,
       isExclusive: exclusive !== false,
       ofRow,

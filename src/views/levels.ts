@@ -15,7 +15,7 @@ export interface SpreadFigures extends Omit<Levels, 'leaders' | 'leadersTotal' |
    * How many resources are unbalanced: some broker leads more or fewer of their shards than its share by
    * weight and cap.
    */
-  readonly resourcesOutOfLevel: number;
+  readonly unbalancedResources: number;
 }
 
 /**
@@ -28,7 +28,7 @@ export const countLevels = perRevisionInSlices(async (state, clock): Promise<Lev
   );
   const byId = (counts: ArrayLike<number>): Record<string, number> =>
     Object.fromEntries(shown.map(([b, { id }]) => [id, counts[b] ?? 0]));
-  const { resourcesOutOfLevel: _figure, ...spreads } = await spreadsOf(table, clock);
+  const { unbalancedResources: _figure, ...spreads } = await computeSpreads(table, clock);
   const leaders: Record<string, Record<string, number>> = {};
   await inSlices(
     table.resources.sort(compareStrings),
@@ -46,10 +46,10 @@ export const countLevels = perRevisionInSlices(async (state, clock): Promise<Lev
  * counting.
  */
 export const countSpreads = perRevisionInSlices(async (state, clock): Promise<SpreadFigures> =>
-  spreadsOf(await countShares(state, clock), clock),
+  computeSpreads(await countShares(state, clock), clock),
 );
 
-async function spreadsOf(table: ShareTable, clock: Clock): Promise<SpreadFigures> {
+async function computeSpreads(table: ShareTable, clock: Clock): Promise<SpreadFigures> {
   const { brokers, resources, policy } = table.rows;
   const balance = new Balance(brokers, policy, (id) => !table.hasCopies(id));
   await inSlices(
@@ -61,6 +61,6 @@ async function spreadsOf(table: ShareTable, clock: Clock): Promise<SpreadFigures
   return {
     ...balance.spreads(...table.counts(null)),
     ...table.exposure,
-    resourcesOutOfLevel: balance.outOfLevel,
+    unbalancedResources: balance.outOfLevel,
   };
 }

@@ -1,4 +1,4 @@
-import { LoadCount, type LoadLevels } from '../../placement/layout/index.ts';
+import { LoadCount, type LoadRatios } from '../../placement/layout/index.ts';
 import { compareShards, compareStrings, policyInForce } from '../../placement/model/index.ts';
 import { inSlices } from '../platform/slices.ts';
 import { perRevisionInSlices } from './per-revision.ts';
@@ -28,13 +28,13 @@ export interface LoadFigures {
   /** The load of each resource on each leader. Sums of 0 are left out. */
   readonly resources: Readonly<Record<string, Readonly<Record<string, number>>>>;
   /** The brokers that are live or have a copy, sorted by id. `sizeBytes` counts all copies on the broker. */
-  readonly brokers: readonly (LoadLevels['brokers'][number] & {
+  readonly brokers: readonly (LoadRatios['brokers'][number] & {
     readonly sizeBytes: number;
     readonly overloaded: boolean;
   })[];
-  readonly busiest: LoadLevels['busiest'] | null;
+  readonly busiest: LoadRatios['busiest'] | null;
   readonly hottest: readonly LoadedShard[];
-  readonly tooHot: LoadLevels['tooHot'];
+  readonly tooHot: LoadRatios['tooHot'];
 }
 
 /** Adds up load by resource and broker, and compares each broker with its bound, as the planner does. */
@@ -63,8 +63,8 @@ export const sumShardLoad = perRevisionInSlices(async (state, clock): Promise<Lo
     count.add(row);
     keepHottest(hottest, row);
   });
-  const levels = count.levels();
-  const bounds = new Map(levels?.brokers.map((row) => [row.broker, row]));
+  const ratios = count.ratios();
+  const bounds = new Map(ratios?.brokers.map((row) => [row.broker, row]));
   const perShard = (id: string): number => (led.get(id) ?? 0) / (leaderships.get(id) ?? NaN);
   const coolest = [...leaderships.keys()].reduce((least, id) => Math.min(least, perShard(id)), Infinity);
   const isOverloaded = (id: string): boolean =>
@@ -84,9 +84,9 @@ export const sumShardLoad = perRevisionInSlices(async (state, clock): Promise<Lo
       overloaded: isOverloaded(id),
       sizeBytes: bytes.get(id) ?? 0,
     })),
-    busiest: levels?.busiest ?? null,
+    busiest: ratios?.busiest ?? null,
     hottest,
-    tooHot: levels?.tooHot ?? [],
+    tooHot: ratios?.tooHot ?? [],
   };
 });
 

@@ -76,7 +76,7 @@ export async function stopObstacles(
       if (other !== id && why !== null) tally.absent.set(other, why);
     }
   });
-  return [...tallies].sort(([a], [b]) => compareStrings(a, b)).map(([, tally]) => obstacleOf(id, tally));
+  return [...tallies].sort(([a], [b]) => compareStrings(a, b)).map(([, tally]) => findObstacle(id, tally));
 }
 
 /**
@@ -91,7 +91,7 @@ function whyUnreliable(broker: BrokerRow, silent: ReadonlySet<string>): string |
   return broker.maintenance === undefined ? null : 'is in maintenance and may stop at any time';
 }
 
-function obstacleOf(id: string, { reason, permanent, forWorkers, shards, absent }: Tally): StopObstacle {
+function findObstacle(id: string, { reason, permanent, forWorkers, shards, absent }: Tally): StopObstacle {
   const first = shards.sort(compareShards).slice(0, MAX_NAMED);
   const named = listed(first, shards.length);
   const obstacle = { reason, permanent, count: shards.length, shards: first };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { replan, besideStanding, causesOf } from '../../placement/replan.ts';
+import { replan, besideStanding, collectCauses } from '../../placement/replan.ts';
 import { layout, type ComputedLayout } from '../../placement/layout/index.ts';
 import type { ShardAim } from '../../placement/layout/index.ts';
 import { namedObjective } from '../../placement/model/index.ts';
@@ -188,7 +188,7 @@ it.each<[string, number, Scene['brokers'], Cause[]]>([
   const events = [pending('row_refused'), pending('row_refused', 1, 2)];
   const facts = { nowMs, events, layout: layoutHeader({ expiresAtMs: 100 }) };
   const { pass } = passOver({ brokers, facts, policy: { restoreAfterMs: 100 } });
-  expect(causesOf(pass)).toEqual([{ event: 'row_refused' }, ...causes]);
+  expect(collectCauses(pass)).toEqual([{ event: 'row_refused' }, ...causes]);
 });
 
 describe('a new resource beside a layout that awaits approval', () => {

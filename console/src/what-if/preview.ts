@@ -1,4 +1,4 @@
-import { loadLevels, ShareTable } from '../../../placement/layout/index.ts';
+import { measureLoadRatios, ShareTable } from '../../../placement/layout/index.ts';
 import { splitShard, type ClusterFile, type Findings } from '../../../placement/model/index.ts';
 import {
   DEFAULT_MAX_PASSES,
@@ -61,8 +61,8 @@ export function preview({ cluster, events, streams }: Question): Preview {
     const sizeBytes = sizes.get(move.shard);
     return sizeBytes === undefined ? move : { ...move, sizeBytes };
   });
-  const before = loadLevels(cluster)?.busiest.ratio;
-  const after = loadLevels(last.cluster)?.busiest.ratio;
+  const before = measureLoadRatios(cluster)?.busiest.ratio;
+  const after = measureLoadRatios(last.cluster)?.busiest.ratio;
   const leaderMoves = finished.filter(({ role }) => role === 'leader').length;
   return {
     sides: sidesOf(
@@ -120,7 +120,7 @@ function sideOf(cluster: ClusterFile, resources: readonly string[]): Side {
     leaders: table.row('leaders', null),
     copies: table.row('copies', null),
     streams: resources.map((resource) => ({ resource, ...table.row('leaders', resource) })),
-    load: loadMeasure(table.brokers, loadLevels(cluster)?.brokers),
+    load: loadMeasure(table.brokers, measureLoadRatios(cluster)?.brokers),
     size: sizeMeasure(table.brokers, bytesOf(cluster)),
   };
 }

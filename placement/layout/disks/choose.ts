@@ -26,7 +26,7 @@ const OFFERS = { least: 400_000, perPosition: 2 };
 /**
  * The search stops early when a round gains less than this fraction of what all rounds have gained together.
  */
-const LEAST_PART = 0.005;
+const MIN_GAIN_FRACTION = 0.005;
 
 /**
  * Swaps copies that are planned to move for other copies, as long as that lowers the cost that `goal`
@@ -37,7 +37,7 @@ const LEAST_PART = 0.005;
 export function chooseMovingCopies(
   disks: Disks,
   goal: Goal,
-  isWorthALook: (position: number, to: number) => boolean,
+  isPromising: (position: number, to: number) => boolean,
 ): void {
   const exchanger = new Exchanger(disks, goal);
   const mostOffers = Math.max(OFFERS.least, OFFERS.perPosition * disks.copies.broker.length);
@@ -54,7 +54,7 @@ export function chooseMovingCopies(
     const tryMove = (position: number, to: number): void => {
       const from = disks.copies.broker[position]!;
       const added = disks.copiesAdded(position, to);
-      if (added > 0 || (others === 0 && !isWorthALook(position, to))) return;
+      if (added > 0 || (others === 0 && !isPromising(position, to))) return;
       // Moving a shard that stays so far costs a copy. Such a partner is affordable only if the first move
       // saves a copy.
       const holdings = added < 0 ? all : moving;
@@ -72,12 +72,12 @@ export function chooseMovingCopies(
       gain += exchanger.exchange(position, to, offers);
     };
     for (const s of shards) {
-      for (const to of destinationsOf(disks, s, { count: destinations, round, emptiest }))
+      for (const to of chooseDestinations(disks, s, { count: destinations, round, emptiest }))
         for (let position = disks.copies.first[s]!; position < disks.copies.end[s]!; position++)
           if (!disks.copies.has(s, to)) tryMove(position, to);
     }
     gained += gain;
-    if (gain <= gained * LEAST_PART) return;
+    if (gain <= gained * MIN_GAIN_FRACTION) return;
   }
 }
 
@@ -92,7 +92,7 @@ function sampleFor(moving: number): typeof SAMPLE.least {
  * Returns the brokers to try for one of the shard's copies: the brokers that the shard is planned to leave,
  * and a sample of other brokers.
  */
-function destinationsOf(
+function chooseDestinations(
   { cluster, copies }: Disks,
   s: number,
   { count, round, emptiest }: { count: number; round: number; emptiest: readonly number[] },

@@ -54,7 +54,7 @@ export class Exchanger {
     const best = this.#best;
     first.position = position;
     first.to = to;
-    first.gain = this.#gainOf(position, to);
+    first.gain = this.#computeGain(position, to);
     best.gain = this.#goal.leastGain;
     disks.move(position, to);
     if (disks.change.zoneViolations <= zoneViolations && disks.change.zonesLost <= zonesLost) {
@@ -81,7 +81,7 @@ export class Exchanger {
     const isOfOther =
       resourceOf[disks.shardOf[position]!] !== resourceOf[disks.shardOf[this.#first.position]!];
     if (isOfOther && disks.change.copiesPerResource > 0) return;
-    const gain = this.#first.gain + this.#gainOf(position, to);
+    const gain = this.#first.gain + this.#computeGain(position, to);
     if (!(gain > this.#best.gain) || !disks.mayMove(position, to)) return;
     if (disks.change.copies + disks.copiesAdded(position, to) > this.#goal.most.copies) return;
     disks.move(position, to);
@@ -95,7 +95,7 @@ export class Exchanger {
     this.#best.gain = gain;
   }
 
-  #gainOf(position: number, to: number): number {
+  #computeGain(position: number, to: number): number {
     const disks = this.#disks;
     const goal = this.#goal;
     const { bytes } = disks;
@@ -144,8 +144,8 @@ export class Exchanger {
         if (!disks.mayLead(t, b, ofT)) continue;
         disks.lead(s, a);
         disks.lead(t, b);
-        const isLevel = change.leadersPerResource <= 0 && change.leaderTotals <= 0;
-        const isFound = isLevel && change.handOvers <= this.#goal.most.handOvers;
+        const isBalanced = change.leadersPerResource <= 0 && change.leaderTotals <= 0;
+        const isFound = isBalanced && change.handOvers <= this.#goal.most.handOvers;
         if (isFound && keeps) return true;
         disks.lead(t, ofT);
         disks.lead(s, ofS);

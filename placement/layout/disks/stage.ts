@@ -13,14 +13,14 @@ import {
   copiesMade,
   leaderParts,
   leadersHaveCopies,
-  objectiveOf,
+  measureObjective,
 } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { withOtherCopies, type Stage } from '../stage.ts';
 import { chooseMovingCopies } from './choose.ts';
 import { Disks } from './disks.ts';
 import type { Goal } from './exchange.ts';
-import { levelled, NEAR } from './level.ts';
+import { balanceBytes, NEAR } from './balance.ts';
 import { relieve } from './relieve.ts';
 import { bytesOn, byteShares } from './shares.ts';
 
@@ -46,10 +46,10 @@ type Range = Readonly<Record<'least' | 'most', Float64Array>>;
  * Returns a layout with the same counts and the same number of copies made, but more balanced disks. Returns
  * the given layout if the search finds nothing better.
  */
-export const levelDisks: Stage = (cluster, targets, given) => {
+export const balanceDisks: Stage = (cluster, targets, given) => {
   const counted = given.places;
   if (!cluster.shards.hasSizes || copiesMade(cluster, targets, counted) === 0) return given;
-  const kept = levelled(new Disks(cluster, targets, counted), { ignoresLeaders: false });
+  const kept = balanceBytes(new Disks(cluster, targets, counted), { ignoresLeaders: false });
   const mayGain = !cluster.keepsLeaders && kept.fullest > 1 + NEAR;
   const disks = (mayGain ? withOtherLeaders(kept, counted) : null) ?? kept;
   return withOtherCopies(given, saveBytes(disks, rangeAround(disks)));
@@ -61,12 +61,12 @@ export const levelDisks: Stage = (cluster, targets, given) => {
  */
 function withOtherLeaders(kept: Disks, counted: Places): Disks | null {
   const { cluster, targets } = kept;
-  const { copies, fullest } = levelled(new Disks(cluster, targets, kept), { ignoresLeaders: true });
+  const { copies, fullest } = balanceBytes(new Disks(cluster, targets, kept), { ignoresLeaders: true });
   if (fullest > kept.fullest - NEAR) return null;
   const places = { leader: leadersAmong(cluster, targets, copies), copies };
-  const partsOf = (own: Places): number[] => leaderParts(objectiveOf(cluster, targets, own));
-  const isLevel = compareObjectives(partsOf(places), partsOf(counted)) <= 0;
-  return isLevel && leadersHaveCopies(cluster, places) ? new Disks(cluster, targets, places) : null;
+  const partsOf = (own: Places): number[] => leaderParts(measureObjective(cluster, targets, own));
+  const isBalanced = compareObjectives(partsOf(places), partsOf(counted)) <= 0;
+  return isBalanced && leadersHaveCopies(cluster, places) ? new Disks(cluster, targets, places) : null;
 }
 
 /**
@@ -102,7 +102,7 @@ function saveBytes(disks: Disks, { least, most }: Range): Places {
  * @param budget - the most that the additional copies may cost
  */
 export function relieveDisks(cluster: LayoutInput, targets: Targets, start: Places, budget: Cost): Places {
-  const limit = limitsOf(cluster, targets, start);
+  const limit = computeSizeLimits(cluster, targets, start);
   if (limit === null) return start;
   const disks = new Disks(cluster, targets, start);
   const before = disks.bytes.slice();
@@ -149,7 +149,7 @@ function fullnessRanked(disks: Disks): number[] {
 
 /** Returns a conflict for each broker that ends above `sizeTolerance`. */
 export function sizeConflicts(cluster: LayoutInput, targets: Targets, end: Places): RuleConflict[] {
-  const limit = limitsOf(cluster, targets, end);
+  const limit = computeSizeLimits(cluster, targets, end);
   if (limit === null) return [];
   const { brokers, shards, snapshot } = cluster;
   const bytes = bytesOn(cluster, end.copies, shards.sizes);
@@ -167,7 +167,7 @@ export function sizeConflicts(cluster: LayoutInput, targets: Targets, end: Place
  * Returns the most bytes that `sizeTolerance` allows each broker. Returns `null` if the tolerance is off, or
  * if no broker exceeds it.
  */
-function limitsOf(cluster: LayoutInput, targets: Targets, { copies }: Places): Float64Array | null {
+function computeSizeLimits(cluster: LayoutInput, targets: Targets, { copies }: Places): Float64Array | null {
   const { sizeTolerance = null } = cluster.snapshot.policy;
   if (sizeTolerance === null || !cluster.shards.hasSizes) return null;
   const bytes = bytesOn(cluster, copies, cluster.shards.sizes);

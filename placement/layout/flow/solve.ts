@@ -65,7 +65,7 @@ class Balancer {
     for (let misses = 0, pause = 0; !this.#isOptimal();) {
       if (pause-- <= 0) {
         if (r !== NONE && misses === 0) this.#startWithinShares();
-        else this.#startAtLevels();
+        else this.#startAtMeans();
         if (this.#augment() > 0 || this.#isOptimal()) continue;
         pause = 2 * ++misses;
       }
@@ -100,8 +100,8 @@ class Balancer {
   #startWithinShares(): void {
     const { major } = this.#potentials.broker;
     this.#startAtCosts();
-    const level = this.#brokers.some((b) => major[b]! < 0) ? -this.#network.problem.cellUnit : 0;
-    for (const b of this.#brokers) major[b] = Math.max(major[b]!, level);
+    const potential = this.#brokers.some((b) => major[b]! < 0) ? -this.#network.problem.cellUnit : 0;
+    for (const b of this.#brokers) major[b] = Math.max(major[b]!, potential);
   }
 
   /**
@@ -109,19 +109,19 @@ class Balancer {
    * that can reach each other form a cluster of equal potential, and will end near their mean. Every broker
    * that is fuller than that mean starts at the mean, so all these brokers give alike.
    */
-  #startAtLevels(): void {
+  #startAtMeans(): void {
     const { alone, problem } = this.#network;
     const { broker } = this.#potentials;
     const [lane, unit] =
       alone === NONE ? [broker.minor, problem.totalUnit] : [broker.major, problem.cellUnit];
-    const levels = new Map<number, number[]>();
+    const byPotential = new Map<number, number[]>();
     for (const b of this.#brokers) {
-      const level = Math.round(lane[b]! / unit);
-      if (!levels.has(level)) levels.set(level, []);
-      if (problem.totals.exact[b]! > 0) levels.get(level)!.push(b);
+      const potential = Math.round(lane[b]! / unit);
+      if (!byPotential.has(potential)) byPotential.set(potential, []);
+      if (problem.totals.exact[b]! > 0) byPotential.get(potential)!.push(b);
     }
     this.#startAtCosts();
-    for (const members of levels.values()) {
+    for (const members of byPotential.values()) {
       const steps = Math.trunc(members.reduce((sum, b) => sum + lane[b]! / unit, 0) / members.length);
       // A mean of one step is the cost of the next position for a broker that has exactly its share. No
       // broker should give at that price, so use 0.

@@ -6,7 +6,7 @@ import {
   type PlacementSnapshot,
 } from '../../model/index.ts';
 import { NONE } from './sets.ts';
-import { sizesOf } from './sizes.ts';
+import { estimateSizes } from './sizes.ts';
 
 const ZERO = '0'.charCodeAt(0);
 
@@ -51,7 +51,7 @@ export class Shards {
     const rows = new Array<Assignment | undefined>(this.count).fill(undefined);
     for (let i = 0; i < assignments.length; i++) {
       const row = assignments[i]!;
-      const s = this.indexOf(row.shard);
+      const s = this.findShardIndex(row.shard);
       if (s === NONE) throw new Error(`${row.shard} belongs to no resource of the snapshot`);
       if (rows[s] !== undefined) throw new Error(`${row.shard} is assigned twice`);
       rows[s] = row;
@@ -60,7 +60,7 @@ export class Shards {
   }
 
   /** Returns the index of the shard with this key, or NONE if the cluster has no such shard. */
-  indexOf(shard: string): number {
+  findShardIndex(shard: string): number {
     let number = 0;
     let slash = shard.length - 1;
     for (
@@ -103,7 +103,7 @@ export class Shards {
   /** The size that the layout assumes for each shard, in bytes. An unknown size counts as the median size. */
   get sizes(): Float64Array {
     return (this.#sizes ??= this.hasSizes
-      ? sizesOf(this.rows, (s) => this.resource(s).durable)
+      ? estimateSizes(this.rows, (s) => this.resource(s).durable)
       : this.knownSizes);
   }
 

@@ -35,11 +35,11 @@ export function waterFill(total: number, vessels: readonly Vessel[]): Float64Arr
   const parts = new Float64Array(vessels.length);
   let left = total;
   for (let open = [...vessels.keys()]; open.length > 0;) {
-    const level = left / open.reduce((sum, i) => sum + vessels[i]!.weight, 0);
-    const cutOff = (i: number): number => vessels[i]!.weight * level - parts[i]!;
+    const waterLevel = left / open.reduce((sum, i) => sum + vessels[i]!.weight, 0);
+    const cutOff = (i: number): number => vessels[i]!.weight * waterLevel - parts[i]!;
     for (const i of open) {
       const { weight, least, most } = vessels[i]!;
-      parts[i] = Math.max(least, Math.min(most, weight * level));
+      parts[i] = Math.max(least, Math.min(most, weight * waterLevel));
     }
     // If the upper bounds cut off more than the lower bounds add, the true water level is higher, so the
     // vessels at their upper bounds are final. The reverse holds for the lower bounds.

@@ -4,7 +4,7 @@ import type { Assignment } from '../../model/index.ts';
  * Returns the size of each shard in bytes. A durable shard of unknown size gets the median of the known
  * sizes.
  */
-export function sizesOf(
+export function estimateSizes(
   rows: readonly (Assignment | undefined)[],
   isDurable: (s: number) => boolean,
 ): Float64Array {

@@ -1,7 +1,7 @@
 import type { PlacementSnapshot } from '../../model/index.ts';
 import { LayoutInput, type LayoutLocks } from '../input/input.ts';
-import { targetsOf } from '../rules/targets.ts';
-import { levelLoad } from './stage.ts';
+import { computeTargets } from '../rules/targets.ts';
+import { balanceLoad } from './stage.ts';
 
 /**
  * Runs only the load stage, for a caller that has balanced the counts by steps of its own. The stage starts
@@ -14,7 +14,7 @@ export function leadersForLoad(snapshot: PlacementSnapshot, locks: LayoutLocks):
   const { brokers, shards, copies } = cluster;
   const aimed = cluster.aimedLeaders();
   const proofs = { fewestMoves: null, fewestCopies: 0, leadersFit: false };
-  const { leader } = levelLoad(cluster, targetsOf(cluster), {
+  const { leader } = balanceLoad(cluster, computeTargets(cluster), {
     places: { leader: aimed, copies },
     proofs,
   }).places;

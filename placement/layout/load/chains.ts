@@ -153,7 +153,7 @@ class Search {
     this.#broker = broker;
     this.#goal = goal / state.weight[broker]!;
     this.#minGain = minGain;
-    this.#ceiling = state.level(broker, -minGain);
+    this.#ceiling = state.loadPerWeight(broker, -minGain);
     this.#lastLongStep = state.steps + STEPS_FOR_LONG_CHAINS;
     this.#fixed = fixed;
     this.#cheapest = new Float64Array(state.carried.length);
@@ -282,7 +282,7 @@ class Search {
    * every chain is progress, and chains cannot undo each other.
    */
   #allows(b: number, change: number): boolean {
-    return change <= 0 || this.#state.level(b, change) <= this.#ceiling;
+    return change <= 0 || this.#state.loadPerWeight(b, change) <= this.#ceiling;
   }
 
   /**
@@ -291,11 +291,14 @@ class Search {
    */
   #cost(b: number, change: number): number {
     const state = this.#state;
-    return state.weight[b]! * (this.#costAt(b, state.level(b, change)) - this.#costAt(b, state.level(b)));
+    return (
+      state.weight[b]! *
+      (this.#costAt(b, state.loadPerWeight(b, change)) - this.#costAt(b, state.loadPerWeight(b)))
+    );
   }
 
-  #costAt(b: number, level: number): number {
-    const ratio = level / this.#goal;
+  #costAt(b: number, loadPerWeight: number): number {
+    const ratio = loadPerWeight / this.#goal;
     const above = Math.max(0, ratio - 1);
     const weight = b === this.#broker && this.#fixed.size === 0 ? PRIORITY : 1;
     return weight * (above + above * above) + TIE_BREAK * ratio * ratio;
@@ -307,13 +310,13 @@ class Search {
    */
   #takers(s: number, most: number): readonly number[] {
     const state = this.#state;
-    if (!state.isDataless(s)) return state.optionsOf(s);
+    if (!state.isDataless(s)) return state.possibleLeaders(s);
     const pool = state.cluster.pool(s);
     if (!this.#leastBusy.has(pool)) {
       const open = pool.leading.filter((b) => state.hasRoom(b));
       this.#leastBusy.set(
         pool,
-        open.sort((a, b) => state.level(a) - state.level(b)),
+        open.sort((a, b) => state.loadPerWeight(a) - state.loadPerWeight(b)),
       );
       state.steps += open.length;
     }

@@ -48,7 +48,7 @@ export class Group {
     let busiest = NONE;
     for (const b of this.#open) {
       if (state.carried[b]! <= ratio * this.share(b)) continue;
-      if (busiest === NONE || state.level(b) > state.level(busiest)) busiest = b;
+      if (busiest === NONE || state.loadPerWeight(b) > state.loadPerWeight(busiest)) busiest = b;
     }
     return busiest;
   }

@@ -3,7 +3,7 @@ import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, LED, type LayoutInput } from '../input/input.ts';
 import { NONE, Sets, type Places } from '../input/sets.ts';
 import type { Targets } from '../rules/targets.ts';
-import type { LoadGroup } from './levels.ts';
+import type { LoadGroup } from './ratios.ts';
 import type { PoolLoad } from './shares.ts';
 
 /**
@@ -164,7 +164,7 @@ export class Leaderships {
    * Returns the brokers that may lead the shard, including its leader. The shard's leadership must be free to
    * move.
    */
-  optionsOf(s: number): number[] {
+  possibleLeaders(s: number): number[] {
     if (!this.isDataless(s)) return this.#holders.of(s);
     return this.cluster.pool(s).leading.filter((b) => this.mayLead(s, b));
   }
@@ -190,7 +190,7 @@ export class Leaderships {
   }
 
   /** Returns the broker's load per unit of weight, after adding `change` to the load. */
-  level(b: number, change = 0): number {
+  loadPerWeight(b: number, change = 0): number {
     return (this.carried[b]! + change) / this.weight[b]!;
   }
 
@@ -218,7 +218,7 @@ export class Leaderships {
   /** Returns the broker's leaderships of the resource that the shard belongs to. */
   cell(s: number, b: number): Led {
     const r = this.cluster.shards.resourceOf[s]!;
-    const cells = (this.#cells[r] ??= this.#cellsOf(r));
+    const cells = (this.#cells[r] ??= this.#buildCells(r));
     return cells.get(b) ?? this.#addCell(cells, r, b);
   }
 
@@ -259,9 +259,10 @@ export class Leaderships {
     const from = this.leader[s]!;
     for (const quota of this.quotas(s, from)) quota.count--;
     for (const quota of this.quotas(s, to)) quota.count++;
-    for (const shards of this.#listsOf(s, from)) shards.splice(this.#positionOf(shards, this.load[s]!, s), 1);
+    for (const shards of this.#listsOf(s, from))
+      shards.splice(this.#findPosition(shards, this.load[s]!, s), 1);
     for (const shards of this.#listsOf(s, to))
-      shards.splice(this.#positionOf(shards, this.load[s]!, s), 0, s);
+      shards.splice(this.#findPosition(shards, this.load[s]!, s), 0, s);
     this.#carry(s, from, -this.load[s]!);
     this.#carry(s, to, this.load[s]!);
     this.leader[s] = to;
@@ -278,7 +279,7 @@ export class Leaderships {
    * above it. Only shards that pass `test` count. The list must have the lightest shard first.
    */
   nearest(shards: readonly number[], load: number, count: number, test: (s: number) => boolean): number[] {
-    const middle = this.#positionOf(shards, load);
+    const middle = this.#findPosition(shards, load);
     const found: number[] = [];
     for (let i = middle - 1; i >= 0 && found.length < count; i--, this.steps++)
       if (test(shards[i]!)) found.push(shards[i]!);
@@ -291,7 +292,7 @@ export class Leaderships {
   /**
    * Returns the index at which a shard with this load belongs in a list that has the lightest shard first.
    */
-  #positionOf(shards: readonly number[], load: number, s = NONE): number {
+  #findPosition(shards: readonly number[], load: number, s = NONE): number {
     let low = 0;
     let high = shards.length;
     while (low < high) {
@@ -368,7 +369,7 @@ export class Leaderships {
     return b === cluster.leader[s] || cluster.pool(s).mayHandOver(cluster.incumbent(s), b);
   }
 
-  #cellsOf(r: number): Map<number, Led> {
+  #buildCells(r: number): Map<number, Led> {
     const { first } = this.cluster.shards;
     const cells = new Map<number, Led>();
     for (let s = first[r]!; s < first[r + 1]!; s++) {

@@ -11,7 +11,7 @@ export interface PoolLoad {
  * Returns the groups of brokers that can pass load to each other, directly or through other brokers. Each
  * group is sorted.
  */
-export function groupsOf(pools: readonly Pick<PoolLoad, 'members'>[]): number[][] {
+export function connectPools(pools: readonly Pick<PoolLoad, 'members'>[]): number[][] {
   let groups: Set<number>[] = [];
   for (const { members } of pools) {
     const met = groups.filter((group) => members.some((b) => group.has(b)));
@@ -46,7 +46,7 @@ export function fairShares(
   const shares = new Float64Array(weight.length);
   let open = excluding(pools, without);
   while (open.length > 0) {
-    const { brokers, mean } = [...groupsOf(open), ...open.map(({ members }) => members)]
+    const { brokers, mean } = [...connectPools(open), ...open.map(({ members }) => members)]
       .map((set) => ({ brokers: set, mean: meanWithin(set, open, weight) }))
       .reduce((highest, other) => (other.mean > highest.mean ? other : highest));
     for (const b of brokers) shares[b] = mean * weight[b]!;

@@ -28,8 +28,8 @@ import { NONE, type Places } from '../input/sets.ts';
 import type { Targets } from '../rules/targets.ts';
 import type { Stage } from '../stage.ts';
 import { Leaderships, lowersOnlyBusiest } from './leaderships.ts';
-import { Levelling } from './levelling.ts';
-import { aboveFairShare, limitOf, LoadTally, type LoadLevels } from './levels.ts';
+import { LoadBalancer } from './balancer.ts';
+import { aboveFairShare, toleranceToRatio, LoadTally, type LoadRatios } from './ratios.ts';
 import { loadConflicts } from './texts.ts';
 
 /**
@@ -42,35 +42,35 @@ const LEAST_TOLERANCE = 0.1;
  * Balances the load by hand-overs. Returns the given layout if the policy has no `loadTolerance`, or if no
  * shard has a load.
  */
-export const levelLoad: Stage = (cluster, targets, given) => {
+export const balanceLoad: Stage = (cluster, targets, given) => {
   const counted = given.places;
   const { loadTolerance = null } = cluster.snapshot.policy;
   if (loadTolerance === null) return given;
   const tolerance = Math.max(LEAST_TOLERANCE, loadTolerance);
   const { shards, leader: today } = cluster;
-  const tally = tallyOf(cluster, counted.leader);
-  const byCount = tally.levels(tolerance);
+  const tally = tallyLoads(cluster, counted.leader);
+  const byCount = tally.ratios(tolerance);
   if (byCount === null) return given;
-  const limit = limitOf(tolerance);
+  const limit = toleranceToRatio(tolerance);
   const state =
-    cluster.keepsLeaders || isLevel(byCount, limit)
+    cluster.keepsLeaders || isBalanced(byCount, limit)
       ? null
       : search(cluster, targets, counted, tally, tolerance);
   const changed =
     state === null ? [] : [...today.keys()].filter((s) => state.leader[s] !== counted.leader[s]);
   const places = changed.length === 0 ? counted : state!.places();
-  const levels = changed.length === 0 ? byCount : tallyOf(cluster, places.leader).levels(tolerance)!;
+  const ratios = changed.length === 0 ? byCount : tallyLoads(cluster, places.leader).ratios(tolerance)!;
   const handedOver = cluster.keepsLeaders
     ? [...today.keys()].filter((s) => cluster.state[s] === LED && shards.rows[s]?.aim?.reason === 'load')
     : changed.filter((s) => state!.movesTo(s, counted.leader[s]!) === 0);
   const load = {
     handedOver: new Set(handedOver),
     ratios: {
-      before: highestRatio(cluster, levels, today),
-      after: levels.busiest.ratio,
-      suitsStanding: isAboutAsLevel(cluster, cluster.aimedLeaders(), levels, limit),
+      before: highestRatio(cluster, ratios, today),
+      after: ratios.busiest.ratio,
+      suitsStanding: isAboutAsBalanced(cluster, cluster.aimedLeaders(), ratios, limit),
     },
-    conflicts: loadConflicts(levels, tolerance, state?.hasBudget ?? true),
+    conflicts: loadConflicts(ratios, tolerance, state?.hasBudget ?? true),
   };
   // The proofs of fewest moves consider only counts, so they no longer hold once load has moved a leader.
   const proofs =
@@ -87,11 +87,11 @@ function search(
 ): Leaderships {
   const groups = tally.groups();
   const state = new Leaderships(cluster, targets, counted, groups);
-  for (const { members } of groups) new Levelling(state, members, tolerance).run();
+  for (const { members } of groups) new LoadBalancer(state, members, tolerance).run();
   return state;
 }
 
-function isLevel({ brokers }: LoadLevels, limit: number): boolean {
+function isBalanced({ brokers }: LoadRatios, limit: number): boolean {
   return aboveFairShare(brokers, limit).length === 0;
 }
 
@@ -100,7 +100,7 @@ function isLevel({ brokers }: LoadLevels, limit: number): boolean {
  *
  * @param leader - the leader of each shard
  */
-export function tallyOf(cluster: LayoutInput, leader: Int32Array): LoadTally<number> {
+export function tallyLoads(cluster: LayoutInput, leader: Int32Array): LoadTally<number> {
   const keyOf = (s: number): string => cluster.shards.key(s);
   const tally = new LoadTally(cluster.brokers, keyOf);
   cluster.shards.loads.forEach((load, s) => {
@@ -113,7 +113,7 @@ export function tallyOf(cluster: LayoutInput, leader: Int32Array): LoadTally<num
  * Returns the highest ratio of load to bound that a broker would have under the leaders `leader`. The bounds
  * stay as given.
  */
-function highestRatio(cluster: LayoutInput, { brokers }: LoadLevels, leader: Int32Array): number {
+function highestRatio(cluster: LayoutInput, { brokers }: LoadRatios, leader: Int32Array): number {
   const carried = carriedUnder(cluster, leader);
   return brokers.reduce((most, { bound }, b) => Math.max(most, bound === null ? 0 : carried[b]! / bound), 0);
 }
@@ -123,7 +123,12 @@ function highestRatio(cluster: LayoutInput, { brokers }: LoadLevels, leader: Int
  * both are compared, then the second busiest, and so on. A broker passes if it is within the tolerance of its
  * fair share, or of its load in `found` if that load is itself above the tolerance.
  */
-function isAboutAsLevel(cluster: LayoutInput, leader: Int32Array, found: LoadLevels, limit: number): boolean {
+function isAboutAsBalanced(
+  cluster: LayoutInput,
+  leader: Int32Array,
+  found: LoadRatios,
+  limit: number,
+): boolean {
   const carried = carriedUnder(cluster, leader);
   const rows = found.brokers.flatMap(({ load, bound, fairShare }, b) => {
     const share = lowersOnlyBusiest(cluster) ? bound : fairShare;

@@ -1,5 +1,5 @@
 import { splitShard, type RuleConflict } from '../../model/index.ts';
-import { aboveFairShare, limitOf, type BrokerLoad, type LoadLevels } from './levels.ts';
+import { aboveFairShare, toleranceToRatio, type BrokerLoad, type LoadRatios } from './ratios.ts';
 
 /**
  * Returns a conflict for each shard that is too hot, and one for the broker that stays furthest above the
@@ -9,7 +9,7 @@ import { aboveFairShare, limitOf, type BrokerLoad, type LoadLevels } from './lev
  * @param isFinished - whether the search ended before its budget of steps ran out
  */
 export function loadConflicts(
-  { brokers, tooHot }: LoadLevels,
+  { brokers, tooHot }: LoadRatios,
   tolerance: number,
   isFinished: boolean,
 ): RuleConflict[] {
@@ -19,7 +19,7 @@ export function loadConflicts(
     shard,
     detail: `it is too hot for any placement: its load of ${loadText(load)} is ${(load / share).toFixed(2)} times a broker's share. Spread its keys over more shards`,
   }));
-  const [furthest, ...above] = aboveFairShare(brokers, limitOf(tolerance));
+  const [furthest, ...above] = aboveFairShare(brokers, toleranceToRatio(tolerance));
   if (furthest === undefined) return conflicts;
   const others = above.length;
   const more =

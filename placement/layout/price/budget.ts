@@ -8,7 +8,7 @@ import type { LayoutInput } from '../input/input.ts';
 import { NONE, type Places } from '../input/sets.ts';
 import type { Draft } from '../rules/draft.ts';
 import { leadersAmong } from '../rules/hand-overs.ts';
-import { compareObjectives, copyParts, madeOf } from '../rules/objective.ts';
+import { compareObjectives, copyParts, countNewCopies } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { withoutOptional, type CopyMove } from './optional.ts';
 
@@ -26,7 +26,7 @@ const LEEWAY = 0.25;
 export const NO_BUDGET: Cost = { copies: Infinity, bytes: Infinity };
 
 /** Returns the budget that is left for new copies, after the copies in flight. */
-export function budgetOf({ snapshot, shards, moves }: LayoutInput): Cost {
+export function remainingBudget({ snapshot, shards, moves }: LayoutInput): Cost {
   const { policy, layout, events } = snapshot;
   const budget = { copies: policy.copyBudget ?? Infinity, bytes: policy.copyBudgetBytes ?? Infinity };
   const flying = [...moves].filter(([, { copied }]) => copied).map(([s]) => shards.sizes[s]!);
@@ -50,10 +50,10 @@ export function budgetOf({ snapshot, shards, moves }: LayoutInput): Cost {
  * Returns the number and the bytes of the copies that a layout makes. An unknown size counts as the median
  * size.
  */
-export function costOf(cluster: LayoutInput, { copies }: Places): Cost {
+export function measureCopies(cluster: LayoutInput, { copies }: Places): Cost {
   const cost = { copies: 0, bytes: 0 };
   cluster.shards.sizes.forEach((size, s) => {
-    const made = madeOf(cluster, copies, s);
+    const made = countNewCopies(cluster, copies, s);
     cost.copies += made;
     cost.bytes += made * size;
   });
@@ -76,7 +76,7 @@ export function withinBudget(cluster: LayoutInput, targets: Targets, whole: Plac
   const { draft, optional } = withoutOptional(cluster, targets, whole);
   if (optional.length === 0) return whole;
   const needed = draft.copies.clone();
-  const spent = costOf(cluster, draft);
+  const spent = measureCopies(cluster, draft);
   // If the needed copies alone exceed the budget, no optional copy is made, not even of an empty shard.
   if (isWithin(spent, budget)) spend(draft, optional, less(budget, spent));
   const { copies } = draft;

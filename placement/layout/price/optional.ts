@@ -5,7 +5,7 @@ import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { Places, Sets } from '../input/sets.ts';
 import { touchedShards } from '../rules/classes.ts';
 import { Draft } from '../rules/draft.ts';
-import { compareObjectives, copyParts, madeOf } from '../rules/objective.ts';
+import { compareObjectives, copyParts, countNewCopies } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 
 /** The move of one copy: the copy's position in a draft, and the broker that it goes to. */
@@ -35,7 +35,7 @@ export function withoutOptional(
   for (const s of touchedShards(cluster, targets, whole)) {
     if (cluster.state[s] === IDLE || whole.copies.beyond(s, cluster.copies) === 0) continue;
     const staying = couldStay(cluster, whole.copies, s);
-    for (let left = Math.min(staying.length, madeOf(cluster, whole.copies, s)); left > 0; left--) {
+    for (let left = Math.min(staying.length, countNewCopies(cluster, whole.copies, s)); left > 0; left--) {
       const { position, to } = bestReturn(draft, s, staying);
       optional.push({ position, to: draft.copies.broker[position]! });
       draft.move(position, to);

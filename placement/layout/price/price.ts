@@ -15,7 +15,7 @@ import type { LayoutInput } from '../input/input.ts';
 import { Sets, type Places } from '../input/sets.ts';
 import type { FinalPlaces } from '../report/figures.ts';
 import { Balance, spreadOf } from '../report/levels.ts';
-import { madeOf } from '../rules/objective.ts';
+import { countNewCopies } from '../rules/objective.ts';
 import type { Targets } from '../rules/targets.ts';
 import { Spread } from '../rules/zones.ts';
 import { couldStay, withoutOptional } from './optional.ts';
@@ -33,24 +33,24 @@ export interface Prices {
   readonly bytes?: Readonly<Record<'before' | 'after', Readonly<Record<string, number>>>>;
 }
 
-export function pricesOf(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Prices {
-  const price = priceOf(cluster, targets, end);
+export function computePrices(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Prices {
+  const price = priceByCause(cluster, targets, end);
   const hasGain = price.zones.copies + price.levelling.copies > 0;
   return {
     price,
-    ...(hasGain && { gain: gainOf(cluster, targets, end) }),
+    ...(hasGain && { gain: measureGain(cluster, targets, end) }),
     ...(cluster.shards.hasSizes && {
       bytes: { before: bytesById(cluster, cluster), after: bytesById(cluster, end) },
     }),
   };
 }
 
-function priceOf(cluster: LayoutInput, targets: Targets, { copies, touched }: FinalPlaces): Price {
+function priceByCause(cluster: LayoutInput, targets: Targets, { copies, touched }: FinalPlaces): Price {
   const { shards, copies: today } = cluster;
   const price = emptyPrice();
   const spread = new Spread(cluster);
   for (const s of touched) {
-    const made = madeOf(cluster, copies, s);
+    const made = countNewCopies(cluster, copies, s);
     if (made === 0) continue;
     const add = (cause: CopyCause, count: number): void => {
       price[cause].copies += count;
@@ -74,7 +74,7 @@ function priceOf(cluster: LayoutInput, targets: Targets, { copies, touched }: Fi
 }
 
 /** Compares the balance after the whole layout with the balance after only its needed moves. */
-function gainOf(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Gain {
+function measureGain(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Gain {
   const { copies, change } = withoutOptional(cluster, targets, end).draft;
   const { zoneViolations } = end.objective;
   const leader = end.firstLeader.slice();
@@ -83,12 +83,17 @@ function gainOf(cluster: LayoutInput, targets: Targets, end: FinalPlaces): Gain 
     if (live[leader[s]!] !== 1 || rank[leader[s]!] === RANK.barred) leader[s] = end.leader[s]!;
   }
   return {
-    without: evennessOf(cluster, targets, { leader, copies }, zoneViolations + change.zoneViolations > 0),
-    with: evennessOf(cluster, targets, end, zoneViolations > 0),
+    without: measureEvenness(
+      cluster,
+      targets,
+      { leader, copies },
+      zoneViolations + change.zoneViolations > 0,
+    ),
+    with: measureEvenness(cluster, targets, end, zoneViolations > 0),
   };
 }
 
-function evennessOf(
+function measureEvenness(
   cluster: LayoutInput,
   targets: Targets,
   { leader, copies }: Places,

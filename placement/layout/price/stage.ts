@@ -8,21 +8,21 @@ import type { Places } from '../input/sets.ts';
 import { bytesCopied, copiesMade } from '../rules/objective.ts';
 import { defersBalance } from '../rules/whole-sets.ts';
 import { withOtherCopies, type Stage } from '../stage.ts';
-import { budgetOf, costOf, isWithin, less, NO_BUDGET, withinBudget } from './budget.ts';
+import { remainingBudget, measureCopies, isWithin, less, NO_BUDGET, withinBudget } from './budget.ts';
 
 export const keepToBudget: Stage = (cluster, targets, given) => {
-  const levelled = given.places;
+  const balanced = given.places;
   const relieved = (most: Cost): Places =>
-    defersBalance(cluster) ? levelled : relieveDisks(cluster, targets, levelled, most);
+    defersBalance(cluster) ? balanced : relieveDisks(cluster, targets, balanced, most);
   const whole = relieved(NO_BUDGET);
-  const budget = budgetOf(cluster);
-  if (isWithin(NO_BUDGET, budget) || isWithin(costOf(cluster, whole), budget))
+  const budget = remainingBudget(cluster);
+  if (isWithin(NO_BUDGET, budget) || isWithin(measureCopies(cluster, whole), budget))
     return withOtherCopies(given, whole);
-  const cost = costOf(cluster, levelled);
+  const cost = measureCopies(cluster, balanced);
   const isCut = !isWithin(cost, budget);
   // The two copies of an exchange belong together, so exchanges cannot be cut afterwards. The search for them
   // is given the remaining budget instead.
-  const places = isCut ? withinBudget(cluster, targets, levelled, budget) : relieved(less(budget, cost));
+  const places = isCut ? withinBudget(cluster, targets, balanced, budget) : relieved(less(budget, cost));
   const [all, paid] = [whole, places].map((each) => ({
     copies: copiesMade(cluster, targets, each),
     bytes: bytesCopied(cluster, each),

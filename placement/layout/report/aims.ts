@@ -2,7 +2,7 @@ import type { AimRow, Reason } from '../../model/index.ts';
 import { RANK } from '../input/brokers.ts';
 import { EMPTY, IDLE, LED, type LayoutInput } from '../input/input.ts';
 import type { FinalPlaces } from './figures.ts';
-import { levelPromotions } from '../rules/promotions.ts';
+import { balancePromotions } from '../rules/promotions.ts';
 import { NONE, type Places } from '../input/sets.ts';
 import type { Targets } from '../rules/targets.ts';
 import { Spread } from '../rules/zones.ts';
@@ -45,7 +45,7 @@ export function firstLeaders(
     const holders = able.filter((b) => cluster.copies.has(s, b) || copies.has(s, b));
     choices.set(s, holders.length > 0 ? holders : able);
   }
-  levelPromotions(cluster, first, choices);
+  balancePromotions(cluster, first, choices);
   return first;
 }
 
@@ -54,7 +54,7 @@ export function firstLeaders(
  *
  * @param forLoad The shards whose leadership moves only for load.
  */
-export function aimsOf(
+export function listAims(
   cluster: LayoutInput,
   targets: Targets,
   outcome: FinalPlaces,
@@ -77,7 +77,7 @@ export function aimsOf(
     if (state[s] === IDLE || (state[s] === LED && stays) || cluster.reserved.has(s)) continue;
     const isPlaced = shards.rows[s] !== undefined;
     const replicas = named(leader, copies.of(s));
-    const reason = stays ? (isPlaced ? 'failover' : 'new') : reasonOf(cluster, targets, outcome, s);
+    const reason = stays ? (isPlaced ? 'failover' : 'new') : explainAim(cluster, targets, outcome, s);
     aims.push({
       shard: shards.key(s),
       promote: isPlaced && state[s] !== LED ? brokers.id(first) : null,
@@ -125,7 +125,7 @@ function movedForTotals(
   return found;
 }
 
-function reasonOf(
+function explainAim(
   cluster: LayoutInput,
   targets: Targets,
   { leader, firstLeader, copies }: FinalPlaces,

@@ -21,13 +21,16 @@ const ceiling = (x: number): number => Math.ceil(x - EPSILON);
  * Reports each zone in which balanced brokers and spread zones exclude each other, once for each pool, policy and
  * number of copies. Ignores caps, and whether the shards are placed yet.
  */
-export function conflictsOf({ pools, shards, snapshot }: LayoutInput, { zones }: Targets): ZoneConflict[] {
+export function findZoneConflicts(
+  { pools, shards, snapshot }: LayoutInput,
+  { zones }: Targets,
+): ZoneConflict[] {
   const rules = [...new Set(zones)].filter(({ factor }) => factor > 1);
   rules.sort((a, b) => a.factor - b.factor || compareStrings(a.policy, b.policy));
   return rules.flatMap((rule) => {
     const each = shards.resources.filter((_, r) => zones[r] === rule).map((resource) => resource.shards);
     const sizes = balancesTotals(snapshot) ? [each.reduce((sum, count) => sum + count)] : each;
-    return conflictsOfRule(pools[zones.indexOf(rule)]!, rule, sizes).sort((a, b) =>
+    return findConflictsOfRule(pools[zones.indexOf(rule)]!, rule, sizes).sort((a, b) =>
       compareStrings(a.zone, b.zone),
     );
   });
@@ -46,11 +49,11 @@ function insteadOf(own: string | undefined, usual: string | undefined): string {
  *
  * @param sizes - the number of shards in each set of shards that is balanced by itself
  */
-function conflictsOfRule(brokers: BrokerTable, rule: ZoneRule, sizes: readonly number[]): ZoneConflict[] {
+function findConflictsOfRule(brokers: BrokerTable, rule: ZoneRule, sizes: readonly number[]): ZoneConflict[] {
   const { factor, policy, most, wanted } = rule;
   const shared = brokers.zones.filter((zone) => zone.length > 1);
   if (shared.length === 0) return [];
-  const level = copyParts(brokers, zoneRule(brokers, 'broker', factor));
+  const balanced = copyParts(brokers, zoneRule(brokers, 'broker', factor));
   const spread = copyParts(brokers, zoneRule(brokers, 'zone', factor));
   const own = copyParts(brokers, rule);
   const overAll = (count: (shards: number) => number): number => sizes.reduce((sum, n) => sum + count(n), 0);
@@ -61,7 +64,7 @@ function conflictsOfRule(brokers: BrokerTable, rule: ZoneRule, sizes: readonly n
     return [...new Set([overAll((n) => floor(low * n)), overAll((n) => ceiling(high * n))])].join(' to ');
   };
   return shared.flatMap((members) => {
-    const part = sumOver(members, level);
+    const part = sumOver(members, balanced);
     const bound = sumOver(members, spread);
     // Compare whole copies: rounding alone does not make a conflict.
     const clashes = sizes.some((n) => floor(part * n) > ceiling(bound * n));
@@ -78,7 +81,7 @@ function conflictsOfRule(brokers: BrokerTable, rule: ZoneRule, sizes: readonly n
     const details = [
       `zone ${zone} has ${brokersShare} of the weight but can hold only ${limit} of the copies without a second copy of some shard`,
       `with balanced brokers (policy broker) ${shardsDoubled} of ${overAll((n) => n)} shards have two or more copies in it, and ${withAtLeast(Math.ceil(factor / 2))} lose their majority with it`,
-      `with spread zones (policy zone) brokers hold ${range(spread)} copies${insteadOf(range(spread), range(level))}`,
+      `with spread zones (policy zone) brokers hold ${range(spread)} copies${insteadOf(range(spread), range(balanced))}`,
     ];
     if (most > wanted)
       details.push(
@@ -98,7 +101,7 @@ function fraction(a: number, b: number): string {
 }
 
 /** States what constraints, leader zones, caps and absent brokers cost once the layout is reached. */
-export function ruleConflictsOf(
+export function findRuleConflicts(
   cluster: LayoutInput,
   targets: Targets,
   end: Places,
@@ -112,9 +115,12 @@ export function ruleConflictsOf(
     details.length > 0 && rows.push({ ...row, detail: details.join('; ') });
   shards.resourceKeys.forEach((resource, r) => {
     if (pools[r]!.excluded.length > 0)
-      add({ rule: 'constraints', resource }, ofConstraints(cluster, targets, r, full.has(resource)));
+      add(
+        { rule: 'constraints', resource },
+        describeConstraintCosts(cluster, targets, r, full.has(resource)),
+      );
     if (pools[r]!.leaderZones.length > 0)
-      add({ rule: 'leader_zones', resource }, ofLeaderZones(cluster, r, end));
+      add({ rule: 'leader_zones', resource }, describeLeaderZoneCosts(cluster, r, end));
   });
   const total = end.copies.tally(brokers.counts());
   for (const b of brokers.liveList.filter((each) => total[each]! > brokers.cap[each]!)) {
@@ -134,7 +140,12 @@ export function ruleConflictsOf(
   return rows;
 }
 
-function ofConstraints(cluster: LayoutInput, targets: Targets, r: number, isFull: boolean): string[] {
+function describeConstraintCosts(
+  cluster: LayoutInput,
+  targets: Targets,
+  r: number,
+  isFull: boolean,
+): string[] {
   const { brokers } = cluster;
   const pool = cluster.pools[r]!;
   // The resource's shards are only waiting for a worker, which is not a conflict.
@@ -155,12 +166,12 @@ function ofConstraints(cluster: LayoutInput, targets: Targets, r: number, isFull
       `matching but not live: ${absent.map(({ id }) => id).join(', ')}`,
   ].filter((text) => text !== false);
   if (clashes.length === 0) return [];
-  const [own, level] = [pool, brokers].map((among) => {
+  const [own, balanced] = [pool, brokers].map((among) => {
     const parts = copyParts(among, zoneRule(among, policy, Math.min(possible, among.liveList.length)));
     return range(rounded(parts.map((part) => part * shards)), among.liveList);
   });
   const cost =
-    factor === 0 ? [] : [`each of these brokers should hold ${own} of its copies${insteadOf(own, level)}`];
+    factor === 0 ? [] : [`each of these brokers should hold ${own} of its copies${insteadOf(own, balanced)}`];
   return [
     `its constraints allow ${pool.liveList.length} of ${brokers.liveList.length} live brokers`,
     ...clashes,
@@ -168,7 +179,11 @@ function ofConstraints(cluster: LayoutInput, targets: Targets, r: number, isFull
   ];
 }
 
-function ofLeaderZones({ pools, shards, brokers }: LayoutInput, r: number, { leader }: Places): string[] {
+function describeLeaderZoneCosts(
+  { pools, shards, brokers }: LayoutInput,
+  r: number,
+  { leader }: Places,
+): string[] {
   const { leaderZones, leading, open, rank } = pools[r]!;
   const count = shards.resources[r]!.shards;
   const best = rank[leading[0] ?? brokers.nowhere]!;
@@ -179,11 +194,11 @@ function ofLeaderZones({ pools, shards, brokers }: LayoutInput, r: number, { lea
     best > 0 ? [`no broker in zone ${leaderZones.slice(0, best).join(' or ')} can take its leaderships`] : [];
   if (best >= leaderZones.length) return skipped;
   const able = open.filter((b) => rank[b]! < RANK.damped);
-  const [own, level] = [leading, able].map((among) => range(brokers.sharesAmong(among, count), among));
+  const [own, balanced] = [leading, able].map((among) => range(brokers.sharesAmong(among, count), among));
   return [
     ...skipped,
     leading.length < able.length &&
-      `zone ${leaderZones[best]} has ${leading.length} of ${able.length} brokers, and each should lead ${own} of its ${count} shards${insteadOf(own, level)}`,
+      `zone ${leaderZones[best]} has ${leading.length} of ${able.length} brokers, and each should lead ${own} of its ${count} shards${insteadOf(own, balanced)}`,
     away.length > 0 &&
       `${away.length} of its leaders stay outside zone ${leaderZones[best]}, for a cap, a cordon or the lack of a copy in sync`,
   ].filter((text) => text !== false);

@@ -1,7 +1,7 @@
-import { hasLevelLeaders, type Objective } from '../../model/index.ts';
+import { hasBalancedLeaders, type Objective } from '../../model/index.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { fewestLeaderMoves } from '../rules/leaders.ts';
-import { copiesMade, leadersMoved, madeOf } from '../rules/objective.ts';
+import { copiesMade, leadersMoved, countNewCopies } from '../rules/objective.ts';
 import type { Proofs } from '../stage.ts';
 import { Spread } from '../rules/zones.ts';
 import { NONE, type Places } from '../input/sets.ts';
@@ -37,7 +37,7 @@ export interface FinalPlaces extends Places {
 }
 
 /** Counts the moves of a layout, and proves what it can about them. */
-export function figuresOf(
+export function computeFigures(
   cluster: LayoutInput,
   targets: Targets,
   outcome: FinalPlaces,
@@ -76,7 +76,7 @@ function isMinimal(
   const { live, liveList, weight, cap } = cluster.brokers;
   const { leader, firstLeader, objective, touched } = outcome;
   if (
-    !hasLevelLeaders(objective) ||
+    !hasBalancedLeaders(objective) ||
     cluster.reserved.size > 0 ||
     touched.some((s) => leader[s] !== NONE && cluster.pool(s).live[leader[s]!] === 0)
   )
@@ -151,7 +151,7 @@ function fewestCopies(cluster: LayoutInput, targets: Targets, { copies, objectiv
     return Math.max(0, below - free, Math.max(above, crowded) + grown);
   };
   let byResource = 0;
-  for (const r of new Set(shards.resourceOf.filter((_, s) => madeOf(cluster, copies, s) > 0))) {
+  for (const r of new Set(shards.resourceOf.filter((_, s) => countNewCopies(cluster, copies, s) > 0))) {
     byResource += needed(
       targets.copies.shares[r]!,
       shards.first[r]!,

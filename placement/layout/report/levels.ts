@@ -132,7 +132,7 @@ export function spreadOf(counts: Int32Array, among: readonly number[]): number {
 }
 
 /** Counts the leaders and copies of the current rows, and measures their balance. */
-export function levelsOf(snapshot: PlacementSnapshot): Levels {
+export function measureLevels(snapshot: PlacementSnapshot): Levels {
   const table = new ShareTable(snapshot);
   for (const row of snapshot.assignments) table.add(row);
   const balance = new Balance(snapshot.brokers, snapshot.policy, (id) => !table.hasCopies(id));

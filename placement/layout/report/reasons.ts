@@ -11,10 +11,10 @@ import { RANK } from '../input/brokers.ts';
 import { LayoutInput } from '../input/input.ts';
 import { NONE } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
-import type { LoadLevels } from '../load/levels.ts';
-import { tallyOf } from '../load/stage.ts';
+import type { LoadRatios } from '../load/ratios.ts';
+import { tallyLoads } from '../load/stage.ts';
 import { carriesText, loadText } from '../load/texts.ts';
-import { memoized, targetsOf, type RoleShares, type Targets } from '../rules/targets.ts';
+import { memoized, computeTargets, type RoleShares, type Targets } from '../rules/targets.ts';
 
 /** A reason lists this many other brokers, the nearest rivals first. */
 const MOST_REJECTED = 5;
@@ -77,7 +77,7 @@ type Counts = Readonly<Record<MoveRole, Int32Array>>;
 export function reasons(snapshot: PlacementSnapshot, late: ReadonlySet<string> = new Set()): Reasons {
   const cluster = new LayoutInput(snapshot, { unheard: new Set(), unconfirmed: new Map(), late });
   const { admitted } = admit(cluster);
-  return new Reasons(admitted, targetsOf(admitted));
+  return new Reasons(admitted, computeTargets(admitted));
 }
 
 /** Explains rows and moves with the counts of one snapshot, on demand, so that the log need not carry texts. */
@@ -91,7 +91,7 @@ export class Reasons {
    * same few brokers again and again.
    */
   readonly #textsOf = memoized((_r: number, _role: MoveRole): Record<number, string> => ({}));
-  #loads: LoadLevels | null | undefined;
+  #loads: LoadRatios | null | undefined;
 
   constructor(cluster: LayoutInput, targets: Targets) {
     this.#cluster = cluster;
@@ -108,7 +108,7 @@ export class Reasons {
    */
   why({ shard, role, reason, ...ids }: Asked): Why {
     const { shards, copies } = this.#cluster;
-    const s = shards.indexOf(shard);
+    const s = shards.findShardIndex(shard);
     if (s === NONE) return PLACED;
     const brokers = this.#cluster.pool(s);
     const [from = NONE, to = NONE] = [ids.from, ids.to].map((id) => brokers.find(id ?? ''));
@@ -141,7 +141,12 @@ export class Reasons {
         ? copies.of(s)
         : this.#cluster.brokers.liveList;
     const barOf = (b: number): string | null => (to === NONE ? null : this.#bar(s, b, { role, from }));
-    const nearest = nearestOf(pool, ends, { counts, shares, total: this.#totals[role], totals }, barOf);
+    const nearest = findNearestRivals(
+      pool,
+      ends,
+      { counts, shares, total: this.#totals[role], totals },
+      barOf,
+    );
     return {
       rule,
       detail: [RULES[rule], ...own, ...ends.map((b) => `${brokers.id(b)} ${text(b)}`), ...ephemeral].join(
@@ -158,7 +163,7 @@ export class Reasons {
    */
   place(shard: string): readonly string[] | null {
     const { shards } = this.#cluster;
-    const s = shards.indexOf(shard);
+    const s = shards.findShardIndex(shard);
     const row = shards.rows[s];
     if (row === undefined) return s === NONE ? null : ['it is not placed yet'];
     const brokers = this.#cluster.pool(s);
@@ -201,14 +206,14 @@ export class Reasons {
   #relieves(s: number, { role, from, to }: { role: MoveRole; from: number; to: number }): boolean {
     const { snapshot, shards, copies } = this.#cluster;
     if ((snapshot.policy.sizeTolerance ?? null) === null || !shards.hasSizes) return false;
-    const isLevel = (own: MoveRole, { totals }: RoleShares): boolean =>
+    const isBalanced = (own: MoveRole, { totals }: RoleShares): boolean =>
       [from, to].every((b) => b !== NONE && outside(totals, b, this.#totals[own][b]!) === 0);
-    const isCopy = role === 'follower' || (!copies.has(s, to) && isLevel('leader', this.#targets.leaders));
-    return isCopy && isLevel('follower', this.#targets.copies);
+    const isCopy = role === 'follower' || (!copies.has(s, to) && isBalanced('leader', this.#targets.leaders));
+    return isCopy && isBalanced('follower', this.#targets.copies);
   }
 
   #carries(b: number): string {
-    if (this.#loads === undefined) this.#loads = tallyOf(this.#cluster, this.#cluster.leader).levels(0);
+    if (this.#loads === undefined) this.#loads = tallyLoads(this.#cluster, this.#cluster.leader).ratios(0);
     return this.#loads === null ? 'carries no load' : carriesText(this.#loads.brokers[b]!);
   }
 
@@ -281,7 +286,7 @@ interface Rival {
  * Returns the brokers that came nearest to being chosen, the nearest first. `barOf` is slow, so it is called
  * only for a broker that could enter the list.
  */
-function nearestOf(
+function findNearestRivals(
   brokers: readonly number[],
   ends: readonly number[],
   {

@@ -10,7 +10,7 @@ import {
 import { BrokerTable, RANK } from '../input/brokers.ts';
 import { NO_CAP, type Shares } from '../input/shares.ts';
 import { sharesFor, type Counted, type RoleShares } from '../rules/targets.ts';
-import { zoneTradeOf } from './zone-trade.ts';
+import { estimateZoneTrade } from './zone-trade.ts';
 
 export const SHARE_ROLES = ['leaders', 'copies'] as const;
 export type ShareRole = (typeof SHARE_ROLES)[number];
@@ -197,7 +197,7 @@ export class ShareTable {
   #computeZoneFigures(): ZoneFigures {
     const zoneLosses = this.#losses.list();
     const [, copies] = this.counts(null);
-    const zoneTrade = zoneTradeOf(this.rows, {
+    const zoneTrade = estimateZoneTrade(this.rows, {
       copiesOn: (id) => copies[this.#brokers.indexOf(id)]!,
       onFewerZones: this.#onFewerZones,
       losses: zoneLosses,

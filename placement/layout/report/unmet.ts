@@ -4,7 +4,7 @@ import { IDLE, type LayoutInput } from '../input/input.ts';
 import type { Places } from '../input/sets.ts';
 import type { WaitList } from '../rules/admission.ts';
 import type { Targets } from '../rules/targets.ts';
-import { spanOf, Spread } from '../rules/zones.ts';
+import { countZones, Spread } from '../rules/zones.ts';
 import type { FinalPlaces } from './figures.ts';
 
 /**
@@ -60,7 +60,7 @@ export function listUnmet(
     ];
     unspread.push({
       shard: shards.key(s),
-      zones: spanOf(brokers, copies, s),
+      zones: countZones(brokers, copies, s),
       possible: Math.min(rule.factor, brokers.zones.length),
       reason: full.length > 0 ? 'zone_full' : 'pending',
       detail: details.join('; ') || 'a copy must still move to a missing zone',

@@ -59,19 +59,23 @@ interface Outcome {
  *
  * @param evenZones - as for `zoneRule`
  */
-export function zoneTradeOf(rows: Rows, today: Today, evenZones = false): ZoneTrade | null {
+export function estimateZoneTrade(rows: Rows, today: Today, evenZones = false): ZoneTrade | null {
   const brokers = new BrokerTable(rows.brokers);
   if (brokers.zones.length < 2 || brokers.zones.every((zone) => zone.length === 1)) return null;
   if (brokers.open.length < brokers.liveList.length) return null;
-  const kinds = kindsOf(brokers, rows, evenZones);
+  const kinds = groupIntoKinds(brokers, rows, evenZones);
   const all = (policy: ZonePolicy): Outcome =>
-    outcomeOf(brokers, kinds, ({ pool, rule }) => zoneRule(pool, policy, rule.factor, evenZones));
-  const [own, balanced, spread] = [outcomeOf(brokers, kinds), all('broker'), all('zone')];
-  const even = outcomeOf(brokers, kinds, ({ rule }) => ({ ...rule, policy: 'broker', most: rule.factor }));
+    estimateOutcome(brokers, kinds, ({ pool, rule }) => zoneRule(pool, policy, rule.factor, evenZones));
+  const [own, balanced, spread] = [estimateOutcome(brokers, kinds), all('broker'), all('zone')];
+  const even = estimateOutcome(brokers, kinds, ({ rule }) => ({
+    ...rule,
+    policy: 'broker',
+    most: rule.factor,
+  }));
   const has = (b: number): number => today.copiesOn(brokers.id(b));
   const shareOf = (b: number): number => ceiling(even.copies[b]!);
   const totals = balancesTotals(rows) ? {} : ({ balanceTotals: true } as const);
-  const trading = kinds.find((kind) => outcomeOf(brokers, [kind]).onFewerZones > SLACK)?.rule.policy;
+  const trading = kinds.find((kind) => estimateOutcome(brokers, [kind]).onFewerZones > SLACK)?.rule.policy;
   // Without `balanceTotals`, a broker may keep as many copies as the policy `zone` would give it.
   const ignoresTotals = !balancesTotals(rows) && trading === 'broker' && today.isMoving !== true;
   const above = brokers.open
@@ -88,7 +92,7 @@ export function zoneTradeOf(rows: Rows, today: Today, evenZones = false): ZoneTr
     other,
   });
   const figuresOf = (outcome: Outcome): Figures => figuresBeside(today, outcome);
-  const crowding = kinds.find((kind) => outcomeOf(brokers, [kind]).crowded > SLACK)?.rule.policy;
+  const crowding = kinds.find((kind) => estimateOutcome(brokers, [kind]).crowded > SLACK)?.rule.policy;
   const safest = evenZones ? 'zone' : 'majority';
   // Even `majority` may allow more copies in a zone than an even spread needs, such as three of seven copies
   // in one of four zones.
@@ -117,7 +121,7 @@ function changeTo(
 }
 
 /** Groups the resources into kinds, the kind with the most shards first. */
-function kindsOf(brokers: BrokerTable, { resources, policy }: Rows, evenZones: boolean): Kind[] {
+function groupIntoKinds(brokers: BrokerTable, { resources, policy }: Rows, evenZones: boolean): Kind[] {
   const kindOf = memoized((pool: BrokerTable, zonePolicy: ZonePolicy, factor: number): Kind => ({
     pool,
     rule: zoneRule(pool, zonePolicy, Math.min(factor, pool.liveList.length), evenZones),
@@ -139,7 +143,7 @@ function kindsOf(brokers: BrokerTable, { resources, policy }: Rows, evenZones: b
   return [...kinds].sort((a, b) => b.shards - a.shards || compareStrings(a.rule.policy, b.rule.policy));
 }
 
-function outcomeOf(
+function estimateOutcome(
   brokers: BrokerTable,
   kinds: readonly Kind[],
   ruleOf = ({ rule }: Kind): ZoneRule => rule,

@@ -10,7 +10,7 @@ import {
 } from '../../model/index.ts';
 import type { LayoutInput } from '../input/input.ts';
 import { chooseLeaders, NO_PENALTY } from './leaders.ts';
-import { compareObjectives, leaderParts, objectiveOf } from './objective.ts';
+import { compareObjectives, leaderParts, measureObjective } from './objective.ts';
 import type { Targets } from './targets.ts';
 
 /**
@@ -47,7 +47,7 @@ export function withAbsence(input: LayoutInput, targets: Targets): LayoutInput {
   // takes more hand-overs.
   const balanceOf = (cluster: LayoutInput): number[] => {
     const leader = chooseLeaders(cluster, targets, NO_PENALTY);
-    return leaderParts(objectiveOf(cluster, targets, { leader, copies: cluster.copies }));
+    return leaderParts(measureObjective(cluster, targets, { leader, copies: cluster.copies }));
   };
   const returning = input.with({ skipBalancingCopies: 'returning' });
   return compareObjectives(balanceOf(returning), balanceOf(input)) > 0 ? input : returning;
@@ -80,7 +80,8 @@ export function makesCopies(
   aims: readonly (AimRow & { place: unknown })[],
 ): boolean {
   return aims.some(({ shard, place, replicas }) => {
-    const gains = (b: number): boolean => brokers.takes[b] === 1 && !copies.has(shards.indexOf(shard), b);
+    const gains = (b: number): boolean =>
+      brokers.takes[b] === 1 && !copies.has(shards.findShardIndex(shard), b);
     return place === null && replicas.some((id) => gains(brokers.indexOf(id)));
   });
 }

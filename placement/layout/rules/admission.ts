@@ -2,7 +2,7 @@
 // Example: three brokers have room for two more copies each. Of three new shards with three copies, two are admitted,
 // and the third is listed as `no_room`.
 import {
-  arrivalsOf,
+  computeArrivals,
   type Arrivals,
   type Resource,
   type PlacementSnapshot,
@@ -51,7 +51,7 @@ export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionR
   const arrivalOf = new Map<number, Settling | null>();
   const arrivalFor = (s: number): Settling | null => {
     const r = shards.resourceOf[s]!;
-    if (!arrivalOf.has(r)) arrivalOf.set(r, waitOf(cluster.snapshot, pools[r]!, shards.resources[r]!));
+    if (!arrivalOf.has(r)) arrivalOf.set(r, findSettling(cluster.snapshot, pools[r]!, shards.resources[r]!));
     return arrivalOf.get(r)!;
   };
   const waitFor = ({ placesAtMs, detail }: Settling, s: number): void => {
@@ -84,7 +84,7 @@ export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionR
   }
   const leadable = waiting.filter((s) => mayLead(cluster.pool(s)));
   for (const s of fitting(cluster, free, leadable)) state[s] = EMPTY;
-  const refusal = memoized((pool: BrokerTable) => refusalOf(cluster, pool, mayLead(pool)));
+  const refusal = memoized((pool: BrokerTable) => explainRefusal(cluster, pool, mayLead(pool)));
   const refused = waiting.filter((s) => {
     if (state[s] === EMPTY) return false;
     const { as, reason, detail } = refusal(cluster.pool(s));
@@ -190,7 +190,7 @@ function listUnavailable(cluster: LayoutInput, s: number, waits: WaitList): void
 }
 
 /** Returns the reason to report for the new shards of a pool that are not placed. */
-function refusalOf(
+function explainRefusal(
   { brokers: all, free }: LayoutInput,
   brokers: BrokerTable,
   mayLead: boolean,
@@ -220,9 +220,13 @@ interface Settling extends Arrivals {
   readonly detail: string;
 }
 
-function waitOf(snapshot: PlacementSnapshot, brokers: BrokerTable, resource: Resource): Settling | null {
+function findSettling(
+  snapshot: PlacementSnapshot,
+  brokers: BrokerTable,
+  resource: Resource,
+): Settling | null {
   const live = brokers.liveList.map((b) => brokers.rows[b]!);
-  const arrivals = arrivalsOf(resource, live, snapshot);
+  const arrivals = computeArrivals(resource, live, snapshot);
   if (snapshot.nowMs >= arrivals.placesAtMs) return null;
   const { replicationFactor: factor } = resource;
   const why =

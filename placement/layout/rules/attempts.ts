@@ -13,7 +13,7 @@ import {
   leaderParts,
   leadersHaveCopies,
   leadersMoved,
-  objectiveOf,
+  measureObjective,
 } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';
@@ -109,7 +109,7 @@ export class Attempts {
 
   #rank(places: Places): number[] {
     const { cluster, targets } = this;
-    const objective = objectiveOf(cluster, targets, places);
+    const objective = measureObjective(cluster, targets, places);
     const leaders = leaderParts(objective);
     const copies = copyParts(targets, objective);
     const moved = leadersMoved(cluster, places);

@@ -6,7 +6,7 @@
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { LED, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places } from '../input/sets.ts';
-import { spanOf, Spread, type ZoneLimits } from './zones.ts';
+import { countZones, Spread, type ZoneLimits } from './zones.ts';
 
 /**
  * The classes of a cluster's shards. A shard has a class if it has a leader and all its copies, the copies
@@ -60,7 +60,11 @@ interface ShardClass {
  *
  * @param zones - the zone rule of each resource. Resources with the same pool and rule must share one object
  */
-export function classesOf(cluster: LayoutInput, zones: readonly ZoneLimits[], regainsZones = false): Classes {
+export function classifyShards(
+  cluster: LayoutInput,
+  zones: readonly ZoneLimits[],
+  regainsZones = false,
+): Classes {
   const classifier = new Classifier(cluster, regainsZones);
   zones.forEach((rule, r) => classifier.addResource(r, rule));
   const { classOf, classless, mayDouble, zonesLostInClasses } = classifier;
@@ -91,11 +95,11 @@ class Classifier implements Classes {
     const { shards, pools } = this.#cluster;
     const { durable, replicationFactor } = shards.resources[r]!;
     const families = durable ? this.#families.durable : this.#families.ephemeral;
-    if (!families.has(rule)) families.set(rule, familyOf(pools[r]!));
+    if (!families.has(rule)) families.set(rule, createFamily(pools[r]!));
     const family = families.get(rule)!;
     const hasEnoughBrokers = replicationFactor === rule.factor;
     for (let s = shards.first[r]!, last = shards.first[r + 1]!; s < last; s++) {
-      const key = hasEnoughBrokers ? this.#keyOf(s, rule.factor, family) : 0;
+      const key = hasEnoughBrokers ? this.#computeKey(s, rule.factor, family) : 0;
       const found = key === 0 ? null : (family.classes.get(key) ?? this.#addClass(s, rule, family, key));
       this.mayDouble[s] = found === null ? this.#allowedDoubles(s, rule) : found.mayDouble;
       if (found !== null) this.zonesLostInClasses += found.zonesLost;
@@ -105,7 +109,7 @@ class Classifier implements Classes {
   }
 
   /** Returns the key of the shard's class in `Family.classes`, or 0 if the shard must be read by itself. */
-  #keyOf(s: number, factor: number, { digits, base }: Family): number {
+  #computeKey(s: number, factor: number, { digits, base }: Family): number {
     const { copies, state, marked, leader } = this.#cluster;
     const { first, end, broker } = copies;
     if (state[s] !== LED || marked[s] === 1 || end[s]! - first[s]! !== factor) return 0;
@@ -131,12 +135,12 @@ class Classifier implements Classes {
   #allowedDoubles(s: number, { factor, tradesZones }: ZoneLimits): number {
     const cluster = this.#cluster;
     const wantsAllZones = tradesZones && (this.#regainsZones || cluster.isNew(s));
-    const span = wantsAllZones ? factor : spanOf(cluster.brokers, cluster.copies, s);
+    const span = wantsAllZones ? factor : countZones(cluster.brokers, cluster.copies, s);
     return Math.max(0, factor - Math.min(span, cluster.pool(s).zones.length));
   }
 }
 
-function familyOf({ takes, groupOf, rank }: BrokerTable): Family {
+function createFamily({ takes, groupOf, rank }: BrokerTable): Family {
   const kinds = new Map<number, number>();
   const digits = groupOf.map((group, b) => {
     if (takes[b] === 0 || rank[b] === RANK.barred) return 0;

@@ -7,7 +7,7 @@ import { objectiveList } from '../../model/index.ts';
 import type { Sets } from '../input/sets.ts';
 import type { Attempts, Beginning } from './attempts.ts';
 import { chooseLeaders } from './leaders.ts';
-import { copiesMade, copyParts, leadersHaveCopies, objectiveOf } from './objective.ts';
+import { copiesMade, copyParts, leadersHaveCopies, measureObjective } from './objective.ts';
 import { defersBalance } from './whole-sets.ts';
 import { isSmall } from './costs.ts';
 import { wastesZones } from './regain.ts';
@@ -31,7 +31,7 @@ export const beginWithCopies: Beginning = (attempts) => {
     cluster.shards.resources.every(({ durable, replicationFactor }) => !durable && replicationFactor === 1)
   ) {
     const places = { leader, copies: attempts.chooseCopies(targets, { leader, keepsPositions: true }) };
-    if (objectiveList(objectiveOf(cluster, targets, places)).every((part) => part === 0))
+    if (objectiveList(measureObjective(cluster, targets, places)).every((part) => part === 0))
       return { places, nearest: places };
   }
   const nearest = { leader, copies: fewestCopies(attempts, leader, (s) => !cluster.isNew(s)) };
@@ -48,7 +48,7 @@ export function replaceCopiesByHandOvers(attempts: Attempts): void {
     if (!leadersHaveCopies(cluster, { ...best, copies: today })) attempts.attempt({ planned: today });
     return;
   }
-  if (copiesMade(cluster, targets, best) === 0 && hasLevelCopies(attempts)) return;
+  if (copiesMade(cluster, targets, best) === 0 && hasBalancedCopies(attempts)) return;
   let { leader } = best;
   for (let rounds = 0, misses = 0; rounds < ROUNDS.most && misses < ROUNDS.misses; rounds++) {
     const copies = (attempts.fewestCopies = fewestCopies(attempts, leader));
@@ -68,8 +68,8 @@ export function replaceCopiesByHandOvers(attempts: Attempts): void {
  * Whether the copies of the best result leave nothing to improve. A large cluster ignores lost zones that
  * only the rounding of shares could win back.
  */
-function hasLevelCopies({ cluster, targets, best }: Attempts): boolean {
-  const parts = copyParts(targets, objectiveOf(cluster, targets, best));
+function hasBalancedCopies({ cluster, targets, best }: Attempts): boolean {
+  const parts = copyParts(targets, measureObjective(cluster, targets, best));
   const losesNoMoreThanNeeded =
     targets.tradesZones && !isSmall(cluster) && !wastesZones(cluster, targets.zones, best.copies);
   return (losesNoMoreThanNeeded ? parts.slice(0, -1) : parts).every((part) => part === 0);

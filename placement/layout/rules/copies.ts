@@ -59,7 +59,7 @@ export function chooseCopies(cluster: LayoutInput, targets: Targets, terms: Copy
     positions: cluster.copies.clone(),
     pinned: new Uint8Array(cluster.copies.broker.length),
     preferred: terms.leader.slice(),
-    classOf: classesFor(targets, minorOf(cluster, targets, terms)),
+    classOf: classesFor(targets, chooseMinorCosts(cluster, targets, terms)),
   };
   prepareShards(cluster, start, terms.leader, terms.isLoose);
   if (terms.keepsPositions !== true) balanceCopies(cluster, targets, terms, start);
@@ -149,7 +149,7 @@ export function balanceCopies(
   { positions, pinned, preferred, classOf }: FlowStart,
 ): void {
   const { insists = false, fewest = false, closed } = terms;
-  const minor = minorOf(cluster, targets, terms);
+  const minor = chooseMinorCosts(cluster, targets, terms);
   const prices = zonePrices(cluster, targets, minor);
   const costs = new CopyCosts(cluster, targets, {
     positions,
@@ -182,7 +182,11 @@ function dissolveClasses(classOf: Int32Array, costs: CopyCosts): void {
   });
 }
 
-function minorOf(cluster: LayoutInput, { zones, tradesZones }: Targets, { fewest }: CopyTerms): Minor {
+function chooseMinorCosts(
+  cluster: LayoutInput,
+  { zones, tradesZones }: Targets,
+  { fewest }: CopyTerms,
+): Minor {
   const positions = zones.reduce(
     (sum, { factor }, r) => sum + factor * cluster.shards.resources[r]!.shards,
     0,

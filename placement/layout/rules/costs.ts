@@ -71,7 +71,7 @@ const POWERS = {
     large: { totalShare: 30, copy: 23, emptyCopy: 16, leaderMove: 9, redirect: 5, preference: 0 },
   },
 };
-const LEVELS = {
+const TIERS = {
   movesFirst: { small: minor(POWERS.movesFirst.small, 16), large: minor(POWERS.movesFirst.large, 0) },
   copiesFirst: { small: minor(POWERS.copiesFirst.small, 10), large: minor(POWERS.copiesFirst.large, 0) },
 };
@@ -79,7 +79,7 @@ const LEVELS = {
  * The minor costs for resources that trade zones. A flow of copies moves no leader, which leaves bits free
  * for the additional tier.
  */
-const TRADING_LEVELS: typeof LEVELS = {
+const TRADING_TIERS: typeof TIERS = {
   movesFirst: {
     small: minor({ ...POWERS.movesFirst.small, tradedZone: 34 }, 16),
     large: minor({ ...POWERS.movesFirst.large, tradedZone: 22 }, 0),
@@ -121,7 +121,7 @@ export function minorFor(
   order: Order = 'movesFirst',
   tradesZones = false,
 ): Minor {
-  return (tradesZones ? TRADING_LEVELS : LEVELS)[order][isSmall(cluster, positions) ? 'small' : 'large'];
+  return (tradesZones ? TRADING_TIERS : TIERS)[order][isSmall(cluster, positions) ? 'small' : 'large'];
 }
 
 /**

@@ -21,7 +21,7 @@ export class Exchanges extends Draft {
     this.#isFree = new Uint8Array(cluster.shards.count);
     const room = cluster.free.slice();
     for (let s = 0; s < cluster.shards.count; s++) {
-      if (this.#isSound(s)) {
+      if (this.#isExchangeable(s)) {
         this.#isFree[s] = 1;
         this.freeShards.push(s);
       }
@@ -92,7 +92,7 @@ export class Exchanges extends Draft {
    * Whether the shard's copies may be exchanged: the shard has data and a leader, has no move in flight and
    * no home, and its live copies are in sync.
    */
-  #isSound(s: number): boolean {
+  #isExchangeable(s: number): boolean {
     const { cluster, copies } = this;
     const { state, shards, moves, preferredLeaders, behind, copies: today } = cluster;
     const { live } = cluster.pool(s);

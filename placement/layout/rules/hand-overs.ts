@@ -6,7 +6,7 @@ import type { LayoutInput } from '../input/input.ts';
 import type { Places, Sets } from '../input/sets.ts';
 import type { Stage, Staged } from '../stage.ts';
 import { chooseLeaders, NO_PENALTY } from './leaders.ts';
-import { compareObjectives, leaderParts, leadersMoved, objectiveOf } from './objective.ts';
+import { compareObjectives, leaderParts, leadersMoved, measureObjective } from './objective.ts';
 import type { Targets } from './targets.ts';
 
 /** Returns the most balanced leaders among the given copies, with the fewest hand-overs. */
@@ -28,7 +28,7 @@ export const fitLeaders: Stage = (cluster, targets, given) => {
   // the earlier leaders.
   if (!next.leader.every((b, s) => b === places.leader[s] || places.copies.has(s, b))) return given;
   const rank = (own: Places): number[] => [
-    ...leaderParts(objectiveOf(cluster, targets, own)),
+    ...leaderParts(measureObjective(cluster, targets, own)),
     leadersMoved(cluster, own),
   ];
   const order = compareObjectives(rank(next), rank(places));

@@ -7,7 +7,7 @@ import { EMPTY, IDLE, LEADERLESS, LED, type LayoutInput } from '../input/input.t
 import type { FlowProblem, ShardCosts } from '../flow/problem.ts';
 import { solve } from '../flow/solve.ts';
 import { touchedShards } from './classes.ts';
-import { levelPromotions } from './promotions.ts';
+import { balancePromotions } from './promotions.ts';
 import { NONE, Sets } from '../input/sets.ts';
 import { leaderStep, type Shares } from '../input/shares.ts';
 import type { Targets } from './targets.ts';
@@ -107,7 +107,7 @@ export function chooseLeaders(
   const { nowhere } = cluster.brokers;
   for (let s = leader.indexOf(nowhere); s >= 0; s = leader.indexOf(nowhere, s + 1))
     leader[s] = cluster.leader[s]!;
-  levelPromotions(cluster, leader, lastChoices(cluster, leader, penalty));
+  balancePromotions(cluster, leader, lastChoices(cluster, leader, penalty));
   return leader;
 }
 

@@ -16,7 +16,7 @@ export interface Measured extends Objective {
   readonly untradedZonesLost?: number;
 }
 
-export function objectiveOf(cluster: LayoutInput, targets: Targets, places: Places): Measured {
+export function measureObjective(cluster: LayoutInput, targets: Targets, places: Places): Measured {
   const { leader, copies } = places;
   const ofShards = measureShards(cluster, targets, leader, copies);
   const ofBrokers = measureBrokers(cluster, targets, leader, copies);
@@ -195,7 +195,7 @@ export function staysWith({ state, leader, successors }: LayoutInput, s: number,
 /** Counts the copies of data that a layout makes. New and ephemeral shards have no data to copy. */
 export function copiesMade(cluster: LayoutInput, targets: Targets, places: Places): number {
   return touchedShards(cluster, targets, places).reduce(
-    (sum, s) => sum + madeOf(cluster, places.copies, s),
+    (sum, s) => sum + countNewCopies(cluster, places.copies, s),
     0,
   );
 }
@@ -203,12 +203,12 @@ export function copiesMade(cluster: LayoutInput, targets: Targets, places: Place
 /** Returns the sum of the known sizes of the copies that a layout makes. */
 export function bytesCopied(cluster: LayoutInput, { copies }: Places): number {
   return cluster.shards.rows.reduce(
-    (sum, row, s) => sum + (row?.sizeBytes ?? 0) * madeOf(cluster, copies, s),
+    (sum, row, s) => sum + (row?.sizeBytes ?? 0) * countNewCopies(cluster, copies, s),
     0,
   );
 }
 
-export function madeOf(cluster: LayoutInput, copies: Sets, s: number): number {
+export function countNewCopies(cluster: LayoutInput, copies: Sets, s: number): number {
   const added = copies.beyond(s, cluster.copies);
   return added === 0 || cluster.isNew(s) || !cluster.shards.resource(s).durable ? 0 : added;
 }

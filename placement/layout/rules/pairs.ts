@@ -10,7 +10,7 @@ import { withOtherCopies, type Stage } from '../stage.ts';
 import { touchedShards } from './classes.ts';
 import { Exchanges } from './exchanges.ts';
 import { Holdings } from './holdings.ts';
-import { madeOf } from './objective.ts';
+import { countNewCopies } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { defersBalance } from './whole-sets.ts';
 import { Spread } from './zones.ts';
@@ -84,7 +84,7 @@ export const evenPairs: Stage = (cluster, targets, given) => {
   if (brokers.nowhere > MOST.brokers || given.places.copies === today || defersBalance(cluster)) return given;
   const copiedIn = (places: Places): number[] =>
     touchedShards(cluster, targets, places).filter(
-      (s) => places.copies.size(s) > 1 && madeOf(cluster, places.copies, s) > 0,
+      (s) => places.copies.size(s) > 1 && countNewCopies(cluster, places.copies, s) > 0,
     );
   if (copiedIn(given.places).length === 0 || !new Pairs(cluster, given.places).hasTies()) return given;
   const draft = new Exchanges(cluster, targets, given.places);

@@ -19,7 +19,7 @@ const NOWHERE = 1;
  * @param leader - the leader of each shard, or NONE
  * @param choices - for each shard to decide, the brokers that may take it. They all have the same rank
  */
-export function levelPromotions(
+export function balancePromotions(
   cluster: LayoutInput,
   leader: Int32Array,
   choices: ReadonlyMap<number, readonly number[]>,

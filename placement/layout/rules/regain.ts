@@ -20,7 +20,7 @@ export function wastesZones(cluster: LayoutInput, zones: readonly ZoneLimits[], 
     if (!tradesZones) return;
     const needed = part.reduce((sum, own, group) => (group > VACANT ? sum + Math.max(0, own - 1) : sum), 0);
     for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++)
-      if (state[s] !== IDLE) surplus += doubledOf(copies, s, brokers) - needed;
+      if (state[s] !== IDLE) surplus += countDoubled(copies, s, brokers) - needed;
   });
   return surplus > SLACK;
 }
@@ -29,7 +29,7 @@ export function wastesZones(cluster: LayoutInput, zones: readonly ZoneLimits[], 
  * Counts the shard's copies that share a zone with an earlier copy. A copy on a leaving broker counts too,
  * because a search that wins no zone back would usually replace that copy within its zone.
  */
-function doubledOf({ first, end, broker }: Sets, s: number, { zone, nowhere }: BrokerTable): number {
+function countDoubled({ first, end, broker }: Sets, s: number, { zone, nowhere }: BrokerTable): number {
   let doubled = 0;
   for (let position = first[s]! + 1; position < end[s]!; position++) {
     const b = broker[position]!;

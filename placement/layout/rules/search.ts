@@ -10,8 +10,8 @@ import { Attempts } from './attempts.ts';
 import { fitsToday, misplacedAboveCaps, placeToday } from './caps.ts';
 import { beginWithCopies, replaceCopiesByHandOvers } from './copies-first.ts';
 import { isSmall } from './costs.ts';
-import { compareObjectives, copiesMade, copyParts, objectiveOf } from './objective.ts';
-import { balanceCopies, completeSets, saveCopies } from './steering.ts';
+import { compareObjectives, copiesMade, copyParts, measureObjective } from './objective.ts';
+import { steerToBalance, completeSets, saveCopies } from './steering.ts';
 import { changeTargets, type Targets } from './targets.ts';
 import { defersBalance, wholeSets } from './whole-sets.ts';
 import { wastesZones } from './regain.ts';
@@ -66,9 +66,9 @@ function searchOnce(input: LayoutInput, targets: Targets): Found {
   if (!cluster.keepsLeaders) replaceCopiesByHandOvers(attempts);
   if (!cluster.keepsLeaders && hasCaps(cluster, targets) && isSmall(cluster)) {
     saveCopies(attempts);
-    balanceCopies(attempts);
+    steerToBalance(attempts);
   }
-  return { cluster, places: attempts.best, proofs: proofsOf(attempts) };
+  return { cluster, places: attempts.best, proofs: collectProofs(attempts) };
 }
 
 function begin(cluster: LayoutInput, targets: Targets): Attempts {
@@ -85,18 +85,18 @@ function hasCaps({ shards }: LayoutInput, { cap }: Targets): boolean {
   return cap.some((most) => most < shards.count);
 }
 
-function proofsOf(attempts: Attempts): Proofs {
+function collectProofs(attempts: Attempts): Proofs {
   const { cluster, targets, best, fewestCopies: copies = null } = attempts;
   const partsOf = (places: Places): number[] => {
-    const objective = objectiveOf(cluster, targets, places);
+    const objective = measureObjective(cluster, targets, places);
     return [objective.unmet, ...copyParts(targets, objective)];
   };
-  const isAsLevel =
+  const isAsBalanced =
     copies !== null &&
     (copies === best.copies || compareObjectives(partsOf({ ...best, copies }), partsOf(best)) === 0);
   return {
     fewestMoves: attempts.fewestMoves,
-    fewestCopies: isAsLevel ? attempts.copiesMadeNow({ ...best, copies }) : 0,
+    fewestCopies: isAsBalanced ? attempts.copiesMadeNow({ ...best, copies }) : 0,
     leadersFit: attempts.leadersFit,
   };
 }

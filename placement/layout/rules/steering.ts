@@ -2,13 +2,13 @@
 // better.
 // Example: b1 hands b2 one of two shards, and b2 has a copy of neither. A flow of copies that may ignore the
 // leaders shows which of the two shards b2 should get a copy of anyway. Handing that shard over saves a copy.
-import { hasLevelLeaders } from '../../model/index.ts';
+import { hasBalancedLeaders } from '../../model/index.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places } from '../input/sets.ts';
 import type { Attempts } from './attempts.ts';
 import { capsAlone, fitsInTheEnd } from './caps.ts';
 import type { CopyTerms } from './copies.ts';
-import { copyParts, objectiveOf } from './objective.ts';
+import { copyParts, measureObjective } from './objective.ts';
 import type { Targets } from './targets.ts';
 import { onlyWaits } from './whole-sets.ts';
 
@@ -28,15 +28,15 @@ export function saveCopies(attempts: Attempts): void {
 }
 
 /** If the choice of leaders keeps the copies from being balanced, tries to move other leaderships instead. */
-export function balanceCopies(attempts: Attempts): void {
+export function steerToBalance(attempts: Attempts): void {
   const { cluster, targets } = attempts;
-  const objective = objectiveOf(cluster, targets, attempts.best);
+  const objective = measureObjective(cluster, targets, attempts.best);
   if (copyParts(targets, objective).every((part) => part === 0)) return;
   steer(attempts, targets, (leader) => insisting(cluster, leader), TRIES.toBalance);
   // If the leaders end unbalanced anyway, the layout claims no minimum of hand-overs, so more leaderships may
   // move.
-  if (hasLevelLeaders(objective)) return;
-  const ideal = idealOf(attempts, targets, insisting(cluster, attempts.best.leader));
+  if (hasBalancedLeaders(objective)) return;
+  const ideal = chooseIdealCopies(attempts, targets, insisting(cluster, attempts.best.leader));
   if (attempts.isBetter(ideal))
     attempts.attempt({ penalty: (s, b) => (ideal.copies.has(s, b) ? 0 : Infinity) });
 }
@@ -52,9 +52,10 @@ export function completeSets(attempts: Attempts): void {
   const { best } = attempts;
   const counts = best.copies.tally(cluster.brokers.counts());
   const terms = insisting(cluster, best.leader, (b) => counts[b]! >= targets.cap[b]!);
-  const ideal = idealOf(attempts, capsAlone(targets), terms);
+  const ideal = chooseIdealCopies(attempts, capsAlone(targets), terms);
   const total = ideal.copies.tally(cluster.brokers.counts());
-  if (objectiveOf(cluster, targets, ideal).unmet >= objectiveOf(cluster, targets, best).unmet) return;
+  if (measureObjective(cluster, targets, ideal).unmet >= measureObjective(cluster, targets, best).unmet)
+    return;
   attempts.bar = (s, b) => (ideal.copies.has(s, b) || total[b]! < targets.cap[b]! ? 0 : Infinity);
   attempts.attempt();
 }
@@ -80,7 +81,7 @@ function steer(
     if (leader.every((b, s) => b === today[s])) return;
     const terms = termsOf(leader);
     const isLoose = (s: number): boolean => !firm.has(s * width + terms.leader[s]!) && terms.isLoose!(s);
-    const { copies } = idealOf(attempts, targets, { ...terms, isLoose });
+    const { copies } = chooseIdealCopies(attempts, targets, { ...terms, isLoose });
     if (!attempts.isBetter({ leader, copies })) {
       if (firm.size === 0) return;
       firm.clear();
@@ -106,7 +107,7 @@ function insisting(
   return { leader, insists: true, isLoose: (s) => mayLose(leader[s]!) && moves.get(s)?.role !== 'leader' };
 }
 
-function idealOf(attempts: Attempts, targets: Targets, terms: CopyTerms): Places {
+function chooseIdealCopies(attempts: Attempts, targets: Targets, terms: CopyTerms): Places {
   return { leader: terms.leader, copies: attempts.chooseCopies(targets, terms) };
 }
 

@@ -12,7 +12,7 @@ import {
   withRankPenalty,
   type Shares,
 } from '../input/shares.ts';
-import { classesOf, type Classes } from './classes.ts';
+import { classifyShards, type Classes } from './classes.ts';
 import { copyParts, zoneLimits, zoneRule, type ZoneLimits, type ZoneRule } from './zones.ts';
 import { wastesZones } from './regain.ts';
 
@@ -75,7 +75,7 @@ interface Sharing extends Pick<LayoutInput, 'brokers' | 'pools' | 'pins' | 'fact
 }
 
 /** Computes the targets. Shares depend on no position that may move, so a move never changes them. */
-export function targetsOf(cluster: LayoutInput): Targets {
+export function computeTargets(cluster: LayoutInput): Targets {
   const { brokers, shards, copies, pools, state } = cluster;
   const counted = shards.resources.map((row): Counted => ({ shards: row.shards, leaders: 0, copies: 0 }));
   const idle = brokers.counts();
@@ -100,7 +100,7 @@ export function targetsOf(cluster: LayoutInput): Targets {
     regainsZones,
     keepsZones: shares.zones.every(({ policy }) => policy !== 'broker'),
     tradesZones: shares.zones.some((rule) => rule.tradesZones),
-    ...classesOf(cluster, shares.zones, regainsZones),
+    ...classifyShards(cluster, shares.zones, regainsZones),
     cap,
     hardCap: cap.map((most, b) => Math.max(most, all[b]! - idle[b]!)),
     capYieldsToZones: false,
@@ -129,7 +129,7 @@ function inOneShape(given: Targets): Targets {
 
 /** Returns the same targets for a layout that wins back every zone that balance does not need to give up. */
 export function regaining(cluster: LayoutInput, targets: Targets): Targets {
-  return changeTargets(targets, { regainsZones: true, ...classesOf(cluster, targets.zones, true) });
+  return changeTargets(targets, { regainsZones: true, ...classifyShards(cluster, targets.zones, true) });
 }
 
 /**

@@ -29,13 +29,13 @@ export function onlyWaits(cluster: LayoutInput, leader: Int32Array): boolean {
 
 /** Returns the copies of every shard, on live brokers and on others. */
 export function wholeSets(cluster: LayoutInput, targets: Targets, planned: Places): Sets {
-  const build = (levels: boolean): Sets => {
+  const build = (movesForBalance: boolean): Sets => {
     const sets = planned.copies.clone();
     for (const s of touchedShards(cluster, targets, planned)) {
       const isSame = cluster.copies.beyond(s, sets) === 0 && !sets.has(s, cluster.brokers.nowhere);
       if (isSame) continue;
       const isIdle = cluster.state[s] === IDLE;
-      sets.set(s, isIdle ? cluster.copies.of(s) : wholeSet(cluster, s, { planned, levels }));
+      sets.set(s, isIdle ? cluster.copies.of(s) : wholeSet(cluster, s, { planned, movesForBalance }));
     }
     return sets;
   };
@@ -51,7 +51,7 @@ export function wholeSets(cluster: LayoutInput, targets: Targets, planned: Place
 function wholeSet(
   cluster: LayoutInput,
   s: number,
-  { planned, levels }: { planned: Places; levels: boolean },
+  { planned, movesForBalance }: { planned: Places; movesForBalance: boolean },
 ): number[] {
   const { copies, shards, stale, awaited } = cluster;
   const brokers = cluster.pool(s);
@@ -60,7 +60,7 @@ function wholeSet(
   const wanted = planned.copies.of(s).filter((b) => b !== brokers.nowhere);
   const inOrder = [
     wanted.filter((b) => today.includes(b)),
-    today.filter((b) => !levels && brokers.live[b] === 1 && !stale.has(copies.positionOf(s, b))),
+    today.filter((b) => !movesForBalance && brokers.live[b] === 1 && !stale.has(copies.positionOf(s, b))),
     today.filter((b) => awaited[b] === 1 && today.length <= factor),
     wanted,
     today.filter((b) => brokers.isDraining(b)),
@@ -77,6 +77,7 @@ function wholeSet(
   // The copy of a new leader displaces an awaited copy. If the shard would lose a zone by that, use the
   // flow's copies instead.
   const span = (list: number[]): number => new Set(list.map((b) => brokers.zone[b])).size;
-  const narrows = !levels && !today.includes(set[0]!) && span(set) < Math.min(span(today), span(wanted));
+  const narrows =
+    !movesForBalance && !today.includes(set[0]!) && span(set) < Math.min(span(today), span(wanted));
   return narrows && wanted.length === factor && wanted.includes(set[0]!) ? wanted : set;
 }

@@ -188,7 +188,7 @@ export class Spread {
 }
 
 /** Counts the zones that a shard's copies span, whether their brokers are live or not. */
-export function spanOf({ zone }: BrokerTable, sets: Sets, s: number): number {
+export function countZones({ zone }: BrokerTable, sets: Sets, s: number): number {
   let span = 0;
   for (let position = sets.first[s]!; position < sets.end[s]!; position++) {
     let same = sets.first[s]!;

@@ -55,17 +55,17 @@ export function mayRevive(row: Broker & { readonly imported?: boolean }): boolea
  * list is empty while a copy is being made; such a shard fails over when the lease ends. A worker has no
  * records, so any other worker of the resource can take over.
  */
-export function successorsOf(row: Assignment & { readonly name?: string }, brokers: Brokers): string[] {
+export function listSuccessors(row: Assignment & { readonly name?: string }, brokers: Brokers): string[] {
   return [...successors(row, brokers)];
 }
 
-/** A lazy form of `successorsOf`, for a caller that needs only the first successor. */
+/** A lazy form of `listSuccessors`, for a caller that needs only the first successor. */
 function* successors(row: Assignment & { readonly name?: string }, brokers: Brokers): Generator<string> {
   const isForWorkers = worksOn(brokers.get(row.leader)?.labels, splitShard(row.name ?? row.shard).resource);
   for (const id of isForWorkers ? brokers.keys() : row.inSync) if (isSuccessor(row, id, brokers)) yield id;
 }
 
-/** Whether a broker is among `successorsOf`. */
+/** Whether a broker is among `listSuccessors`. */
 export function isSuccessor(
   row: Assignment & { readonly name?: string },
   id: string,

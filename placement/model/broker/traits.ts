@@ -43,16 +43,16 @@ export function releaseOf(worker: Labelled): string {
 
 /** How long a hand-over to this broker waits for it to prepare, ms; 0 if it does not prepare. */
 export function prepareMsOf(broker: Labelled): number {
-  return timeOf(broker, LABELS.prepareMs, MAX_TRAIT_MS);
+  return readTimeLabel(broker, LABELS.prepareMs, MAX_TRAIT_MS);
 }
 
 /** How long this broker may take to drain a fenced shard, ms. */
 export function fenceTimeoutOf(broker: Labelled, { fenceTimeoutMs }: Pick<Policy, 'fenceTimeoutMs'>): number {
-  const handOverMs = timeOf(broker, LABELS.handOverMs, 2 * MAX_TRAIT_MS);
+  const handOverMs = readTimeLabel(broker, LABELS.handOverMs, 2 * MAX_TRAIT_MS);
   return handOverMs === 0 ? fenceTimeoutMs : Math.max(fenceTimeoutMs, handOverMs + REPORT_MS);
 }
 
-function timeOf(broker: Labelled, label: string, maxMs: number): number {
+function readTimeLabel(broker: Labelled, label: string, maxMs: number): number {
   const ms = Number(broker?.labels?.[label]);
   return ms > 0 ? Math.min(Math.ceil(ms), maxMs) : 0;
 }

@@ -144,12 +144,12 @@ export function verdictRefusal(
   { layout, events }: { readonly layout: LayoutHeader | null; readonly events: readonly PendingEvent[] },
   id: number | null,
 ): string | null {
-  const look = 'see `evenkeel placement plan`';
+  const advice = 'see `evenkeel placement plan`';
   if (layout === null) return 'the cluster has no layout yet';
-  if (id !== null && id < layout.id) return `layout ${layout.id} has replaced layout ${id}: ${look}`;
+  if (id !== null && id < layout.id) return `layout ${layout.id} has replaced layout ${id}: ${advice}`;
   if (id !== null && id > layout.id)
-    return `there is no layout ${id} yet, layout ${layout.id} stands: ${look}`;
-  if (isOutdated(events)) return `an event is about to replace layout ${layout.id}: ${look}`;
+    return `there is no layout ${id} yet, layout ${layout.id} stands: ${advice}`;
+  if (isOutdated(events)) return `an event is about to replace layout ${layout.id}: ${advice}`;
   if (!layout.discarded) return null;
   return `layout ${layout.id} was discarded: \`evenkeel placement rebalance\` makes a new one`;
 }

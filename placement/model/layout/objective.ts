@@ -35,7 +35,7 @@ export function objectivePartsOf(layout: LayoutHeader | null): Record<'before' |
 }
 
 /** Whether every broker leads its share, of each resource and in total. */
-export function hasLevelLeaders({ leadersPerResource, leaderTotals }: Objective): boolean {
+export function hasBalancedLeaders({ leadersPerResource, leaderTotals }: Objective): boolean {
   return leadersPerResource + leaderTotals === 0;
 }
 

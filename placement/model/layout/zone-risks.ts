@@ -17,7 +17,7 @@ type Move = Pick<PlannedMove, 'shard' | 'to' | 'drops'>;
  *
  * @param planned - the rows that the moves were planned for. They differ from `today` in a dry run.
  */
-export function zoneRisksOf(today: Rows, planned: Rows, moves: readonly Move[]): ZoneRisk[] {
+export function findZoneRisks(today: Rows, planned: Rows, moves: readonly Move[]): ZoneRisk[] {
   const changesCopies = today !== planned || moves.some(({ to, drops }) => to === null || drops !== null);
   if (!changesCopies || today.brokers.every(({ zone }) => zone === null)) return [];
   const movesOf = new Map<string, Move[]>();
@@ -30,8 +30,8 @@ export function zoneRisksOf(today: Rows, planned: Rows, moves: readonly Move[]):
   };
   const compare = (before: Rows, after: Rows): ZoneRisk[] =>
     raisedLosses(
-      lossesOf(before, ({ inSync }) => inSync),
-      lossesOf(after, afterMoves),
+      countZoneLosses(before, ({ inSync }) => inSync),
+      countZoneLosses(after, afterMoves),
     );
   if (today === planned) {
     // Shards that do not move add the same numbers before and after. So count all shards only if the moving
@@ -42,7 +42,7 @@ export function zoneRisksOf(today: Rows, planned: Rows, moves: readonly Move[]):
   return compare(today, planned);
 }
 
-function lossesOf(
+function countZoneLosses(
   { brokers, resources, assignments }: Rows,
   copiesOf: (row: Assignment) => readonly string[],
 ): ZoneLoss[] {

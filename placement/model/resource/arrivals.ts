@@ -40,7 +40,11 @@ export interface Arrivals {
  *
  * @param brokers - the brokers that may have shards of the resource
  */
-export function arrivalsOf(resource: Resource, brokers: readonly Broker[], cluster: Circumstances): Arrivals {
+export function computeArrivals(
+  resource: Resource,
+  brokers: readonly Broker[],
+  cluster: Circumstances,
+): Arrivals {
   const { policy, nowMs } = cluster;
   const times = brokers.filter(isLive).map(({ registeredAtMs }) => registeredAtMs);
   const lastMs = times.reduce((last, atMs) => Math.max(last, atMs), 0);

@@ -100,7 +100,7 @@ const WHEN_OVERDUE: Partial<Record<ShardCause, ShardCause>> = {
 };
 
 /** Returns why a shard is not simply served, or `null` if it is. */
-export function causeOf(facts: ShardFacts): ShardCause | null {
+export function diagnoseShard(facts: ShardFacts): ShardCause | null {
   if (facts.isStale === true) return 'no_quorum';
   if (facts.lastWorkers === 'stopped') return 'scaled_to_zero';
   if (facts.ofRow === 'parked') return 'parked';

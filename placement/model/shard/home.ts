@@ -25,7 +25,7 @@ export function isTemporarilyAbsent(broker: Broker | undefined): boolean {
  *
  * @param absent The brokers that the layout waits for.
  */
-export function homeOf(
+export function decideHome(
   row: Assignment,
   brokers: ReadonlyMap<string, Broker>,
   absent: readonly string[],

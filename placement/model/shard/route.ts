@@ -54,7 +54,7 @@ export function afterMove({ leader, replicas, move }: Assignment): Omit<Aim, 're
  * Ranks a copy by how readily its shard gives it up: 0 for a lost copy, 1 for a copy on a broker that it must
  * leave, 2 for a copy out of sync, and 3 for a healthy copy.
  */
-export function conditionOf(row: Assignment, id: string, brokers: BrokerTable, rules: Ruled): number {
+export function rankCopyHealth(row: Assignment, id: string, brokers: BrokerTable, rules: Ruled): number {
   if (whyLeaves(brokers.get(id), rules) !== null) return isServing(brokers.get(id)) ? 1 : 0;
   return row.inSync.includes(id) ? 3 : 2;
 }
@@ -63,7 +63,7 @@ export function conditionOf(row: Assignment, id: string, brokers: BrokerTable, r
  * Plans the moves that take a row to its aim, starting after the move in flight. Each new copy is made only
  * once.
  */
-export function routeOf(row: Assignment, brokers: BrokerTable, rules: Ruled): Leg[] {
+export function planRoute(row: Assignment, brokers: BrokerTable, rules: Ruled): Leg[] {
   const { aim } = row;
   if (aim === undefined) return [];
   const today = row.move === null ? row : afterMove(row);
@@ -131,7 +131,7 @@ function exchanges(
   const joining = aim.replicas.filter((id) => !replicas.includes(id));
   if (leaving.length === 1 && joining.length === 1) return [[leaving[0]!, joining[0]!]];
   // The healthiest copies are paired first. The copies that are left over are dropped without a replacement.
-  leaving.sort((a, b) => conditionOf(row, b, brokers, rules) - conditionOf(row, a, brokers, rules));
+  leaving.sort((a, b) => rankCopyHealth(row, b, brokers, rules) - rankCopyHealth(row, a, brokers, rules));
   const pairs: Exchange[] = [];
   const pair = (fits: (from: string, to: string) => boolean): void => {
     for (const from of leaving.splice(0)) {
@@ -152,7 +152,7 @@ function exchanges(
 
 /** Returns the row without the optional moves of its aim. A move in flight still finishes. */
 export function withoutOptional<Row extends Assignment>(row: Row, brokers: BrokerTable, rules: Ruled): Row {
-  const route = routeOf(row, brokers, rules);
+  const route = planRoute(row, brokers, rules);
   let { leader, replicas } = afterMove(row);
   const needed = route.filter(({ reason }) => !isOptional(reason));
   if (needed.length === route.length) return row;

@@ -3,7 +3,7 @@ import type { Service, ServicePass } from '../service.ts';
 import { watchedUntilMs } from './suspects.ts';
 import { ownerForSurplus } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
-import { isSound } from '../standing.ts';
+import { isInGoodStanding } from '../standing.ts';
 import { TIMES } from '../times.ts';
 
 /**
@@ -46,7 +46,12 @@ function* relieve(
     Array.from(pass.reports.mayLeave ?? [], (shard) => pass.cluster.failing.get(shard)?.leader),
   );
   const takers = workers.filter((worker) => {
-    if (!isSound(worker) || failing.has(worker.id) || !quotas.isUnder(worker) || pass.isLate(worker.id))
+    if (
+      !isInGoodStanding(worker) ||
+      failing.has(worker.id) ||
+      !quotas.isUnder(worker) ||
+      pass.isLate(worker.id)
+    )
       return false;
     // No row changes when the worker's grace time ends, so ask for a pass at that time.
     pass.wakeAt(Math.max(worker.registeredAtMs + TIMES.graceMs, pass.nowMs + pass.policy.passIntervalMs));

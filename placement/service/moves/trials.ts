@@ -12,7 +12,7 @@ import { ownersForTrial, Successors } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
 import { TRIAL_QUOTA } from '../quotas.ts';
 import { resourcesOf } from '../services.ts';
-import { bestOf } from '../standing.ts';
+import { pickBest } from '../standing.ts';
 import { suitsTrial } from '../trial.ts';
 
 /**
@@ -47,7 +47,7 @@ function* startTrial(pass: ServicePass, service: Service, untried: readonly Brok
   const hasFailed = untried.some((worker) => isServing(worker) && worker.downsAtMs !== undefined);
   if (hasFailed && countFailed(pass, service.resource) >= FAILING_TO_HALT) return;
   const able = ownersForTrial(pass, untried);
-  const row = able.length === 0 ? undefined : trialShardOf(pass, service, able[0]!);
+  const row = able.length === 0 ? undefined : chooseTrialShard(pass, service, able[0]!);
   const to = row && able.find(({ id }) => pass.mayHold(row, id));
   if (row === undefined || to === undefined) return;
   yield { row, to: to.id, rule: 'trial', detail: `the release of ${to.id} has not served a shard yet` };
@@ -93,7 +93,7 @@ function* returnSurplus(
  * the oldest worker first. A shard that fails in the old release is chosen only if the whole service fails,
  * and only once, so that a hotfix can prove itself without waiting.
  */
-function trialShardOf(pass: ServicePass, service: Service, worker: Broker): Assignment | undefined {
+function chooseTrialShard(pass: ServicePass, service: Service, worker: Broker): Assignment | undefined {
   const { brokers } = pass.cluster;
   const ownerOf = ({ leader }: Assignment): Broker => brokers.get(leader)!;
   const suits = (row: Assignment): boolean => suitsTrial(row, brokers);
@@ -102,7 +102,7 @@ function trialShardOf(pass: ServicePass, service: Service, worker: Broker): Assi
       (row) => !suits(row) && row.failed?.on.includes(worker.id) !== true,
     ),
   );
-  return bestOf(
+  return pickBest(
     [...service.movable()].filter((row) => ownerOf(row).untried !== true && (isDown || suits(row))),
     (row) => [Number(row.failed !== undefined), Number(!ownerOf(row).shutdown), ownerOf(row).registeredAtMs],
   );

@@ -26,7 +26,7 @@ import {
   type CommandOf,
 } from '../../command/index.ts';
 import {
-  bytesOf,
+  countBytes,
   storeOf,
   type AssignmentRow,
   type BrokerRow,
@@ -139,7 +139,7 @@ function earlierLease(
 function settingsBytes(broker: Settings | undefined): number {
   if (broker === undefined) return 0;
   const { addresses, labels, zone, storeId } = { ...broker, ...broker.registered };
-  return bytesOf([addresses, labels, zone, storeId]) + (storeId === null ? MAX_STORE_ID_BYTES : 0);
+  return countBytes([addresses, labels, zone, storeId]) + (storeId === null ? MAX_STORE_ID_BYTES : 0);
 }
 
 type Settings = Pick<BrokerRow, 'addresses' | 'labels' | 'zone' | 'storeId' | 'registered'>;

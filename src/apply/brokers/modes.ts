@@ -6,7 +6,7 @@ import {
   withOverride,
 } from '../../../placement/model/index.ts';
 import { labelsProblem, type CommandOf } from '../../command/index.ts';
-import { bytesOf, type ClusterState } from '../../state/index.ts';
+import { countBytes, type ClusterState } from '../../state/index.ts';
 import { unknownBroker } from './lifecycle.ts';
 import { growthProblem } from '../growth.ts';
 import { done, refuse, type Outcome, type Sliced } from '../outcome.ts';
@@ -43,7 +43,7 @@ export function overrideBroker(
   const next = withOverride(row, change);
   const problem = labelsProblem(`broker ${broker}`, next.labels);
   if (problem !== null) return refuse(problem.code, problem.message);
-  const full = growthProblem(state, `broker ${broker}`, bytesOf(next) - bytesOf(row));
+  const full = growthProblem(state, `broker ${broker}`, countBytes(next) - countBytes(row));
   if (full !== null) return full;
   state.putBroker(next);
   return done({ broker });

@@ -32,7 +32,7 @@ export function* stepFacts(row: Taken, boundFor: string | undefined, layout = 0)
   if (step === 'place') yield { event: 'shards_placed', shard };
   else {
     const brokers = [...new Set([from, to, drops])].filter((id) => id !== null);
-    yield { shard, brokers, detail: wayOf(row), ...decisionOf(row, layout) };
+    yield { shard, brokers, detail: wayOf(row), ...describeDecision(row, layout) };
   }
 }
 
@@ -41,7 +41,10 @@ function wayOf({ role, from, to, drops, copies }: Taken): Phrase {
   return [addsCopy ? 'copyingMove' : 'move', role, from ?? '', to ?? '', drops ?? ''];
 }
 
-function decisionOf({ step, reason, rule, detail }: Taken, layout: number): Pick<Fact, 'event' | 'because'> {
+function describeDecision(
+  { step, reason, rule, detail }: Taken,
+  layout: number,
+): Pick<Fact, 'event' | 'because'> {
   if (rule === BY_HAND) return { event: step === 'abandon' ? 'move_cancelled' : 'move_started' };
   if (step === 'cutOver' || step === 'seat') return { event: 'move_finished' };
   if (step === 'abandon') return { event: 'move_abandoned', because: ['given', detail] };

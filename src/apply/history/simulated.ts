@@ -24,7 +24,7 @@ export function simulatedHistory(file: ClusterFile): {
   let layout = file.layout?.id ?? 0;
   const observer: WhatIfObserver = (change, timeMs) => {
     if (change.kind === 'layout') layout = change.layout.id;
-    for (const fact of factsOf(change, { timeMs, layout })) {
+    for (const fact of collectFacts(change, { timeMs, layout })) {
       const shard = fact.shard === undefined ? null : splitShard(fact.shard);
       rows.push({
         virtualMs: timeMs - (file.timeMs ?? 0),
@@ -40,7 +40,7 @@ export function simulatedHistory(file: ClusterFile): {
   return { observer, rows };
 }
 
-function factsOf(change: WhatIfChange, state: { timeMs: number; layout: number }): Iterable<Fact> {
+function collectFacts(change: WhatIfChange, state: { timeMs: number; layout: number }): Iterable<Fact> {
   switch (change.kind) {
     case 'step': {
       const { rule, detail } = change.step.why;

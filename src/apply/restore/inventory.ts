@@ -14,11 +14,18 @@ import { growthProblem } from '../growth.ts';
 import { done, refuse, type Outcome, type Sliced } from '../outcome.ts';
 import { removeResource } from '../resource.ts';
 import { foundResource, freeName, learnResource } from './resources.ts';
-import { addCopy, holdUnplaced } from './waiting.ts';
+import { addCopy, reserveUnplaced } from './waiting.ts';
 
 type Inventory = CommandOf<'takeInventory'>;
 
-const LENT_RULES = { addCopy, foundResource, freeName, growthProblem, holdUnplaced, removeResource };
+const LENT_RULES = {
+  addCopy,
+  foundResource,
+  freeName,
+  growthProblem,
+  holdUnplaced: reserveUnplaced,
+  removeResource,
+};
 
 /**
  * Applies one part of a broker's inventory after a restore. The cluster learns brokers and resources from it.
@@ -56,7 +63,8 @@ function* takeLists(
   { broker, resources, copies, isBehind = false, seenRevision = 0 }: Inventory,
   { isFirst }: { readonly isFirst: boolean },
 ): Sliced<string[]> {
-  if (isFirst) for (const row of state.resources.values()) yield* holdUnplaced(state, row, broker, UNPLACED);
+  if (isFirst)
+    for (const row of state.resources.values()) yield* reserveUnplaced(state, row, broker, UNPLACED);
   if (!isBehind)
     for (const reported of resources) yield* learnResource(state, reported, { broker, seenRevision });
   const keep: string[] = [];

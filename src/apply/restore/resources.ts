@@ -26,7 +26,7 @@ import { growthProblem } from '../growth.ts';
 import type { Sliced } from '../outcome.ts';
 import { moveToName } from '../rename.ts';
 import { removeResource } from '../resource.ts';
-import { holdUnplaced } from './waiting.ts';
+import { reserveUnplaced } from './waiting.ts';
 
 export type Reported = CommandOf<'takeInventory'>['resources'][number];
 
@@ -98,7 +98,7 @@ function* enlarge(state: ClusterState, known: ResourceRow, reported: Reported, b
     hasRoom(state, next, known.shards);
   if (fits) state.putResource(next);
   if (isOnlyDeclared(state, known)) yield* deleteRows(state, known);
-  yield* holdUnplaced(state, fits ? next : known, broker, FOUND);
+  yield* reserveUnplaced(state, fits ? next : known, broker, FOUND);
 }
 
 /**
@@ -182,7 +182,7 @@ function* putWaiting(
   rule: string,
 ): Sliced<void> {
   state.putResource(resource);
-  yield* holdUnplaced(state, resource, broker, rule);
+  yield* reserveUnplaced(state, resource, broker, rule);
 }
 
 function* deleteRows(state: ClusterState, resource: Resource): Sliced<void> {

@@ -10,7 +10,7 @@ import {
   type BrokerRow,
 } from '../../state/index.ts';
 import { CLUSTER_VERSIONS } from '../../version.ts';
-import { holdUnplaced, waitingRow } from './waiting.ts';
+import { reserveUnplaced, waitingRow } from './waiting.ts';
 import { policyAfterRise } from '../settings.ts';
 
 /**
@@ -30,7 +30,7 @@ const BLIND_JUMP = 1e12;
  * each restore begins above all earlier ones, whichever backup it uses. Counters that are already ahead of
  * the clock advance by the time since the backup.
  */
-function floorOf(old: ClusterState, wallMs: number): number {
+function computeCounterFloor(old: ClusterState, wallMs: number): number {
   const { header, origin } = old;
   const incarnations = [...old.brokers.values()].map(({ incarnation }) => incarnation);
   const lastCreated = old.appliedIndex + (origin.createdFloor ?? 0);
@@ -51,7 +51,7 @@ function floorOf(old: ClusterState, wallMs: number): number {
  */
 export function restoredState(old: ClusterState, wallMs: number, source: string): ClusterState {
   const { header, origin } = old;
-  const floor = floorOf(old, wallMs);
+  const floor = computeCounterFloor(old, wallMs);
   if (floor > MAX_KEPT_COUNTER)
     throw new EvenkeelError('limit_exceeded', `a restore takes counters up to ${MAX_KEPT_COUNTER}`);
   // A state without any broker that stores records may have formed by accident. Its revisions then prove
@@ -100,7 +100,7 @@ export function restoredState(old: ClusterState, wallMs: number, source: string)
     .sort();
   if (anyBroker !== undefined)
     for (const resource of state.resources.values())
-      Array.from(holdUnplaced(state, resource, anyBroker, UNPLACED));
+      Array.from(reserveUnplaced(state, resource, anyBroker, UNPLACED));
   state.noteEvent({ event: 'imported' });
   state.markRevision();
   state.history.add({

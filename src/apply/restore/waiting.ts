@@ -38,7 +38,7 @@ export function waitingRow(
  * Gives a waiting row to each unplaced shard of a durable resource. Otherwise the planner would place the
  * shard empty.
  */
-export function* holdUnplaced(
+export function* reserveUnplaced(
   state: ClusterState,
   resource: Resource,
   broker: string,

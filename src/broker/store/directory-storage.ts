@@ -140,7 +140,7 @@ export class DirectoryStorage implements BrokerStorage {
     const before = this.#judge.health;
     const longestMs = this.#syncs.takeLongestMs();
     const longestReadMs = this.#reads.takeLongestMs();
-    const disk = this.#judge.look({ longestMs, longestReadMs, nowMs: clock.now() });
+    const disk = this.#judge.judge({ longestMs, longestReadMs, nowMs: clock.now() });
     if (disk !== before) log.warn({ disk, longestMs, longestReadMs }, 'the health of the disk has changed');
     return disk;
   }

@@ -7,8 +7,8 @@ const SLOW_SYNC_MS = 1_000;
  */
 const SLOW_READ_MS = 5_000;
 /** A disk counts as slow once this many of the last `SAMPLES` samples were slow. */
-const SLOW_LOOKS = 3;
-const LOOKS = 10;
+const SLOW_SAMPLES = 3;
+const SAMPLES = 10;
 /** A disk has failed while a sync or a read takes this long, ms. */
 const FAILED_MS = 10_000;
 /**
@@ -18,7 +18,7 @@ const FAILED_MS = 10_000;
 const RECOVERY_MS = 30_000;
 
 /** The longest sync and the longest read since the last sample, whether finished or not. */
-interface Look {
+interface Sample {
   readonly longestMs: number;
   readonly longestReadMs: number;
   readonly nowMs: number;
@@ -35,12 +35,12 @@ export class DiskJudge {
   }
 
   /** Takes a sample, and returns the disk's health. Call it with each heartbeat. */
-  look({ longestMs, longestReadMs, nowMs }: Look): DiskHealth {
+  judge({ longestMs, longestReadMs, nowMs }: Sample): DiskHealth {
     const isSlow = longestMs >= SLOW_SYNC_MS || longestReadMs >= SLOW_READ_MS;
-    this.#wasSlow = [...this.#wasSlow, isSlow].slice(-LOOKS);
+    this.#wasSlow = [...this.#wasSlow, isSlow].slice(-SAMPLES);
     if (isSlow) {
       this.#slowAtMs = nowMs;
-      if (this.#wasSlow.filter(Boolean).length >= SLOW_LOOKS)
+      if (this.#wasSlow.filter(Boolean).length >= SLOW_SAMPLES)
         this.#health = Math.max(longestMs, longestReadMs) >= FAILED_MS ? 'failed' : 'slow';
     } else if (nowMs - this.#slowAtMs >= RECOVERY_MS) this.#health = 'ok';
     else if (this.#health === 'failed') this.#health = 'slow';

@@ -188,7 +188,7 @@ export class RecordStore {
     const meta = this.#dropped.get(id);
     const count = Math.min(limit, (meta?.end ?? 0) - from);
     if (meta === undefined || count <= 0) return [];
-    return this.#logOf({ ...meta, shard: meta.dropped.shard }).read(from, count);
+    return this.#createLog({ ...meta, shard: meta.dropped.shard }).read(from, count);
   }
 
   /**
@@ -254,12 +254,12 @@ export class RecordStore {
   #adopt(meta: ShardMeta): Required<FoundLog> & { readonly log: StoredLog } {
     this.#lastId = Math.max(this.#lastId, meta.id);
     const { shard, resourceRevision, start = 0, end, epochs } = meta;
-    const log = this.#logOf(meta);
+    const log = this.#createLog(meta);
     this.logs.set(shard, log);
     return { shard, resourceRevision, log, start, end, epochs };
   }
 
-  #logOf(meta: ShardMeta): StoredLog {
+  #createLog(meta: ShardMeta): StoredLog {
     return new StoredLog(
       {
         range: (options) => this.#range(options),

@@ -37,8 +37,8 @@ export class Proxy {
   readonly #node: string;
   readonly #clients = new Set<Connection>();
   #listener: Listener | null = null;
-  #held: Promise<void> = Promise.resolve();
-  #heldRequests: Promise<void> = Promise.resolve();
+  #deliveryGate: Promise<void> = Promise.resolve();
+  #requestGate: Promise<void> = Promise.resolve();
 
   constructor({ net, clock }: { readonly net: Net; readonly clock: Clock }, node: string) {
     this.#net = net;
@@ -61,14 +61,14 @@ export class Proxy {
   /** Delivers nothing to the program until the returned function is called. */
   hold(): () => void {
     let release = (): void => {};
-    this.#held = new Promise((resolve) => (release = resolve));
+    this.#deliveryGate = new Promise((resolve) => (release = resolve));
     return release;
   }
 
   /** Passes no request on to the node until the returned function is called. */
   holdRequests(): () => void {
     let release = (): void => {};
-    this.#heldRequests = new Promise((resolve) => (release = resolve));
+    this.#requestGate = new Promise((resolve) => (release = resolve));
     return release;
   }
 
@@ -97,7 +97,7 @@ export class Proxy {
     const attach = (node: Connection): Connection => {
       node.onMessage = (frame) => {
         const message = decode(subprotocol, frame);
-        const queue = (): void => toClient(this.#held, () => deliver(frame, message));
+        const queue = (): void => toClient(this.#deliveryGate, () => deliver(frame, message));
         if (message['type'] !== 'heartbeat.ok' || this.heartbeatDelayMs === 0) return queue();
         this.delayed.begun++;
         this.#clock.setTimeout(() => {
@@ -109,7 +109,7 @@ export class Proxy {
         if (code === CLOSE.protocol) observer.malformed(reason);
         // The close codes 1005 and 1006 mean that no code was received. They cannot be sent, so the
         // connection is dropped.
-        toClient(this.#held, () =>
+        toClient(this.#deliveryGate, () =>
           code === 1005 || code === 1006 ? client.terminate() : client.close(code, reason),
         );
       };
@@ -128,7 +128,7 @@ export class Proxy {
       const request = decode(subprotocol, frame);
       const atMs = this.#clock.now();
       if (request['id'] !== undefined) requests.set(request['id'], { request, atMs });
-      toNode(Promise.all([observer.sent(request, atMs), this.#heldRequests]), async () =>
+      toNode(Promise.all([observer.sent(request, atMs), this.#requestGate]), async () =>
         (await dialed)?.send(frame),
       );
     };

@@ -252,13 +252,13 @@ function notEnded({ id, program }: Subject): Violation | null {
 function notServed(trial: Trial, away?: Subject): Violation | null {
   if (trial.rows.length === 0) return new Violation('register', 'the cluster', 'could place no shard');
   for (const row of trial.rows) {
-    const violation = problemOf(trial, row, away);
+    const violation = findProblem(trial, row, away);
     if (violation !== null) return violation;
   }
   return null;
 }
 
-function problemOf(trial: Trial, row: Assignment, away?: Subject): Violation | null {
+function findProblem(trial: Trial, row: Assignment, away?: Subject): Violation | null {
   const { shard, leader, state, epoch, move: moving, inSync, replicas } = row;
   const subject = trial.subjects.get(leader);
   if (subject === undefined || subject === away)

@@ -53,15 +53,15 @@ export async function follow(dev: Dev, results: readonly string[]): Promise<() =
     // The cluster counts as balanced only once all members have applied the same entries, since the leader's
     // state may be ahead of the node that is read.
     const isCurrent = new Set(members.flatMap(({ appliedIndex }) => appliedIndex ?? [])).size === 1;
-    const isLevel = isDone(placement, levels) && isCurrent && counter.revision >= levels.revision;
+    const isBalanced = isDone(placement, levels) && isCurrent && counter.revision >= levels.revision;
     let state: Frame['state'] = clock.now() - busy.atMs < IDLE_MS ? 'levelling' : 'waiting';
     if (leaderId === null) state = 'no quorum';
     else if (placement.paused) state = 'paused';
-    else if (isLevel && !brokers.some(isDraining)) state = 'level';
-    const troubles = [...troublesOf(group, members, brokers), ...problems];
+    else if (isBalanced && !brokers.some(isDraining)) state = 'level';
+    const troubles = [...listTroubles(group, members, brokers), ...problems];
     return {
       state,
-      isLevel,
+      isBalanced,
       term,
       leaderId,
       brokers,
@@ -85,7 +85,7 @@ export async function follow(dev: Dev, results: readonly string[]): Promise<() =
 
 const isDraining = ({ lifecycle, copies }: BrokerItem): boolean => lifecycle === 'draining' && copies > 0;
 
-function troublesOf(group: Group, members: readonly MemberRow[], brokers: readonly BrokerItem[]): string[] {
+function listTroubles(group: Group, members: readonly MemberRow[], brokers: readonly BrokerItem[]): string[] {
   const states = new Map<string, string>();
   for (const { id, role } of members) if (role === 'unreachable') states.set(id, role);
   for (const broker of brokers) {

@@ -80,14 +80,14 @@ export async function runDev(
   const seen: Seen = { frame: null };
   const stopped = new Promise<Failure>((resolve) => {
     environment.onInterrupt(() =>
-      resolve(untilLevel ? cutShort(notLevel(seen), 'interrupted').message : null),
+      resolve(untilLevel ? cutShort(notBalanced(seen), 'interrupted').message : null),
     );
     environment.onOutputLost((why) => resolve(`cannot write the output: ${why}; dev stops`));
   });
   // Further SIGINTs are ignored. npm passes Ctrl-C on, so it may come twice, and the second must not cut the
   // clean-up short.
   process.on('SIGINT', ignore);
-  const plain = settingOf(environment, topology, group, kept === null && options.port === undefined);
+  const plain = resolveSetting(environment, topology, group, kept === null && options.port === undefined);
   const setting = { ...plain, exports: [...plain.exports, ...credentialExports(secrets, environment)] };
   const display = environment.terminal
     ? new Screen(environment, setting)
@@ -125,7 +125,7 @@ function example(name: string): string {
   return fileURLToPath(new URL(`${root}examples/${name}.json`, import.meta.url));
 }
 
-function settingOf(
+function resolveSetting(
   environment: CliEnvironment,
   { ports, brokers }: Topology,
   group: Group,
@@ -182,17 +182,17 @@ async function show(
     const frame = await take();
     seen.frame = frame;
     if (frame !== null) display.show(frame);
-    if (limitMs !== null && frame?.isLevel === true) return null;
+    if (limitMs !== null && frame?.isBalanced === true) return null;
     if (limitMs !== null && environment.clock.now() - beganAtMs >= limitMs) {
       // The reasons are collected now, since the cluster is about to be stopped.
-      return [timedOut(notLevel(seen), limitMs).message, ...(await reasonsOf(client))].join('\n  ');
+      return [timedOut(notBalanced(seen), limitMs).message, ...(await fetchReasons(client))].join('\n  ');
     }
     await sleep(dev, FRAME_MS);
   }
   throw new EvenkeelError('unavailable', `every node has ended; see their logs in ${group.logDirectory}`);
 }
 
-function notLevel({ frame }: Seen): Unfinished {
+function notBalanced({ frame }: Seen): Unfinished {
   const wait = { until: 'the cluster is level', afterwards: 'dev stops it' };
   if (frame === null) return { ...wait, undone: 'no node has answered' };
   const { state, levels, troubles } = frame;
@@ -207,7 +207,7 @@ function notLevel({ frame }: Seen): Unfinished {
 }
 
 /** Returns the failed health checks, and why shards wait. */
-async function reasonsOf(client: AdminClient): Promise<string[]> {
+async function fetchReasons(client: AdminClient): Promise<string[]> {
   const lines: string[] = [];
   try {
     const { checks, leaderId } = await client.call('cluster.health', { consistency: 'local' });

@@ -107,13 +107,13 @@ async function lacking(
 export async function waitFor(
   dev: Dev,
   doing: string,
-  look: () => Promise<readonly string[]>,
+  listMissing: () => Promise<readonly string[]>,
 ): Promise<void> {
   const { clock } = dev.environment;
   const endMs = clock.now() + PATIENCE_MS;
   let said = '';
   while (clock.now() < endMs) {
-    const names = (await look()).join(', ');
+    const names = (await listMissing()).join(', ');
     if (names === '') return;
     if (names !== said) dev.display.step(`${doing} ${names}`);
     said = names;

@@ -94,7 +94,7 @@ export async function newTopology(
   const { cluster } = options;
   const nodes = inRange('--nodes', options.nodes ?? DEFAULT_NODES, MAX_NODES);
   const file = await readClusterFile(environment, cluster);
-  const brokers = brokersOf(file.brokers, options.brokers);
+  const brokers = listBrokers(file.brokers, options.brokers);
   const ports = await choosePorts(nodes, options.port, DEFAULT_PORT);
   return { ports, brokers, cluster, isHot: options.scene === 'hot', isNew: true };
 }
@@ -113,7 +113,7 @@ export async function keepTopology(directory: string, topology: Topology): Promi
 }
 
 /** Returns the file's brokers, and further ones if the option gives a higher number. */
-function brokersOf(listed: readonly Broker[], asked: number | undefined): DevBroker[] {
+function listBrokers(listed: readonly Broker[], asked: number | undefined): DevBroker[] {
   const brokers: DevBroker[] = listed.map(devBroker);
   const wanted = inRange('--brokers', asked ?? Math.max(brokers.length, DEFAULT_BROKERS), MAX_BROKERS);
   if (wanted < brokers.length) {

@@ -4,7 +4,12 @@ import { EvenkeelError } from '../../errors.ts';
 import { parseTimeout } from './arguments.ts';
 import type { CliCommand } from './command.ts';
 import { confirm, type Question } from './confirm.ts';
-import { addConnectionOptions, CONNECTION_GROUP, connectionOf, type ClientSettings } from './connection.ts';
+import {
+  addConnectionOptions,
+  CONNECTION_GROUP,
+  resolveConnection,
+  type ClientSettings,
+} from './connection.ts';
 import { checkMayWait } from './denied.ts';
 import type { CliEnvironment } from './environment.ts';
 import { FORMATS, type Format, type View } from './output/output.ts';
@@ -45,7 +50,7 @@ export function clusterCommand<Given extends object>(
   return command.action(async () => {
     const options = command.opts<Given & { output: Format; timeout?: number; wait?: boolean }>();
     const { output: format, timeout: timeoutMs = DEFAULT_CALL_TIMEOUT_MS } = options;
-    const { tlsKeys, ...connection } = await connectionOf(command, environment);
+    const { tlsKeys, ...connection } = await resolveConnection(command, environment);
     const client = new AdminClient({ ...connection, timeoutMs });
     let written: View | undefined;
     const session: Session = {

@@ -57,7 +57,7 @@ export async function commandsWithVerb(program: CliCommand, verb: string): Promi
 }
 
 /** Returns the value of `-o`, also from a command line that is not valid. */
-export function formatOf(args: readonly string[]): string | undefined {
+export function findOutputFormat(args: readonly string[]): string | undefined {
   let format: string | undefined;
   for (const [i, word] of args.entries()) {
     if (word === '--') break;

@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import type { Connecting } from '../../client/connecting/connection-options.ts';
 import {
   DEFAULT_ENDPOINT,
-  dialingOf,
+  prepareDialing,
   merged,
   settingsIn,
   VARIABLES,
@@ -71,7 +71,7 @@ export function addConnectionOptions(command: CliCommand): CliCommand {
  * and those over the profile. With `--profile`, the environment variables are ignored. Rejects with
  * `invalid_argument`.
  */
-export async function connectionOf(
+export async function resolveConnection(
   command: CliCommand,
   environment: CliEnvironment,
 ): Promise<ClientSettings> {
@@ -140,5 +140,5 @@ function warnOfMistypedVariables({ env, note }: CliEnvironment): void {
 
 /** Checks the settings and reads their files. Throws `invalid_argument`. */
 export function connectionFrom(settings: Settings, { net, clock }: CliEnvironment): ClientSettings {
-  return { ...dialingOf(settings, net, { ca: '--ca', tokenFile: '--token-file' }), clock };
+  return { ...prepareDialing(settings, net, { ca: '--ca', tokenFile: '--token-file' }), clock };
 }

@@ -35,14 +35,14 @@ export function probeEndpoints(
 ): Promise<Probe[]> {
   const probes = [...new Set(connection.endpoints)].map(async (endpoint) => {
     const client = new AdminClient({ ...connection, endpoints: [endpoint], timeoutMs: PROBE_MS });
-    const reply = await groupOf(client).catch(replyOfFailure);
+    const reply = await askForGroup(client).catch(replyOfFailure);
     client.close();
     return { endpoint, isInLastFlag: lastFlag.includes(endpoint), reply };
   });
   return Promise.all(probes);
 }
 
-async function groupOf(client: AdminClient): Promise<Group> {
+async function askForGroup(client: AdminClient): Promise<Group> {
   const { items } = await client.call('member.list', { consistency: 'local' });
   const { members } = await client.call('cluster.status', { consistency: 'local' });
   return {

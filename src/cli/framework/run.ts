@@ -1,7 +1,7 @@
 import { CommanderError } from 'commander';
 import { ERRORS, EvenkeelError } from '../../errors.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
-import { commandsWithVerb, findCommand, formatOf } from './command-line.ts';
+import { commandsWithVerb, findCommand, findOutputFormat } from './command-line.ts';
 import type { CliCommand } from './command.ts';
 import { errorEnvelope } from './output/print.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -38,20 +38,20 @@ export async function runProgram(
   } catch (thrown) {
     if (thrown instanceof CliExit) return thrown.code;
     if (thrown instanceof CommanderError && thrown.exitCode === 0) return 0;
-    const error = errorOf(thrown);
+    const error = toEvenkeelError(thrown);
     // Commander has printed its own message already.
     if (!(thrown instanceof CommanderError)) {
       const outcome = error.data['outcome'] === 'unknown' ? '; outcome unknown' : '';
       note(`error: ${shortened(withoutSecrets(error.message))} (${error.code}${outcome})\n`);
     }
-    const format = formatOf(args);
+    const format = findOutputFormat(args);
     if (format === 'json' || format === 'yaml')
       out(withoutSecrets(serialize(errorEnvelope(command.path, error), format)));
     return ERRORS[error.code].exit;
   }
 }
 
-function errorOf(thrown: unknown): EvenkeelError {
+function toEvenkeelError(thrown: unknown): EvenkeelError {
   if (thrown instanceof EvenkeelError) return thrown;
   if (thrown instanceof CommanderError)
     return new EvenkeelError(

@@ -4,7 +4,7 @@ import { lazyNet } from '../../platform/net/lazy-net.ts';
 import type { Net } from '../../platform/net/net.ts';
 import { checkOptions, OBJECT, type Rule, type Rules } from './option-checks.ts';
 import { profileNamed, readProfiles } from './profiles.ts';
-import { dialingOf, merged, settingsIn, type Dialing } from './settings.ts';
+import { prepareDialing, merged, settingsIn, type Dialing } from './settings.ts';
 import type { TokenSource } from './token-source.ts';
 
 /**
@@ -70,14 +70,14 @@ export function checkedConnecting(
   rules: Readonly<Record<string, Rule>>,
 ): Connecting {
   if ((options as ConnectionOptions | null)?.net === undefined) checkOptions(owner, options, rules);
-  return connectingOf(options);
+  return resolveConnecting(options);
 }
 
 /**
  * Fills in the defaults of connection options, from the environment and the profile.
  * @throws {EvenkeelError} `invalid_argument`, or `not_found` for an unknown profile
  */
-export function connectingOf(options: ConnectionOptions): Connecting {
+export function resolveConnecting(options: ConnectionOptions): Connecting {
   const dialing = dialingFor(options);
   if (dialing.endpoints.length === 0)
     throw new EvenkeelError('invalid_argument', 'no endpoints given: give the host:port of a node');
@@ -92,7 +92,7 @@ function dialingFor({ net, endpoints, token, tokenFile, ca, cert, key }: Connect
   const given = { endpoints: endpoints && [endpoints].flat().join(), token, tokenFile, ca, cert, key };
   const env = net !== undefined && endpoints !== undefined ? {} : process.env;
   const profile = env['EVENKEEL_PROFILE'] ? profileNamed(readProfiles(env), env['EVENKEEL_PROFILE']) : {};
-  return dialingOf(merged(given, merged(settingsIn(env), profile)), net ?? lazyNet(), {
+  return prepareDialing(merged(given, merged(settingsIn(env), profile)), net ?? lazyNet(), {
     ca: 'the option ca or EVENKEEL_CA',
     tokenFile: 'the option tokenFile or EVENKEEL_TOKEN_FILE',
   });

@@ -50,14 +50,14 @@ export function readProfiles(env: Env): Profiles {
   if (!isObject(profiles) || (current !== null && typeof current !== 'string'))
     throw invalid('it must have the form {"current": "name", "profiles": {"name": {…}}}');
   const entries = Object.entries(profiles).map(([name, fields]): [string, Profile] => {
-    const profile = profileOf(fields, env, (problem) => invalid(`profile ${quote(name)}: ${problem}`));
+    const profile = parseProfile(fields, env, (problem) => invalid(`profile ${quote(name)}: ${problem}`));
     return [name, withAbsolutePaths(profile, dirname(path))];
   });
   return { current, profiles: new Map(entries) };
 }
 
 // A profile is validated by hand, because every command reads this file and loading zod would slow its start.
-function profileOf(fields: unknown, env: Env, invalid: (problem: string) => Error): Profile {
+function parseProfile(fields: unknown, env: Env, invalid: (problem: string) => Error): Profile {
   const rule = `it may only have the texts ${SETTINGS.join(', ')}`;
   if (!isObject(fields)) throw invalid(rule);
   const home = homeOf(env);

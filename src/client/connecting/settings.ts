@@ -62,7 +62,11 @@ export interface Dialing {
  * @param names How messages refer to the CA and the token file, for example by their flags.
  * @throws {EvenkeelError} `invalid_argument`
  */
-export function dialingOf(settings: Settings, net: Net, names: { ca: string; tokenFile: string }): Dialing {
+export function prepareDialing(
+  settings: Settings,
+  net: Net,
+  names: { ca: string; tokenFile: string },
+): Dialing {
   const given = (settings.endpoints ?? DEFAULT_ENDPOINT)
     .split(',')
     .map((endpoint) => endpoint.trim())

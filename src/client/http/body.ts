@@ -1,7 +1,7 @@
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Writable } from 'node:stream';
 import { fieldOf } from '../../platform/thrown.ts';
-import { encoderOf } from './parsed-body.ts';
+import { chooseEncoder } from './parsed-body.ts';
 
 /** The body of a request, which may be sent to several owners in turn until one accepts it. */
 export interface Body {
@@ -36,11 +36,11 @@ export const NO_BODY: Body = {
  * @param parsed The framework's parsed body, if it is not at `request.body`.
  * @throws {EvenkeelError} `invalid_argument` if the body has been read, and cannot be sent again
  */
-export function bodyOf(request: IncomingMessage, parsed: unknown, maxKeptBytes: number): Body {
+export function wrapBody(request: IncomingMessage, parsed: unknown, maxKeptBytes: number): Body {
   const { headers } = request;
   if (!hasBody(request)) return NO_BODY;
   if (!request.readableDidRead) return new StreamedBody(request, maxKeptBytes);
-  const encode = encoderOf(parsed === undefined ? fieldOf(request, 'body') : parsed, headers);
+  const encode = chooseEncoder(parsed === undefined ? fieldOf(request, 'body') : parsed, headers);
   const isBytes = ArrayBuffer.isView(parsed ?? fieldOf(request, 'body'));
   let bytes: Uint8Array | undefined;
   return {

@@ -10,7 +10,7 @@ import { Sending, type SendHost } from '../router/send.ts';
 import { hasLeft, type Caller } from './caller.ts';
 import { Hop } from './hop.ts';
 import type { UpgradeOptions } from './options.ts';
-import { originOf, type Origin } from './worker-address.ts';
+import { parseOrigin, type Origin } from './worker-address.ts';
 
 /**
  * Idle connections to other workers close after 4 s, before Node's server closes them after 5 s. Otherwise a
@@ -135,7 +135,7 @@ export class Forwarder {
   }
 
   #originOf({ leader, address, addresses }: Target): Origin {
-    const origin = this.#origins.get(addresses) ?? originOf(address);
+    const origin = this.#origins.get(addresses) ?? parseOrigin(address);
     if (origin === null) throw new EvenkeelError('unavailable', `${leader} has registered no HTTP address`);
     this.#origins.set(addresses, origin);
     return origin;

@@ -6,14 +6,14 @@ import { createSystemRandom } from '../../platform/random.ts';
 import { describeThrown } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
-import { resourceOf } from '../keys.ts';
+import { parseResource } from '../keys.ts';
 import { ownerHeaders } from '../owner.ts';
 import type { ServedShard, Work } from '../worker/options.ts';
 import type { RequestOutcome } from '../worker/request-counts.ts';
 import type { ScopedWork } from '../worker/scopes.ts';
 import type { WorkerSession } from '../worker/session.ts';
 import { timesOf } from '../worker/handler-times.ts';
-import { bodyOf } from './body.ts';
+import { wrapBody } from './body.ts';
 import {
   answer,
   ANSWERS,
@@ -28,7 +28,7 @@ import { Forwarder } from './forwarder.ts';
 import { HOP_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
 import { DEFAULT_KEPT_BODY_BYTES, type HandleOptions } from './options.ts';
 import { countSocketOutcome } from './socket-outcome.ts';
-import { originOf } from './worker-address.ts';
+import { parseOrigin } from './worker-address.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
 import { deadlineFor } from '../../protocol/index.ts';
 
@@ -66,7 +66,7 @@ export class Gateway<Name extends string, State> {
   constructor(session: WorkerSession<Name, State>) {
     this.#session = session;
     this.#handOverMs = timesOf(session.options).handOverMs;
-    if (originOf(session.options.address ?? '') === null) {
+    if (parseOrigin(session.options.address ?? '') === null) {
       const message =
         'to take HTTP requests, give joinCluster the address of this server, such as http://10.0.0.7:8080';
       throw new EvenkeelError('invalid_argument', message);
@@ -94,7 +94,7 @@ export class Gateway<Name extends string, State> {
   ): Promise<T | undefined> {
     const { connecting, monitor, keepsState } = this.#session;
     const { body, maxKeptBytes = DEFAULT_KEPT_BODY_BYTES } = options;
-    const caller = callerOfRequest(request, response, bodyOf(request, body, maxKeptBytes));
+    const caller = callerOfRequest(request, response, wrapBody(request, body, maxKeptBytes));
     const isHop = HOP_HEADER in request.headers;
     const respond: ScopedWork<Name, State, T> = (shard, running) => {
       const exchange = new Exchange(caller, response, {
@@ -222,7 +222,7 @@ export class Gateway<Name extends string, State> {
       const isAnswered = await this.#openForwarder().forward(caller, {
         idempotent: options.idempotent,
         agent: options.agent,
-        resource: resourceOf(resource).key,
+        resource: parseResource(resource).key,
         key,
         timeoutMs: Math.ceil(endMs - session.connecting.clock.now()),
         isOwned: () => session.owns(resource, key) !== null,
@@ -292,7 +292,7 @@ export class Gateway<Name extends string, State> {
       id: options.id,
       address: options.address,
       random: options.random ?? createSystemRandom(),
-      resources: Object.keys(options.resources).map((resource) => resourceOf(resource).key),
+      resources: Object.keys(options.resources).map((resource) => parseResource(resource).key),
       onError: (error) => monitor.report(error),
       onHopFailed: (owner) => monitor.requests.hopFailed(owner),
     });

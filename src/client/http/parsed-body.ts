@@ -10,7 +10,7 @@ const FORM_TYPE = /^application\/x-www-form-urlencoded\s*(?:;|$)/i;
  *
  * @throws {EvenkeelError} `invalid_argument` if the owner would parse those bytes to a different body.
  */
-export function encoderOf(body: unknown, headers: IncomingHttpHeaders): () => Uint8Array {
+export function chooseEncoder(body: unknown, headers: IncomingHttpHeaders): () => Uint8Array {
   const { 'content-type': type = '', 'content-length': length } = headers;
   if (ArrayBuffer.isView(body)) return () => new Uint8Array(body.buffer, body.byteOffset, body.byteLength);
   const isJson = JSON_TYPE.test(type);

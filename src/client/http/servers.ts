@@ -16,7 +16,7 @@ import {
   type RequestShard,
   type ServeOptions,
 } from './options.ts';
-import { originOf } from './worker-address.ts';
+import { parseOrigin } from './worker-address.ts';
 import { ServerFront, type Arrival } from './server-front.ts';
 
 /** The HTTP servers of a worker. It routes their requests by key, before any framework sees them. */
@@ -124,7 +124,7 @@ export class Servers<Name extends string, State> {
   #checkAddress(): void {
     const { options, addressConflict } = this.#session;
     if (addressConflict !== null) throw addressConflict;
-    const origin = originOf(options.address ?? '');
+    const origin = parseOrigin(options.address ?? '');
     if (origin?.port !== '0' && origin?.hostname !== 'undefined') return;
     const message = `serve: nobody can reach the address ${origin.hostname}:${origin.port}: give joinCluster the host and port of this server`;
     throw new EvenkeelError('invalid_argument', message);

@@ -17,7 +17,7 @@ export interface Origin {
  * Parses an address such as `http://10.0.0.7:8080`, `wss://w1.example.org` or `10.0.0.7:8080`. Returns `null`
  * for any other form.
  */
-export function originOf(address: string): Origin | null {
+export function parseOrigin(address: string): Origin | null {
   const text = address.includes('://') ? address.replace(/^ws/i, 'http') : `http://${address}`;
   if (!URL.canParse(text)) return null;
   const { protocol, hostname: host, port } = new URL(text);
@@ -33,7 +33,7 @@ export function originOf(address: string): Origin | null {
  * @throws {EvenkeelError} `invalid_argument`
  */
 export function checkAddress(address = ''): void {
-  if (!/^(?:http|ws)s?:\/\//i.test(address) || originOf(address) !== null) return;
+  if (!/^(?:http|ws)s?:\/\//i.test(address) || parseOrigin(address) !== null) return;
   const advice = /\/\/[\da-f]*:[\da-f]*:/i.test(address)
     ? 'put an IPv6 address in brackets, as in http://[fd00::7]:8080'
     : 'it needs a host and a valid port, as in http://10.0.0.7:8080';

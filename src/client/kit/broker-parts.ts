@@ -20,7 +20,7 @@ import { stalledAmong, type ServedShards } from './served-shards.ts';
 import { ShardKeeper } from './shard-keeper.ts';
 import { SpaceReporter } from './space-reporter.ts';
 import type { LogId } from './storage/storage.ts';
-import { storeCountOf, type Store } from './storage/store.ts';
+import { adaptStoreCount, type Store } from './storage/store.ts';
 import { StoreUpkeep } from './store-upkeep.ts';
 
 const BLOCKED_CHECK_MS = 500;
@@ -140,8 +140,8 @@ export class BrokerParts {
       diskSpace: () => space.report(),
       certificate: () => this.#owner.port.certificate,
       freeBytes: () => this.#options.storage.freeBytes?.() ?? null,
-      registration: registrationOf(this.#options, address),
-      store: storeCountOf(store, {
+      registration: buildRegistration(this.#options, address),
+      store: adaptStoreCount(store, {
         inventory: () => {
           this.keeper.startOver();
           return store.catalog.inventory(this.client.view, store.records);
@@ -222,7 +222,7 @@ export class BrokerParts {
   }
 }
 
-function registrationOf(options: ReplicatedBrokerOptions, bound: string): Registration {
+function buildRegistration(options: ReplicatedBrokerOptions, bound: string): Registration {
   const { id, labels, dataApi, advertise, tlsDir, copyTls } = options;
   const address = advertise === undefined ? bound : withPortOf(advertise, bound);
   const addresses = {

@@ -261,7 +261,7 @@ export class LedShard {
   /** Handles a copy's request for all records from its end on. */
   follow(request: FollowRequest): void {
     const { broker } = request;
-    this.#giveWayIfBehind(broker, request);
+    this.#stepDownIfBehind(broker, request);
     if (this.#refuses(request)) return;
     const send = this.#followers.get(broker)?.send ?? null;
     if (send !== null) this.detach(broker, send);
@@ -422,7 +422,7 @@ export class LedShard {
    * Ends this leadership if an in-sync copy may have records that this log lacks. A copy's records of the
    * current epoch prove nothing, since this leader sent them.
    */
-  #giveWayIfBehind(broker: string, position: LogPosition): void {
+  #stepDownIfBehind(broker: string, position: LogPosition): void {
     if (this.#isBehind || !requiredCopies(this.#state).includes(broker)) return;
     if (position.lastEpoch === this.recordEpoch || !isAhead(position, this.#opened)) return;
     this.#isBehind = true;

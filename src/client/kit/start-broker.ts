@@ -3,7 +3,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { lazyNet } from '../../platform/net/lazy-net.ts';
 import { createSystemRandom } from '../../platform/random.ts';
 import { within } from '../../platform/waits.ts';
-import { connectingOf } from '../connecting/connection-options.ts';
+import { resolveConnecting } from '../connecting/connection-options.ts';
 import { checkOptions, FLAG, wholeNumber } from '../connecting/option-checks.ts';
 import type { Appended, AppendOptions, ReadResult } from './data-api.ts';
 import { checkAppendOptions, checkBrokerOptions, type BrokerOptions } from './options.ts';
@@ -83,8 +83,8 @@ export interface TrimmableBroker extends Broker {
  */
 export async function startBroker(options: BrokerOptions): Promise<TrimmableBroker> {
   checkBrokerOptions(options);
-  const { id, timeoutMs = DEFAULT_JOIN_MS, log = warningsOf(id) } = options;
-  const { net: controlNet, ...connecting } = connectingOf(options);
+  const { id, timeoutMs = DEFAULT_JOIN_MS, log = createWarningLog(id) } = options;
+  const { net: controlNet, ...connecting } = resolveConnecting(options);
   const joined = settable<null>();
   const stopped = settable<Error | null>();
   let trouble = new EvenkeelError('unreachable', 'no node has answered');
@@ -155,7 +155,7 @@ function settable<T>(): { readonly value: Promise<T>; readonly set: (value: T) =
   return { value, set };
 }
 
-function warningsOf(id: string): BrokerLog {
+function createWarningLog(id: string): BrokerLog {
   return {
     info: () => {},
     warn(fields, message) {

@@ -2,8 +2,12 @@ import { EvenkeelError } from '../../errors.ts';
 import { createSystemRandom, type Random } from '../../platform/random.ts';
 import { within } from '../../platform/waits.ts';
 import { MAX_WATCHED_RESOURCES } from '../../protocol/index.ts';
-import { CONNECTION_RULES, connectingOf, type ConnectionOptions } from '../connecting/connection-options.ts';
-import { resourceOf } from '../keys.ts';
+import {
+  CONNECTION_RULES,
+  resolveConnecting,
+  type ConnectionOptions,
+} from '../connecting/connection-options.ts';
+import { parseResource } from '../keys.ts';
 import {
   checkOptions,
   DURATION,
@@ -84,7 +88,7 @@ const SEND_RULES: Rules<SendOptions> = { timeoutMs: DURATION, idempotent: FLAG, 
  */
 export async function connectRouter(options: RouterOptions = {}): Promise<Router> {
   checkOptions('connectRouter', options, RULES);
-  const connecting = connectingOf(options);
+  const connecting = resolveConnecting(options);
   const { clock, endpoints } = connecting;
   const { resources = [], timeoutMs = DEFAULT_CONNECT_MS, onError = print } = options;
   const listeners = new Set<() => void>();
@@ -151,7 +155,7 @@ class ResourceKeys {
         'limit_exceeded',
         `a router watches at most ${MAX_WATCHED_RESOURCES} resources`,
       );
-    const { key } = resourceOf(resource);
+    const { key } = parseResource(resource);
     this.#keys.set(resource, key);
     return key;
   }

@@ -1,6 +1,6 @@
 import { splitShard } from '../../../placement/model/fields/names.ts';
 import {
-  causeOf,
+  diagnoseShard,
   isWorthTrying,
   rowCause,
   shardOwnerOf,
@@ -210,7 +210,7 @@ function causeIn(
 ): ShardCause | null {
   const leader = leaders[shard];
   const ofRow = !leader ? 'not_placed' : causes.size === 0 ? null : (causes.get(shard) ?? null);
-  return causeOf({ resource, isExclusive, ofRow, owner: leader?.current ?? null });
+  return diagnoseShard({ resource, isExclusive, ofRow, owner: leader?.current ?? null });
 }
 
 function leaderOf(broker: WatchedBroker): Leader {

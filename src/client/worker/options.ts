@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Random } from '../../platform/random.ts';
 import { CONNECTION_RULES, type ConnectionOptions } from '../connecting/connection-options.ts';
 import { checkAddress } from '../http/worker-address.ts';
-import { resourceOf } from '../keys.ts';
+import { parseResource } from '../keys.ts';
 import {
   checkOptions,
   DURATION,
@@ -205,7 +205,7 @@ const RULES: Rules<WorkerOptions> = {
 
 /** One entry of `resources`. */
 export interface WorkerResource<Name extends string = string>
-  extends ReturnType<typeof resourceOf>, ResourceOptions {
+  extends ReturnType<typeof parseResource>, ResourceOptions {
   /** The resource's name as the options spell it. */
   readonly given: Name;
 }
@@ -223,7 +223,7 @@ export function checkedResources<Name extends string, State>(
       shards: required(wholeNumber(min, max)),
       exclusive: FLAG,
     });
-    return { ...resourceOf(given), given, ...settings };
+    return { ...parseResource(given), given, ...settings };
   });
   if (resources.length === 0)
     throw new EvenkeelError('invalid_argument', 'joinCluster: resources is empty: name at least one');

@@ -6,7 +6,7 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { afterBeginning } from '../begun.ts';
 import { shardOf } from '../keys.ts';
 import { KeyQueues } from './key-queues.ts';
-import type { KeyLoads } from './keys/key-loads.ts';
+import type { KeyLoadTracker } from './keys/key-loads.ts';
 import { KeyScope, type PendingSaves, type ShardValues } from './keys/key-scope.ts';
 import { LazySignal } from './lazy-signal.ts';
 import type { WorkerMonitor } from './monitor.ts';
@@ -27,7 +27,7 @@ export interface OwnershipHost<Name extends string, State> {
   readonly handlers: ShardHandlers<Name, State>;
   readonly monitor: WorkerMonitor<Name>;
   /** The tracker of key loads for the shard's resource. */
-  readonly keyLoads: KeyLoads;
+  readonly keyLoads: KeyLoadTracker;
   /**
    * Reads the clock, and returns whether the worker may still serve the shard. If not, the host interrupts
    * the ownership.

@@ -8,7 +8,7 @@ import { within } from '../../platform/waits.ts';
 import { SERVICE_ADDRESS, type Registration } from '../../protocol/index.ts';
 import { tooLate } from '../begun.ts';
 import { BrokerClient } from '../session/broker-client.ts';
-import { connectingOf, type Connecting } from '../connecting/connection-options.ts';
+import { resolveConnecting, type Connecting } from '../connecting/connection-options.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
 import { sharedAddress } from '../http/worker-address.ts';
 import type { Owner } from '../owner.ts';
@@ -100,7 +100,7 @@ export class WorkerSession<Name extends string, State> {
   constructor(options: WorkerOptions<Name, State>) {
     this.options = options;
     this.#resources = checkedResources(options);
-    this.connecting = connectingOf(options);
+    this.connecting = resolveConnecting(options);
     this.monitor = new WorkerMonitor(options);
     this.#joined = new Promise((resolve, reject) => (this.#phase = { name: 'joining', resolve, reject }));
     this.stopped = new Promise((resolve) => (this.#onStopped = resolve));
@@ -110,7 +110,7 @@ export class WorkerSession<Name extends string, State> {
       ...this.connecting,
       random: options.random,
       clusterId: options.clusterId,
-      registration: registrationOf(options, this.#resources),
+      registration: buildRegistration(options, this.#resources),
       nonExclusive: statesNonExclusive(this.#resources),
       revivable: true,
       trials: true,
@@ -439,7 +439,7 @@ function causeOf({ code, message }: EvenkeelError): string {
   return code === 'evicted' ? code : message;
 }
 
-function registrationOf<Name extends string, State>(
+function buildRegistration<Name extends string, State>(
   options: WorkerOptions<Name, State>,
   resources: readonly WorkerResource[],
 ): Registration {

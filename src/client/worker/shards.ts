@@ -14,7 +14,7 @@ import type { MeasuredShard } from '../session/load-reporter.ts';
 import { SendQueue } from '../session/send-queue.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
 import { Exclusivity } from './exclusivity.ts';
-import { KeyLoads } from './keys/key-loads.ts';
+import { KeyLoadTracker } from './keys/key-loads.ts';
 import type { PendingSaves } from './keys/key-scope.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import type { Ownership, OwnershipHost } from './ownership.ts';
@@ -55,7 +55,7 @@ interface Table<Name extends string, State> extends WorkerResource<Name> {
   readonly runners: Map<number, ShardRunner<Name, State>>;
   readonly exclusivity: Exclusivity;
   readonly record: ResourceRecord;
-  readonly keyLoads: KeyLoads;
+  readonly keyLoads: KeyLoadTracker;
 }
 
 /** Follows the rows that name a worker: confirms new shards, runs their handlers, and drains those that are fenced. */
@@ -85,7 +85,7 @@ export class WorkerShards<Name extends string, State> {
     for (const resource of options.resources) {
       const exclusivity = new Exclusivity(resource, (error) => options.monitor.report(error));
       const runners = new Map<number, ShardRunner<Name, State>>();
-      const [record, keyLoads] = [new ResourceRecord(runners), new KeyLoads(clock)];
+      const [record, keyLoads] = [new ResourceRecord(runners), new KeyLoadTracker(clock)];
       const table = { ...resource, runners, exclusivity, record, keyLoads };
       this.#tables.set(resource.given, table).set(resource.key, table);
     }
@@ -263,7 +263,7 @@ export class WorkerShards<Name extends string, State> {
     const mayStart =
       !this.#isQuiescing &&
       (!this.#isClosing || (row !== undefined && runner?.hasServed(row.epoch) === true));
-    if (row === undefined || table === undefined || !this.#stands(table)) {
+    if (row === undefined || table === undefined || !this.#isPermitted(table)) {
       // A parked shard, or one whose lease still lasts, has no other owner yet, so it can end gracefully. Any
       // other is interrupted.
       if (row === undefined && seen?.parked !== undefined && this.#permission === 'serving')
@@ -271,7 +271,7 @@ export class WorkerShards<Name extends string, State> {
       else if (row !== undefined && this.#options.isLeaseEnding())
         runner?.hurry(this.#options.client.leaseLeftMs * REQUESTS_PART);
       else runner?.interrupt();
-    } else if (row.state === 'active' && mayStart) this.#runnerOf(row, table).serve(row.epoch);
+    } else if (row.state === 'active' && mayStart) this.#createRunner(row, table).serve(row.epoch);
     else runner?.serve(null);
     if (row?.state === 'assigning') this.#confirmations.add(id);
     if (row?.state === 'draining' && this.#isIdle(id)) this.#drains.add(id);
@@ -318,7 +318,7 @@ export class WorkerShards<Name extends string, State> {
   }
 
   /** Whether the current permission lets the worker serve this resource. */
-  #stands({ exclusivity }: Table<Name, State>): boolean {
+  #isPermitted({ exclusivity }: Table<Name, State>): boolean {
     return (
       this.#permission === 'serving' || (this.#permission === 'nonExclusiveOnly' && !exclusivity.needsLease)
     );
@@ -354,7 +354,7 @@ export class WorkerShards<Name extends string, State> {
     return table && { resource: table.given, shard: number };
   }
 
-  #runnerOf(
+  #createRunner(
     { shard: id, name = id }: WatchedAssignment,
     table: Table<Name, State>,
   ): ShardRunner<Name, State> {

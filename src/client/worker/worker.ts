@@ -166,11 +166,11 @@ export async function joinCluster<Name extends string, State = undefined, Prepar
 ): Promise<JoinedWorker<Name, State>> {
   const session = new WorkerSession(options as WorkerOptions<Name, State>);
   await session.join();
-  return workerOf(options.id, session);
+  return createWorker(options.id, session);
 }
 
 /** Builds the public worker object around a session that has joined. */
-export function workerOf<Name extends string, State>(
+export function createWorker<Name extends string, State>(
   id: string,
   session: WorkerSession<Name, State>,
 ): JoinedWorker<Name, State> {

@@ -36,7 +36,7 @@ export interface Sample extends Estimate {
   readonly weight: number;
 }
 
-export function estimateOf(blocks: readonly number[]): Estimate {
+export function estimateMean(blocks: readonly number[]): Estimate {
   const mean = sum(blocks) / blocks.length;
   const squares = blocks.reduce((total, value) => total + (value - mean) ** 2, 0);
   return { blocks, mean, variance: squares / (blocks.length - 1) / blocks.length };
@@ -101,7 +101,7 @@ export class Noise {
    */
   newTotal(cohort: readonly Sample[], stored: number, { blocks, factor }: Span): number | undefined {
     const totals = Array.from({ length: blocks }, (_, i) => sum(cohort.map((sample) => sample.blocks[i]!)));
-    const total = estimateOf(totals);
+    const total = estimateMean(totals);
     if (!isBeyond(totals, stored, factor) || Math.abs(this.#errors(total, stored)) < SIGNIFICANT)
       return undefined;
     return total.mean > stored

@@ -4,7 +4,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { inSlices, inTurns, nextTurn } from '../../platform/slices.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import type { LoadBook } from './book.ts';
-import { estimateOf, Noise, type Sample } from './noise.ts';
+import { estimateMean, Noise, type Sample } from './noise.ts';
 import { sum, type Span } from './trend.ts';
 
 /**
@@ -78,7 +78,7 @@ async function comparableSamples(span: Span, { state, book, clock }: Sources): P
     const key = `${Boolean(row.load)} ${constraints.get(splitShard(row.shard).resource)}`;
     if (sets.get(key)?.length === MOST_COMPARED) full.push(sets.get(key)!);
     if ((sets.get(key)?.length ?? MOST_COMPARED) === MOST_COMPARED) sets.set(key, []);
-    const { mean, variance } = estimateOf(blocks);
+    const { mean, variance } = estimateMean(blocks);
     sets.get(key)!.push({ row, weight: row.load || 1, blocks, mean, variance });
   });
   return [...full, ...sets.values()];

@@ -6,7 +6,7 @@ import { nextTurn } from '../../platform/slices.ts';
 import { isVacant, type UnservedShards } from './unserved-shards.ts';
 import type { PassesOptions } from '../passes/passes.ts';
 import { countRows } from '../passes/stats.ts';
-import { ROWS_PER_ENTRY, stepEntriesOf } from '../placement-rows.ts';
+import { ROWS_PER_ENTRY, generateStepEntries } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
 
 /**
@@ -86,7 +86,7 @@ export class Failover {
 
   async #write(steps: readonly Step[]): Promise<void> {
     const { state, propose, log } = this.#options;
-    for await (const entry of stepEntriesOf([steps], state)) {
+    for await (const entry of generateStepEntries([steps], state)) {
       const totals = { accepted: 0, refused: 0 };
       countRows(this.#options, entry, (await propose(entry)) as readonly RowResult[], totals);
       log.warn(totals, 'the planner is late: shards got their leaders without it');

@@ -3,7 +3,7 @@ import type { Change, Served, StateView } from '../../state/index.ts';
 import type { Leases } from '../leases/leases.ts';
 import type { ControlOptions } from '../options.ts';
 import type { PassesOptions } from '../passes/passes.ts';
-import type { BrokerReports } from '../reports/broker-reports.ts';
+import type { TermReports } from '../reports/term-reports.ts';
 import { CrashWaits } from './crash-waits.ts';
 import { Failover } from './failover.ts';
 import { LostConnections } from './lost-connections.ts';
@@ -13,7 +13,7 @@ import { UnservedShards } from './unserved-shards.ts';
 
 interface Term {
   readonly leases: Leases;
-  readonly reports: BrokerReports;
+  readonly reports: TermReports;
   nowMs(): number;
   declare(broker: string, incarnation: number, lifecycle: 'down'): Promise<void>;
 }

@@ -1,7 +1,7 @@
 import { isServing, policyInForce, type Assignment } from '../../../placement/model/index.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import type { Liveness } from '../leases/liveness.ts';
-import type { ReportBook } from '../reports/report-book.ts';
+import type { OffsetBook } from '../reports/offset-book.ts';
 import type { BrokerTimings } from '../leases/timings.ts';
 
 /**
@@ -41,11 +41,11 @@ export interface Suspect extends Record<Duty, number> {
 export class Unresponsive {
   readonly #state: StateView;
   readonly #liveness: Liveness;
-  readonly #reports: ReportBook;
+  readonly #reports: OffsetBook;
   readonly #timings: BrokerTimings;
   readonly #suspects = new Map<string, Suspect>();
 
-  constructor(state: StateView, liveness: Liveness, reports: ReportBook, timings: BrokerTimings) {
+  constructor(state: StateView, liveness: Liveness, reports: OffsetBook, timings: BrokerTimings) {
     this.#state = state;
     this.#liveness = liveness;
     this.#reports = reports;

@@ -84,7 +84,7 @@ export class UnservedShards {
    */
   note(row: AssignmentRow, { restarted } = { restarted: false }): void {
     const { shard, leader, epoch, state } = row;
-    const cause = this.#causeOf(row);
+    const cause = this.#diagnose(row);
     if (cause === null) return this.forget(shard);
     const known = this.#all.get(shard);
     const isAsked = state === 'assigning' && !waitsForDisks(row) && cause !== 'parked';
@@ -146,7 +146,7 @@ export class UnservedShards {
     return found;
   }
 
-  #causeOf(row: AssignmentRow): ShardCause | null {
+  #diagnose(row: AssignmentRow): ShardCause | null {
     const { brokers, resources } = this.#state;
     if (row.parked === undefined && !isServing(brokers.get(row.leader))) return 'owner_down';
     const lacksCopies = row.inSync.length < row.replicas.length;

@@ -2,7 +2,7 @@ import type { RowResult } from '../../command/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ControlLog } from '../options.ts';
-import { entriesOf, writtenAt, type PlanEntry } from '../placement-rows.ts';
+import { generateEntries, writtenAt, type PlanEntry } from '../placement-rows.ts';
 import type { OpenPlan } from '../planner/host.ts';
 import type { Pace } from './pace.ts';
 import { countRows, type PassStats, type Totals } from './stats.ts';
@@ -41,7 +41,7 @@ export async function writePlan(
     await options.pace.giveWay();
   };
   try {
-    for await (const entry of entriesOf(open, options.state)) {
+    for await (const entry of generateEntries(open, options.state)) {
       if (endsBefore(entry) || failures.length > 0) break;
       await send(writtenAt(entry, options.nowMs()));
     }

@@ -2,8 +2,8 @@ import { Cluster, type Facts } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
 import type { AimRow, Plan, PlacementSnapshot, Step } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
-import { summaryOf, type PlanSummary } from './plan-summary.ts';
-import { answerQuestion, questionOf, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
+import { summarizePass, type PlanSummary } from './plan-summary.ts';
+import { answerQuestion, makeQuestion, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
 import { STEPS_PER_MESSAGE, type PlanInput } from './messages.ts';
 import { inWriteOrder } from './write-order.ts';
 
@@ -51,7 +51,7 @@ export function factsOf(state: StateView): Facts {
 }
 
 /** Returns the planner's input from this node's state. */
-export function snapshotOf(state: StateView, nowMs: number): PlacementSnapshot {
+export function takeSnapshot(state: StateView, nowMs: number): PlacementSnapshot {
   return {
     nowMs,
     brokers: [...state.brokers.values()],
@@ -77,18 +77,18 @@ export class InlinePlanner implements PlannerHost {
 
   async plan(input: () => PlanInput): Promise<OpenPlan> {
     const { nowMs, reports } = input();
-    this.#cluster.follow(snapshotOf(this.#state, nowMs));
+    this.#cluster.follow(takeSnapshot(this.#state, nowMs));
     const result = this.#planner.pass(nowMs, reports);
     return {
-      summary: summaryOf(result),
-      slices: slicesOf(inWriteOrder(result.steps)),
-      aims: slicesOf(result.decided?.aims ?? []),
+      summary: summarizePass(result),
+      slices: sliceRows(inWriteOrder(result.steps)),
+      aims: sliceRows(result.decided?.aims ?? []),
     };
   }
 
   async fullPlan(input: () => PlanInput): Promise<Plan> {
     const { nowMs, reports } = input();
-    return plan(snapshotOf(this.#state, nowMs), reports);
+    return plan(takeSnapshot(this.#state, nowMs), reports);
   }
 
   async ask<K extends keyof PlannerSubjects>(
@@ -98,9 +98,9 @@ export class InlinePlanner implements PlannerHost {
   ): Promise<PlannerAnswers[K]> {
     const { nowMs, reports } = input();
     return answerQuestion(
-      snapshotOf(this.#state, nowMs),
+      takeSnapshot(this.#state, nowMs),
       reports,
-      questionOf(kind, subject),
+      makeQuestion(kind, subject),
     ) as PlannerAnswers[K];
   }
 
@@ -109,6 +109,6 @@ export class InlinePlanner implements PlannerHost {
   async close(): Promise<void> {}
 }
 
-async function* slicesOf<Row>(rows: readonly Row[]): AsyncGenerator<readonly Row[], void> {
+async function* sliceRows<Row>(rows: readonly Row[]): AsyncGenerator<readonly Row[], void> {
   for (let at = 0; at < rows.length; at += STEPS_PER_MESSAGE) yield rows.slice(at, at + STEPS_PER_MESSAGE);
 }

@@ -31,12 +31,12 @@ export function packAssignments(rows: readonly Assignment[]): string {
   const packed = rows.map((row) => {
     const { shard, leader, replicas, inSync, generation, epoch, state, failedMoves } = row;
     const ownList = inSync === replicas ? null : inSync;
-    return [shard, leader, replicas, ownList, generation, epoch, state, failedMoves, restOf(row)];
+    return [shard, leader, replicas, ownList, generation, epoch, state, failedMoves, pickOtherFields(row)];
   });
   return JSON.stringify(packed);
 }
 
-function restOf(row: Assignment): Partial<Assignment> | null {
+function pickOtherFields(row: Assignment): Partial<Assignment> | null {
   let rest: Record<string, unknown> | null = null;
   for (const key of OTHERS) {
     const value = row[key];

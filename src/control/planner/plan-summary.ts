@@ -22,7 +22,7 @@ export interface PlanSummary extends Omit<PassResult, 'decided' | 'steps' | 'wai
  */
 const grouped = new WeakMap<readonly WaitingRow[], RowsByReason>();
 
-export function summaryOf({ decided, steps, waiting, findings, ...rest }: PassResult): PlanSummary {
+export function summarizePass({ decided, steps, waiting, findings, ...rest }: PassResult): PlanSummary {
   return {
     ...rest,
     decided: decided && { header: decided.header, answers: decided.answers },

@@ -12,7 +12,7 @@ import {
   resourceKey,
   splitShard,
   withAim,
-  zoneRisksOf,
+  findZoneRisks,
   type Reports,
   type PlacementSnapshot,
   type Scope,
@@ -61,14 +61,14 @@ export function answerQuestion(
     case 'abandon':
       return abandonRefusal(snapshot, reports, question.subject);
     case 'preview':
-      return previewOf(snapshot, reports, question.subject);
+      return previewLayout(snapshot, reports, question.subject);
     case 'explain':
       return explainShard(snapshot, reports, question.subject);
   }
 }
 
 /** Joins a kind and its subject into one question. */
-export function questionOf<K extends keyof PlannerSubjects>(
+export function makeQuestion<K extends keyof PlannerSubjects>(
   kind: K,
   subject: PlannerSubjects[K],
 ): PlannerQuestion {
@@ -76,7 +76,7 @@ export function questionOf<K extends keyof PlannerSubjects>(
 }
 
 /** Computes the layout that the cluster would get after some changes, without writing them. */
-export function previewOf(snapshot: PlacementSnapshot, reports: Reports, intent: Intent): Preview {
+export function previewLayout(snapshot: PlacementSnapshot, reports: Reports, intent: Intent): Preview {
   const { changes = [], policy = snapshot.policy, broker } = intent;
   const resources = new Map(snapshot.resources.map((row) => [resourceKey(row), row]));
   for (const { resource, after } of changes) {
@@ -100,7 +100,7 @@ export function previewOf(snapshot: PlacementSnapshot, reports: Reports, intent:
     const first = unplaceable.get(key) ?? { ...row, count: 0 };
     unplaceable.set(key, { ...first, count: first.count + 1 });
   }
-  const zoneRisks = zoneRisksOf(snapshot, rows, made.moves);
+  const zoneRisks = findZoneRisks(snapshot, rows, made.moves);
   return {
     layout: made.layout,
     unplaceable: [...unplaceable.values()],

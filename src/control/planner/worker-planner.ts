@@ -8,7 +8,7 @@ import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlLog } from '../options.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import { factsOf, InlinePlanner, type OpenPlan, type PlannerHost } from './host.ts';
-import { questionOf, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
+import { makeQuestion, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
 import { PlannerLink } from './link.ts';
 import type { PlanInput, PlanLists, PlannerCalls, PlannerFacts } from './messages.ts';
 import { unpackSteps, type PackedSteps } from './packed.ts';
@@ -105,7 +105,7 @@ export class WorkerPlanner implements PlannerHost {
     input: () => PlanInput,
   ): Promise<PlannerAnswers[K]> {
     if (this.#successor !== null) return this.#successor.ask(kind, subject, input);
-    const question = questionOf(kind, subject);
+    const question = makeQuestion(kind, subject);
     return this.#queue(
       input,
       (link, facts) => link.ask('question', { ...facts, question }) as Promise<PlannerAnswers[K]>,

@@ -15,7 +15,7 @@ import {
   type ToPlanner,
 } from './messages.ts';
 import { packSteps, unpackAssignments } from './packed.ts';
-import { summaryOf } from './plan-summary.ts';
+import { summarizePass } from './plan-summary.ts';
 import { collectGarbage } from './collect-garbage.ts';
 import { inWriteOrder } from './write-order.ts';
 
@@ -111,7 +111,7 @@ class PlannerThread {
     const id = ++this.#lastId;
     this.#pass = { id, lists: { steps: openList(inWriteOrder(steps)), aims: openList(decided?.aims ?? []) } };
     if (steps.length >= COLLECT_FROM_STEPS) collectGarbage();
-    return { plan: id, summary: summaryOf(result) };
+    return { plan: id, summary: summarizePass(result) };
   }
 
   #planInFull(facts: PlannerFacts): PlannerCalls['fullPlan']['answer'] {

@@ -26,7 +26,7 @@ export interface Break {
  * drops the records that its rows do not name, so it must not get the rows of a cluster that does not know
  * those records.
  */
-export function breakOf(state: StateView, params: RegisterParams): Break | null {
+export function findBreak(state: StateView, params: RegisterParams): Break | null {
   const { broker, lineage, seen, incarnation } = params;
   const { origin } = state;
   if (lineage !== undefined && lineage === origin.lineage) {
@@ -86,7 +86,7 @@ export function predatesRestore(
  * broker belonged to the cluster that made the backup, and the backup's history contains the broker's last
  * position.
  */
-export function standingOf(
+export function compareWithBackup(
   { origin: { restore }, history }: StateView,
   lineage: number | null,
   seen: HistoryPosition | undefined,
@@ -128,7 +128,7 @@ const ADVICE: Readonly<Record<Break['reason'], string>> = {
 };
 
 /** Returns the error that refuses the broker. */
-export function refusalOf(broker: string, { reason, why }: Break, { origin }: StateView): EvenkeelError {
+export function refusalError(broker: string, { reason, why }: Break, { origin }: StateView): EvenkeelError {
   const data = reason === 'restored' ? { reason, lineage: origin.lineage } : { reason };
   return new EvenkeelError('wrong_cluster', `broker ${broker} ${why}${ADVICE[reason]}`, data);
 }

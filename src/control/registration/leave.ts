@@ -12,7 +12,7 @@ import { recordContact } from '../leases/contact.ts';
  * node gives up.
  */
 const HAND_OVER_MS = 5_000;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /**
  * Lets a broker leave once its leaderships are handed over, or with `drain`, once no assignment names the
@@ -64,7 +64,7 @@ async function handOver(
     return row?.incarnation === params.incarnation && leaderTerm.leases.liveness.sessionLives(row);
   };
   while (leaderTerm.nowMs() < untilMs && isConnected() && led.some(isAwaited)) {
-    await leaderTerm.sleep(LOOK_MS);
+    await leaderTerm.sleep(POLL_MS);
     leaderTerm.assertLeading();
   }
   const needing = led.filter(isAwaited).map(({ shard }) => shard);

@@ -44,7 +44,7 @@ export class RefusedBrokers {
   add(params: RegisterParams, found: Break): Entry | null {
     const broker = params.broker.id;
     if (idProblem('broker id', broker) !== null) return null;
-    const entry = entryOf(params, found);
+    const entry = buildRefusalEntry(params, found);
     this.#refusals.delete(broker);
     if (entry !== null && this.#isStored(entry)) return null;
     this.#refusals.set(broker, { refused: { broker, ...found }, atMs: this.#nowMs(), entry });
@@ -90,7 +90,10 @@ export class RefusedBrokers {
   }
 }
 
-function entryOf({ broker, incarnation, lineage }: RegisterParams, { reason, why }: Break): Entry | null {
+function buildRefusalEntry(
+  { broker, incarnation, lineage }: RegisterParams,
+  { reason, why }: Break,
+): Entry | null {
   const { id, storeId } = broker;
   // A broker that resumes its registration does not name its store, but may have one unless it is a worker.
   const mayHaveStore = storeId !== null || (incarnation !== null && !hasWorkerLabel(broker.labels));

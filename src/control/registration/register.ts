@@ -3,7 +3,7 @@ import { EvenkeelError } from '../../errors.ts';
 import { storeOf, type BrokerRow, type StateView } from '../../state/index.ts';
 import type { InventoryParams, RegisterAnswer, RegisterParams } from '../../node/index.ts';
 import { WRITE_DEADLINE_MS, type LeaderTerm } from '../leader-term.ts';
-import { breakOf, predatesRestore, refusalOf, standingOf } from './continuity.ts';
+import { findBreak, predatesRestore, refusalError, compareWithBackup } from './continuity.ts';
 import { proofBySuccessor } from '../leases/proofs-of-death.ts';
 import { riseAboveKnown } from './known-epochs.ts';
 import { restoreWaitMs } from '../leases/long-leases.ts';
@@ -41,7 +41,7 @@ export async function register(
     );
   if (restore !== undefined && params.incarnation !== null && params.incarnation <= restore.floor)
     throw new EvenkeelError('must_register', 'the cluster was restored; register without an incarnation');
-  if (breakOf(state, params) !== null) await refuseUnknown(leaderTerm, state, params);
+  if (findBreak(state, params) !== null) await refuseUnknown(leaderTerm, state, params);
   if (params.incarnation !== null) {
     if (isRevival(state, params)) await revive(leaderTerm, state, params);
     const row = currentRow(state, broker.id, params.incarnation);
@@ -85,7 +85,7 @@ export async function register(
       type: 'registerBroker',
       broker,
       ...(state.origin.lineage === undefined && { lineage: leaderTerm.newLineage() }),
-      ...(hasFeature(state, 'failingWorkers') && predecessorOf(leaderTerm, state, broker)),
+      ...(hasFeature(state, 'failingWorkers') && describePredecessor(leaderTerm, state, broker)),
       ...(params.trials === true && hasFeature(state, 'containment') && { trials: true }),
     },
     { onUnknown: (resolved) => leaderTerm.registrations.pending.add({ broker, before, resolved }) },
@@ -157,7 +157,7 @@ async function revive(leaderTerm: LeaderTerm, state: StateView, params: Register
  * Returns what only the Raft leader knows about the process that this registration replaces: when it was last
  * heard, and whether it crashed.
  */
-function predecessorOf(
+function describePredecessor(
   leaderTerm: LeaderTerm,
   state: StateView,
   broker: RegisterParams['broker'],
@@ -185,7 +185,7 @@ export async function inventory(
       'wrong_cluster',
       'this store is not from before a restore of this cluster: register instead',
     );
-  const standing = hasFeature(state, 'evidence') && standingOf(state, lineage, seen);
+  const standing = hasFeature(state, 'evidence') && compareWithBackup(state, lineage, seen);
   const resources = hasFeature(state, 'finalExclusivity')
     ? part.resources
     : part.resources.map(({ exclusive: _exclusive, ...resource }) => resource);
@@ -211,7 +211,7 @@ async function refuseUnknown(
 ): Promise<void> {
   await leaderTerm.readBarrier();
   leaderTerm.assertLeading();
-  const found = breakOf(state, params);
+  const found = findBreak(state, params);
   if (found === null) return;
   // Store the refusal before answering, because the broker may exit when it gets the answer. If the write
   // fails, the next tick tries again.
@@ -226,7 +226,7 @@ async function refuseUnknown(
       'unavailable',
       `no broker has named ${params.broker.id} since the restore; retry`,
     );
-  throw refusalOf(params.broker.id, found, state);
+  throw refusalError(params.broker.id, found, state);
 }
 
 /**

@@ -4,14 +4,14 @@ import type { Batchable, Proposed, RowResult } from '../../command/index.ts';
 import type { AssignmentRow } from '../../state/index.ts';
 import { countRows } from '../passes/stats.ts';
 import type { PassesOptions } from '../passes/passes.ts';
-import { stepEntriesOf } from '../placement-rows.ts';
+import { generateStepEntries } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
 import type { Liveness } from '../leases/liveness.ts';
-import type { ReportBook } from './report-book.ts';
+import type { OffsetBook } from './offset-book.ts';
 
 interface CutOversOptions extends Pick<PassesOptions, 'state' | 'nowMs' | 'stats' | 'log'> {
   readonly liveness: Liveness;
-  readonly reports: ReportBook;
+  readonly reports: OffsetBook;
   readonly propose: (command: Batchable) => Promise<Proposed>;
 }
 
@@ -45,7 +45,7 @@ export class CutOvers {
    */
   async write(drained: readonly AssignmentRow[]): Promise<Set<string>> {
     const done = new Set<string>();
-    for await (const entry of stepEntriesOf([this.#decide(drained)], this.#options.state)) {
+    for await (const entry of generateStepEntries([this.#decide(drained)], this.#options.state)) {
       const results = (await this.#options.propose(entry)).value as readonly RowResult[];
       countRows(this.#options, entry, results, { accepted: 0, refused: 0 });
       for (const { shard, result } of results) if (result === 'accepted') done.add(shard);

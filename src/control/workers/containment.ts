@@ -11,11 +11,11 @@ import type { ControlOptions } from '../options.ts';
 import type { UnservedShards } from '../outages/unserved-shards.ts';
 import type { OwnerReports } from '../reports/owner-reports.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
-import { crashedPredecessorOf } from './find-predecessor.ts';
+import { findCrashedPredecessor } from './find-predecessor.ts';
 import type { Facts } from './facts.ts';
 import { ofKind, type Incident, type Suspect } from './incidents.ts';
-import { judge, occasionOf, type Judgement, type Occasion } from './judge.ts';
-import { KeyLoads } from './key-loads.ts';
+import { judge, findOccasion, type Judgement, type Occasion } from './judge.ts';
+import { ReportedKeyLoads } from './key-loads.ts';
 import { Traffic } from './traffic.ts';
 import { haltsAtElection, isHalted } from './rules/halted-rollouts.ts';
 
@@ -39,7 +39,7 @@ interface Term extends Proposer {
  */
 export class Containment {
   readonly traffic: Traffic;
-  readonly keyLoads: KeyLoads;
+  readonly keyLoads: ReportedKeyLoads;
   readonly #term: Term;
   readonly #state: StateView;
   readonly #proposals: UpkeepProposals;
@@ -58,7 +58,7 @@ export class Containment {
     this.#term = term;
     this.#state = state;
     this.traffic = new Traffic(state);
-    this.keyLoads = new KeyLoads(state);
+    this.keyLoads = new ReportedKeyLoads(state);
     this.#proposals = new UpkeepProposals(term, log, 'could not contain a failure');
     this.#incidents = this.#halts = haltsAtElection(state, term.nowMs());
   }
@@ -97,7 +97,7 @@ export class Containment {
    * matched with only one successor.
    */
   takeCrashedPredecessor(registration: BrokerRegistration): string | null {
-    const found = crashedPredecessorOf(
+    const found = findCrashedPredecessor(
       this.#facts(),
       this.#incidents,
       this.#term.leases.liveness,
@@ -115,7 +115,7 @@ export class Containment {
     if (change.kind === 'brokerRemoved')
       for (const each of [this.traffic, this.keyLoads]) each.forget(change.id);
     if (change.kind === 'removed') this.#suspects.delete(change.shard);
-    const occasion = occasionOf(change);
+    const occasion = findOccasion(change);
     if (occasion !== null && this.#isOn) this.#judge(occasion);
   }
 

@@ -26,7 +26,11 @@ export interface Facts {
  * Returns how a shard fares on its owner. It checks both the heartbeat and the row, because a heartbeat
  * reports the first failure of a handler, and the row only the third.
  */
-export function outcomeOf(facts: Facts, row: AssignmentRow, owner: BrokerRow): 'works' | 'fails' | 'pending' {
+export function assessShard(
+  facts: Facts,
+  row: AssignmentRow,
+  owner: BrokerRow,
+): 'works' | 'fails' | 'pending' {
   const cause = facts.unservedBy(owner).find(({ shards }) => shardIdOf(row) in shards)?.cause;
   if (isFailing(row) || cause === 'handler_fails') return 'fails';
   return row.state === 'active' && cause === undefined ? 'works' : 'pending';

@@ -16,7 +16,7 @@ import { ofKind, type Incident } from './incidents.ts';
  * that restarts often picks a new id each time. A worker of another release has no predecessor, and starts
  * with a clean record.
  */
-export function crashedPredecessorOf(
+export function findCrashedPredecessor(
   { state, nowMs }: Facts,
   incidents: readonly Incident[],
   liveness: Pick<Liveness, 'heardAtMs' | 'silentForMs' | 'unheard'>,

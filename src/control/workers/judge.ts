@@ -8,7 +8,7 @@ import { judgeLoads, type LoadRuling } from './rules/failing-loads.ts';
 import { judgeRollouts } from './rules/halted-rollouts.ts';
 import { judgeHandlers } from './rules/handler-failures.ts';
 import { judgeTrials } from './rules/idle-trials.ts';
-import { retriesOf } from './rules/parked-retries.ts';
+import { planRetries } from './rules/parked-retries.ts';
 import { expiredSuspects, judgeCrash, judgeResumption } from './rules/parking.ts';
 
 interface Tick {
@@ -55,7 +55,7 @@ export function judge(facts: Facts, memory: Memory, occasion: Occasion): Judgeme
 }
 
 /** Returns the occasion to judge a change at once, or `null` if the change can wait for the next tick. */
-export function occasionOf(change: Change): Occasion | null {
+export function findOccasion(change: Change): Occasion | null {
   if (change.kind === 'assignment' && change.previous?.parked && !change.assignment.parked)
     return { kind: 'resumption', shard: change.assignment.shard, parked: change.previous.parked };
   if (change.kind === 'broker' && change.previous && isCrash(change.previous, change.broker))
@@ -76,7 +76,7 @@ function judgeTick(
   const parked = unserved.filter(({ cause }) => cause === 'parked').map(({ shard }) => shard);
   // Try no parked shard while a command is in flight. The state does not show that command yet, so the same
   // step could be taken on a second worker.
-  const retries = isProposing || dampings.length > 0 ? [] : retriesOf(facts, parked);
+  const retries = isProposing || dampings.length > 0 ? [] : planRetries(facts, parked);
   return {
     commands: [...dampings, ...retries, ...trials.commands],
     mayLeave: handlers.mayLeave,

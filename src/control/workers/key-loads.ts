@@ -18,7 +18,7 @@ const SAME_LOAD_MS = 400;
 /**
  * What workers have reported in their heartbeats about the loads of their keys, converted to cluster time.
  */
-export class KeyLoads {
+export class ReportedKeyLoads {
   readonly #state: StateView;
   /** The last report of each worker. */
   readonly #reports = new Map<string, { readonly incarnation: number; readonly loads: WorkerLoads[] }>();

@@ -106,7 +106,7 @@ function readLines(
     if (row !== null) {
       // The rows of a topic share one string, which maps then hash only once.
       if (topic === undefined || topic !== row[1]) topic = row[1]!;
-      last = partitionOf(topic, row);
+      last = parsePartition(topic, row);
       builder.add(last, place);
     } else if (header !== null) {
       topic = header[1]!;
@@ -135,7 +135,7 @@ function readLines(
   return { builder, offline, eligibleLeaders };
 }
 
-function partitionOf(topic: string, [, , partition, leader, listed, inSync]: RegExpExecArray): Partition {
+function parsePartition(topic: string, [, , partition, leader, listed, inSync]: RegExpExecArray): Partition {
   const replicas = idsOf(listed);
   return {
     topic,

@@ -60,7 +60,7 @@ export function readKcatText(paste: Paste): Listing {
     builder.topic(topic, place).count = Number(header[2]);
     if (header[2] === '0') throw unlisted(place, topic, header[3]);
   }
-  const listing = listingOf(builder, [...brokers]);
+  const listing = buildListing(builder, [...brokers]);
   for (const [what, found] of Object.entries({ brokers: brokers.size, topics: listing.topics.length })) {
     const count = stated.get(what) ?? 0;
     if (found < count) throw invalid(`${paste.source} is cut: it has ${found} of ${count} ${what}`);
@@ -85,7 +85,10 @@ export function readKcatJson(paste: Paste): Listing {
         builder.add({ topic, partition, replicas, state: stateOf(leader, isrs) }, source);
     }
   }
-  return { ...listingOf(builder, [...live]), ...(queries.length > 0 && { isWhole: queries.includes('*') }) };
+  return {
+    ...buildListing(builder, [...live]),
+    ...(queries.length > 0 && { isWhole: queries.includes('*') }),
+  };
 }
 
 function stateOf(leader: number, isr: readonly number[]): Partition['state'] {
@@ -100,7 +103,7 @@ function unlisted(place: string, topic: string, error = ''): Error {
  * Builds the listing, with a note if the order of replicas looks wrong. Brokers before KAFKA-5329 answered in
  * another order, which shows as leaders that are not the first replica.
  */
-function listingOf(builder: TopicBuilder, brokers: readonly number[]): Listing {
+function buildListing(builder: TopicBuilder, brokers: readonly number[]): Listing {
   const topics = builder.build();
   const isOdd = ({ replicas, state }: Partition): boolean =>
     state !== null && state.leader !== replicas[0] && state.isr.includes(replicas[0]!);

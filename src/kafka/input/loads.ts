@@ -41,14 +41,14 @@ interface Entry {
  * @throws EvenkeelError `invalid_argument`, with the line
  */
 export function readLoads(text: string, source: string): Loads {
-  const scores = DELIMITERS.map((each) => linesOf(text, source, each, SAMPLED_ROWS).filter(isData).length);
+  const scores = DELIMITERS.map((each) => parseLines(text, source, each, SAMPLED_ROWS).filter(isData).length);
   const delimiter = DELIMITERS[scores.indexOf(Math.max(...scores))]!;
-  const entries = entriesOf(linesOf(text, source, delimiter), source);
-  const mark = decimalMarkOf(entries, delimiter);
+  const entries = extractEntries(parseLines(text, source, delimiter), source);
+  const mark = detectDecimalMark(entries, delimiter);
   const loads = new Map<string, number>();
   for (const { name, rate, place } of entries) {
     if (loads.has(name)) throw invalid(`${place}: ${name} is listed twice: keep one row for each partition`);
-    const load = numberOf(rate, mark);
+    const load = parseNumber(rate, mark);
     if (load > MAX_LOAD)
       throw invalid(`${place}: the rate ${rate} is above ${MAX_LOAD.toExponential()}: use a larger unit`);
     loads.set(name, load);
@@ -60,7 +60,7 @@ export function readLoads(text: string, source: string): Loads {
  * Parses the text as CSV with this delimiter.
  * @param sampled If given, only this many rows are read, and errors in them are ignored.
  */
-function linesOf(text: string, source: string, delimiter: string, sampled?: number): Line[] {
+function parseLines(text: string, source: string, delimiter: string, sampled?: number): Line[] {
   const lines: Line[] = [];
   try {
     parse(text, {
@@ -98,7 +98,7 @@ function isData(line: Line): boolean {
  * Returns the partition and the rate of each data row. Rows above the header, or above the first row with
  * three cells, are skipped as a title.
  */
-function entriesOf(lines: readonly Line[], source: string): Entry[] {
+function extractEntries(lines: readonly Line[], source: string): Entry[] {
   const first = lines.find(isData);
   if (first === undefined)
     throw invalid(`${source} has no row with a topic, a partition and a rate, such as orders,0,1500`);
@@ -153,11 +153,11 @@ function plainColumns(first: Line): Columns {
  * Finds the decimal mark that fits all rates of the file. A rate such as `1,500` fits both marks, and is
  * accepted only if commas also separate the cells.
  */
-function decimalMarkOf(entries: readonly Entry[], delimiter: string): Mark {
+function detectDecimalMark(entries: readonly Entry[], delimiter: string): Mark {
   const misfit = (mark: Mark): Entry | undefined =>
-    entries.find(({ rate }) => Number.isNaN(numberOf(rate, mark)));
+    entries.find(({ rate }) => Number.isNaN(parseNumber(rate, mark)));
   const bad = entries.find(
-    ({ rate }) => Number.isNaN(numberOf(rate, '.')) && Number.isNaN(numberOf(rate, ',')),
+    ({ rate }) => Number.isNaN(parseNumber(rate, '.')) && Number.isNaN(parseNumber(rate, ',')),
   );
   if (bad !== undefined)
     throw invalid(`${bad.place}: the rate ${quote(bad.rate)} must be a number of 0 or more, without a unit`);
@@ -176,7 +176,7 @@ function decimalMarkOf(entries: readonly Entry[], delimiter: string): Mark {
 }
 
 /** Parses a number with this decimal mark, or returns NaN. */
-function numberOf(text: string, mark: Mark): number {
+function parseNumber(text: string, mark: Mark): number {
   const plain = text.replaceAll(/(?<=\d)[\s'’](?=\d{3})/g, '');
   if (!NUMBERS[mark].test(plain)) return NaN;
   return Number(plain.replaceAll(mark === '.' ? ',' : '.', '').replace(',', '.'));

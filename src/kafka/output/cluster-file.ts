@@ -9,7 +9,7 @@ import { idProblem } from '../../command/names.ts';
 import { ascending, groupBy } from '../model.ts';
 import { DEFAULT_LOAD_TOLERANCE, measuresOf } from '../plan/load.ts';
 import type { Plan } from '../plan/plan.ts';
-import { brokerOf, cordonOf, policyOf, resourceOf, zonePolicyOf } from '../plan/planner.ts';
+import { toBroker, cordonOf, policyOf, resourceOf, zonePolicyOf } from '../plan/planner.ts';
 
 /**
  * The longest base of a generated name. It leaves room for a numeric suffix within the limit of 128
@@ -21,7 +21,7 @@ const MAX_STEM_CHARS = 120;
  * Converts the planned topics, as they are before the plan, to a cluster file. Labels keep Kafka's names. A
  * topic with several replication factors becomes one stream for each factor.
  */
-export function clusterFileOf(plan: Plan): object {
+export function toClusterFile(plan: Plan): object {
   const { brokers, scope, policy, loads, loadTolerance = DEFAULT_LOAD_TOLERANCE } = plan;
   const streamNames = validNames(scope.topics.map(({ name }) => name));
   const zoneNames = validNames([...new Set(brokers.racks.values())].sort());
@@ -67,7 +67,7 @@ export function clusterFileOf(plan: Plan): object {
   const rowOf = (id: number): Broker => {
     const rack = brokers.racks.get(id);
     return {
-      ...brokerOf(id, rack === undefined ? null : zoneNames.get(rack)!, brokers.removed.has(id)),
+      ...toBroker(id, rack === undefined ? null : zoneNames.get(rack)!, brokers.removed.has(id)),
       ...cordonOf(id, brokers),
       ...(rack !== undefined && { labels: { 'kafka.rack': rack } }),
       ...(!brokers.live.has(id) && { lifecycle: 'down', downSinceMs: 0 }),

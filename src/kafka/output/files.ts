@@ -2,10 +2,10 @@ import type { Partition, Replicas } from '../model.ts';
 import { inChunks } from '../plan/batches.ts';
 import type { Plan } from '../plan/plan.ts';
 import { DEFAULT_THROTTLE_BYTES, reversed, type Move, type Step, type Steps } from '../steps.ts';
-import { clusterFileOf } from './cluster-file.ts';
+import { toClusterFile } from './cluster-file.ts';
 import { electionJson, listsJson, reassignmentJson } from './json.ts';
 import { PLAN_JSON, planJson } from './plan-file.ts';
-import { scriptOf, type Launcher } from './script.ts';
+import { renderScript, type Launcher } from './script.ts';
 
 /**
  * The most steps for which files for Kafka's tools are written by default. Each batch adds four files, so a
@@ -29,26 +29,26 @@ export interface FileOptions {
  * Returns the text of each file by its name, with `run.sh` last. Kafka refuses an empty reassignment, so a plan
  * without changes has no `final.json`.
  */
-export function filesOf(plan: Plan, options: FileOptions = {}): Map<string, string> {
+export function renderFiles(plan: Plan, options: FileOptions = {}): Map<string, string> {
   const { throttleBytes = DEFAULT_THROTTLE_BYTES, batchFiles = false, launcher } = options;
   const stored: Steps = {
     throttleBytes,
     removed: [...plan.brokers.removed].sort((a, b) => a - b),
     demoted: [...plan.brokers.demoted].sort((a, b) => a - b),
-    steps: stepsOf(plan),
+    steps: buildSteps(plan),
     topics: new Map(plan.listing.topics.map(({ name, id }) => [name, id])),
   };
   const { steps } = stored;
   const files = new Map([
-    ['cluster.json', listsJson(clusterFileOf(plan))],
+    ['cluster.json', listsJson(toClusterFile(plan))],
     [PLAN_JSON, planJson(stored)],
-    ...(batchFiles || steps.length <= MOST_STEPS_WITH_FILES ? stepFilesOf(steps) : []),
+    ...(batchFiles || steps.length <= MOST_STEPS_WITH_FILES ? renderStepFiles(steps) : []),
   ]);
   if (plan.changes.length > 0) {
     files.set('final.json', reassignmentJson(plan.changes.map(({ partition, to }) => moveOf(partition, to))));
-    files.set('rollback.sh', scriptOf('rollback.sh', launcher));
+    files.set('rollback.sh', renderScript('rollback.sh', launcher));
   }
-  if (steps.length > 0) files.set('run.sh', scriptOf('run.sh', launcher));
+  if (steps.length > 0) files.set('run.sh', renderScript('run.sh', launcher));
   return files;
 }
 
@@ -56,7 +56,7 @@ export function filesOf(plan: Plan, options: FileOptions = {}): Map<string, stri
  * Returns the steps in running order: repairs, then elections, then the other batches. Elections come early
  * because they are quick.
  */
-function stepsOf({ batches, elections }: Plan): Step[] {
+function buildSteps({ batches, elections }: Plan): Step[] {
   const reassigning = batches.map(({ kind, changes }, i): Step => ({
     name: String(i + 1),
     kind,
@@ -75,7 +75,7 @@ function moveOf({ topic, partition, replicas }: Partition, to: Replicas): Move {
 }
 
 /** The files with which an operator runs the steps by hand. An election file names every partition of its batch. */
-function stepFilesOf(steps: readonly Step[]): (readonly [name: string, text: string])[] {
+function renderStepFiles(steps: readonly Step[]): (readonly [name: string, text: string])[] {
   const digits = Math.max(3, String(steps.filter(({ kind }) => kind !== 'election').length).length);
   return steps.flatMap(({ name, kind, moves }): [string, string][] => {
     const number = name.replace('elect-', '').padStart(digits, '0');

@@ -5,7 +5,7 @@ export type Launcher = readonly [node: string, main: string];
  * Returns `run.sh` or `rollback.sh`, which call `evenkeel kafka run`. They prefer the evenkeel that made the plan, since
  * one that was started through npx is not on the PATH.
  */
-export function scriptOf(file: 'run.sh' | 'rollback.sh', launcher: Launcher | undefined): string {
+export function renderScript(file: 'run.sh' | 'rollback.sh', launcher: Launcher | undefined): string {
   const isRollback = file === 'rollback.sh';
   const [node, main] = launcher?.map((path) => `'${path.replaceAll("'", String.raw`'\''`)}'`) ?? [];
   const own = `if [ -x ${node} ] && [ -f ${main} ]; then exec ${node} ${main} "$@"; fi\n`;

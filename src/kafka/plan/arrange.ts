@@ -70,15 +70,17 @@ export function arrange(
   const demotes = brokers.demoted.size > 0;
   const start = [...movable].map(([partition, factor]) =>
     withMeasures(
-      demotes ? demotedRowOf(partition, brokers, only === 'leaders') : rowOf(partition, factor),
+      demotes ? toDemotionRow(partition, brokers, only === 'leaders') : toRow(partition, factor),
       measuresOf(partition, measured),
     ),
   );
-  const ways = { all: levelEverything, leaders: levelLeaders, remove: replaceRemoved };
+  const ways = { all: balanceEverything, leaders: balanceLeaders, remove: replaceRemoved };
   const placed = ways[demotes ? 'leaders' : (only ?? 'all')](start, setting);
   const { loads, loadTolerance = DEFAULT_LOAD_TOLERANCE } = measured;
   const replicas =
-    loads === undefined ? placed.replicas : levelLoad(start, placed.replicas, { ...setting, loadTolerance });
+    loads === undefined
+      ? placed.replicas
+      : balanceLoad(start, placed.replicas, { ...setting, loadTolerance });
   const needed = placed.gain?.without;
   return {
     places: partitions.map((partition, i) => ({
@@ -110,14 +112,14 @@ export function arrange(
 export function fixedRows(
   partitions: readonly Partition[],
   { targets }: Brokers,
-  levelled: ReadonlySet<string> = new Set(),
+  balanced: ReadonlySet<string> = new Set(),
   measured: Measured = {},
 ): Row[] {
   const isTarget = new Set(targets);
   return partitions.flatMap((partition) => {
     const { topic, replicas: all } = partition;
     const replicas = all.filter((id) => isTarget.has(id));
-    const group = levelled.has(topic) ? topic : OTHER_TOPICS;
+    const group = balanced.has(topic) ? topic : OTHER_TOPICS;
     return isTarget.has(all[0]!)
       ? [
           {
@@ -136,7 +138,7 @@ export function fixedRows(
  * Converts a movable partition to a row for the planner. A reassignment waits for every replica that stays,
  * so all count as in sync. Only a lower factor marks the lagging replicas, so that those are dropped.
  */
-function rowOf({ topic, replicas, state }: Partition, factor: number): Row {
+function toRow({ topic, replicas, state }: Partition, factor: number): Row {
   if (state === null || factor >= replicas.length) return { group: topic, factor, replicas };
   const inSync = replicas.filter((id, i) => i === 0 || state.isr.includes(id));
   return { group: topic, factor, replicas, inSync };
@@ -156,31 +158,35 @@ function keepingInSync({ replicas, state }: Partition, to: Replicas, { removed }
  * Converts a partition to a row for `--demote`, with only the replicas that can lead at once. A demoted
  * leader stays first, so that the planner favours none of the others.
  */
-function demotedRowOf({ topic, replicas, state }: Partition, { demoted }: Brokers, levelsAll: boolean): Row {
+function toDemotionRow(
+  { topic, replicas, state }: Partition,
+  { demoted }: Brokers,
+  balancesAll: boolean,
+): Row {
   const able = replicas.filter((id, i) => (demoted.has(id) ? i === 0 : (state?.isr.includes(id) ?? true)));
-  const stays = !levelsAll && able[0] === replicas[0] && !demoted.has(replicas[0]!);
+  const stays = !balancesAll && able[0] === replicas[0] && !demoted.has(replicas[0]!);
   return { group: topic, factor: 1, replicas: able, ...(stays && { pin: FIXED }) };
 }
 
-function levelEverything(rows: readonly Row[], setting: Setting): Placed {
+function balanceEverything(rows: readonly Row[], setting: Setting): Placed {
   const mixed = mixedTopics([...rows, ...setting.fixed]);
-  if (mixed.size === 0) return levelAll(rows, setting);
+  if (mixed.size === 0) return balanceRows(rows, setting);
   const { copyBudget, copyBudgetBytes, sizeTolerance } = setting.spending;
   if (copyBudget === undefined && copyBudgetBytes === undefined)
-    return levelMixed(rows, mixed, setting, sizeTolerance === undefined ? MOST_ROUNDS : 1);
+    return balanceMixed(rows, mixed, setting, sizeTolerance === undefined ? MOST_ROUNDS : 1);
   // Pinning a leader may force a copy that the budget would not count. So with a budget, copies are placed
   // first and leaders afterwards.
-  const { gain: _ofParts, ...copied } = levelAll(rows, setting);
-  const { replicas } = levelLeaders(withReplicas(rows, copied), setting);
+  const { gain: _ofParts, ...copied } = balanceRows(rows, setting);
+  const { replicas } = balanceLeaders(withReplicas(rows, copied), setting);
   return { ...copied, replicas, minimumLeaderMoves: null, copiesLowerBound: 0 };
 }
 
-function levelAll(rows: readonly Row[], { brokers, policy, spending, fixed }: Setting): Placed {
+function balanceRows(rows: readonly Row[], { brokers, policy, spending, fixed }: Setting): Placed {
   return place([...rows, ...fixed], brokers, policy, spending);
 }
 
 /** Chooses each leader that is not pinned among the replicas that its partition has. */
-function levelLeaders(rows: readonly Row[], { brokers, policy, fixed }: Setting): Placed {
+function balanceLeaders(rows: readonly Row[], { brokers, policy, fixed }: Setting): Placed {
   const pin = { leader: false, copies: true };
   // With a factor of 1, each topic is a single resource, and the planner weighs only its leaders.
   const leaders = [
@@ -198,7 +204,7 @@ function levelLeaders(rows: readonly Row[], { brokers, policy, fixed }: Setting)
  * first, and pinned while the copies are placed. Both steps repeat until nothing moves, so that a second plan
  * from the result is empty.
  */
-function levelMixed(
+function balanceMixed(
   rows: readonly Row[],
   mixed: ReadonlySet<string>,
   setting: Setting,
@@ -215,13 +221,13 @@ function levelMixed(
     const inSync = ledBy(leader, row.inSync ?? row.replicas);
     return { ...row, replicas: ledBy(leader, row.replicas), inSync, pin: { leader: true, copies: false } };
   });
-  const placed = levelAll(pinned, setting);
+  const placed = balanceRows(pinned, setting);
   const isSame = (a: Replicas, b: Replicas): boolean =>
     a[0] === b[0] && isSameOrder(ascending(a), ascending(b));
   const isStable = rounds === 1 || rows.every((row, i) => isSame(row.replicas, placed.replicas[i]!));
   const { replicas, tooFull } = isStable
     ? placed
-    : levelMixed(withReplicas(rows, placed), mixed, setting, rounds - 1);
+    : balanceMixed(withReplicas(rows, placed), mixed, setting, rounds - 1);
   return { replicas, tooFull, minimumLeaderMoves, copiesLowerBound: 0 };
 }
 
@@ -243,13 +249,13 @@ function replaceRemoved(rows: readonly Row[], setting: Setting): Placed {
       pin: { leader: kept.length > 0, copies: true },
     };
   });
-  const { replicas: sets } = levelAll(short, setting);
+  const { replicas: sets } = balanceRows(short, setting);
   // A removed leader stays first in its row, so that the planner favours none of the other replicas.
   const whole = rows.map((row, i): Row => {
     const leader = row.replicas[0]!;
     return { ...row, replicas: ledBy(leader, sets[i]!), ...(!removed.includes(leader) && { pin: FIXED }) };
   });
-  const placed = levelLeaders(whole, setting);
+  const placed = balanceLeaders(whole, setting);
   return { ...placed, replicas: placed.replicas.map((replicas) => without(replicas, removed)) };
 }
 
@@ -257,7 +263,7 @@ function replaceRemoved(rows: readonly Row[], setting: Setting): Placed {
  * Exchanges preferred leaders until the brokers' loads are balanced. Each topic counts as one resource, even
  * if its partitions differ in their factor.
  */
-function levelLoad(
+function balanceLoad(
   start: readonly Row[],
   arranged: readonly Replicas[],
   { brokers, fixed, loadTolerance }: Setting & { readonly loadTolerance: number },

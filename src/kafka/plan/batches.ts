@@ -43,7 +43,11 @@ export interface BatchLimits {
 }
 
 /** Divides changes into batches: first all repairs, then the drains, and then the moves for balance. */
-export function batchesOf(changes: readonly Change[], brokers: Brokers, limits: BatchLimits): Batch[] {
+export function divideIntoBatches(
+  changes: readonly Change[],
+  brokers: Brokers,
+  limits: BatchLimits,
+): Batch[] {
   const groups = groupBy(changes, (change) => `${needOf(change, brokers)} ${kindOf(change, brokers)}`);
   return NEEDS.flatMap((need) =>
     KINDS.flatMap((kind) => {
@@ -85,7 +89,7 @@ function inPhases(changes: readonly Change[], need: Batch['need'], limits: Batch
   };
   const batches: Change[][] = [];
   for (const [, phase] of [...groupBy(changes, phaseOf)].sort(([a], [b]) => a - b)) {
-    for (const batch of packed(batches.pop() ?? [], phase, limits)) batches.push(batch);
+    for (const batch of packFirstFit(batches.pop() ?? [], phase, limits)) batches.push(batch);
   }
   return batches;
 }
@@ -104,7 +108,7 @@ class Usage {
  * all later ones.
  * @param begun The changes that are already in the first batch.
  */
-function packed(begun: readonly Change[], changes: readonly Change[], limits: BatchLimits): Change[][] {
+function packFirstFit(begun: readonly Change[], changes: readonly Change[], limits: BatchLimits): Change[][] {
   const {
     maxMovesPerBroker = DEFAULT_MOVES_PER_BROKER,
     maxBytesPerBroker = DEFAULT_BYTES_PER_BROKER,
@@ -126,7 +130,7 @@ function packed(begun: readonly Change[], changes: readonly Change[], limits: Ba
   });
   const queue = [...begun.map(sized), ...changes.map(sized).sort((a, b) => a.size - b.size)];
   queue.forEach(({ change, size }, i) => {
-    const shares = sharesOf(change, size, usageOf);
+    const shares = splitByBroker(change, size, usageOf);
     let at = 0;
     if (i >= begun.length) {
       for (const { usage, bytes } of shares) {
@@ -148,7 +152,7 @@ function packed(begun: readonly Change[], changes: readonly Change[], limits: Ba
  * Returns the bytes that each involved broker sends or receives for the change. New replicas fetch from the
  * leader, which may be the current or the preferred one when the batch runs, so both are charged.
  */
-function sharesOf(
+function splitByBroker(
   change: Change,
   size: number,
   usageOf: (id: number) => Usage,

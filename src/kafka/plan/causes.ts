@@ -16,7 +16,7 @@ export type Copies = Pick<Cost, 'copies' | 'bytes'>;
  * - `zones` puts a partition on more racks, and `levelling` is any other copy for balance. These two are
  *   optional.
  */
-export function causesOf(
+export function splitCopiesByCause(
   changes: readonly Change[],
   brokers: Brokers,
   sizes: Sizes | undefined,

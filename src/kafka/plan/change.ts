@@ -42,7 +42,7 @@ export function lacksSize(change: Change, sizes: Sizes | undefined): boolean {
   return sizes?.has(nameOf(change.partition)) === false && copiesOf(change) > 0;
 }
 
-export function costOf(changes: readonly Change[], sizes: Sizes | undefined): Cost {
+export function measureCost(changes: readonly Change[], sizes: Sizes | undefined): Cost {
   let copies = 0;
   let bytes = 0;
   let leaderChanges = 0;

@@ -13,7 +13,7 @@ export function orderFollowers(free: readonly number[][], fixed: readonly Replic
   const failover = new Failover();
   for (const lists of [free, fixed]) for (const list of lists) failover.count(list);
   for (const [leader, own] of groupBy(free, (list) => list[0]!))
-    new Successors(own, failover.leadersWithout(leader)).level();
+    new Successors(own, failover.leadersWithout(leader)).balance();
 }
 
 /** A broker that may take over partitions when one particular leader fails. */
@@ -49,7 +49,7 @@ class Successors {
     for (const list of lists) if (list.length > 2) listsOf(this.#broker(list[1]!)).add(list);
   }
 
-  level(): void {
+  balance(): void {
     for (let hasMoved = true; hasMoved;) {
       hasMoved = false;
       // Within a round, the brokers that a failed search has reached stay marked. They cannot help a giver

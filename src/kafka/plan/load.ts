@@ -1,4 +1,4 @@
-import { limitOf, loadLevels } from '../../../placement/layout/index.ts';
+import { toleranceToRatio, measureLoadRatios } from '../../../placement/layout/index.ts';
 import {
   DEFAULT_POLICY,
   MAX_SIZE_BYTES,
@@ -8,7 +8,7 @@ import {
 } from '../../../placement/model/index.ts';
 import { nameOf, type Loads, type Note, type Partition, type Sizes } from '../model.ts';
 import { invalid, noteOn } from '../words.ts';
-import { brokerOf, resourceOf } from './planner.ts';
+import { toBroker, resourceOf } from './planner.ts';
 
 /** How far a broker's load may be above its bound by default, in percent. */
 export const DEFAULT_LOAD_TOLERANCE = 5;
@@ -51,7 +51,7 @@ export function checkLoads(partitions: readonly Partition[], loads: Loads): void
  * Sums the load on each preferred leader, and compares the brokers in `among`. Returns `null` if no loads
  * were given.
  */
-export function loadOf(
+export function measureLoad(
   partitions: readonly Partition[],
   among: readonly number[],
   { loads, loadTolerance = DEFAULT_LOAD_TOLERANCE }: Measured,
@@ -60,8 +60,8 @@ export function loadOf(
   const names = partitions.map(nameOf);
   const resource = resourceOf('all', partitions.length, 1);
   const ids = new Set([...among, ...partitions.map(({ replicas }) => replicas[0]!)]);
-  const levels = loadLevels({
-    brokers: [...ids].map((id) => brokerOf(id, null, !among.includes(id))),
+  const ratios = measureLoadRatios({
+    brokers: [...ids].map((id) => toBroker(id, null, !among.includes(id))),
     resources: [resource],
     assignments: partitions.map(({ replicas }, i) => ({
       shard: shardKey(resource, i),
@@ -70,12 +70,12 @@ export function loadOf(
     })),
     policy: { ...DEFAULT_POLICY, loadTolerance },
   });
-  if (levels === null) return null;
+  if (ratios === null) return null;
   const listed = new Set(names);
-  const above = levels.brokers.filter(({ ratio }) => (ratio ?? 0) > limitOf(loadTolerance));
+  const above = ratios.brokers.filter(({ ratio }) => (ratio ?? 0) > toleranceToRatio(loadTolerance));
   return {
-    byBroker: new Map(levels.brokers.map(({ broker, load }) => [Number(broker), load])),
-    ratio: Math.round(1_000 * levels.busiest.ratio) / 1_000,
+    byBroker: new Map(ratios.brokers.map(({ broker, load }) => [Number(broker), load])),
+    ratio: Math.round(1_000 * ratios.busiest.ratio) / 1_000,
     notes: [
       ...noteOn(
         'loads_missing',
@@ -90,7 +90,7 @@ export function loadOf(
       ...noteOn(
         'hot_partition',
         "these partitions have more load than a broker's share, under any leader",
-        levels.tooHot.map(({ shard }) => names[splitShard(shard).number]!),
+        ratios.tooHot.map(({ shard }) => names[splitShard(shard).number]!),
       ),
       ...noteOn(
         'load_uneven',

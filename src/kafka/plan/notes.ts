@@ -10,7 +10,7 @@ import type { Plan } from './plan.ts';
 const OFFSETS_TOPIC = '__consumer_offsets';
 
 /** Returns what the operator should know about a plan and its input. */
-export function notesOf(plan: Plan, all: readonly Partition[], after: Levels): Note[] {
+export function collectNotes(plan: Plan, all: readonly Partition[], after: Levels): Note[] {
   const { listing, scope } = plan;
   return [
     ...listing.notes,

@@ -13,12 +13,12 @@ import {
 } from '../model.ts';
 import { invalid, listed } from '../words.ts';
 import { arrange, type Arrangement } from './arrange.ts';
-import { batchesOf, type Batch, type BatchLimits } from './batches.ts';
+import { divideIntoBatches, type Batch, type BatchLimits } from './batches.ts';
 import { lacksSize, type Change } from './change.ts';
 import { orderFollowers } from './followers.ts';
 import { checkLoads, type Measured } from './load.ts';
 import { policyOf, type Spending } from './planner.ts';
-import { scopeOf, type Scope, type ScopeOptions } from './scope.ts';
+import { decideScope, type Scope, type ScopeOptions } from './scope.ts';
 import { checkCapacityOptions, checkedDiskUse, type CapacityOptions, type DiskUse } from './capacity.ts';
 import type { RackOptions } from '../racks.ts';
 
@@ -63,7 +63,7 @@ export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions
 export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   const { zonePolicy: policy = 'zone', only } = options;
   const brokers = brokersToPlanOn(listing, options);
-  const scope = scopeOf(listing, brokers, options);
+  const scope = decideScope(listing, brokers, options);
   const all = listing.topics.flatMap(({ partitions }) => partitions);
   const { sizes, loads, loadTolerance } = options;
   checkOptions(options);
@@ -78,7 +78,7 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   );
   checkBudgetIsKnown(changes, options);
   const changed = new Set(changes.map(({ partition }) => partition));
-  const batches = batchesOf(changes, brokers, options);
+  const batches = divideIntoBatches(changes, brokers, options);
   const other = policy === 'zone' ? 'broker' : 'zone';
   const hasTrade = only !== 'leaders' && brokers.demoted.size === 0 && hasUnevenRacks(brokers);
   const { places: _places, ...findings } = arrangement;

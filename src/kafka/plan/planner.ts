@@ -63,7 +63,7 @@ export function place(
   policy: RackPolicy,
   spending: Spending = {},
 ): Placed {
-  const { snapshot, pins, indexOf } = inputOf(rows, brokers, policy);
+  const { snapshot, pins, indexOf } = buildInput(rows, brokers, policy);
   const made = layout({ ...snapshot, policy: { ...snapshot.policy, ...policyOf(spending) } }, undefined, {
     pins,
     evenZones: true,
@@ -104,7 +104,7 @@ export function placeByLoad(
   brokers: Brokers,
   { loadTolerance, present }: { readonly loadTolerance: number; readonly present: readonly number[] },
 ): number[] {
-  const { snapshot, pins, indexOf } = inputOf(rows, brokers, 'broker');
+  const { snapshot, pins, indexOf } = buildInput(rows, brokers, 'broker');
   const assignments = snapshot.assignments.map((row): Assignment => {
     const { shard, leader, replicas } = row;
     const today = String(present[indexOf(shard)] ?? leader);
@@ -125,7 +125,7 @@ export function placeByLoad(
  * Converts rows to the planner's input. The returned `indexOf` gives the index of the row that a shard stands
  * for.
  */
-function inputOf(
+function buildInput(
   rows: readonly Row[],
   brokers: Brokers,
   policy: RackPolicy,
@@ -145,14 +145,14 @@ function inputOf(
       const { replicas, inSync = replicas, pin } = rows[i]!;
       const shard = shardKey(resource, number);
       for (const id of replicas) ids.add(id);
-      if (replicas.length > 0) assignments.push(withMeasures(assignmentOf(shard, replicas, inSync), rows[i]));
+      if (replicas.length > 0) assignments.push(withMeasures(toAssignment(shard, replicas, inSync), rows[i]));
       if (pin !== undefined) pins.set(shard, pin);
     });
   }
   const snapshot: PlacementSnapshot = {
     nowMs: 0,
     brokers: [...ids].map((id) => ({
-      ...brokerOf(id, brokers.racks.get(id) ?? null, !brokers.targets.includes(id)),
+      ...toBroker(id, brokers.racks.get(id) ?? null, !brokers.targets.includes(id)),
       ...cordonOf(id, brokers),
     })),
     resources,
@@ -181,7 +181,7 @@ export function resourceOf(name: string, shards: number, replicationFactor: numb
   return { kind: 'stream', name, shards, replicationFactor, durable: true, zonePolicy: null, labels: {} };
 }
 
-export function brokerOf(id: number, zone: string | null, drain: boolean): Broker {
+export function toBroker(id: number, zone: string | null, drain: boolean): Broker {
   return {
     id: String(id),
     zone,
@@ -201,7 +201,7 @@ export function cordonOf(id: number, { broken }: Brokers): Pick<Broker, 'cordon'
   return reason === undefined ? {} : { cordon: { untilMs: Number.MAX_SAFE_INTEGER, reason } };
 }
 
-function assignmentOf(shard: string, replicas: Replicas, inSync: Replicas): Assignment {
+function toAssignment(shard: string, replicas: Replicas, inSync: Replicas): Assignment {
   const ids = replicas.map(String);
   return {
     shard,

@@ -41,7 +41,7 @@ export interface Scope {
  * Decides which partitions may change. The others stay as they are, and count as load on their brokers.
  * @throws EvenkeelError `invalid_argument` if Kafka could not run the plan, or the plan would stop producers
  */
-export function scopeOf(listing: Listing, brokers: Brokers, options: ScopeOptions): Scope {
+export function decideScope(listing: Listing, brokers: Brokers, options: ScopeOptions): Scope {
   const all = listing.topics;
   checkOptions(options, brokers);
   const chosen = chosenTopics(all, options);

@@ -1,16 +1,16 @@
 import { raisedLosses, worstLoss, type ZoneRisk } from '../../../placement/model/index.ts';
 import type { CopyCause } from '../../../placement/model/index.ts';
-import { levelsOf, type BrokerLevels, type Levels } from '../levels.ts';
+import { measureBalance, type BrokerLevels, type Levels } from '../levels.ts';
 import type { Note, Partition, RackPolicy } from '../model.ts';
 import type { NeededOnly } from './arrange.ts';
 import type { Batch } from './batches.ts';
-import { causesOf, type Copies } from './causes.ts';
-import { afterChange, costOf, type Change, type Cost } from './change.ts';
-import { loadOf, type KafkaLoad } from './load.ts';
-import { notesOf } from './notes.ts';
+import { splitCopiesByCause, type Copies } from './causes.ts';
+import { afterChange, measureCost, type Change, type Cost } from './change.ts';
+import { measureLoad, type KafkaLoad } from './load.ts';
+import { collectNotes } from './notes.ts';
 import type { Plan } from './plan.ts';
 import { growthNotes } from './capacity.ts';
-import { rackLossesOf, rackLossNotes, rackTradeOf, type RackFigures } from '../racks.ts';
+import { computeRackLosses, rackLossNotes, computeRackTrade, type RackFigures } from '../racks.ts';
 
 /** How balanced a cluster is. The topic spreads are those of the worst planned topic. */
 export interface Figures extends Pick<Levels, 'leaderSpread' | 'copySpread' | 'leaderSpreadAfterFailure'> {
@@ -82,19 +82,19 @@ export interface Summary extends RackFigures {
 }
 
 /** Computes the figures of a plan, before and after. */
-export function summaryOf(plan: Plan): Summary {
+export function summarisePlan(plan: Plan): Summary {
   const { listing, brokers, scope, sizes, changes, otherPolicy, deferred } = plan;
   const all = listing.topics.flatMap(({ partitions }) => partitions);
   const planned = new Set(scope.topics.map(({ name }) => name));
   const among = [...brokers.targets, ...brokers.removed, ...brokers.demoted];
-  const before = levelsOf(all, brokers, { sizes, among });
+  const before = measureBalance(all, brokers, { sizes, among });
   const atEnd = changed(all, changes);
-  const after = levelsOf(atEnd, brokers, { sizes });
-  const { rackLosses } = rackLossesOf(atEnd, plan);
+  const after = measureBalance(atEnd, brokers, { sizes });
+  const { rackLosses } = computeRackLosses(atEnd, plan);
   const priceOf = (policy: RackPolicy, cost: Cost, end: readonly Partition[]): Price => {
-    const losses = rackLossesOf(end, plan).rackLosses ?? [];
+    const losses = computeRackLosses(end, plan).rackLosses ?? [];
     const [rackRisk] = raisedLosses(rackLosses ?? [], losses);
-    const levels = end === atEnd ? after : levelsOf(end, brokers, { sizes });
+    const levels = end === atEnd ? after : measureBalance(end, brokers, { sizes });
     const copies = levels.brokers.filter(({ id }) => brokers.targets.includes(id)).map((row) => row.copies);
     return {
       policy,
@@ -106,18 +106,18 @@ export function summaryOf(plan: Plan): Summary {
       ...(rackRisk && { rackRisk }),
     };
   };
-  const cost = costOf(changes, sizes);
-  const loadBefore = loadOf(all, among, plan);
-  const loadAfter = loadBefore && loadOf(atEnd, brokers.targets, plan);
+  const cost = measureCost(changes, sizes);
+  const loadBefore = measureLoad(all, among, plan);
+  const loadAfter = loadBefore && measureLoad(atEnd, brokers.targets, plan);
   const carried = (load: KafkaLoad | null, id: number): Pick<Load, 'load'> =>
     load === null ? {} : { load: load.byBroker.get(id) ?? 0 };
-  const { rackLosses: rackLossesBefore } = rackLossesOf(all, plan);
-  const figuresBefore = figuresOf(before, planned, loadBefore);
+  const { rackLosses: rackLossesBefore } = computeRackLosses(all, plan);
+  const figuresBefore = computeFigures(before, planned, loadBefore);
   return {
     topics: listing.topics.length,
     partitions: all.length,
     before: figuresBefore,
-    after: figuresOf(after, planned, loadAfter),
+    after: computeFigures(after, planned, loadAfter),
     brokers: before.brokers.map(({ id, rack, live, leaders, copies, bytes }) => {
       const end = after.brokers.find((row) => row.id === id) ?? { leaders: 0, copies: 0, bytes: bytes && 0 };
       const disk = plan.disks.find((use) => use.id === id);
@@ -133,18 +133,18 @@ export function summaryOf(plan: Plan): Summary {
       };
     }),
     changes: cost,
-    causes: causesOf(changes, brokers, sizes),
+    causes: splitCopiesByCause(changes, brokers, sizes),
     neededOnly: plan.neededOnly,
     deferred:
       deferred === undefined
         ? null
         : { copies: deferred.copies, bytes: sizes === undefined ? null : deferred.bytes },
-    lowerBound: lowerBoundOf(plan, before, after),
+    lowerBound: computeLowerBound(plan, before, after),
     elections: plan.elections.length,
     batches: plan.batches.map((batch) => ({
       kind: batch.kind,
       need: batch.need,
-      ...costOf(batch.changes, sizes),
+      ...measureCost(batch.changes, sizes),
     })),
     zonePolicy: plan.policy,
     prices: plan.hasTrade
@@ -154,7 +154,7 @@ export function summaryOf(plan: Plan): Summary {
             ? [
                 priceOf(
                   otherPolicy.policy,
-                  costOf(otherPolicy.changes, sizes),
+                  measureCost(otherPolicy.changes, sizes),
                   changed(all, otherPolicy.changes),
                 ),
               ]
@@ -163,9 +163,9 @@ export function summaryOf(plan: Plan): Summary {
       : [],
     ...(rackLossesBefore && { rackLossesBefore }),
     ...(rackLosses && { rackLosses }),
-    ...rackTradeOf(atEnd, after, plan, plan.policy),
+    ...computeRackTrade(atEnd, after, plan, plan.policy),
     notes: [
-      ...notesOf(plan, all, after),
+      ...collectNotes(plan, all, after),
       ...rackLossNotes(rackLossesBefore, rackLosses),
       ...growthNotes(plan.disks, figuresBefore.fullestBytes ?? 0),
       ...(loadAfter?.notes ?? []),
@@ -179,7 +179,7 @@ function changed(all: readonly Partition[], changes: readonly Change[]): Partiti
   return all.map((each) => (changes[next]?.partition === each ? afterChange(changes[next++]!) : each));
 }
 
-function figuresOf(levels: Levels, planned: ReadonlySet<string>, load: KafkaLoad | null): Figures {
+function computeFigures(levels: Levels, planned: ReadonlySet<string>, load: KafkaLoad | null): Figures {
   const topics = levels.topics.filter(({ topic }) => planned.has(topic));
   return {
     topicLeaderSpread: topics.reduce((most, { leaderSpread }) => Math.max(most, leaderSpread), 0),
@@ -200,7 +200,7 @@ function figuresOf(levels: Levels, planned: ReadonlySet<string>, load: KafkaLoad
  * Returns the fewest leader changes and copies that any plan needs: the planner's bound, or a bound from
  * simple counting if that is higher.
  */
-function lowerBoundOf(plan: Plan, before: Levels, after: Levels): Summary['lowerBound'] {
+function computeLowerBound(plan: Plan, before: Levels, after: Levels): Summary['lowerBound'] {
   const { removed, demoted, targets } = plan.brokers;
   let leaderChanges = 0;
   let copies = 0;

@@ -6,7 +6,7 @@ import { without, type Topic } from '../model.ts';
 import { electionJson, reassignmentJson } from '../output/json.ts';
 import type { Move } from '../steps.ts';
 import type { Cluster, Rates, Reassignment } from './cluster.ts';
-import { explained, reasonOf, ToolFailure, unlessToolFailure, type ToolResult } from './failures.ts';
+import { explained, extractReason, ToolFailure, unlessToolFailure, type ToolResult } from './failures.ts';
 import { MAX_LIST_CHARS, type Tool, type Tools } from './tools.ts';
 import type { Workspace } from './workspace.ts';
 import type { Entity } from './settings.ts';
@@ -111,7 +111,7 @@ export class Admin {
    */
   async elect(moves: readonly Move[]): Promise<string> {
     const file = this.#workspace.request(electionJson(moves));
-    return reasonOf(
+    return extractReason(
       await this.#call('kafka-leader-election', [
         '--election-type',
         'preferred',

@@ -5,7 +5,14 @@ import { listed, noteOn } from '../words.ts';
 import { isDown, partitionIn, type Cluster } from './cluster.ts';
 import type { Context } from './context.ts';
 import { MOST_TRIES } from './pace.ts';
-import { causesOf, hasTopic, isCancelled, isRepair, warningsOfCancel, whyNotCancel } from './standing.ts';
+import {
+  describeCauses,
+  hasTopic,
+  isCancelled,
+  isRepair,
+  warningsOfCancel,
+  whyNotCancel,
+} from './standing.ts';
 import { tidy } from './tidy.ts';
 
 /** What `--cancel` has done. */
@@ -65,11 +72,11 @@ export async function cancelPlan(context: Context, first: Cluster): Promise<Canc
   let cluster = first;
   for (let round = 0; round < MOST_TRIES; round++) {
     const hasActed = await pace.retried(async (isFirstTry) =>
-      act(isFirstTry ? cluster : (cluster = await observer.look())),
+      act(isFirstTry ? cluster : (cluster = await observer.poll())),
     );
     if (!hasActed) break;
     if (round > 1) await pace.pause(round);
-    cluster = await pace.retried(() => observer.look());
+    cluster = await pace.retried(() => observer.poll());
   }
   const undone = [
     ...new Map([...asked, ...[...reordered].map((move) => [nameOf(move), move] as const)]).values(),
@@ -77,7 +84,7 @@ export async function cancelPlan(context: Context, first: Cluster): Promise<Canc
   cluster = await tidy(context, cluster, undone);
   const left = observer.inFlight(cluster);
   if (left.length > 0) {
-    const causes = causesOf(left, (move) => whyNot(move, cluster) ?? 'Kafka keeps them in flight');
+    const causes = describeCauses(left, (move) => whyNot(move, cluster) ?? 'Kafka keeps them in flight');
     throw new EvenkeelError('conflict', `cannot cancel some partitions: ${causes.join('; ')}`, {
       partitions: left.map(nameOf),
     });

@@ -13,7 +13,7 @@ import { topicOf } from './observer.ts';
  * How often the log directories are polled before a leftover counts. A broker deletes a replica only a moment
  * after the move has ended.
  */
-const MOST_LOOKS = 4;
+const MOST_POLLS = 4;
 
 type Goal = Pick<Steps, 'removed' | 'demoted'>;
 
@@ -90,16 +90,16 @@ async function readLogDirs(
   // A broker that is down cannot answer, so all brokers are asked then. The others may show that the listing
   // lacks topics.
   const filter = ids.some((id) => isDown(cluster, id)) ? {} : { brokers: ids };
-  for (let looks = 1; ; looks++) {
+  for (let polls = 1; ; polls++) {
     const logDirs = await admin.logDirs(filter);
     if (logDirs === null) return null;
     const isRead = !(logDirs instanceof ToolFailure);
     if (isRead && removed.every((id) => directoriesOf(id, logDirs).length === 0)) return logDirs;
-    if (looks === MOST_LOOKS) {
+    if (polls === MOST_POLLS) {
       if (isRead) checkUnlisted(removed, logDirs, cluster);
       return logDirs;
     }
-    await pace.pause(looks);
+    await pace.pause(polls);
   }
 }
 

@@ -66,7 +66,7 @@ export function unlessToolFailure(error: unknown): null {
  * @param hasReached Whether the cluster has answered an earlier call.
  */
 export function explained(result: ToolResult, hasReached: boolean): string {
-  const reason = reasonOf(result);
+  const reason = extractReason(result);
   const timeout = /Timeout|Timed out/.test(reason) ? (hasReached ? BROKER_SILENT : UNREACHABLE) : undefined;
   const cause = CAUSES.find(([sign]) => sign.test(reason))?.[1] ?? timeout;
   return cause === undefined ? reason : `${reason.replace(/\.$/, '')}. ${cause}`;
@@ -76,7 +76,7 @@ export function explained(result: ToolResult, hasReached: boolean): string {
  * Extracts the error message from a tool's output. The tools print errors on either stream, among log lines,
  * JSON and stack traces.
  */
-export function reasonOf({ stdout, stderr, ending }: ToolResult): string {
+export function extractReason({ stdout, stderr, ending }: ToolResult): string {
   const lines = `${stdout}\n${stderr}`
     .split(/\r?\n/)
     .filter(

@@ -10,7 +10,7 @@ import { flightOf } from './standing.ts';
  * How many polls in a row must lack a topic before it counts as missing, since a tool may fail silently. A
  * topic that is known to be deleted counts at once.
  */
-const LOOKS_TO_MISS = 3;
+const POLLS_TO_MISS = 3;
 
 /** Polls the cluster in full, and tells the operator about brokers that go down or come back. */
 export class Observer {
@@ -26,7 +26,7 @@ export class Observer {
   readonly #topics: Set<string>;
   /** The brokers of the moves, and all brokers that any poll has shown as live. */
   readonly #brokers: Set<number>;
-  #emptyLooks = 0;
+  #emptyPolls = 0;
   #down: readonly number[] = [];
   /** For each topic, how many polls in a row have lacked it. */
   readonly #misses = new Map<string, number>();
@@ -46,14 +46,14 @@ export class Observer {
    * @param wanted The topics that matter. Default: all.
    * @param justRead The reassignments, if the caller has just read them.
    */
-  async look(wanted?: readonly string[], justRead?: Cluster['moving']): Promise<Cluster> {
+  async poll(wanted?: readonly string[], justRead?: Cluster['moving']): Promise<Cluster> {
     const moving = justRead ?? (await this.#admin.reassignments());
     this.isInFlight = this.inFlight({ moving }).length > 0;
     const settings = await this.#admin.brokers();
     if (settings.brokers !== null) this.#compareBrokers(settings.brokers);
     const topics = await this.#admin.topics(wanted?.filter((name) => this.#topics.has(name)));
-    this.#emptyLooks = topics.size === 0 ? this.#emptyLooks + 1 : 0;
-    if (this.#emptyLooks > 0 && this.#emptyLooks < LOOKS_TO_MISS)
+    this.#emptyPolls = topics.size === 0 ? this.#emptyPolls + 1 : 0;
+    if (this.#emptyPolls > 0 && this.#emptyPolls < POLLS_TO_MISS)
       throw new ToolFailure('kafka-topics --describe', 'it lists no topic');
     const missing = (wanted ?? [...this.#topics]).filter(
       (name) => this.#topics.has(name) && !topics.has(name),
@@ -98,7 +98,7 @@ export class Observer {
       else this.#misses.set(name, (this.#misses.get(name) ?? 0) + 1);
     }
     const unseen = missing.filter((name) => this.#topics.has(name));
-    const fresh = unseen.filter((name) => this.#misses.get(name)! < LOOKS_TO_MISS);
+    const fresh = unseen.filter((name) => this.#misses.get(name)! < POLLS_TO_MISS);
     if (fresh.length > 0)
       throw new ToolFailure('kafka-topics --describe', `it does not list ${listed(fresh)}`);
     return { hidden: new Set(stored === null ? [] : unseen), unseen: new Set(unseen) };

@@ -2,7 +2,7 @@ import { bytesText } from '../../platform/text/byte-sizes.ts';
 import { ascending, groupBy } from '../model.ts';
 import { brokersText } from '../words.ts';
 import { RATES } from './settings.ts';
-import type { Rate } from './throttling.ts';
+import type { Rate } from './throttle-plan.ts';
 
 export const rateText = (bytes: number): string => `${bytesText(bytes)}/s`;
 

@@ -17,7 +17,7 @@ import { ByteMeter } from './progress.ts';
 import { RunRate } from './run-rate.ts';
 import { isList, type Claim } from './settings.ts';
 import { brokersInUse, partitionOf } from './sharing.ts';
-import { flightOf, hasTopic, standingOf, type PartitionStanding } from './standing.ts';
+import { flightOf, hasTopic, assessStanding, type PartitionStanding } from './standing.ts';
 import { StepRun } from './step.ts';
 import { Throttles } from './throttles.ts';
 import { tidy } from './tidy.ts';
@@ -25,7 +25,7 @@ import type { Tools } from './tools.ts';
 import { verdictOn, type RunResult } from './verdict.ts';
 import type { Workspace } from './workspace.ts';
 import { Traffic } from './traffic.ts';
-import type { Terms } from './throttling.ts';
+import type { Terms } from './throttle-plan.ts';
 
 export const DEFAULT_STALL_TIMEOUT_MS = 60 * 60_000;
 
@@ -112,7 +112,7 @@ export class Run {
       const context = this.#context;
       const { plan, options, outcomes, observer, pace, rate, noteOnce } = context;
       const steps = this.#chosenSteps();
-      const first = await this.#firstLook();
+      const first = await this.#firstPoll();
       await this.#survey(steps, first);
       const rejoined = steps.filter(({ moves }) => moves.some((move) => flightOf(move, first) !== null));
       const done = new Set(steps.filter(({ moves }) => moves.every((move) => this.#isFinished(move, first))));
@@ -124,7 +124,7 @@ export class Run {
       const arrived = [...outcomes].flatMap(([move, outcome]) =>
         outcome === 'moved' || outcome === 'found' ? [move] : [],
       );
-      const last = await tidy(context, seen ?? (await pace.retried(() => observer.look())), arrived);
+      const last = await tidy(context, seen ?? (await pace.retried(() => observer.poll())), arrived);
       const goal = options.step === undefined ? plan : { removed: [], demoted: [] };
       const result = verdictOn(context, last, await evidenceFor(goal, last, context));
       // After `--step`, the stored rate stays for the run of the next step.
@@ -136,7 +136,7 @@ export class Run {
   /** Cancels the moves of this plan that are in flight, in either direction, and removes its throttle. */
   cancel(): Promise<CancelResult> {
     return this.#tidily(async () => {
-      const { cancelled, notes } = await cancelPlan(this.#context, await this.#firstLook());
+      const { cancelled, notes } = await cancelPlan(this.#context, await this.#firstPoll());
       await this.#context.rate.forget();
       return { cancelled, notes: [...notes, ...this.#throttleLeft(this.#context.observer.last)] };
     });
@@ -156,11 +156,11 @@ export class Run {
    * Polls the cluster for the first time, and checks that it is the plan's cluster. The first call is not
    * retried, so that a wrong address or password fails at once.
    */
-  async #firstLook(): Promise<Cluster> {
+  async #firstPoll(): Promise<Cluster> {
     const { plan, admin, observer, pace, noteOnce } = this.#context;
     const moving = await admin.reassignments();
     const cluster = await pace.retried((isFirstTry) =>
-      observer.look(undefined, isFirstTry ? moving : undefined),
+      observer.poll(undefined, isFirstTry ? moving : undefined),
     );
     const names = [...plan.topics.keys()];
     if (cluster.hidden.size === 0 && !names.some((name) => hasTopic(cluster, name, plan))) {
@@ -180,7 +180,7 @@ export class Run {
     traffic.noteForeignLists(cluster, this.#claims);
     const moves = steps.flatMap((step) => (step.kind === 'election' ? [] : step.moves));
     const having = (...wanted: PartitionStanding[]): Move[] =>
-      moves.filter((move) => wanted.includes(standingOf(move, cluster, plan)));
+      moves.filter((move) => wanted.includes(assessStanding(move, cluster, plan)));
     const changed = having('changed').map(nameOf);
     if (changed.length > 0 && options.keepGoing !== true)
       noteOnce(`the run will stop at partitions that have changed since the plan: ${listed(changed)}`);
@@ -281,14 +281,14 @@ export class Run {
     const observer = new Observer(admin, this.#context.plan, () => {});
     const throttles = new Throttles(admin, this.#terms);
     for (const isFirstTry of [true, false, false]) {
-      const cluster = await observer.look();
+      const cluster = await observer.poll();
       if (observer.isInFlight || !(await throttles.release(cluster, isFirstTry))) break;
     }
     return observer;
   }
 
   #isFinished(move: Move, cluster: Cluster): boolean {
-    const isDone = standingOf(move, cluster, this.#context.plan) === 'done';
+    const isDone = assessStanding(move, cluster, this.#context.plan) === 'done';
     return isDone && partitionIn(cluster, move)!.state!.leader === move.to[0];
   }
 }

@@ -16,7 +16,7 @@ const BELOW_MINIMUM =
  */
 export type PartitionStanding = 'pending' | 'moving' | 'done' | 'opposite' | 'gone' | 'changed';
 
-export function standingOf(move: Move, cluster: Cluster, plan: Pick<Steps, 'topics'>): PartitionStanding {
+export function assessStanding(move: Move, cluster: Cluster, plan: Pick<Steps, 'topics'>): PartitionStanding {
   const { from, to } = move;
   const present = partitionIn(cluster, move)?.replicas;
   if (present === undefined || !hasTopic(cluster, move.topic, plan)) return 'gone';
@@ -153,7 +153,7 @@ function whyLagging(move: Move, cluster: Cluster): string | null {
  * Groups moves by what blocks them, and returns a line for each cause. A cause that could make partitions
  * refuse writes names all of them.
  */
-export function causesOf(moves: readonly Move[], why: (move: Move) => string | null): string[] {
+export function describeCauses(moves: readonly Move[], why: (move: Move) => string | null): string[] {
   const byCause = new Map<string, string[]>();
   for (const move of moves) {
     const cause = why(move);

@@ -7,10 +7,10 @@ import type { Context, Outcome } from './context.ts';
 import { ToolFailure } from './failures.ts';
 import { Probes, type Waiting } from './probes.ts';
 import {
-  causesOf,
+  describeCauses,
   changeText,
   isRepair,
-  standingOf,
+  assessStanding,
   whyNotCancel,
   whyNotEnd,
   whyNotStart,
@@ -24,7 +24,7 @@ import { hiddenRateText } from './rate-text.ts';
  * How many polls in a row must show an unexpected change before it counts. A broker may learn of a change a
  * moment late.
  */
-const LOOKS_TO_BELIEVE = 3;
+const POLLS_TO_BELIEVE = 3;
 
 /**
  * Brings the partitions of one step to their targets. It decides again at each full poll, so a failed call is
@@ -58,32 +58,32 @@ export class StepRun {
    */
   async run(seen: Cluster | null, topics: readonly string[] | undefined): Promise<Cluster> {
     const { pace } = this.#context;
-    for (let looks = 0; ; looks++) {
+    for (let polls = 0; ; polls++) {
       const ended = await pace.retried(async (isFirstTry) => {
-        const cluster = (looks === 0 && isFirstTry ? seen : null) ?? (await this.#look(topics));
+        const cluster = (polls === 0 && isFirstTry ? seen : null) ?? (await this.#poll(topics));
         return cluster !== null && (await this.#advance(cluster)) ? cluster : null;
       });
       if (ended !== null) return ended;
-      await pace.pause(this.#waiting === null ? this.#submitter.repeats + this.#surprises - 1 : looks);
+      await pace.pause(this.#waiting === null ? this.#submitter.repeats + this.#surprises - 1 : polls);
     }
   }
 
   /**
    * Takes a full poll. While the step waits it probes first, and returns `null` if the probe finds no news.
    */
-  async #look(topics: readonly string[] | undefined): Promise<Cluster | null> {
+  async #poll(topics: readonly string[] | undefined): Promise<Cluster | null> {
     const waiting = this.#waiting;
     this.#waiting = null;
     const finding = waiting && (await this.#probes.next(waiting));
     if (waiting === null || finding?.isNews !== false)
-      return this.#context.observer.look(topics, finding?.isNews ? finding.moving : undefined);
+      return this.#context.observer.poll(topics, finding?.isNews ? finding.moving : undefined);
     const { inFlight, logDirs } = finding;
     this.#submitter.sawInFlight(inFlight ?? []);
     this.#waiting = {
       ...waiting,
       ...(inFlight && { inFlight, open: inFlight.length + waiting.blocked.length }),
     };
-    this.#watch.look({ ...this.#waiting, logDirs });
+    this.#watch.update({ ...this.#waiting, logDirs });
     return null;
   }
 
@@ -113,7 +113,7 @@ export class StepRun {
         moving,
         ready,
         obstacles,
-        isSure: isClear || this.#surprises >= LOOKS_TO_BELIEVE,
+        isSure: isClear || this.#surprises >= POLLS_TO_BELIEVE,
       });
     }
     return false;
@@ -134,9 +134,9 @@ export class StepRun {
     const moving = [...now.moving, ...copying];
     const active = new Set([...now.moving, ...now.ready]);
     const blocked = this.#step.moves.filter((move) => !this.#context.outcomes.has(move) && !active.has(move));
-    const faults = [...now.obstacles, ...causesOf(now.moving, (move) => whyNotEnd(move, cluster))];
+    const faults = [...now.obstacles, ...describeCauses(now.moving, (move) => whyNotEnd(move, cluster))];
     const waiting = { cluster, moving, blocked, faults, open: moving.length + blocked.length };
-    if (now.ready.length === 0) this.#watch.look(waiting);
+    if (now.ready.length === 0) this.#watch.update(waiting);
     if (now.isSure && (moving.length > 0 || now.obstacles.length > 0)) this.#waiting = waiting;
   }
 
@@ -162,11 +162,11 @@ export class StepRun {
   }
 
   /**
-   * Like `standingOf`, but a started move that is back at its start counts as `changed`. Somebody has
+   * Like `assessStanding`, but a started move that is back at its start counts as `changed`. Somebody has
    * cancelled it, and starting it again would overrule them.
    */
   #standingOf(move: Move, cluster: Cluster): PartitionStanding {
-    const standing = standingOf(move, cluster, this.#context.plan);
+    const standing = assessStanding(move, cluster, this.#context.plan);
     return standing === 'pending' && this.#submitter.started.has(move) ? 'changed' : standing;
   }
 
@@ -188,7 +188,7 @@ export class StepRun {
     // An election step skips changed partitions. It moves no replica, so the rest of the plan does not depend
     // on it.
     const skips = this.#step.kind === 'election';
-    if (this.#surprises < LOOKS_TO_BELIEVE && !skips) return false;
+    if (this.#surprises < POLLS_TO_BELIEVE && !skips) return false;
     const [first, ...others] = changed;
     const more = others.length === 0 ? '' : `. These differ too: ${listed(others.map(nameOf))}`;
     const text = `somebody has changed or cancelled a partition: ${changeText(first!, cluster)}${more}`;
@@ -209,7 +209,7 @@ export class StepRun {
   }
 
   #hasMovesInFlight(cluster: Cluster): boolean {
-    return this.#step.moves.some((move) => standingOf(move, cluster, this.#context.plan) === 'moving');
+    return this.#step.moves.some((move) => assessStanding(move, cluster, this.#context.plan) === 'moving');
   }
 
   /** Returns what keeps the moves from starting. */
@@ -218,7 +218,7 @@ export class StepRun {
     const why = (move: Move): string | null =>
       (cluster.moving.has(nameOf(move)) ? whyNotCancel(move, cluster, options) : null) ??
       whyNotStart(move, cluster);
-    const causes = causesOf(waiting, why);
+    const causes = describeCauses(waiting, why);
     if (options.keepGoing === true) {
       for (const cause of causes.splice(0)) noteOnce(`skipping partitions, because ${cause}`);
       for (const move of waiting) if (why(move) !== null) this.#end(move, 'blocked');

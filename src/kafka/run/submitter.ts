@@ -6,7 +6,7 @@ import type { Cluster } from './cluster.ts';
 import type { Context, RatesInForce } from './context.ts';
 import { warningsOfCancel } from './standing.ts';
 import { brokersOf, foreignRateNotes, rateText } from './rate-text.ts';
-import type { Change, Rate, Throttling } from './throttling.ts';
+import type { Change, Rate, ThrottlePlan } from './throttle-plan.ts';
 
 /** The run stops after making the same call this often in a row without effect. */
 const MOST_CALLS_WITHOUT_EFFECT = 5;
@@ -108,7 +108,7 @@ export class Submitter {
     return pending.length > 0;
   }
 
-  #announce(pending: readonly Move[], moving: readonly Move[], throttling: Throttling): void {
+  #announce(pending: readonly Move[], moving: readonly Move[], throttling: ThrottlePlan): void {
     const context = this.#context;
     const { limits, repairs, changes, slowRepairs } = throttling;
     const moves = [...moving, ...pending];

@@ -17,7 +17,7 @@ import {
   type Entity,
 } from './settings.ts';
 import { brokersInUse, partitionOf } from './sharing.ts';
-import { throttlingFor, type Change, type Terms, type Throttling } from './throttling.ts';
+import { planThrottles, type Change, type Terms, type ThrottlePlan } from './throttle-plan.ts';
 
 /**
  * Sets and removes the throttle of a run, and leaves the settings of others as it found them.
@@ -70,8 +70,8 @@ export class Throttles {
    * Compares the cluster's throttle settings with those that these moves need. The moves are in flight or
    * about to start.
    */
-  compare(moves: readonly Move[], cluster: Cluster): Throttling {
-    return throttlingFor(moves, cluster, this.#terms);
+  compare(moves: readonly Move[], cluster: Cluster): ThrottlePlan {
+    return planThrottles(moves, cluster, this.#terms);
   }
 
   /**

@@ -15,13 +15,13 @@ export async function tidy(context: Context, seen: Cluster, moves: readonly Move
   let cluster = seen;
   for (let round = 0; round < MOST_ROUNDS; round++) {
     const hasActed = await pace.retried(async (isFirstTry) => {
-      if (!isFirstTry) cluster = await observer.look();
+      if (!isFirstTry) cluster = await observer.poll();
       const hasReleased = !observer.isInFlight && (await throttles.release(cluster, round === 0));
       return (await elections.mend(moves, cluster)) || hasReleased;
     });
     if (!hasActed) break;
     if (round > 0) await pace.pause(round);
-    cluster = await pace.retried(() => observer.look());
+    cluster = await pace.retried(() => observer.poll());
   }
   return cluster;
 }

@@ -5,7 +5,7 @@ import { MAX_LIST_CHARS, type Tools } from './tools.ts';
 import { readLiveDescribe } from '../input/describe.ts';
 
 /** How often a new topic is polled for, since a broker may learn of a change a moment late. */
-const MOST_LOOKS = 3;
+const MOST_POLLS = 3;
 
 const patternOf = (name: string): string => name.replaceAll('.', '[.]');
 
@@ -47,7 +47,7 @@ export async function runTopicCommand(tools: Tools, args: readonly string[]): Pr
  * @throws EvenkeelError `unavailable` unless Kafka lists the topic with that number of partitions
  */
 export async function confirmTopic(tools: Tools, name: string, partitions: number): Promise<void> {
-  for (let looks = 0; looks < MOST_LOOKS; looks++) {
+  for (let polls = 0; polls < MOST_POLLS; polls++) {
     const { stdout } = await tools.run('kafka-topics', ['--describe', '--topic', patternOf(name)]);
     const topics = stdout.includes('PartitionCount')
       ? readLiveDescribe(stdout, 'kafka-topics --describe')

@@ -16,7 +16,7 @@ import {
   rateOn,
   receiversOf,
 } from './settings.ts';
-import type { Rate } from './throttling.ts';
+import type { Rate } from './throttle-plan.ts';
 import { sizeOf } from './progress.ts';
 
 /** A rate counts as used up once producers take this fraction of it. */
@@ -58,7 +58,7 @@ export class Traffic {
       for (const row of partitions) {
         const listedIn = (entries: Set<string>): number[] =>
           row.replicas.filter((id) => entries.has('*') || entries.has(`${row.partition}:${id}`));
-        const uses = usesOf(row, listedIn(leaders!), listedIn(followers!));
+        const uses = listRateUses(row, listedIn(leaders!), listedIn(followers!));
         if (uses.length > 0) this.foreignTopics.add(name);
         this.#foreignUses.push(...uses);
       }
@@ -137,7 +137,11 @@ export class Traffic {
 function usesOfMoves(moves: readonly Move[], cluster: Cluster): Use[] {
   return moves.flatMap((move) => {
     const [origin, receivers] = [originIn(cluster, move), receiversOf(move, cluster)];
-    return usesOf({ ...partitionIn(cluster, move)!, replicas: [...origin, ...receivers] }, origin, receivers);
+    return listRateUses(
+      { ...partitionIn(cluster, move)!, replicas: [...origin, ...receivers] },
+      origin,
+      receivers,
+    );
   });
 }
 
@@ -145,7 +149,7 @@ function usesOfMoves(moves: readonly Move[], cluster: Cluster): Use[] {
  * Returns the fetches of a partition that count against a rate. A throttled leader is charged for what it
  * sends to every follower, and a throttled follower for what it receives.
  */
-function usesOf(row: Partition, senders: Replicas, receivers: Replicas): Use[] {
+function listRateUses(row: Partition, senders: Replicas, receivers: Replicas): Use[] {
   const { leader } = row.state!;
   if (leader === null) return [];
   return row.replicas

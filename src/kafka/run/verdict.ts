@@ -5,7 +5,7 @@ import { listed, noteOn } from '../words.ts';
 import { partitionIn, type Cluster } from './cluster.ts';
 import type { Context, Outcome } from './context.ts';
 import type { Evidence } from './evidence.ts';
-import { standingOf } from './standing.ts';
+import { assessStanding } from './standing.ts';
 
 /** What a run has done, and what it saw at its end. */
 export interface RunResult {
@@ -34,7 +34,7 @@ export function verdictOn(
   const moves = (...wanted: Outcome[]): Move[] =>
     [...outcomes].flatMap(([move, outcome]) => (wanted.includes(outcome) ? [move] : []));
   const arrived = moves('moved', 'found');
-  const standings = new Map(arrived.map((move) => [move, standingOf(move, cluster, plan)]));
+  const standings = new Map(arrived.map((move) => [move, assessStanding(move, cluster, plan)]));
   const changedSince = arrived.filter((move) => !['done', 'gone'].includes(standings.get(move)!));
   const unelected = arrived.filter(
     (move) => standings.get(move) === 'done' && partitionIn(cluster, move)!.state!.leader !== move.to[0],

@@ -7,7 +7,7 @@ import type { Move, Step } from '../steps.ts';
 import { brokersText } from '../words.ts';
 import type { Context } from './context.ts';
 import type { Lag } from './progress.ts';
-import { causesOf } from './standing.ts';
+import { describeCauses } from './standing.ts';
 import type { Cluster } from './cluster.ts';
 
 /**
@@ -65,11 +65,11 @@ export class StepWatch {
    * Reports the progress and the obstacles that a poll shows.
    * @throws EvenkeelError `deadline_exceeded` if the step has stalled
    */
-  look({ cluster, moving, inFlight = moving, open, faults: known, logDirs }: Sight): void {
+  update({ cluster, moving, inFlight = moving, open, faults: known, logDirs }: Sight): void {
     const { clock, options, tell } = this.#context;
     const nowMs = clock.now();
     if (logDirs !== undefined) this.#logDirs = logDirs;
-    const faults = [...known, ...causesOf(moving, (move) => whyDiskFails(move, this.#logDirs))];
+    const faults = [...known, ...describeCauses(moving, (move) => whyDiskFails(move, this.#logDirs))];
     const situation = [open, ...faults].join();
     if (situation !== this.#situation.text) {
       this.#situation = { text: situation, sinceMs: nowMs };
@@ -173,5 +173,5 @@ function slowText(moving: readonly Move[], [furthest]: readonly Lag[]): string {
       ? 'Kafka has not ended the move'
       : `the copy to ${brokersText(gained)} has not ended`;
   };
-  return causesOf(moving, why).join('; ');
+  return describeCauses(moving, why).join('; ');
 }

@@ -31,14 +31,14 @@ export const RAFT_METRICS = [
     help: 'Terms in which this node has learned of a leader',
     follow({ node }, count) {
       let countedTerm = 0;
-      const look = (): void => {
+      const poll = (): void => {
         const { term, leaderId } = node.leadership();
         if (leaderId === null || term === countedTerm) return;
         countedTerm = term;
         count();
       };
-      look();
-      node.onLeadership(look);
+      poll();
+      node.onLeadership(poll);
     },
   }),
   gauge('raft_commit_index', 'Highest committed index known', ({ raft }) => raft.commitIndex),

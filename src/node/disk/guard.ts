@@ -6,16 +6,16 @@ import type { Logger } from '../../platform/logging/logger.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlNode } from '../control-node.ts';
 import type { DiskReport } from '../services.ts';
-import { DiskWatch, LOOK_EVERY_MS, type DiskStatus, type DiskWatchOptions } from './watch.ts';
+import { DiskWatch, POLL_EVERY_MS, type DiskStatus, type DiskWatchOptions } from './watch.ts';
 import { handOver, successors } from '../members/transfer.ts';
 
 /** How long a member's report of disk trouble counts, ms. The member repeats it after each poll. */
-const REPORT_MS = 3 * LOOK_EVERY_MS;
+const REPORT_MS = 3 * POLL_EVERY_MS;
 /**
  * A leader hands over once its own disk has been in trouble for this long, ms. One slow sync may show in two
  * polls. By then the others have reported too if their disks are no better.
  */
-const PATIENCE_MS = 2 * LOOK_EVERY_MS;
+const PATIENCE_MS = 2 * POLL_EVERY_MS;
 /** The pause after an attempt to hand over, ms. It is long because writes wait during each attempt. */
 const RETRY_MS = 30_000;
 /** How long sending a report may take, ms. */

@@ -8,7 +8,7 @@ import type { SyncTimes } from '../../platform/disk/sync-times.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 
 /** The time between two polls of the disk, ms. */
-export const LOOK_EVERY_MS = 1_000;
+export const POLL_EVERY_MS = 1_000;
 /** Time between two checks of all files of the store, ms. */
 const CHECK_EVERY_MS = 10 * 60_000;
 
@@ -83,7 +83,7 @@ export class DiskWatch {
 
   async #recheck(): Promise<void> {
     const { reserveBytes, syncs, slowMs, clock } = this.#options;
-    this.#timer.set(() => this.start(), LOOK_EVERY_MS);
+    this.#timer.set(() => this.start(), POLL_EVERY_MS);
     // The query may hang with the disk. Until it returns, the polls go on with the last answer.
     if (!this.#isAsking) await this.#askDisk();
     if (this.#stopped) return;

@@ -28,14 +28,14 @@ export function recordInHistory(node: ControlNode, event: GroupEvent, member: st
  */
 export function recordElections(node: ControlNode): () => void {
   let seenTerm = 0;
-  const look = (): void => {
+  const recordIfElected = (): void => {
     const { established, term } = node.leadership();
     if (!established || term === seenTerm) return;
     seenTerm = term;
     if (node.state.history.size > 0) recordInHistory(node, 'leader_elected', node.nodeId);
   };
-  look();
-  return node.onLeadership(look);
+  recordIfElected();
+  return node.onLeadership(recordIfElected);
 }
 
 /** Logs each change of the leader. */

@@ -38,7 +38,7 @@ const RETURN = { version: versionOf('returningMembers'), what: 'the return of a 
 
 /** The policy `rejoinLost: auto` takes a member back after it has waited this long, ms. */
 export const REJOIN_AFTER_MS = 60_000;
-const LOOK_FOR_LOST_EVERY_MS = 5_000;
+const POLL_FOR_LOST_EVERY_MS = 5_000;
 
 interface Parts {
   readonly node: ControlNode;
@@ -92,7 +92,7 @@ export function serveMembership(parts: Parts): void {
  */
 export function rejoinLostMembers(parts: Parts, logger: Logger): () => void {
   const { node, raft, clock, applicants } = parts;
-  const look = async (): Promise<void> => {
+  const rejoinIfDue = async (): Promise<void> => {
     const { members } = raft.status().configuration;
     const lost = applicants().find(
       ({ id, sinceMs }) => Object.hasOwn(members, id) && clock.now() - sinceMs >= REJOIN_AFTER_MS,
@@ -100,16 +100,16 @@ export function rejoinLostMembers(parts: Parts, logger: Logger): () => void {
     if (lost === undefined || node.state.policy.rejoinLost !== 'auto' || !raft.state.noopApplied) return;
     const { id } = lost;
     try {
-      await changeMembers(parts, { action: 'replace', id }, clock.now() + LOOK_FOR_LOST_EVERY_MS);
+      await changeMembers(parts, { action: 'replace', id }, clock.now() + POLL_FOR_LOST_EVERY_MS);
       logger.warn({ member: id }, 'took back a member that had lost its data directory');
     } catch (error) {
       logger.warn({ member: id, error: String(error) }, 'could not take back a member without its data');
     }
   };
-  let timer = clock.setTimeout(again, LOOK_FOR_LOST_EVERY_MS);
+  let timer = clock.setTimeout(again, POLL_FOR_LOST_EVERY_MS);
   function again(): void {
-    timer = clock.setTimeout(again, LOOK_FOR_LOST_EVERY_MS);
-    unawaited(look());
+    timer = clock.setTimeout(again, POLL_FOR_LOST_EVERY_MS);
+    unawaited(rejoinIfDue());
   }
   return () => clock.clearTimeout(timer);
 }
@@ -132,7 +132,7 @@ async function changeMembers(parts: Parts, change: MemberChange, expiresAt: numb
     // again, and must first wait as an applicant.
     const isNew = newcomers().includes(change.id) && status.configuration.learners.includes(change.id);
     const isRetry = change.action === 'replace' && isNew;
-    const wanted = isRetry ? null : changeOf(change, status, parts);
+    const wanted = isRetry ? null : decideChange(change, status, parts);
     const configuration =
       wanted === null ? status.configuration : await raft.changeConfiguration([wanted], expiresAt);
     if (wanted !== null) recordInHistory(parts.node, EVENTS[change.action], change.id, change.by);
@@ -150,7 +150,7 @@ async function changeMembers(parts: Parts, change: MemberChange, expiresAt: numb
  * Returns the change to the configuration; `null` if it is already so.
  * @throws EvenkeelError `not_found`, `refused` or `limit_exceeded`, with what to do
  */
-function changeOf(
+function decideChange(
   change: MemberChange,
   { configuration, progress, id: self }: RaftStatus,
   { node, applicants, runsAt }: Parts,
@@ -162,7 +162,7 @@ function changeOf(
   if (change.action === 'add') {
     const refusal = removed.includes(id) ? versionRefusal(RETURN, node.state.clusterVersion) : null;
     if (refusal !== null) throw refusal;
-    return additionOf(change, configuration, applicant);
+    return planAddition(change, configuration, applicant);
   }
   if (record === undefined) {
     if (change.action === 'remove' && removed.includes(id)) return null;
@@ -196,7 +196,7 @@ function changeOf(
   }
 }
 
-function additionOf(
+function planAddition(
   { id, address, promote }: Extract<MemberChange, { action: 'add' }>,
   configuration: Configuration,
   applicant: Applicant | undefined,

@@ -36,7 +36,7 @@ export function raiseWhenPossible(parts: Parts): VersionRise {
   const { node, clock } = parts;
   const backoff = new Backoff(BACKOFF);
   let timer: Timer | null = null;
-  let looking: Promise<void> | null = null;
+  let surveying: Promise<void> | null = null;
   let isStopped = false;
   const cancel = (): void => {
     if (timer !== null) clock.clearTimeout(timer);
@@ -49,23 +49,23 @@ export function raiseWhenPossible(parts: Parts): VersionRise {
       // A failure is ignored, since the next survey tries again.
       if (!(error instanceof EvenkeelError)) throw error;
     } finally {
-      looking = null;
+      surveying = null;
     }
-    if (!isStopped) timer = clock.setTimeout(() => unawaited(look()), backoff.next());
+    if (!isStopped) timer = clock.setTimeout(() => unawaited(surveyIfNeeded()), backoff.next());
   };
-  const look = async (): Promise<void> => {
-    if (!isStopped && !hasReached(node.state, CLUSTER_VERSIONS.max)) await (looking ??= survey());
+  const surveyIfNeeded = async (): Promise<void> => {
+    if (!isStopped && !hasReached(node.state, CLUSTER_VERSIONS.max)) await (surveying ??= survey());
   };
   const unsubscribe = node.onLeadership(({ established }) => {
     if (!established) return;
     backoff.reset();
-    unawaited(look());
+    unawaited(surveyIfNeeded());
   });
-  unawaited(look());
+  unawaited(surveyIfNeeded());
   return {
     async tried() {
-      await looking;
-      await look();
+      await surveying;
+      await surveyIfNeeded();
     },
     stop() {
       isStopped = true;

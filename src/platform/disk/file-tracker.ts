@@ -17,7 +17,7 @@ import { TablesInUse } from './leveldb-tables.ts';
  */
 const PAUSE_PER_LISTING = 200;
 
-interface Seen {
+interface Observation {
   readonly path: string;
   /** The inode number. No other file can get it while the process keeps this file open. */
   readonly inode: bigint;
@@ -32,8 +32,8 @@ export async function trackFiles(files: TrackedFiles): Promise<FileTracker> {
     return new LevelFileTracker(
       files,
       manifest,
-      await Promise.all(open.map(see)),
-      await seeNewestLog(files.store),
+      await Promise.all(open.map(observe)),
+      await observeNewestLog(files.store),
     );
   } catch (error) {
     throw diskError(error, `cannot read the files of ${files.store}`);
@@ -48,14 +48,14 @@ class LevelFileTracker implements FileTracker {
    */
   readonly #manifest: string;
   /** The files that stay open. None of them ever shrinks. */
-  readonly #open: Seen[];
+  readonly #open: Observation[];
   /** The log of LevelDB's recent writes. LevelDB begins a new one before it deletes the last. */
-  #log: Seen;
+  #log: Observation;
   readonly #tables: TablesInUse;
   #nextListingMs = 0;
   #search: Promise<string | null> | null = null;
 
-  constructor(files: TrackedFiles, manifest: string, open: Seen[], log: Seen) {
+  constructor(files: TrackedFiles, manifest: string, open: Observation[], log: Observation) {
     this.#files = files;
     this.#manifest = manifest;
     this.#tables = new TablesInUse(join(files.store, manifest));
@@ -81,7 +81,7 @@ class LevelFileTracker implements FileTracker {
 
   async #findReplaced(): Promise<string | null> {
     for (const [i, before] of this.#open.entries()) {
-      const now = await see(before.path);
+      const now = await observe(before.path);
       if (isReplaced(before, now)) return `${now.path} was replaced`;
       this.#open[i] = now;
     }
@@ -91,8 +91,8 @@ class LevelFileTracker implements FileTracker {
 
   async #findLostLog(): Promise<string | null> {
     const before = this.#log;
-    const now = await see(before.path).catch((error: unknown) => {
-      if (isMissing(error)) return seeNewestLog(this.#files.store, before.path);
+    const now = await observe(before.path).catch((error: unknown) => {
+      if (isMissing(error)) return observeNewestLog(this.#files.store, before.path);
       throw error;
     });
     if (now.path === before.path && isReplaced(before, now)) return `${now.path} was replaced`;
@@ -122,10 +122,10 @@ const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(co
  * Whether a file was replaced between two observations. Copying over a file keeps its inode, so a file that
  * has shrunk counts as replaced too.
  */
-const isReplaced = (before: Seen, now: Seen): boolean =>
+const isReplaced = (before: Observation, now: Observation): boolean =>
   now.inode !== before.inode || now.bytes < before.bytes;
 
-async function see(path: string): Promise<Seen> {
+async function observe(path: string): Promise<Observation> {
   const { ino, size } = await stat(path, { bigint: true });
   return { path, inode: ino, bytes: size };
 }
@@ -135,7 +135,7 @@ async function see(path: string): Promise<Seen> {
  *
  * @param atLeast - the path of a log that the store has had. If no later log exists, the error names this one as missing.
  */
-async function seeNewestLog(store: string, atLeast = join(store, '000000.log')): Promise<Seen> {
+async function observeNewestLog(store: string, atLeast = join(store, '000000.log')): Promise<Observation> {
   const newest = async (): Promise<string> =>
     (await readdir(store))
       .filter((name) => /^\d+\.log$/.test(name))
@@ -145,7 +145,7 @@ async function seeNewestLog(store: string, atLeast = join(store, '000000.log')):
   // until it stays the same.
   for (let path = await newest(); ;) {
     try {
-      return await see(path);
+      return await observe(path);
     } catch (error) {
       const next = await newest();
       if (next === path) throw error;

@@ -306,7 +306,9 @@ async function usedBytes(directory: string): Promise<number> {
 }
 
 async function sizeOfContent(directory: string): Promise<number> {
-  const sizes = await Promise.all((await readdir(directory)).map((name) => sizeOf(join(directory, name))));
+  const sizes = await Promise.all(
+    (await readdir(directory)).map((name) => measureSize(join(directory, name))),
+  );
   return sizes.reduce((sum, bytes) => sum + bytes, 0);
 }
 
@@ -314,7 +316,7 @@ async function sizeOfContent(directory: string): Promise<number> {
  * Returns the size of a file or directory, or 0 if it is gone or unreadable. LevelDB may delete a file at any
  * time, and only root may read the `lost+found` of a volume.
  */
-async function sizeOf(path: string): Promise<number> {
+async function measureSize(path: string): Promise<number> {
   try {
     const found = await stat(path);
     if (found.isDirectory()) return await sizeOfContent(path);

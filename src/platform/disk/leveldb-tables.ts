@@ -29,14 +29,14 @@ const CRC_MASK_DELTA = 0xa282ead8;
  */
 export async function findDamagedTable(directory: string): Promise<string | null> {
   for (const [name, bytes] of await readTables(directory)) {
-    const damage = await damageOf(directory, name, bytes);
+    const damage = await findDamage(directory, name, bytes);
     // If the store is open, LevelDB may have replaced the table meanwhile.
     if (damage !== null && (await readTables(directory)).has(name)) return damage;
   }
   return null;
 }
 
-async function damageOf(directory: string, name: string, bytes: number): Promise<string | null> {
+async function findDamage(directory: string, name: string, bytes: number): Promise<string | null> {
   const table = await readOrNull(join(directory, name));
   if (table === null) return `${name} is missing`;
   if (table.byteLength !== bytes) return `${name} has ${table.byteLength} bytes instead of ${bytes}`;

@@ -32,7 +32,7 @@ export function readPublicFile(path: string): string {
  */
 export function readPrivateFile(path: string): string {
   const file = read(path);
-  return secretOf(path, file, file.stats.uid === 0 && process.getuid?.() !== 0 ? 0o037 : 0o077);
+  return checkSecretMode(path, file, file.stats.uid === 0 && process.getuid?.() !== 0 ? 0o037 : 0o077);
 }
 
 /**
@@ -40,10 +40,14 @@ export function readPrivateFile(path: string): string {
  * @throws EvenkeelError `invalid_argument`
  */
 export function readTokenFile(path: string): string {
-  return secretOf(path, read(path), 0o037).trim();
+  return checkSecretMode(path, read(path), 0o037).trim();
 }
 
-function secretOf(path: string, { text, stats }: { text: string; stats: Stats }, forbidden: number): string {
+function checkSecretMode(
+  path: string,
+  { text, stats }: { text: string; stats: Stats },
+  forbidden: number,
+): string {
   if (process.platform === 'win32' || !stats.isFile() || (stats.mode & forbidden) === 0) return text;
   const mode = (stats.mode & 0o777).toString(8);
   const message = `other users have access to ${path} (mode ${mode}): run \`chmod 600 ${path}\``;

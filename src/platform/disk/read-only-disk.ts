@@ -44,7 +44,7 @@ async function openInMemory(disk: Disk, path: string, sizeBytes: number): Promis
 
 /** Opens a temporary copy of a store, because LevelDB changes files even when it only reads. */
 async function openCopy(disk: Disk, directory: string): Promise<KeyValueStore> {
-  const content = await contentOf(disk, directory);
+  const content = await readContent(disk, directory);
   const failures: string[] = [];
   // Several places are tried, because in a container with a read-only root only shared memory or the data
   // volume may be writable.
@@ -70,7 +70,7 @@ interface Content {
   readonly copied: ReadonlyMap<string, Uint8Array>;
 }
 
-async function contentOf(disk: Disk, directory: string): Promise<Content> {
+async function readContent(disk: Disk, directory: string): Promise<Content> {
   const tables = await readTables(directory);
   const linked: string[] = [];
   const copied = new Map<string, Uint8Array>();

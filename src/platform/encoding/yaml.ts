@@ -53,8 +53,8 @@ export function parseYaml(text: string, name: string, linesBefore = 0): YamlDocu
   Error.stackTraceLimit = 0;
   try {
     for (const document of composer.compose(limitedTokens(source, lines, placeAt), true)) {
-      const value = valueOf(document, source, placeAt);
-      if (value !== null) documents.push({ value, placeOf: (path) => placeAt(offsetOf(document, path)) });
+      const value = convertDocument(document, source, placeAt);
+      if (value !== null) documents.push({ value, placeOf: (path) => placeAt(findOffset(document, path)) });
     }
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
@@ -91,7 +91,7 @@ function* limitedTokens(
   yield* parser.end();
 }
 
-function valueOf(document: Yaml.Document, text: string, placeAt: PlaceAt): unknown {
+function convertDocument(document: Yaml.Document, text: string, placeAt: PlaceAt): unknown {
   const { isScalar, visit } = yamlPackage();
   const invalid = (offset: number | undefined, problem: string): Error =>
     new EvenkeelError('invalid_argument', `${placeAt(offset)}: not valid YAML: ${problem}`);
@@ -128,7 +128,7 @@ function problemText({ code, message, pos }: Yaml.YAMLError, text: string): stri
   return hasNoBreakSpace ? `${message}; replace the no-break space (U+00A0) with a space` : message;
 }
 
-function offsetOf(document: Yaml.Document, path: readonly PropertyKey[]): number | undefined {
+function findOffset(document: Yaml.Document, path: readonly PropertyKey[]): number | undefined {
   const { isMap, isNode, isScalar, isSeq } = yamlPackage();
   const last = path.at(-1);
   if (last === undefined) return document.contents?.range?.[0];
@@ -137,5 +137,5 @@ function offsetOf(document: Yaml.Document, path: readonly PropertyKey[]): number
   const node = isMap(parent)
     ? parent.items.find(({ key }) => isScalar(key) && key.value === last)?.key
     : isSeq(parent) && parent.get(last, true);
-  return isNode(node) ? node.range?.[0] : offsetOf(document, above);
+  return isNode(node) ? node.range?.[0] : findOffset(document, above);
 }

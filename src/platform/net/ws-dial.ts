@@ -40,7 +40,7 @@ export function connect(address: string, options: ConnectOptions): Promise<Conne
       fail({ why, handshake: 'refused', status: response.statusCode ?? 0, ...ofCertificate });
       socket.terminate();
     });
-    socket.on('error', (error) => fail(failureOf(error)));
+    socket.on('error', (error) => fail(explainFailure(error)));
     socket.once('open', () => {
       socket.removeAllListeners('error');
       if (upgrade === null) throw new Error('a WebSocket opened without an upgrade');
@@ -74,7 +74,7 @@ interface Failure {
   readonly cause?: string;
 }
 
-function failureOf(error: NodeJS.ErrnoException): Failure {
+function explainFailure(error: NodeJS.ErrnoException): Failure {
   const problem = error instanceof EvenkeelError ? error.message : certificateProblem(error.code);
   if (problem !== null) return { why: `its certificate ${problem}`, handshake: 'untrusted' };
   // OpenSSL reports these errors when the server answers a TLS handshake with plain HTTP.

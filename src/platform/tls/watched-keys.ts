@@ -17,7 +17,7 @@ import { messageOf } from '../thrown.ts';
  * The time between two polls of the files, in ms. Unlike inotify, polling follows the links that Kubernetes
  * swaps.
  */
-const LOOK_EVERY_MS = 1_000;
+const POLL_MS = 1_000;
 /** The log and the health check warn during this last part of a certificate's life. */
 const WARNING_PART = 0.1;
 const WARN_EVERY_MS = 3_600_000;
@@ -62,12 +62,12 @@ export class WatchedKeys implements RotatingKeys {
     this.#options = options;
     this.#version = version;
     this.#loaded = loaded;
-    this.#lookLater();
+    this.#schedulePoll();
   }
 
   /** @throws EvenkeelError `invalid_argument`, which names the file and what is wrong with it */
   static async open(options: WatchedKeysOptions): Promise<WatchedKeys> {
-    return new WatchedKeys(options, await versionOf(options.directory), await load(options));
+    return new WatchedKeys(options, await readVersion(options.directory), await load(options));
   }
 
   get current(): TlsKeys {
@@ -115,17 +115,17 @@ export class WatchedKeys implements RotatingKeys {
     this.#timer = null;
   }
 
-  #lookLater(): void {
-    this.#timer = this.#options.clock.setTimeout(() => unawaited(this.#recheck()), LOOK_EVERY_MS);
+  #schedulePoll(): void {
+    this.#timer = this.#options.clock.setTimeout(() => unawaited(this.#recheck()), POLL_MS);
   }
 
   async #recheck(): Promise<void> {
-    const hasChanged = (await versionOf(this.#options.directory)) !== this.#version;
+    const hasChanged = (await readVersion(this.#options.directory)) !== this.#version;
     // Unusable files are read again even if they have not changed, because a certificate that is not valid
     // yet becomes valid with time.
     if (hasChanged || this.#problem !== null) await this.#reloadInTurn();
     this.#warnOfExpiry();
-    if (this.#timer !== null) this.#lookLater();
+    if (this.#timer !== null) this.#schedulePoll();
   }
 
   #reloadInTurn(): Promise<void> {
@@ -136,7 +136,7 @@ export class WatchedKeys implements RotatingKeys {
   async #reload(): Promise<void> {
     const { logger, directory } = this.#options;
     const before = this.#loaded;
-    this.#version = await versionOf(directory);
+    this.#version = await readVersion(directory);
     try {
       this.#loaded = await load(this.#options);
     } catch (error) {
@@ -166,7 +166,7 @@ export class WatchedKeys implements RotatingKeys {
 }
 
 /** Returns a text that changes whenever one of the three files does. */
-async function versionOf(directory: string): Promise<string> {
+async function readVersion(directory: string): Promise<string> {
   const paths = Object.values(tlsPathsIn(directory));
   const found = await Promise.all(paths.map((path) => stat(path).catch(() => null)));
   return found.map((file) => `${file?.ino} ${file?.size} ${file?.ctimeMs}`).join();
@@ -178,7 +178,7 @@ async function load({ directory, check, logger }: WatchedKeysOptions): Promise<L
   const own = new X509Certificate(keys.cert ?? '');
   const problem =
     check(describeCertificate(own)) ??
-    (await shakeOwnHand(keys).then(
+    (await testHandshake(keys).then(
       () => null,
       ({ code, message }: NodeJS.ErrnoException) =>
         certificateProblem(code ?? message) ?? `fails: ${message}`,
@@ -207,7 +207,7 @@ function byExpiry(a: X509Certificate, b: X509Certificate): number {
  * Tests the keys with a TLS handshake in memory that uses them on both ends. OpenSSL then judges chain, dates
  * and usage as a peer will.
  */
-async function shakeOwnHand(keys: TlsKeys): Promise<void> {
+async function testHandshake(keys: TlsKeys): Promise<void> {
   const ends = duplexPair();
   try {
     await new Promise<void>((resolve, reject) => {

@@ -49,9 +49,9 @@ export function hashRow(table: string, row: Plain): RowHash {
 }
 
 /** Returns a function that computes `hashRow` of a row's canonical form, without building that form. */
-export function rowHasherOf<T extends FieldTable>(table: string, fields: T): (row: RowOf<T>) => RowHash {
+export function createRowHasher<T extends FieldTable>(table: string, fields: T): (row: RowOf<T>) => RowHash {
   const name = spellingOf(table);
-  const write = recordWriterOf(fields);
+  const write = createRecordWriter(fields);
   return (row) => {
     words.clear();
     words.spelled(name);
@@ -71,9 +71,9 @@ export interface PackedColumn {
 
 /**
  * Returns a function that sums the hashes of a block of rows. It encodes each distinct value of a column only
- * once, which is several times faster than `rowHasherOf`.
+ * once, which is several times faster than `createRowHasher`.
  */
-export function blockHasherOf(
+export function createBlockHasher(
   table: string,
   fields: FieldTable,
 ): (columns: ReadonlyMap<string, PackedColumn>, rows: number) => RowHash {
@@ -106,7 +106,7 @@ interface FieldWriter {
 
 function fieldWritersOf(fields: FieldTable): FieldWriter[] {
   return Object.entries<Field>(fields).map(([key, field]) => {
-    return { key, spelling: spellingOf(key), write: writerOf(field) };
+    return { key, spelling: spellingOf(key), write: createWriter(field) };
   });
 }
 
@@ -116,7 +116,7 @@ function writeField({ spelling, write }: FieldWriter, value: unknown): void {
   else write(value);
 }
 
-function recordWriterOf(fields: FieldTable): Write {
+function createRecordWriter(fields: FieldTable): Write {
   const writers = fieldWritersOf(fields);
   return (row) => {
     words.openMap();
@@ -128,11 +128,11 @@ function recordWriterOf(fields: FieldTable): Write {
   };
 }
 
-function writerOf(shape: Shape): Write | null {
-  if (shape.type === 'record') return recordWriterOf(shape.of);
+function createWriter(shape: Shape): Write | null {
+  if (shape.type === 'record') return createRecordWriter(shape.of);
   if (shape.type === 'map')
     return (map) => words.value(sortedMap(map as Readonly<Record<string, string>>, (text) => text));
-  const write = shape.type === 'list' ? writerOf(shape.of) : null;
+  const write = shape.type === 'list' ? createWriter(shape.of) : null;
   if (write === null) return null;
   return (list) => {
     const items = list as readonly unknown[];

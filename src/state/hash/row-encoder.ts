@@ -118,17 +118,17 @@ export class RowEncoder {
 }
 
 /** Returns the `bytes` that `RowEncoder` counts for a value, in any order of its keys. `undefined` counts as `null`. */
-export function bytesOf(value: unknown): number {
+export function countBytes(value: unknown): number {
   if (typeof value === 'string') return textBytes(value.length, isAscii(value));
   if (typeof value === 'number') return numberBytes(value);
   if (typeof value !== 'object' || value === null) return 1;
   if (Array.isArray(value)) {
     let bytes = listHeaderBytes(value.length);
-    for (const item of value) bytes += bytesOf(item);
+    for (const item of value) bytes += countBytes(item);
     return bytes;
   }
   let bytes = MAP_HEADER_BYTES;
-  for (const key in value) bytes += bytesOf(key) + bytesOf((value as Record<string, unknown>)[key]);
+  for (const key in value) bytes += countBytes(key) + countBytes((value as Record<string, unknown>)[key]);
   return bytes;
 }
 

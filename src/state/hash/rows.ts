@@ -8,7 +8,7 @@ import {
   type RowOf,
   type Shape,
 } from '../../../placement/model/index.ts';
-import { blockHasherOf, hashRow, rowHasherOf, type Plain, type RowHash } from './hash.ts';
+import { createBlockHasher, hashRow, createRowHasher, type Plain, type RowHash } from './hash.ts';
 import {
   assignmentRowFields,
   brokerRowFields,
@@ -26,11 +26,11 @@ const canonical = <T extends FieldTable>(table: T): ((row: RowOf<T>) => Plain) =
 export const canonicalBroker = canonical(brokerRowFields);
 export const canonicalResource = canonical(resourceRowFields);
 export const canonicalStagedPart = canonical(withSortedKeys(stagedPartFields));
-export const hashBroker = rowHasherOf('broker', brokerRowFields);
-export const hashResource = rowHasherOf('resource', resourceRowFields);
-export const hashStagedPart = rowHasherOf('import', withSortedKeys(stagedPartFields));
-export const hashAssignment = rowHasherOf('assignment', assignmentRowFields);
-export const hashAssignments = blockHasherOf('assignment', assignmentRowFields);
+export const hashBroker = createRowHasher('broker', brokerRowFields);
+export const hashResource = createRowHasher('resource', resourceRowFields);
+export const hashStagedPart = createRowHasher('import', withSortedKeys(stagedPartFields));
+export const hashAssignment = createRowHasher('assignment', assignmentRowFields);
+export const hashAssignments = createBlockHasher('assignment', assignmentRowFields);
 /** The policy in the form of the cluster file. */
 const headerPolicy = remembered(canonical(policyFields));
 const headerValue = remembered<object>(canonicalValue);

@@ -1,7 +1,7 @@
 import { layoutFields, pendingFields, policyFields, stopFields } from '../../../placement/model/index.ts';
-import { columnReaderOf } from '../snapshot/columns.ts';
+import { createColumnReader } from '../snapshot/columns.ts';
 import { historyFields } from '../tables/history-row.ts';
-import { readerOf } from './table.ts';
+import { createRowReader } from './table.ts';
 import { tokenRowFields } from '../tables/tokens.ts';
 import {
   assignmentRowFields,
@@ -12,18 +12,18 @@ import {
   stagedPartFields,
 } from '../types.ts';
 
-export const readPolicy = readerOf(policyFields);
-export const readLayout = readerOf(layoutFields);
-export const readLayoutPart = readerOf(layoutPartFields);
-export const readEvent = readerOf(pendingFields);
-export const readStagedPart = readerOf(stagedPartFields);
+export const readPolicy = createRowReader(policyFields);
+export const readLayout = createRowReader(layoutFields);
+export const readLayoutPart = createRowReader(layoutPartFields);
+export const readEvent = createRowReader(pendingFields);
+export const readStagedPart = createRowReader(stagedPartFields);
 
 /** Readers of the rows of the state. */
-export const readBrokerRow = readerOf(brokerRowFields);
-export const readResourceRow = readerOf(resourceRowFields);
-export const readTokenRow = readerOf(tokenRowFields);
-export const readAssignmentBlock = columnReaderOf(assignmentRowFields);
-export const readAssignmentRow = readerOf(assignmentRowFields);
-export const readHistoryRow = readerOf(historyFields);
-export const readStop = readerOf(stopFields);
-export const readOrigin = readerOf(originFields);
+export const readBrokerRow = createRowReader(brokerRowFields);
+export const readResourceRow = createRowReader(resourceRowFields);
+export const readTokenRow = createRowReader(tokenRowFields);
+export const readAssignmentBlock = createColumnReader(assignmentRowFields);
+export const readAssignmentRow = createRowReader(assignmentRowFields);
+export const readHistoryRow = createRowReader(historyFields);
+export const readStop = createRowReader(stopFields);
+export const readOrigin = createRowReader(originFields);

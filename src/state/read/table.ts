@@ -19,7 +19,7 @@ type Read = (value: unknown, path: string) => unknown;
  * types but not limits, and throws `Malformed` for an unknown key. The result has the table's key order, and
  * is the input itself if that already has.
  */
-export function readerOf<T extends FieldTable>(table: T): (value: unknown, path: string) => RowOf<T> {
+export function createRowReader<T extends FieldTable>(table: T): (value: unknown, path: string) => RowOf<T> {
   const isRow = rowTestOf(table);
   const fields = Object.entries<Field>(table).map(([key, field]) => ({
     key,
@@ -50,11 +50,11 @@ export function readerOf<T extends FieldTable>(table: T): (value: unknown, path:
 
 /** Returns a function that reads and checks the values of one field. */
 export function fieldReaderOf(field: Field): Read {
-  const read = readOf(field);
+  const read = createFieldReader(field);
   return field.nullable === true ? (value, path) => (value === null ? null : read(value, path)) : read;
 }
 
-function readOf(shape: Shape): Read {
+function createFieldReader(shape: Shape): Read {
   switch (shape.type) {
     case 'boolean':
       return asBoolean;
@@ -79,10 +79,10 @@ function readOf(shape: Shape): Read {
           throw new Malformed(at, 'must be a string or null');
         });
     case 'list': {
-      const read = readOf(shape.of);
+      const read = createFieldReader(shape.of);
       return (value, path) => asList(value, path, read);
     }
     case 'record':
-      return readerOf(shape.of);
+      return createRowReader(shape.of);
   }
 }

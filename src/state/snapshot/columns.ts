@@ -12,11 +12,11 @@ const ABSENT = 0;
  * little but their brokers, so this is several times smaller than the rows, and a reader checks and keeps
  * each value only once.
  */
-export function columnWriterOf<T extends FieldTable>(table: T): (rows: readonly RowOf<T>[]) => Plain {
+export function createColumnWriter<T extends FieldTable>(table: T): (rows: readonly RowOf<T>[]) => Plain {
   const fields = Object.entries<Field>(table).map(([key, field]) => ({ key, order: orderingOf(field) }));
   return (rows) => {
-    const cells = cellsOf(rows);
-    const columns = fields.map(({ key, order }) => [key, columnOf(cells.get(key) ?? [], order)] as const);
+    const cells = splitIntoCells(rows);
+    const columns = fields.map(({ key, order }) => [key, encodeColumn(cells.get(key) ?? [], order)] as const);
     return Object.fromEntries(columns.filter(([, { values }]) => values.length > 0));
   };
 }
@@ -29,7 +29,7 @@ type Cells = (Plain | undefined)[];
  * Returns each field's value in every row. It iterates over a row's keys, which V8 does much faster than
  * looking them up by name.
  */
-function cellsOf(rows: readonly PlainRow[]): Map<string, Cells> {
+function splitIntoCells(rows: readonly PlainRow[]): Map<string, Cells> {
   const columns = new Map<string, Cells>();
   rows.forEach((row, at) => {
     for (const key in row) {
@@ -41,7 +41,10 @@ function cellsOf(rows: readonly PlainRow[]): Map<string, Cells> {
   return columns;
 }
 
-function columnOf(cells: Cells, order: ReturnType<typeof orderingOf>): { values: Plain[]; picks: number[] } {
+function encodeColumn(
+  cells: Cells,
+  order: ReturnType<typeof orderingOf>,
+): { values: Plain[]; picks: number[] } {
   const values: Plain[] = [];
   const places = new Map<unknown, number>();
   const pickOf = (given: Plain | undefined): number => {
@@ -69,8 +72,8 @@ export interface Block<Row> {
   readonly columns: ReadonlyMap<string, PackedColumn>;
 }
 
-/** Returns a function that reads and checks a block of `columnWriterOf`. It throws `Malformed`. */
-export function columnReaderOf<T extends FieldTable>(
+/** Returns a function that reads and checks a block of `createColumnWriter`. It throws `Malformed`. */
+export function createColumnReader<T extends FieldTable>(
   table: T,
 ): (block: unknown, path: string) => Block<RowOf<T>> {
   const fields = Object.entries<Field>(table).map(([key, field]) => {
@@ -95,7 +98,7 @@ export function columnReaderOf<T extends FieldTable>(
       columns.set(key, { values, picks: picks as number[] });
     }
     written.end();
-    return { rows: rowsOf(columns, required, length ?? 0) as RowOf<T>[], columns };
+    return { rows: assembleRows(columns, required, length ?? 0) as RowOf<T>[], columns };
   };
 }
 
@@ -110,7 +113,7 @@ function checkPicks(
   }
 }
 
-function rowsOf(
+function assembleRows(
   columns: ReadonlyMap<string, PackedColumn>,
   required: readonly string[],
   length: number,

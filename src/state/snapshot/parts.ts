@@ -2,7 +2,7 @@ import { hasFeature, NEWEST_CLUSTER_VERSION } from '../../../placement/model/fea
 import { compareStrings, resourceKey } from '../../../placement/model/index.ts';
 import { encodeStored } from '../../platform/encoding/msgpack.ts';
 import type { ClusterState } from '../cluster-state.ts';
-import { columnWriterOf } from './columns.ts';
+import { createColumnWriter } from './columns.ts';
 import type { Header } from '../header.ts';
 import type { Plain } from '../hash/hash.ts';
 import { canonicalHistory } from '../tables/history.ts';
@@ -33,7 +33,7 @@ export const SNAPSHOT_KEYS = 9;
 const ROWS_PER_PART = 500;
 const NOTHING = new Uint8Array(0);
 
-const assignmentColumns = columnWriterOf(assignmentRowFields);
+const assignmentColumns = createColumnWriter(assignmentRowFields);
 
 /**
  * Encodes the whole state as one MessagePack map, in parts. Members that have applied the same log get the same

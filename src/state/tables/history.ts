@@ -1,6 +1,6 @@
 import { inOrder } from '../../../placement/model/index.ts';
 import { Queue } from '../../platform/queue.ts';
-import { rowHasherOf, type RowHash, type StateHash } from '../hash/hash.ts';
+import { createRowHasher, type RowHash, type StateHash } from '../hash/hash.ts';
 import { historyFields, MAJOR_EVENTS, type HistoryRow } from './history-row.ts';
 
 const MIB = 1024 * 1024;
@@ -18,7 +18,7 @@ export const EARLIER = { rows: 2_000, bytes: MIB };
 const MAJOR: ReadonlySet<string> = new Set(MAJOR_EVENTS);
 
 export const canonicalHistory = inOrder(historyFields);
-const hashEvent = rowHasherOf('history', historyFields);
+const hashEvent = createRowHasher('history', historyFields);
 
 /** The history as readers see it. */
 export type HistoryView = Pick<History, 'list' | 'lastId' | 'size' | 'bytes' | 'lastUpTo'>;

@@ -30,7 +30,7 @@ export async function runGuarded<T extends object>(
   if (authorization.principal === null) authorization.require('any', { method });
   const request = readRequest(type, fields);
   const { type: _named, ...params } = request;
-  const audited = { method, params: { requestId: String(fields['id']), ...flat(request, params) } };
+  const audited = { method, params: { requestId: String(fields['id']), ...auditedParams(request, params) } };
   const { principal } = authorization;
   // What a limited principal may register or watch depends on rows that this node may not have applied yet,
   // so the node catches up first.
@@ -39,7 +39,7 @@ export async function runGuarded<T extends object>(
     (type === 'register' || (request.type === 'watch' && request.broker !== null))
   )
     await authorization.readBarrier(CATCH_UP_MS);
-  authorization.require(needOf(request, principal, node.state), audited, () =>
+  authorization.require(requiredRole(request, principal, node.state), audited, () =>
     reachOfRequest(request, node.state),
   );
   if ('shards' in request) authorization.quota.throttle?.charge(request.shards.length / SHARDS_PER_REQUEST);
@@ -73,7 +73,7 @@ export function isAudited(type: string): boolean {
  * Returns the parameters for the audit log. A registration's fields are lifted to the top level, so that long
  * labels do not crowd out the id.
  */
-function flat(request: BrokerRequest, params: object): object {
+function auditedParams(request: BrokerRequest, params: object): object {
   return request.type === 'register' ? { ...request.broker, incarnation: request.incarnation } : params;
 }
 
@@ -100,7 +100,7 @@ export const BROKER_REQUEST_ROLES = {
  * Returns what a request needs from its sender. Requests that name no broker act for the one that has
  * registered on their connection, and a connection never changes its principal.
  */
-export function needOf(request: BrokerRequest, sender: Principal | null, state: StateView): Need {
+export function requiredRole(request: BrokerRequest, sender: Principal | null, state: StateView): Need {
   if (request.type === 'register') return brokerRole(request.broker.id);
   if (request.type === 'lastStart' || request.type === 'inventory' || request.type === 'replaced')
     return brokerRole(request.broker);

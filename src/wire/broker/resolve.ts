@@ -22,7 +22,7 @@ export async function resolve(
     const message = `${JSON.stringify(request.resource.slice(0, 80))} is not a resource: write kind:name, as in stream:orders`;
     throw new EvenkeelError('invalid_argument', message);
   }
-  const answer = leaderOf(node.state, name, request);
+  const answer = findLeader(node.state, name, request);
   const found = Conditions.byRows(node.state).of(answer.shard);
   // Only workers are checked. A broker may resolve a leader that is down, in order to wait for its return.
   const isWorker = hasWorkerLabel(node.state.brokers.get(answer.leader)?.labels);
@@ -39,7 +39,7 @@ export function checkServed({ shard, leader }: BrokerAnswers['resolve'], found: 
 }
 
 /** Returns the leader as the state has it. Either `shard` or `key` is given. */
-export function leaderOf(
+export function findLeader(
   state: StateView,
   name: { readonly kind: ResourceKind; readonly name: string },
   request: { readonly shard: number | null; readonly key: string | null },

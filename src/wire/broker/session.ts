@@ -193,12 +193,12 @@ export class BrokerSession {
       case 'confirm':
       case 'leave': {
         const { type, ...fields } = request;
-        return this.#ask(`broker.${type}`, { ...fields, ...this.#signed(request.incarnation) });
+        return this.#ask(`broker.${type}`, { ...fields, ...this.#requireSession(request.incarnation) });
       }
       case 'shutdown':
         return this.#shutdown(request);
       case 'dying':
-        this.#signed(request.incarnation);
+        this.#requireSession(request.incarnation);
         this.#dying = request;
         return {};
       case 'lastStart':
@@ -255,7 +255,7 @@ export class BrokerSession {
    * may have no lease until it is answered. Neither is one that reports trouble.
    */
   #heartbeat({ type: _type, ...fields }: Request<'heartbeat'>): Promise<BrokerAnswers['heartbeat']> {
-    const params = { ...fields, ...this.#signed(fields.incarnation) };
+    const params = { ...fields, ...this.#requireSession(fields.incarnation) };
     const isFirst = !this.#hasBeaten;
     this.#hasBeaten = true;
     if (isFirst || fields.unserved || fields.unsaved || fields.requests?.failedHops)
@@ -268,7 +268,7 @@ export class BrokerSession {
   }
 
   async #shutdown({ step, incarnation }: Request<'shutdown'>): Promise<BrokerAnswers['shutdown']> {
-    const self = this.#signed(incarnation);
+    const self = this.#requireSession(incarnation);
     const answer = await this.#ask('broker.shutdown', { step, ...self });
     const { state } = this.#host.node;
     const row = state.brokers.get(self.broker);
@@ -283,7 +283,7 @@ export class BrokerSession {
    * Returns the identity with which requests are forwarded to the Raft leader. Throws unless the request
    * names the incarnation that this connection registered.
    */
-  #signed(incarnation: number): SessionParams {
+  #requireSession(incarnation: number): SessionParams {
     if (this.#self === null) {
       throw new EvenkeelError(
         'must_register',

@@ -279,16 +279,16 @@ export class BrokerWatch implements OpenWatch {
     const { clock } = this.#host;
     const deadlineMs = clock.now() + UNREAD_TIMEOUT_MS;
     this.#isWaiting = true;
-    const look = (): void => {
+    const poll = (): void => {
       this.#poll = null;
       if (this.#ended) return;
       if (!this.#isFull()) {
         this.#isWaiting = false;
         then();
       } else if (clock.now() >= deadlineMs) this.#host.tooSlow();
-      else this.#poll = clock.setTimeout(look, UNREAD_POLL_MS);
+      else this.#poll = clock.setTimeout(poll, UNREAD_POLL_MS);
     };
-    clock.defer(look);
+    clock.defer(poll);
   }
 
   #push(message: BrokerPush): void {

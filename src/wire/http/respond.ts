@@ -58,13 +58,13 @@ function taken(response: ServerResponse, clock: Clock, isTooSlow: () => boolean)
       resolve();
     };
     let timer: Timer;
-    const look = (): void => {
+    const poll = (): void => {
       timer = clock.setTimeout(() => {
         if (isTooSlow()) response.destroy();
-        else look();
+        else poll();
       }, POLL_MS);
     };
-    look();
+    poll();
     response.on('drain', done).on('close', done);
   });
 }

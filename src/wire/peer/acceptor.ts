@@ -6,7 +6,7 @@ import type { Logger } from '../../platform/logging/logger.ts';
 import type { Connection, Route } from '../../platform/net/net.ts';
 import { refusalOfOldPeer } from '../../upgrade/3a7cf9e/peer.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
-import { failureOf } from './calls.ts';
+import { encodeFailure } from './calls.ts';
 import {
   LANES,
   PEER_PROTOCOL,
@@ -146,7 +146,7 @@ export class PeerAcceptor {
     if (hello.kind !== 'hello')
       throw new EvenkeelError('protocol_error', `the first frame must be a hello, not ${hello.kind}`);
     const refusal =
-      impostorRefusal(hello, this.#ownerOf(connection)) ?? refusalOf(hello, lane, self) ?? admit(hello);
+      impostorRefusal(hello, this.#ownerOf(connection)) ?? findRefusal(hello, lane, self) ?? admit(hello);
     if (refusal !== null) {
       const { code, message } = refusal;
       // Do not reveal this cluster's members to a node of another one.
@@ -270,7 +270,7 @@ class PeerSession {
         "a peer's request failed with an internal error",
       );
     }
-    this.#send(encodePeerFrame(failureOf(id, error)));
+    this.#send(encodePeerFrame(encodeFailure(id, error)));
   }
 
   #send(frame: Uint8Array): void {
@@ -291,7 +291,7 @@ function impostorRefusal({ memberId }: HelloFrame, owner: MemberId | undefined):
   return new EvenkeelError('refused', `the client certificate names member ${owner}, not ${memberId}`);
 }
 
-function refusalOf(hello: HelloFrame, lane: Lane, self: PeerIdentity): EvenkeelError | null {
+function findRefusal(hello: HelloFrame, lane: Lane, self: PeerIdentity): EvenkeelError | null {
   if (hello.protocol !== PEER_PROTOCOL) {
     const text = `this node has peer protocol ${PEER_PROTOCOL}, not ${hello.protocol}: run the same release on both`;
     return new EvenkeelError('protocol_error', text);

@@ -48,7 +48,7 @@ export class OutgoingCalls {
   settle(frame: AnswerFrame | FailureFrame): boolean {
     return frame.kind === 'answer'
       ? this.#pending.resolve(frame.id, frame.result)
-      : this.#pending.reject(frame.id, errorOf(frame));
+      : this.#pending.reject(frame.id, decodeFailure(frame));
   }
 
   /** Ends all calls after the connection is lost. The peer may have run them or not. */
@@ -61,7 +61,7 @@ export class OutgoingCalls {
 }
 
 /** Encodes an error for the wire. */
-export function failureOf(id: number, error: unknown): FailureFrame {
+export function encodeFailure(id: number, error: unknown): FailureFrame {
   if (error instanceof EvenkeelError) {
     const { code, message, data } = error;
     return { kind: 'failure', id, code, message, data: JSON.stringify(data) };
@@ -73,12 +73,12 @@ export function failureOf(id: number, error: unknown): FailureFrame {
 /**
  * Decodes an error. A code that this release does not know becomes `internal`; data that is not an object is dropped.
  */
-function errorOf(frame: FailureFrame): EvenkeelError {
+function decodeFailure(frame: FailureFrame): EvenkeelError {
   const code: ErrorCode = Object.hasOwn(ERRORS, frame.code) ? (frame.code as ErrorCode) : 'internal';
-  return new EvenkeelError(code, frame.message, dataOf(frame.data));
+  return new EvenkeelError(code, frame.message, parseErrorData(frame.data));
 }
 
-function dataOf(text: string): Record<string, unknown> {
+function parseErrorData(text: string): Record<string, unknown> {
   try {
     const value: unknown = JSON.parse(text);
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return {};

@@ -94,7 +94,7 @@ export class PeerLink {
     this.addresses = new PeerAddresses(options.address, options.givenAddress);
     this.#dialed = options.address;
     this.#calls = new OutgoingCalls(options.clock, options.peer);
-    this.#header = headerOf(options, '');
+    this.#header = buildHeader(options, '');
   }
 
   get isOpen(): boolean {
@@ -229,7 +229,7 @@ export class PeerLink {
     }
     const sameBoot = this.#identity?.bootId === identity.bootId;
     this.#identity = identity;
-    this.#header = headerOf(this.#options, identity.directoryId);
+    this.#header = buildHeader(this.#options, identity.directoryId);
     if (this.#reported && sameBoot) return;
     this.#reportDown();
     this.#reported = true;
@@ -335,7 +335,7 @@ export class PeerLink {
   }
 }
 
-function headerOf({ self, peer }: PeerLinkOptions, toDirectory: string): MessagesHeader {
+function buildHeader({ self, peer }: PeerLinkOptions, toDirectory: string): MessagesHeader {
   return {
     clusterId: self.clusterId,
     from: self.memberId,

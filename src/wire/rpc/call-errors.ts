@@ -4,7 +4,7 @@ import { ERRORS, type ErrorCode } from '../../errors.ts';
  * The error codes that no admin call can return. They occur only for brokers, between members, at a node's
  * start or within a client.
  */
-const OF_OTHERS: ReadonlySet<ErrorCode> = new Set([
+const NOT_FOR_ADMIN_CALLS: ReadonlySet<ErrorCode> = new Set([
   'must_register',
   'stale_incarnation',
   'wrong_cluster',
@@ -20,4 +20,6 @@ const OF_OTHERS: ReadonlySet<ErrorCode> = new Set([
 ] as const);
 
 /** The errors with which an admin call can end. */
-export const CALL_ERRORS = (Object.keys(ERRORS) as ErrorCode[]).filter((code) => !OF_OTHERS.has(code));
+export const CALL_ERRORS = (Object.keys(ERRORS) as ErrorCode[]).filter(
+  (code) => !NOT_FOR_ADMIN_CALLS.has(code),
+);

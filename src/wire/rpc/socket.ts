@@ -44,7 +44,7 @@ export class RpcSockets {
   #serve(connection: Connection): void {
     const { clock, answers } = this.#caller;
     const outbox = new Outbox(connection, clock, () => guarded.close(CLOSE.tryLater, NOT_READ));
-    const subscriber = subscriberOf(outbox, answers, () => this.#open.has(guarded));
+    const subscriber = createSubscriber(outbox, answers, () => this.#open.has(guarded));
     let client: Client | null = null;
     const guarded: GuardedConnection = new GuardedConnection(connection, this.#caller, {
       unreadBytes: () => outbox.waitingBytes,
@@ -75,7 +75,7 @@ export class RpcSockets {
   }
 }
 
-function subscriberOf(outbox: Outbox, answers: AnswerMemory, isOpen: () => boolean): Subscriber {
+function createSubscriber(outbox: Outbox, answers: AnswerMemory, isOpen: () => boolean): Subscriber {
   let watches = 0;
   return {
     watches: new Map(),

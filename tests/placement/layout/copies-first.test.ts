@@ -3,8 +3,8 @@ import { planFile, type ClusterFile, type PlacementSnapshot } from '../../../pla
 import { layout } from '../../../placement/layout/index.ts';
 import { copyParts } from '../../../placement/layout/rules/objective.ts';
 import { LayoutInput } from '../../../placement/layout/input/input.ts';
-import { targetsOf } from '../../../placement/layout/rules/targets.ts';
-import { hasLevelLeaders } from '../../../placement/model/index.ts';
+import { computeTargets } from '../../../placement/layout/rules/targets.ts';
+import { hasBalancedLeaders } from '../../../placement/model/index.ts';
 import { scaled } from '../../support/scale.ts';
 import { bestLayouts, tinyCluster } from '../support/brute-force.ts';
 import { dice } from '../support/random-cluster.ts';
@@ -85,7 +85,7 @@ describe('a layout', () => {
       };
       const file = levelCluster(size, {}, { replicationFactor: 2 + roll(2) });
       const made = layout(shuffled(file, roll));
-      expect([made.copies, hasLevelLeaders(made.objective.after)], `run ${run}`).toEqual([0, true]);
+      expect([made.copies, hasBalancedLeaders(made.objective.after)], `run ${run}`).toEqual([0, true]);
     }
   });
 
@@ -95,7 +95,7 @@ describe('a layout', () => {
       const rows = { ...sized, assignments: sized.assignments.map(({ sizeBytes: _size, ...row }) => row) };
       const { rank, layouts } = bestLayouts(rows);
       const made = layout(rows);
-      const parts = copyParts(targetsOf(new LayoutInput(rows)), made.objective.after);
+      const parts = copyParts(computeTargets(new LayoutInput(rows)), made.objective.after);
       expect([...parts, made.copies], `seed ${seed}`).toEqual(rank);
       expect(made.copiesLowerBound, `seed ${seed}`).toBeLessThanOrEqual(made.copies);
       expect(made.leaderMoves, `seed ${seed}`).toBe(Math.min(...layouts.map(({ handOvers }) => handOvers)));
@@ -109,7 +109,7 @@ describe('a layout', () => {
       const rows = { ...sized, assignments: sized.assignments.map(({ sizeBytes: _size, ...row }) => row) };
       const { rank, layouts } = bestLayouts(rows, { asLarge: true });
       const made = layout(rows, undefined, { asLarge: true });
-      const parts = copyParts(targetsOf(new LayoutInput(rows)), made.objective.after);
+      const parts = copyParts(computeTargets(new LayoutInput(rows)), made.objective.after);
       const fewest = Math.min(...layouts.map((each) => each.handOvers));
       expect([...parts, made.copies], `seed ${seed}`).toEqual(rank);
       expect(made.copiesLowerBound, `seed ${seed}`).toBeLessThanOrEqual(made.copies);

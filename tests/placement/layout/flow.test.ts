@@ -6,7 +6,7 @@ import { LayoutInput, EMPTY, IDLE } from '../../../placement/layout/input/input.
 import { chooseCopies } from '../../../placement/layout/rules/copies.ts';
 import { chooseLeaders, NO_PENALTY } from '../../../placement/layout/rules/leaders.ts';
 import { outside } from '../../../placement/layout/input/shares.ts';
-import { targetsOf, type RoleShares, type Targets } from '../../../placement/layout/rules/targets.ts';
+import { computeTargets, type RoleShares, type Targets } from '../../../placement/layout/rules/targets.ts';
 import { isSmall } from '../../../placement/layout/rules/costs.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 import { randomCluster } from '../support/random-cluster.ts';
@@ -43,7 +43,7 @@ function sceneOf(file: ClusterFile, scored: boolean): Scene {
   expect(isSmall(cluster)).toBe(scored);
   return {
     cluster,
-    targets: targetsOf(cluster),
+    targets: computeTargets(cluster),
     counted: [...cluster.state.keys()].filter((s) => cluster.state[s] !== IDLE),
   };
 }

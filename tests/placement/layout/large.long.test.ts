@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { Broker, PlacementSnapshot } from '../../../placement/index.ts';
 import { Network } from '../../../placement/layout/flow/network.ts';
 import { layout } from '../../../placement/layout/index.ts';
-import { hasLevelLeaders } from '../../../placement/model/index.ts';
+import { hasBalancedLeaders } from '../../../placement/model/index.ts';
 import { fewestMoves } from '../oracle.ts';
 import { SCALE, scaled } from '../../support/scale.ts';
 import { dice } from '../support/random-cluster.ts';
@@ -46,7 +46,7 @@ describe('a large layout', { timeout: 120_000 * Math.max(1, SCALE) }, () => {
       const { made, end: reached, later } = place(start);
       const leaders = new Map(end.assignments.map(({ shard, leader }) => [shard, leader]));
       const fewest = fewestMoves(start.brokers, leaders);
-      expect(hasLevelLeaders(made.objective.after), `seed ${seed}`).toBe(true);
+      expect(hasBalancedLeaders(made.objective.after), `seed ${seed}`).toBe(true);
       expect(made.leaderMoves, `seed ${seed}`).toBe(fewestHandOversTo(start, reached));
       expect(made.minimumLeaderMoves, `seed ${seed}`).toBe(made.leaderMoves === fewest ? fewest : null);
       if (made.leaderMoves > fewest) expect(made.copies, `seed ${seed}`).toBe(made.copiesLowerBound);

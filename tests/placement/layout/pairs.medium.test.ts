@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { PlacementSnapshot } from '../../../placement/index.ts';
-import { levelsOf } from '../../../placement/layout/index.ts';
+import { measureLevels } from '../../../placement/layout/index.ts';
 import { cluster, place, racks } from './support.ts';
 
 /** The fewest brokers that have a copy of a shard that one broker leads. */
@@ -29,7 +29,7 @@ it.each([
       rows = end;
     }
     // An even spread has 25 % in three zones, and 18 % without zones.
-    const { shared, of } = levelsOf(rows).worstPair!;
+    const { shared, of } = measureLevels(rows).worstPair!;
     expect(shared / of).toBeLessThan(most);
     expect(fewestHeirs(rows)).toBe(heirs);
   },

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Balance, layout, levelsOf } from '../../../placement/layout/index.ts';
+import { Balance, layout, measureLevels } from '../../../placement/layout/index.ts';
 import { explainShard, plan } from '../../../placement/index.ts';
 import { operatorMove } from '../../../placement/walk/index.ts';
 import {
@@ -172,14 +172,14 @@ describe('levels', () => {
   it('compare only brokers that are there for the same resources', () => {
     const start = cluster([SSD, SSD, {}, {}, { cordon: MODE }], ON_SSD);
     const { end } = place({ ...start, resources: [...start.resources, resource('any', 8)] });
-    expect(levelsOf(end)).toMatchObject({
+    expect(measureLevels(end)).toMatchObject({
       leadersTotal: { b1: 8, b3: 2, b5: 0 },
       maxLeaderSpreadPerResource: 0,
       maxCopySpreadPerResource: 0,
       leaderSpreadTotal: 0,
       copySpreadTotal: 0,
     });
-    expect(levelsOf(cluster([SSD, SSD, {}], ON_SSD, ['1', '1', '1', '2']))).toMatchObject({
+    expect(measureLevels(cluster([SSD, SSD, {}], ON_SSD, ['1', '1', '1', '2']))).toMatchObject({
       maxLeaderSpreadPerResource: 2,
       copySpreadTotal: 2,
     });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { portionsOf, type Taker } from '../../../placement/service/portions.ts';
+import { dividePortions, type Taker } from '../../../placement/service/portions.ts';
 
 const takers = fc
   .array(
@@ -25,7 +25,7 @@ function oneByOne(all: readonly Taker[], shards: number): number[] {
 it('divides shards as if each in turn went to the emptiest worker that has capacity', () => {
   fc.assert(
     fc.property(takers, fc.nat(60), (all, shards) => {
-      const taken = portionsOf(all, shards).flatMap(({ id, left }) => {
+      const taken = dividePortions(all, shards).flatMap(({ id, left }) => {
         const { has, weight } = all.find((taker) => taker.id === id)!;
         return Array.from({ length: left }, (_, n) => (has + n) / weight);
       });
@@ -36,7 +36,7 @@ it('divides shards as if each in turn went to the emptiest worker that has capac
 
 it('gives a last shard to the worker with the fewest of all resources', () => {
   const taker = (id: string, total: number): Taker => ({ id, total, weight: 1, has: 0, free: Infinity });
-  expect(portionsOf([taker('a', 5), taker('b', 4)], 3)).toEqual([
+  expect(dividePortions([taker('a', 5), taker('b', 4)], 3)).toEqual([
     { id: 'b', left: 2 },
     { id: 'a', left: 1 },
   ]);

@@ -7,9 +7,9 @@ import {
   copyParts,
   leaderParts,
   leadersMoved,
-  objectiveOf,
+  measureObjective,
 } from '../../../placement/layout/rules/objective.ts';
-import { regaining, targetsOf, type Targets } from '../../../placement/layout/rules/targets.ts';
+import { regaining, computeTargets, type Targets } from '../../../placement/layout/rules/targets.ts';
 import { ZONE_POLICIES } from '../../../placement/model/index.ts';
 import { dice } from './random-cluster.ts';
 import { assignment, broker, resource, snapshot } from './rows.ts';
@@ -81,7 +81,7 @@ export function bestLayouts(
   { asLarge = false } = {},
 ): { rank: number[]; layouts: Tried[] } {
   const cluster = new LayoutInput(rows);
-  const targets = targetsOf(cluster);
+  const targets = computeTargets(cluster);
   const best = bestFor(cluster, targets);
   if (!targets.tradesZones) return best;
   // A layout wins zones back if it would waste some, and in a small cluster whenever it copies.
@@ -104,7 +104,7 @@ function bestFor(cluster: LayoutInput, targets: Targets): ReturnType<typeof best
   const options = shards.rows.map((_, s) => subsets(brokers.liveList, shards.resource(s).replicationFactor));
   combine(options, (sets) => {
     put(sets);
-    const parts = copyParts(targets, objectiveOf(cluster, targets, places));
+    const parts = copyParts(targets, measureObjective(cluster, targets, places));
     all.push({ sets, rank: [...parts, copiesMade(cluster, targets, places)] });
   });
   all.sort((a, b) => compareObjectives(a.rank, b.rank));
@@ -116,7 +116,10 @@ function bestFor(cluster: LayoutInput, targets: Targets): ReturnType<typeof best
     combine(sets, (leaders) => {
       places.leader.set(leaders);
       const moved = leadersMoved(cluster, places);
-      if (moved < handOvers && leaderParts(objectiveOf(cluster, targets, places)).every((part) => part === 0))
+      if (
+        moved < handOvers &&
+        leaderParts(measureObjective(cluster, targets, places)).every((part) => part === 0)
+      )
         handOvers = moved;
     });
     if (handOvers === Infinity) continue;

@@ -3,7 +3,7 @@ import { splitShard, type Assignment, type ClusterFile } from '../../../placemen
 import type { WhatIfStep, Phase } from '../../../placement/what-if/index.ts';
 import { LayoutInput } from '../../../placement/layout/input/input.ts';
 import { outside } from '../../../placement/layout/input/shares.ts';
-import { targetsOf } from '../../../placement/layout/rules/targets.ts';
+import { computeTargets } from '../../../placement/layout/rules/targets.ts';
 import { snapshot } from './rows.ts';
 import { copiesOf, hasCaps, objectiveAt } from './trials.ts';
 
@@ -193,12 +193,12 @@ export function leadersAfterFirstPass(file: ClusterFile, phase: Phase): Map<stri
 export function changesOfPart2(file: ClusterFile, phase: Phase): number[] {
   const cluster = new LayoutInput(snapshot(phase.cluster));
   const { brokers, shards } = cluster;
-  const { leaders: wanted } = targetsOf(cluster);
+  const { leaders: wanted } = computeTargets(cluster);
   const leaders = leadersAfterFirstPass(file, phase);
   const part2 = (): number => {
     const counts = wanted.shares.map(() => brokers.counts());
     for (const [shard, id] of leaders)
-      counts[shards.resourceOf[shards.indexOf(shard)]!]![brokers.indexOf(id)]!++;
+      counts[shards.resourceOf[shards.findShardIndex(shard)]!]![brokers.indexOf(id)]!++;
     const all = counts.flatMap((led, r) =>
       brokers.liveList.map((b) => outside(wanted.shares[r]!, b, led[b]!)),
     );

@@ -1,8 +1,8 @@
 import type { Phase } from '../../../placement/index.ts';
 import { LayoutInput, LED } from '../../../placement/layout/input/input.ts';
-import { objectiveOf } from '../../../placement/layout/rules/objective.ts';
+import { measureObjective } from '../../../placement/layout/rules/objective.ts';
 import { outside, type Shares } from '../../../placement/layout/input/shares.ts';
-import { targetsOf, type Targets } from '../../../placement/layout/rules/targets.ts';
+import { computeTargets, type Targets } from '../../../placement/layout/rules/targets.ts';
 import { Flow } from '../oracle.ts';
 import { snapshot } from './rows.ts';
 
@@ -62,8 +62,12 @@ function least(cluster: LayoutInput, targets: Targets): number {
 /** Checks that no zone rule is broken, and that copies are as balanced as zones allow. For clusters without caps. */
 export function judgeCopies(phase: Pick<Phase, 'cluster'>): void {
   const cluster = new LayoutInput(snapshot(phase.cluster));
-  const targets = targetsOf(cluster);
-  const { zoneViolations: zones, copiesPerResource, copyTotals } = objectiveOf(cluster, targets, cluster);
+  const targets = computeTargets(cluster);
+  const {
+    zoneViolations: zones,
+    copiesPerResource,
+    copyTotals,
+  } = measureObjective(cluster, targets, cluster);
   if (zones > 0) throw new Error(`${zones} zone rules are broken`);
   const cost = RESOURCE * copiesPerResource + copyTotals;
   const reachable = cost === 0 ? 0 : least(cluster, targets);

@@ -10,8 +10,8 @@ import {
 } from '../../../placement/what-if/index.ts';
 import { admit } from '../../../placement/layout/rules/admission.ts';
 import { LayoutInput } from '../../../placement/layout/input/input.ts';
-import { objectiveOf } from '../../../placement/layout/rules/objective.ts';
-import { targetsOf } from '../../../placement/layout/rules/targets.ts';
+import { measureObjective } from '../../../placement/layout/rules/objective.ts';
+import { computeTargets } from '../../../placement/layout/rules/targets.ts';
 import { objectiveList } from '../../../placement/model/index.ts';
 import { applyAction } from '../../../placement/what-if/events.ts';
 import { dice, randomCluster } from './random-cluster.ts';
@@ -151,8 +151,8 @@ export function objectiveAt(start: ClusterFile, end: ClusterFile): number[] {
     LayoutInput,
     LayoutInput,
   ];
-  const { mayDouble } = targetsOf(admit(first).admitted);
-  return objectiveList(objectiveOf(last, { ...targetsOf(last), mayDouble }, last));
+  const { mayDouble } = computeTargets(admit(first).admitted);
+  return objectiveList(measureObjective(last, { ...computeTargets(last), mayDouble }, last));
 }
 
 /** The copies of data that a phase started, and those of them that do not lie between its first and last rows. */

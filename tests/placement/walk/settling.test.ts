@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { workerLabel } from '../../../placement/model/broker/workers.ts';
 import {
-  arrivalsOf,
+  computeArrivals,
   DEFAULT_POLICY,
   paceProblem,
   type Broker,
@@ -10,7 +10,7 @@ import {
   type Resource,
 } from '../../../placement/model/index.ts';
 import { plan } from '../../../placement/index.ts';
-import { Cluster, settlingOf } from '../../../placement/walk/index.ts';
+import { Cluster, decideSettling } from '../../../placement/walk/index.ts';
 import { assignment, broker, resource } from '../../support/rows.ts';
 
 const NOW = 100_000;
@@ -110,7 +110,7 @@ describe('the wait for a layout', () => {
     ],
   ])('if %s', (_, causes, fields, waitMs) => {
     const events = causes.map((cause, serial) => ({ serial, atMs: NOW, cause }));
-    const { dueAtMs } = settlingOf(new Cluster(snapshot(fields)), events, NOW);
+    const { dueAtMs } = decideSettling(new Cluster(snapshot(fields)), events, NOW);
     expect(Math.max(0, dueAtMs - NOW)).toBe(waitMs);
   });
 });
@@ -139,7 +139,7 @@ it.each([
   [[1_000, 60_000], 16_000],
 ])('a cold start with registrations at %j ends at %d', (times, endsAtMs) => {
   const live = times.map((registeredAtMs, n) => worker(`w${n}`, { registeredAtMs }));
-  expect(arrivalsOf(jobs(), live, snapshot({})).placesAtMs).toBe(endsAtMs);
+  expect(computeArrivals(jobs(), live, snapshot({})).placesAtMs).toBe(endsAtMs);
 });
 
 it('only an ephemeral resource may set its pace', () => {

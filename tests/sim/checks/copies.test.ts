@@ -37,9 +37,9 @@ describe('CopyChecks', () => {
     const { checks, serving } = world({ b1: 0, b2: 0 });
     serving['b1'] = [SHARD];
     serving['b2'] = ['stream:s/1'];
-    checks.look(0, 'n1');
+    checks.check(0, 'n1');
     serving['b2'] = ['stream:s/1', SHARD];
-    expect(() => checks.look(0, 'n1')).toThrow('b1 and b2 both serve stream:s/0');
+    expect(() => checks.check(0, 'n1')).toThrow('b1 and b2 both serve stream:s/0');
   });
 
   it('finds a copy in sync that lacks acknowledged records', () => {
@@ -128,7 +128,7 @@ describe('CopyChecks', () => {
     registered.delete('b1');
     checks.wiped('b1');
     registered.add('b1');
-    checks.look(0, 'n1');
+    checks.check(0, 'n1');
     registered.delete('b1');
     checks.applied(row(2, ['b1']));
     expect(records.acknowledgedEnd(SHARD)).toBe(1);
@@ -136,17 +136,17 @@ describe('CopyChecks', () => {
 
   it('finds a dropped copy in sync while all others were silent for longer than a lease', () => {
     const { checks, brokers } = world({ b1: 1, b2: 1 });
-    checks.look(0, 'n1');
+    checks.check(0, 'n1');
     brokers.delete('b1');
     const drops = (generation: number): void => {
       checks.applied(row(generation, ['b1', 'b2']));
       checks.applied({ ...row(generation + 1, ['b1']), replicas: ['b1'] });
     };
-    checks.look(4_000, 'n1');
+    checks.check(4_000, 'n1');
     drops(1);
-    checks.look(6_000, 'n2');
+    checks.check(6_000, 'n2');
     drops(3);
-    checks.look(12_000, 'n2');
+    checks.check(12_000, 'n2');
     expect(() => drops(5)).toThrow(
       'unsafe: stream:s/0 loses its copy in sync on b2 at generation 6, and none of [b1] lives',
     );

@@ -15,7 +15,7 @@ function lookThrough(
   isElectable = true,
 ): void {
   for (let nowMs = fromMs; nowMs <= toMs; nowMs += LOOK_MS) {
-    checks.look({ nowMs, topology, isElectable, isLed: isLed(nowMs) });
+    checks.check({ nowMs, topology, isElectable, isLed: isLed(nowMs) });
   }
 }
 

@@ -10,7 +10,7 @@ const view = (
 ) => ({
   nowMs,
   shards: inSync === null ? null : [{ shard: SHARD, leader: 'b1', replicas: ['b1', 'b2'], inSync, state }],
-  isWell: (broker: string) => well.includes(broker),
+  isHealthy: (broker: string) => well.includes(broker),
   canCopy: () => true,
   incarnationOf: () => 1,
 });
@@ -18,24 +18,24 @@ const view = (
 describe('ServiceChecks', () => {
   it('finds a shard without writes while a copy in sync is healthy', () => {
     const checks = new ServiceChecks();
-    expect(checks.look(view(0, ['b1'], ['b1', 'b2']))).toEqual([]);
-    expect(checks.look(view(20_000, ['b2'], ['b1', 'b2']))).toEqual([SHARD]);
-    expect(() => checks.look(view(36_000, ['b2'], ['b1', 'b2']))).toThrow(
+    expect(checks.check(view(0, ['b1'], ['b1', 'b2']))).toEqual([]);
+    expect(checks.check(view(20_000, ['b2'], ['b1', 'b2']))).toEqual([SHARD]);
+    expect(() => checks.check(view(36_000, ['b2'], ['b1', 'b2']))).toThrow(
       'unserved: stream:s/0 has taken no write for 36000 ms, though b2 of in sync [b1, b2] is well',
     );
   });
 
   it('starts again after each write, and without a healthy copy in sync or leader', () => {
     const checks = new ServiceChecks();
-    checks.look(view(0, ['b1'], ['b1']));
+    checks.check(view(0, ['b1'], ['b1']));
     checks.served(SHARD);
-    checks.look(view(30_000, ['b1'], ['b1']));
-    expect(checks.look(view(60_000, ['b1'], ['b1']))).toEqual([SHARD]);
-    expect(checks.look(view(61_000, ['b2'], ['b1']))).toEqual([]);
-    checks.look(view(62_000, ['b1'], ['b1']));
-    expect(checks.look(view(90_000, ['b1'], null))).toEqual([]);
-    checks.look(view(91_000, ['b1'], ['b1']));
-    expect(checks.look(view(120_000, ['b1'], ['b1']))).toEqual([SHARD]);
+    checks.check(view(30_000, ['b1'], ['b1']));
+    expect(checks.check(view(60_000, ['b1'], ['b1']))).toEqual([SHARD]);
+    expect(checks.check(view(61_000, ['b2'], ['b1']))).toEqual([]);
+    checks.check(view(62_000, ['b1'], ['b1']));
+    expect(checks.check(view(90_000, ['b1'], null))).toEqual([]);
+    checks.check(view(91_000, ['b1'], ['b1']));
+    expect(checks.check(view(120_000, ['b1'], ['b1']))).toEqual([SHARD]);
   });
 
   it.each([
@@ -48,7 +48,7 @@ describe('ServiceChecks', () => {
   ])('gives each cut in a row its own lag: %s', (_, cuts: string[][], lastIncarnation, boundMs) => {
     const checks = new ServiceChecks();
     const look = (nowMs: number, at: number) => () =>
-      checks.look({
+      checks.check({
         ...view(nowMs, ['b1'], ['b1', 'b2', 'b3']),
         canCopy: (_from, to) => cuts[at]?.includes(to) !== true,
         incarnationOf: () => (at === 2 ? lastIncarnation : 1),
@@ -65,7 +65,7 @@ describe('ServiceChecks', () => {
   ] as const)('has a bound for a leader in a restart loop whose shard is %s', (state, failsAtMs) => {
     const checks = new ServiceChecks();
     const look = (nowMs: number) => () =>
-      checks.look({
+      checks.check({
         ...view(nowMs, ['b2'], ['b1', 'b2'], state),
         canCopy: () => false,
         incarnationOf: () => nowMs,
@@ -76,13 +76,13 @@ describe('ServiceChecks', () => {
 
   it('finds cluster time that does not advance under a healthy leader', () => {
     const checks = new ServiceChecks();
-    checks.lookAtTime(0, 5);
-    checks.lookAtTime(9_000, 6);
-    checks.lookAtTime(18_000, 6);
-    checks.lookAtTime(19_000, null);
-    checks.lookAtTime(20_000, 6);
-    checks.lookAtTime(30_000, 6);
-    expect(() => checks.lookAtTime(30_001, 6)).toThrow('unserved: cluster time stays at 6');
+    checks.checkTime(0, 5);
+    checks.checkTime(9_000, 6);
+    checks.checkTime(18_000, 6);
+    checks.checkTime(19_000, null);
+    checks.checkTime(20_000, 6);
+    checks.checkTime(30_000, 6);
+    expect(() => checks.checkTime(30_001, 6)).toThrow('unserved: cluster time stays at 6');
   });
 
   it('excuses a shard below minInSync only while too few copies could catch up', () => {
@@ -91,7 +91,7 @@ describe('ServiceChecks', () => {
       () => {
         const checks = new ServiceChecks(2);
         for (const nowMs of [0, 36_000])
-          checks.look({ ...view(nowMs, well, inSync), canCopy: () => canCopy });
+          checks.check({ ...view(nowMs, well, inSync), canCopy: () => canCopy });
       };
     expect(after36s(['b1', 'b2'], true)).toThrow('unserved');
     expect(after36s(['b1', 'b2'], false)).not.toThrow();

@@ -145,12 +145,12 @@ describe('SimDisk', () => {
   it('delays a slow read', async () => {
     const machine = new Machine(1);
     const store = await machine.open();
-    expect(machine.disk.isWell).toBe(true);
+    expect(machine.disk.isHealthy).toBe(true);
     machine.disk.faults.readMaxMs = 2_000;
     const begin = machine.world.nowMs;
     for (let n = 0; n < 10; n++) await machine.done(store.get(bytes('a')));
     expect(machine.world.nowMs - begin).toBeGreaterThan(2_000);
-    expect(machine.disk.isWell).toBe(false);
+    expect(machine.disk.isHealthy).toBe(false);
   });
 
   it('delays a slow sync, and later writes wait for it', async () => {
@@ -239,9 +239,9 @@ describe('SimDisk', () => {
       Object.assign(disk.faults, fault);
       const written = store.write([put('a', '1')]).catch(() => undefined);
       disk.heal(healthy);
-      expect(disk.isWell).toBe(false);
+      expect(disk.isHealthy).toBe(false);
       await machine.done(written);
-      expect(disk.isWell).toBe(true);
+      expect(disk.isHealthy).toBe(true);
     },
   );
 });

@@ -179,10 +179,10 @@ describe('SimNetwork', () => {
     near.send('x'.repeat(1_000));
     link.bytesPerMs = 0;
     await world.run({ untilMs: 100 });
-    expect([network.isWell('a', 'b'), network.isWell('b', 'a')]).toEqual([false, true]);
+    expect([network.isHealthy('a', 'b'), network.isHealthy('b', 'a')]).toEqual([false, true]);
     await world.run({ untilMs: 1_100 });
     expect(heardFar).toHaveLength(1);
-    expect(network.isWell('a', 'b')).toBe(true);
+    expect(network.isHealthy('a', 'b')).toBe(true);
   });
 
   it('loses, doubles and reorders only on lossy paths', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { credentialsOf } from '../../../src/access/credentials.ts';
+import { readCredentials } from '../../../src/access/credentials.ts';
 
 it.each([
   [
@@ -13,7 +13,7 @@ it.each([
   ['https://test/admin/ann', null],
 ])('a certificate for %s is the principal %j', (uri, principal) => {
   const certificate = { uris: ['spiffe://mesh/x', uri], dnsNames: [], expiresAtMs: 7 };
-  expect(credentialsOf({ host: 'a', headers: {}, encrypted: true, certificate }, 'test').certified).toEqual(
+  expect(readCredentials({ host: 'a', headers: {}, encrypted: true, certificate }, 'test').certified).toEqual(
     principal,
   );
 });

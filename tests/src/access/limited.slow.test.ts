@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseRights } from '../../../src/access/index.ts';
-import { parseRoleMap, rightsOf } from '../../../src/access/jwt-roles.ts';
+import { parseRoleMap, deriveRights } from '../../../src/access/jwt-roles.ts';
 import { joinCluster, connectRouter, type Worker } from '../../../src/client/index.ts';
 import { RPC_METHODS } from '../../../src/wire/index.ts';
 import { METHOD_REACH } from '../../../src/wire/rpc/reach.ts';
@@ -364,7 +364,7 @@ it.each(['view@', 'view@a+', 'view@a@b', 'view@*a', 'view@a**', 'root@a', `view@
 it('the roles of a JWT add up, and a claim cannot widen the limit of its rule', () => {
   const roleMap = parseRoleMap('sub=ads=broker:{pod}@ads+cache:ads/*');
   const rights = (claims: object) =>
-    rightsOf({ sub: 'ads', ...claims }, { rolesClaim: 'roles', roleMap } as never);
+    deriveRights({ sub: 'ads', ...claims }, { rolesClaim: 'roles', roleMap } as never);
   expect(rights({ pod: 'p1', roles: 'view operate@ads' })).toEqual({
     role: 'view',
     limited: [

@@ -12,7 +12,7 @@ import {
   type PlacementRow,
   type RowResult,
 } from '../../../src/command/index.ts';
-import { rowOf } from '../../../src/control/placement-rows.ts';
+import { toPlacementRow } from '../../../src/control/placement-rows.ts';
 import type { StateView } from '../../../src/state/index.ts';
 import { ChangeRing } from '../../../src/watch/index.ts';
 import { NO_REPORTS, policy } from '../../placement/support/rows.ts';
@@ -34,7 +34,7 @@ const snapshotOf = (state: StateView): Snapshot => ({
 
 /** Returns the commands that a leader plans from the current state. */
 const decisions = (h: Harness): PlacementRow[] =>
-  plan(snapshotOf(h.state), NO_REPORTS).steps.flatMap((step) => rowOf(step, h.state) ?? []);
+  plan(snapshotOf(h.state), NO_REPORTS).steps.flatMap((step) => toPlacementRow(step, h.state) ?? []);
 
 /** Applies planned commands, whatever has happened since. */
 const write = (h: Harness, rows: readonly PlacementRow[]): RowResult[] =>

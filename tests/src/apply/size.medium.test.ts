@@ -11,7 +11,7 @@ import {
   SHARD_BYTES,
 } from '../../../src/command/index.ts';
 import {
-  bytesOf,
+  countBytes,
   canonicalValue,
   ClusterState,
   encodeSnapshot,
@@ -119,7 +119,7 @@ describe('the size limits of the state', () => {
     });
     const exported = JSON.stringify(row).length + 1;
     expect(MAX_SHARDS * exported).toBeLessThan(MAX_ANSWER_BYTES);
-    expect(bytesOf([row, row]) - bytesOf([row])).toBeLessThan(exported);
+    expect(countBytes([row, row]) - countBytes([row])).toBeLessThan(exported);
     const staged = MAX_SHARDS * (exported + COMMITTED_ROW_BYTES);
     expect(staged).toBeLessThan(MAX_STATE_BYTES);
   });

@@ -1,7 +1,7 @@
 // Each way back, with what a user must see afterwards (docs/internals/histories.md).
 import { describe, expect, it } from 'vitest';
 import { NEWEST_CLUSTER_VERSION } from '../../../placement/model/features.ts';
-import { continues, decodeBackup, descentOf, isRestoredFrom } from '../../../src/backup/index.ts';
+import { continues, decodeBackup, readDescent, isRestoredFrom } from '../../../src/backup/index.ts';
 import { withRecords } from '../../../src/broker/index.ts';
 import { historyChecks } from '../../../src/wire/rpc/health/history.ts';
 import { resource } from '../../support/rows.ts';
@@ -75,7 +75,7 @@ class World extends RestoredWorld {
   }
 }
 
-const descent = (file: Buffer) => descentOf(decodeBackup(file, 'the file').state);
+const descent = (file: Buffer) => readDescent(decodeBackup(file, 'the file').state);
 
 describe('an epoch', () => {
   it('is above all earlier ones after the node has gone back to a snapshot', async () => {

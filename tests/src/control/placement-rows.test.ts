@@ -8,7 +8,7 @@ import {
 } from '../../../src/command/index.ts';
 import { WITHOUT_LAYOUT, type AimRow, type Cause } from '../../../placement/index.ts';
 import {
-  entriesOf,
+  generateEntries,
   ROWS_PER_ENTRY,
   RowBatcher,
   type PlacementCommand,
@@ -103,7 +103,7 @@ describe('the entries of a pass', () => {
     state.shards(2, ['b2', 'b1']);
     change(state);
     const all = [];
-    for await (const entry of entriesOf(openPlan(plan), state.view)) all.push(entry);
+    for await (const entry of generateEntries(openPlan(plan), state.view)) all.push(entry);
     return all;
   }
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { WAITS, type StoppedMoves } from '../../../placement/index.ts';
-import { progressOf, statusOf } from '../../../src/control/progress.ts';
+import { reportProgress, reportStatus } from '../../../src/control/progress.ts';
 import { layoutHeader, staged } from '../../support/rows.ts';
 import { HandLeader, NOTHING_LEFT, type HandPlan } from './hand-leader.ts';
 
@@ -12,14 +12,14 @@ beforeEach(() => {
   l.state.shards(2, ['b1', 'b2']);
 });
 
-const status = () => statusOf(l.term, l.state.view);
+const status = () => reportStatus(l.term, l.state.view);
 const left = (counts: Partial<typeof NOTHING_LEFT>): HandPlan => ({ left: { ...NOTHING_LEFT, ...counts } });
 const setLayout = (fields: Parameters<typeof layoutHeader>[0]): void =>
   l.state.write((state) => state.setLayout(layoutHeader(fields)));
 
 async function progress(plan: HandPlan) {
   await l.pass(plan);
-  return progressOf(l.term, l.state.view);
+  return reportProgress(l.term, l.state.view);
 }
 
 describe('a cluster', () => {

@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { parseClusterFile } from '../../../src/cluster-file/index.ts';
-import { filesOf, planReassignment, readBrokers, readTopics, summaryOf } from '../../../src/kafka/index.ts';
+import {
+  renderFiles,
+  planReassignment,
+  readBrokers,
+  readTopics,
+  summarisePlan,
+} from '../../../src/kafka/index.ts';
 import { SEED } from '../../placement/support/seed.ts';
 import { scaled } from '../../support/scale.ts';
 import { checkLeaderChanges, checkPlan, distance, type Request } from './support/checker.ts';
@@ -61,7 +67,7 @@ function planned({ partitions, live, ...options }: Request) {
     remove,
     list,
   });
-  return { files: filesOf(plan, { batchFiles: true }), summary: summaryOf(plan) };
+  return { files: renderFiles(plan, { batchFiles: true }), summary: summarisePlan(plan) };
 }
 
 describe('the plan for a random Kafka cluster', () => {

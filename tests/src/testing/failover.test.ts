@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { WorkerOptions } from '../../../src/client/index.ts';
-import { testClusterOf, type TestCluster } from '../../../src/testing/test-cluster.ts';
+import { buildTestCluster, type TestCluster } from '../../../src/testing/test-cluster.ts';
 import { ServerWorld } from '../../support/worlds/server-world.ts';
 
 describe('a test cluster', () => {
@@ -30,7 +30,7 @@ describe('a test cluster', () => {
     const node = { address: 'n1:7401', stop: () => life.running.stop() };
     const machine = { clock: process.clock, net: world.network.netOf(process) };
     cluster = await world.outcome(
-      testClusterOf({ ...machine, node, timeoutMs: 30_000, failure: new AbortController().signal }),
+      buildTestCluster({ ...machine, node, timeoutMs: 30_000, failure: new AbortController().signal }),
     );
   });
   afterEach(() => world.outcome(cluster.close()));

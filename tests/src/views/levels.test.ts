@@ -22,7 +22,7 @@ async function outOfLevel(
   for (const [id, { drain = false }] of Object.entries(brokers)) {
     if (drain) h.ok({ type: 'setDrain', broker: id, drain });
   }
-  return (await countSpreads(h.state, new VirtualClock())).resourcesOutOfLevel;
+  return (await countSpreads(h.state, new VirtualClock())).unbalancedResources;
 }
 
 describe('resources out of level', () => {
@@ -90,7 +90,7 @@ describe('the levels of a cluster', () => {
     }
     expect(await countSpreads(state.view, new VirtualClock())).toMatchObject({
       ...{ maxLeaderSpreadPerResource: 2, maxCopySpreadPerResource: 2 },
-      ...{ leaderSpreadTotal: 0, copySpreadTotal: 0, resourcesOutOfLevel: 2 },
+      ...{ leaderSpreadTotal: 0, copySpreadTotal: 0, unbalancedResources: 2 },
     });
   });
 

@@ -87,7 +87,7 @@ describe('work in slices', () => {
     // Three slices of 500 resources, without shards to count first.
     for (let turn = 0; turn < 2; turn++) expect(await turns.next()).toBe(true);
     expect(await turns.next()).toBe(false);
-    expect(await spreads).toMatchObject({ resourcesOutOfLevel: 0, maxLeaderSpreadPerResource: 0 });
+    expect(await spreads).toMatchObject({ unbalancedResources: 0, maxLeaderSpreadPerResource: 0 });
   });
 
   it.each([

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import {
   continues,
   decodeKnownPart,
-  descentOf,
+  readDescent,
   isRestoredFrom,
   type Descent,
 } from '../../../backup/index.ts';
@@ -39,7 +39,7 @@ export async function storeInRotation(
   { folder, keep, mode, nowMs, onSpared }: Rotation,
 ): Promise<string> {
   const { header, state } = decodeKnownPart(file, 'the new backup');
-  const descent = descentOf(state);
+  const descent = readDescent(state);
   const names = await namesIn(folder);
   const backups = names.filter((each) => BACKUP.test(each));
   const name = nameAfter(backups, [header.createdAtMs, nowMs ?? header.createdAtMs]);
@@ -97,7 +97,7 @@ export async function* replacing(
     seen.push(part);
     yield part;
   }
-  const descent = descentOf(decodeKnownPart(Buffer.concat(seen), 'the new backup').state);
+  const descent = readDescent(decodeKnownPart(Buffer.concat(seen), 'the new backup').state);
   if (!continues(descent, before)) throw ofAnotherHistory(path, descent, before);
 }
 
@@ -150,7 +150,7 @@ async function descentIn(path: string): Promise<Descent | null> {
     );
   });
   try {
-    return descentOf(decodeKnownPart(file, path).state);
+    return readDescent(decodeKnownPart(file, path).state);
   } catch (error) {
     if (error instanceof EvenkeelError && error.code === 'newer_format') throw error;
     return null;

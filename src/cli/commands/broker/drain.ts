@@ -9,7 +9,7 @@ import { counted } from '../../framework/output/output.ts';
 import { warnOfPauses } from '../placement/paused.ts';
 import { waitUntil, withClusterWait, withWait, type WaitOptions } from '../../framework/wait/wait.ts';
 import { waitingReasons } from '../../framework/wait/reasons.ts';
-import { waitUntilLevel } from '../../framework/wait/level.ts';
+import { waitUntilBalanced } from '../../framework/wait/balanced.ts';
 
 /** Adds `broker drain` and `broker undrain`. */
 export function addDrain(noun: CliCommand, environment: CliEnvironment): void {
@@ -85,7 +85,7 @@ function addUndrain(noun: CliCommand, environment: CliEnvironment): void {
     const { client, done } = session;
     done(`${id} can get shards again`, await client.call('broker.undrain', { id }), [id]);
     if (wait !== true) return;
-    await waitUntilLevel(
+    await waitUntilBalanced(
       session,
       id,
       ({ lifecycle }) => lifecycle === 'live',

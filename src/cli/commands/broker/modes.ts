@@ -11,7 +11,7 @@ import { exactDuration } from '../../../platform/text/durations.ts';
 import { ledAloneText } from '../../../views/broker-modes.ts';
 import type { BrokerItem } from '../../../wire/index.ts';
 import { parseDuration } from '../../framework/arguments.ts';
-import { waitUntilLevel } from '../../framework/wait/level.ts';
+import { waitUntilBalanced } from '../../framework/wait/balanced.ts';
 import { refuseIfPermanent, shardsIn, type Obstacles } from './can-stop.ts';
 import { clusterCommand, type Session } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
@@ -136,7 +136,7 @@ function waitUntilCordoned(session: Session, id: string): Promise<void> {
   return waitUntil(session, {
     until: `no move goes to ${id}`,
     async check() {
-      const { arriving, text } = await lookAt(session, id, 'cordon');
+      const { arriving, text } = await pollBroker(session, id, 'cordon');
       return { done: arriving === 0, text, left: arriving };
     },
     afterwards: `${id} stays cordoned`,
@@ -149,7 +149,7 @@ function waitUntilReadyToStop(session: Session, id: string): Promise<void> {
   return waitUntil(session, {
     until: `${id} leads nothing and can stop`,
     async check() {
-      const { broker, arriving, leaving, text } = await lookAt(session, id, 'maintenance');
+      const { broker, arriving, leaving, text } = await pollBroker(session, id, 'maintenance');
       const found = await obstaclesTo(session, id);
       if (found === null && !hasWarned) warnUnchecked(session, id);
       hasWarned ||= found === null;
@@ -174,7 +174,7 @@ function waitUntilReadyToStop(session: Session, id: string): Promise<void> {
 }
 
 /** Returns the broker, and the numbers of moves to it and from it. Rejects if its mode has ended. */
-async function lookAt(
+async function pollBroker(
   { client }: Session,
   id: string,
   mode: OperatorMode,
@@ -203,7 +203,7 @@ async function end(session: Session, id: string, mode: Mode, { wait }: WaitOptio
   session.done(`${id} ${answer.wasOn ? 'is no longer' : 'was not'} ${MODE_WORDS[mode]}`, answer, [id]);
   if (wait !== true) return;
   const afterwards = `the ${mode} has ended all the same`;
-  await waitUntilLevel(
+  await waitUntilBalanced(
     session,
     id,
     (broker) => isServing(broker) && broker.connected === true && broker.outOfSync === 0,

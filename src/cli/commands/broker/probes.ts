@@ -3,7 +3,7 @@ import type { ListenOptions } from '../../../platform/net/net.ts';
 const PROBES = ['/livez', '/readyz'];
 
 /** Returns a listener's options for the probes of `broker run`. */
-export function probesOf(broker: { whyNotReady(): string | null }): ListenOptions {
+export function probeListenOptions(broker: { whyNotReady(): string | null }): ListenOptions {
   return {
     routes: {},
     probes: PROBES,

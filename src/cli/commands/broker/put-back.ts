@@ -42,13 +42,13 @@ export interface Outcome {
  */
 export async function putBack(log: KeptLog, start: number | undefined, shard: LiveShard): Promise<Outcome> {
   const from = start ?? (await firstDifference(log, shard));
-  for await (const record of keptRecords(log, from)) textOf(record);
+  for await (const record of keptRecords(log, from)) decodeRecord(record);
   // A trimmed copy can begin beyond the end of the shard, so an earlier run may have put its records at lower offsets.
   const later =
     start === undefined ? liveRecords(shard, from > 0 && from === log.start ? undefined : from) : null;
   let found = 0;
   let appended = 0;
-  for await (const batch of batchesOf(log, from)) {
+  for await (const batch of splitIntoBatches(log, from)) {
     if (later !== null && appended === 0 && (await skipPast(later, batch))) found += batch.length;
     else {
       await shard.append(batch).catch((error: unknown) => {
@@ -108,11 +108,11 @@ async function differenceFrom(log: KeptLog, shard: LiveShard, from: number): Pro
   return log.end;
 }
 
-async function* batchesOf(log: KeptLog, from: number): AsyncGenerator<string[], void> {
+async function* splitIntoBatches(log: KeptLog, from: number): AsyncGenerator<string[], void> {
   let batch: string[] = [];
   let bytes = 0;
   for await (const record of keptRecords(log, from)) {
-    const { text, size } = textOf(record);
+    const { text, size } = decodeRecord(record);
     if (batch.length === BATCH.records || bytes + size > BATCH.bytes) {
       yield batch;
       [batch, bytes] = [[], 0];
@@ -124,7 +124,7 @@ async function* batchesOf(log: KeptLog, from: number): AsyncGenerator<string[], 
 }
 
 /** Returns the record as text, and the bytes that it takes in a request. */
-function textOf({ offset, bytes }: KeptRecord): { text: string; size: number } {
+function decodeRecord({ offset, bytes }: KeptRecord): { text: string; size: number } {
   const text = bytes.toString();
   const size = Buffer.byteLength(JSON.stringify(text)) + 1;
   if (isUtf8(bytes) && size <= BATCH.bytes) return { text, size };

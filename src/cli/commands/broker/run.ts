@@ -13,9 +13,9 @@ import {
 } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { CliExit } from '../../framework/run.ts';
-import { addConnectionOptions, connectionOf } from '../../framework/connection.ts';
+import { addConnectionOptions, resolveConnection } from '../../framework/connection.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { probesOf } from './probes.ts';
+import { probeListenOptions } from './probes.ts';
 import { MAX_STOPPING_MS } from '../../../../placement/model/broker/shutdown.ts';
 
 /** The exit code after a failed disk, a damaged store or an internal error. */
@@ -130,7 +130,7 @@ function parseShutdownTimeout(text: string): number {
 
 async function runBroker(command: CliCommand, environment: CliEnvironment): Promise<void> {
   const options = command.opts<RunOptions>();
-  const connection = await connectionOf(command, environment);
+  const connection = await resolveConnection(command, environment);
   const {
     id,
     clusterId,
@@ -185,7 +185,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     onStopped: (reason) => stoppedItself(reason),
   });
   const start = async (): Promise<{ readonly address: string }> => {
-    if (probeListen !== undefined) await net.listen(probeListen, probesOf(broker));
+    if (probeListen !== undefined) await net.listen(probeListen, probeListenOptions(broker));
     const started = await broker.start();
     if (advertise === undefined && !isDialable(started.address))
       log.warn({}, `other machines cannot reach this broker at ${started.address}: give --advertise`);

@@ -72,7 +72,7 @@ function addDeleteKept(noun: CliCommand, environment: CliEnvironment): void {
   command.action(async (path: string, shard: string | undefined) => {
     const copies = await inDirectory(path, 'write', async (records) => {
       const kept = records.dropped.filter((log) => log.kept);
-      const chosen = shard === undefined ? kept : copiesOf(kept, { shard });
+      const chosen = shard === undefined ? kept : selectCopies(kept, { shard });
       if (chosen.length > 0)
         await confirm(command, environment, [finalAct('deleteKept', `delete ${sizeText(chosen)} for good`)]);
       await records.deleteDropped(chosen);
@@ -159,7 +159,7 @@ export function chosenCopy(
   shard: string | undefined,
   id: number | undefined,
 ): DroppedLog {
-  const [copy, ...others] = copiesOf(store.dropped, { shard, id });
+  const [copy, ...others] = selectCopies(store.dropped, { shard, id });
   if (others.length === 0) return copy;
   const numbers = [copy, ...others].map((each) => each.id).join(', ');
   throw new EvenkeelError(
@@ -172,7 +172,7 @@ export function chosenCopy(
  * Returns the set-aside copies that fit the shard and the id.
  * @throws EvenkeelError `not_found` if no copy fits
  */
-function copiesOf(
+function selectCopies(
   copies: readonly DroppedLog[],
   { shard, id }: { readonly shard?: string | undefined; readonly id?: number | undefined },
 ): [DroppedLog, ...DroppedLog[]] {

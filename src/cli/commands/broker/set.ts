@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander';
 import { OVERRIDABLE, type Override } from '../../../../placement/model/broker/overrides.ts';
 import { collectLabels, parseCount, parseList, parsePositive } from '../../framework/arguments.ts';
-import { waitUntilLevel } from '../../framework/wait/level.ts';
+import { waitUntilBalanced } from '../../framework/wait/balanced.ts';
 import { clusterCommand } from '../../framework/cluster-command.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
@@ -60,7 +60,7 @@ export function addSet(noun: CliCommand, environment: CliEnvironment): void {
     await notePreview(session, callDryRun);
     session.done(`changed ${id}`, await session.client.call('broker.set', params), [id]);
     if (options.wait !== true) return;
-    await waitUntilLevel(
+    await waitUntilBalanced(
       session,
       id,
       (broker) => broker.copies <= (broker.maxShards ?? Infinity),

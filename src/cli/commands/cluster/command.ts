@@ -73,11 +73,11 @@ function statusText(
 }
 
 function placementText({ paused, level, leaderMovesLeft, movesInFlight, stops }: PlacementStatus): string {
-  const levelText = level === null ? 'level unknown' : level ? 'level' : 'not level';
+  const balanceText = level === null ? 'level unknown' : level ? 'level' : 'not level';
   const left = leaderMovesLeft ?? (level === true ? 0 : 'unknown');
   const pausedText =
     paused || stops !== undefined
       ? `  ${paint('warning', paused ? 'paused' : 'has pauses or cancellations')}`
       : '';
-  return `placement ${levelText}${pausedText}  leader moves left ${left}  in flight ${movesInFlight}`;
+  return `placement ${balanceText}${pausedText}  leader moves left ${left}  in flight ${movesInFlight}`;
 }

@@ -37,7 +37,7 @@ export function defineExport(command: CliCommand, environment: CliEnvironment): 
     environment,
     async ({ client, format }, { out = '-', local = false, timeout }: ExportOptions) => {
       const cluster = await exportCluster(client, { local, timeout }).catch(suggestLocal(local));
-      const pieces = piecesOf(cluster, format === 'yaml');
+      const pieces = serializeInPieces(cluster, format === 'yaml');
       if (out === '-') for (const piece of pieces) environment.out(piece);
       else await writeWholeFile(out, pieces);
     },
@@ -55,7 +55,7 @@ interface ExportOptions extends TimeLimit {
 }
 
 /** Returns the text of a cluster file in pieces, as JSON or YAML. */
-function piecesOf(cluster: ClusterFile, isYaml: boolean): Iterable<string> {
+function serializeInPieces(cluster: ClusterFile, isYaml: boolean): Iterable<string> {
   // In YAML the required `version` goes last. A file that is cut off is still valid YAML, but then fails as a
   // cluster file.
   const { version, ...rest } = cluster;

@@ -5,7 +5,7 @@ import { printable } from '../../../command/names.ts';
 import { LOG_LEVELS } from '../../../platform/logging/levels.ts';
 import { findCommand, findOption } from '../../framework/command-line.ts';
 import type { CliCommand } from '../../framework/command.ts';
-import { connectionOf } from '../../framework/connection.ts';
+import { resolveConnection } from '../../framework/connection.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { knownIds, knownResources } from '../../framework/known-names.ts';
 import { resourceText } from '../../framework/output/output.ts';
@@ -48,12 +48,12 @@ export function defineCandidates(own: CliCommand, environment: CliEnvironment): 
   own.argument('<word...>').action(async (words: string[]) => {
     const typed = words.at(-1) ?? '';
     const { command, rest } = await findCommand(own.parent as CliCommand, words.slice(0, -1));
-    const slot = await slotOf(command, rest, typed);
+    const slot = await findSlot(command, rest, typed);
     const request = LEFT_TO_SHELL[slot?.placeholder ?? ''];
     if (request !== undefined) return environment.out(`${request}\n`);
     const prefix = slot?.prefix ?? '';
     const value = typed.slice(prefix.length);
-    const all = slot === null ? wordsOf(command, typed) : await valuesOf(command, environment, slot, value);
+    const all = slot === null ? wordsOf(command, typed) : await listValues(command, environment, slot, value);
     const lines = all
       .filter(([word]) => word.startsWith(value))
       .map((each) => each.map((part = '') => printable(part)));
@@ -65,7 +65,7 @@ export function defineCandidates(own: CliCommand, environment: CliEnvironment): 
  * Finds the argument or option value that is being typed, if any. It also gives the command the options typed
  * so far, such as `--endpoints`.
  */
-async function slotOf(command: CliCommand, rest: readonly string[], typed: string): Promise<Slot | null> {
+async function findSlot(command: CliCommand, rest: readonly string[], typed: string): Promise<Slot | null> {
   const words = [...rest];
   let position = 0;
   for (let word = words.shift(); word !== undefined; word = words.shift()) {
@@ -107,7 +107,7 @@ function wordsOf(command: CliCommand, typed: string): Candidate[] {
     : help.visibleCommands(command).map((verb) => [verb.name(), verb.description()]);
 }
 
-async function valuesOf(
+async function listValues(
   command: CliCommand,
   environment: CliEnvironment,
   { placeholder, choices = [] }: Slot,
@@ -117,12 +117,15 @@ async function valuesOf(
   if (placeholder === 'profile')
     return [...readProfiles(environment.env).profiles.keys()].map((word) => [word]);
   if (!IN_CLUSTER.has(placeholder)) return choices.map((word) => [word]);
-  const client = new AdminClient({ ...(await connectionOf(command, environment)), timeoutMs: TIMEOUT_MS });
-  const names = await namesOf(client, placeholder, typed).finally(() => client.close());
+  const client = new AdminClient({
+    ...(await resolveConnection(command, environment)),
+    timeoutMs: TIMEOUT_MS,
+  });
+  const names = await fetchNames(client, placeholder, typed).finally(() => client.close());
   return names.map((word) => [word]);
 }
 
-async function namesOf(client: AdminClient, placeholder: string, typed: string): Promise<string[]> {
+async function fetchNames(client: AdminClient, placeholder: string, typed: string): Promise<string[]> {
   if (placeholder === 'broker' || placeholder === 'member' || placeholder === 'token')
     return knownIds(client, placeholder);
   return (await knownResources(client)).flatMap((resource) => {

@@ -2,7 +2,7 @@ import { AdminWatch } from '../../../client/admin/admin-watch.ts';
 import type { Notification } from '../../../client/index.ts';
 import { parseCount } from '../../framework/arguments.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
-import { addConnectionOptions, connectionOf } from '../../framework/connection.ts';
+import { addConnectionOptions, resolveConnection } from '../../framework/connection.ts';
 import type { CliCommand } from '../../framework/command.ts';
 
 export function defineWatch(command: CliCommand, environment: CliEnvironment): void {
@@ -13,7 +13,7 @@ export function defineWatch(command: CliCommand, environment: CliEnvironment): v
     .action(async () => {
       const { fromRevision, history } = command.opts<{ fromRevision?: number; history?: true }>();
       const watch = new AdminWatch({
-        ...(await connectionOf(command, environment)),
+        ...(await resolveConnection(command, environment)),
         ...(fromRevision !== undefined && { fromRevision }),
         ...(history && { history }),
         onNotification(notification) {

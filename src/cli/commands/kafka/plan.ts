@@ -6,11 +6,11 @@ import {
   DEFAULT_LOAD_TOLERANCE,
   DEFAULT_MOVES_PER_BROKER,
   DEFAULT_THROTTLE_BYTES,
-  filesOf,
+  renderFiles,
   MOST_STEPS_WITH_FILES,
   ONLY,
   planReassignment,
-  summaryOf,
+  summarisePlan,
   writePlan,
   type Capacities,
   type PlanOptions,
@@ -119,13 +119,17 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
       if (options.maxBytesPerBroker !== undefined && inputs.sizes === undefined)
         command.error('error: --max-bytes-per-broker needs --log-dirs');
       const plan = planReassignment(listing, { ...options, ...inputs });
-      const summary = summaryOf(plan);
+      const summary = summarisePlan(plan);
       const files =
         out === undefined
           ? new Map<string, string>()
           : new Map([
               ...printed,
-              ...filesOf(plan, { throttleBytes: throttle, batchFiles, launcher: [process.execPath, MAIN] }),
+              ...renderFiles(plan, {
+                throttleBytes: throttle,
+                batchFiles,
+                launcher: [process.execPath, MAIN],
+              }),
             ]);
       if (out !== undefined) writePlan(out, files);
       print(command, environment, {

@@ -4,7 +4,7 @@ import {
   DEFAULT_STALL_TIMEOUT_MS,
   openWorkspace,
   readStoredPlan,
-  rollbackOf,
+  reversePlan,
   Run,
   savedAddresses,
   toolsWithFallback,
@@ -77,7 +77,7 @@ export function defineRun(command: CliCommand, environment: CliEnvironment): voi
     .addOption(outputOption())
     .action(async (directory: string, options: Options) => {
       const stored = await readStoredPlan(directory);
-      const plan = options.rollback === true ? rollbackOf(stored) : stored;
+      const plan = options.rollback === true ? reversePlan(stored) : stored;
       print(
         command,
         environment,

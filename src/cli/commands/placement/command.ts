@@ -53,13 +53,13 @@ export function definePlacement(noun: CliCommand, environment: CliEnvironment): 
 }
 
 /** Returns `perf-quorum:b1=4,b2=4,b3=4`. */
-export function levelLine(key: string, counts: Readonly<Record<string, number>>): string {
+export function balanceLine(key: string, counts: Readonly<Record<string, number>>): string {
   return `${resourceText(key)}:${pairsText(counts)}`;
 }
 
 /** Returns a line for each resource, and then the table. */
 export function levelsText(levels: Levels): string {
-  const lines = Object.entries(levels.leaders).map(([key, counts]) => levelLine(key, counts));
+  const lines = Object.entries(levels.leaders).map(([key, counts]) => balanceLine(key, counts));
   return [...lines, '', levelsTable(levels)].join('\n');
 }
 
@@ -134,7 +134,7 @@ const REPLICATION_COLUMNS: readonly Column<Replication>[] = [
   { name: 'IN SYNC', cell: ({ copiesInSync }) => copiesInSync },
   { name: 'LEADERLESS', cell: ({ leaderless }) => leaderless },
   { name: 'SHORT', cell: ({ short }) => short },
-  { name: 'LEADERS', cell: ({ resource, leaders }) => levelLine(resource, leaders) },
+  { name: 'LEADERS', cell: ({ resource, leaders }) => balanceLine(resource, leaders) },
 ];
 
 function addReplication(noun: CliCommand, environment: CliEnvironment): void {

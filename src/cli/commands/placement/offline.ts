@@ -22,7 +22,7 @@ import { counted, outputOption, table, type Column } from '../../framework/outpu
 import { levelsText } from './command.ts';
 import { findingsLines, layoutText, planText } from './plan-text.ts';
 import { CliExit } from '../../framework/run.ts';
-import { addConnectionOptions, connectionOf } from '../../framework/connection.ts';
+import { addConnectionOptions, resolveConnection } from '../../framework/connection.ts';
 import { exportCluster, readClusterFile } from '../cluster/import-export.ts';
 import type { CliCommand } from '../../framework/command.ts';
 import { print } from '../../framework/output/print.ts';
@@ -86,7 +86,7 @@ async function runSimulate(
   options: SimulateOptions,
 ): Promise<void> {
   const { events: path, maxPasses = DEFAULT_MAX_PASSES } = options;
-  const file = await startOf(command, environment, options);
+  const file = await chooseStart(command, environment, options);
   const events = path === undefined ? [] : await readEvents(environment, path, file);
   const recorded = options.history && (await import('../../../apply/index.ts')).simulatedHistory(file);
   const simulation = tellRefusal(sourceOf(path ?? ''), () =>
@@ -102,13 +102,13 @@ async function runSimulate(
   throw new CliExit(NOT_SETTLED);
 }
 
-async function startOf(
+async function chooseStart(
   command: CliCommand,
   environment: CliEnvironment,
   options: SimulateOptions,
 ): Promise<ClusterFile> {
   if (options.file !== undefined) return readClusterFile(environment, options.file, options);
-  const client = new AdminClient(await connectionOf(command, environment));
+  const client = new AdminClient(await resolveConnection(command, environment));
   try {
     const files = await import('../../../cluster-file/index.ts');
     return files.readClusterFile(await exportCluster(client), 'the export', options);

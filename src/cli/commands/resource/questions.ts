@@ -1,6 +1,6 @@
 // The confirmations that commands ask for before they change resources.
 import { resourceKey } from '../../../../placement/model/fields/names.ts';
-import { finalActsOf, protectionProblem, type FinalAct } from '../../../../placement/model/final-acts.ts';
+import { findFinalActs, protectionProblem, type FinalAct } from '../../../../placement/model/final-acts.ts';
 import type { Resource } from '../../../../placement/model/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
@@ -26,7 +26,7 @@ interface Alteration {
  */
 export function finalQuestions(changes: readonly Change[]): Question[] {
   const [protection] = alterations(changes).flatMap(({ before, after }) =>
-    finalActsOf(before, after).flatMap((act) => protectionProblem(before, act) ?? []),
+    findFinalActs(before, after).flatMap((act) => protectionProblem(before, act) ?? []),
   );
   if (protection !== undefined) throw new EvenkeelError('refused', protection);
   const deleted = changes.flatMap(({ before, after }) => (after === null ? (before ?? []) : []));
@@ -35,7 +35,7 @@ export function finalQuestions(changes: readonly Change[]): Question[] {
   const named = (act: FinalAct): string =>
     firstOf(
       alterations(changes)
-        .filter(({ before, after }) => finalActsOf(before, after).includes(act))
+        .filter(({ before, after }) => findFinalActs(before, after).includes(act))
         .map(({ before }) => nameOf(before)),
     );
   const [shared, grown] = [named('endExclusivity'), named('addShards')];

@@ -8,7 +8,7 @@ export interface Frame {
   /** `starting`: `dev` has paused placement itself, and resumes it soon. */
   readonly state: 'starting' | 'paused' | 'levelling' | 'waiting' | 'level' | 'no quorum';
   /** Whether nothing is left to move, and `finished` has every move. A paused cluster can be balanced too. */
-  readonly isLevel: boolean;
+  readonly isBalanced: boolean;
   readonly term: number;
   readonly leaderId: string | null;
   readonly brokers: readonly Pick<BrokerItem, 'id' | 'lifecycle' | 'copies'>[];

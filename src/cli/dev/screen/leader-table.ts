@@ -33,12 +33,12 @@ export function leaderTable(frame: Frame, columns: number): LeaderTable {
   const keys = Object.keys(frame.now);
   const worst = ({ cells }: Row): number => Math.max(...(cells.at(-1) ?? []));
   const bySpread = keys
-    .map((key) => rowOf(frame, resourceText(key), [key]))
+    .map((key) => sumResources(frame, resourceText(key), [key]))
     .sort((a, b) => worst(b) - worst(a) || compareStrings(a.name, b.name));
   const known = new Set(Object.keys(frame.before).map(resourceText));
   const rest = bySpread.slice(1).sort((a, b) => Number(known.has(a.name)) - Number(known.has(b.name)));
   const resources = [...bySpread.slice(0, 1), ...rest];
-  const total = rowOf(frame, 'total', keys);
+  const total = sumResources(frame, 'total', keys);
   const digits = String(Math.max(...total.cells.flat())).length;
   const heads = [...frame.brokers.map(({ id }) => id), 'spread'];
   const width = Math.min(12, Math.max(2 * digits + 3, ...heads.map(({ length }) => length)));
@@ -69,7 +69,11 @@ export function leaderTable(frame: Frame, columns: number): LeaderTable {
 }
 
 /** Adds up some resources. The spread compares the brokers that `placement levels` counts. */
-function rowOf({ brokers, brokersBefore, before, now }: Frame, name: string, keys: readonly string[]): Row {
+function sumResources(
+  { brokers, brokersBefore, before, now }: Frame,
+  name: string,
+  keys: readonly string[],
+): Row {
   const counts = (leaders: Frame['now'], then: Frame['brokers']): number[] => {
     const led = ({ id }: { id: string }): number =>
       keys.reduce((sum, key) => sum + (leaders[key]?.[id] ?? 0), 0);

@@ -11,7 +11,7 @@ const POLL_MS = 1_000;
  * The fields of an answer that change with time alone. A change in them is not a reason to print the view
  * again.
  */
-const RESTLESS: ReadonlySet<string> = new Set([
+const VOLATILE_FIELDS: ReadonlySet<string> = new Set([
   'revision',
   'nowMs',
   'heardAgoMs',
@@ -88,7 +88,9 @@ function appending({ command, environment, format, show }: Printer): Show {
     if (trouble !== null && trouble !== lastTrouble) environment.note(`${trouble}\n`);
     lastTrouble = trouble;
     const shown = format === 'name' ? view.names : view.data;
-    const content = JSON.stringify(shown, (key, value: unknown) => (RESTLESS.has(key) ? undefined : value));
+    const content = JSON.stringify(shown, (key, value: unknown) =>
+      VOLATILE_FIELDS.has(key) ? undefined : value,
+    );
     if (content === last) return;
     if (format === 'json') environment.out(`${JSON.stringify(envelope(command.path, view.data))}\n`);
     else {

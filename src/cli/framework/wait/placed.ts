@@ -42,13 +42,13 @@ export function waitUntilPlaced(session: Session, resources: readonly string[]):
   const keys = new Set(resources);
   // Until the cluster is balanced, any shard can keep the command waiting, and not only those of these
   // resources.
-  let isLevel = false;
+  let isBalanced = false;
   return waitUntil(session, {
     until: 'every shard is in its place',
     async check() {
       const status = await client.call('placement.status');
       const { level, pending } = status;
-      isLevel = level;
+      isBalanced = level;
       if (pending !== null) return { done: false, text: 'waiting for the next layout' };
       const work = workOf(status);
       if (!level) return { done: false, text: progressText(status), left: work.total - work.done };
@@ -63,7 +63,7 @@ export function waitUntilPlaced(session: Session, resources: readonly string[]):
         text: `leaders or copies of ${firstOf(open.map(({ resource }) => resourceText(resource)))} are not in place`,
       };
     },
-    reasons: () => waitingReasons(client, (shard) => !isLevel || keys.has(splitShard(shard).resource)),
+    reasons: () => waitingReasons(client, (shard) => !isBalanced || keys.has(splitShard(shard).resource)),
     afterwards: 'the change is made all the same',
   });
 }

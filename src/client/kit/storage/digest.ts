@@ -30,7 +30,7 @@ export function tailStart(start: number, end: number): number {
  * @param epochStart The offset at which the last epoch before `end` begins, or `null` if that record may be
  * trimmed.
  */
-export async function digestsOf(
+export async function computeDigests(
   read: (from: number, count: number) => Promise<readonly StoredRecord[]>,
   {
     from,

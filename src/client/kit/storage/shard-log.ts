@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../../../errors.ts';
-import { digestsOf, tailStart, type Digests } from './digest.ts';
+import { computeDigests, tailStart, type Digests } from './digest.ts';
 import { epochBefore, epochsBelow, epochsFrom, epochsWith } from './epochs.ts';
 import type { Awaitable, EpochStarts, FoundLog, LogStorage, StoredRecord } from './storage.ts';
 import { SerialQueue } from './serial-queue.ts';
@@ -102,7 +102,7 @@ export class ShardLog {
     const truncations = this.#truncations;
     const found = this.#epochs.findLast(([, offset]) => offset < end)?.[1] ?? 0;
     const epochStart = this.#start === 0 || found > this.#start ? found : null;
-    const digests = await digestsOf((at, count) => this.read(at, count), { from, end, epochStart });
+    const digests = await computeDigests((at, count) => this.read(at, count), { from, end, epochStart });
     if (this.#truncations !== truncations || Math.min(from, epochStart ?? from) < this.#start) return null;
     this.#digest = { from, end, digests };
     return digests;

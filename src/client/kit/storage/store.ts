@@ -51,7 +51,7 @@ export async function openStore(
 }
 
 /** Adapts a store to the `StoreCount` with which the broker registers. */
-export function storeCountOf(
+export function adaptStoreCount(
   { identity, seen, records }: Store,
   restoring: Pick<StoreCount, 'inventory' | 'keep' | 'replaced'>,
 ): StoreCount {

@@ -25,7 +25,7 @@ interface KeyLoad {
  * Tracks the successes and failures of loading one resource's keys on this worker. The cluster compares them
  * with those of the other workers.
  */
-export class KeyLoads {
+export class KeyLoadTracker {
   readonly #clock: Clock;
   /** The loads that are under way and not late yet, the oldest first. */
   readonly #pending = new Set<KeyLoad>();

@@ -1,4 +1,4 @@
-import type { KeyLoads } from './key-loads.ts';
+import type { KeyLoadTracker } from './key-loads.ts';
 
 /** The values of a shard that are still to be saved. */
 export interface PendingSaves {
@@ -36,7 +36,7 @@ export interface ShardValues {
 export interface KeyScopeHost {
   /** Identifies the shard on this worker. It is the same object for all ownerships of that shard. */
   readonly place: object;
-  readonly loads: KeyLoads;
+  readonly loads: KeyLoadTracker;
   readonly handOverMs: number;
   /** The sum of `handOverMs` and `saveMs`. */
   readonly releaseMs: number;

@@ -30,11 +30,11 @@ export class KeyedShard<Value> implements ShardValues {
   }
 
   get unsavedKeys(): number {
-    return this.#held?.unsavedKeys ?? 0;
+    return this.#ownKeys?.unsavedKeys ?? 0;
   }
 
   get pendingSaves(): PendingSaves | null {
-    return this.#held?.pendingSaves ?? null;
+    return this.#ownKeys?.pendingSaves ?? null;
   }
 
   activated(): void {
@@ -42,19 +42,19 @@ export class KeyedShard<Value> implements ShardValues {
   }
 
   failLoads(): void {
-    this.#held?.failLoads();
+    this.#ownKeys?.failLoads();
   }
 
   hurry(): void {
-    this.#held?.hurry();
+    this.#ownKeys?.hurry();
   }
 
   reload(key: string): void {
-    if (!this.#isClosed) this.#held?.reload(key);
+    if (!this.#isClosed) this.#ownKeys?.reload(key);
   }
 
   isInUse(key: string): boolean {
-    const value = this.#held?.get(key);
+    const value = this.#ownKeys?.get(key);
     return value !== undefined && (value.users > 0 || !value.isLoaded);
   }
 
@@ -63,7 +63,7 @@ export class KeyedShard<Value> implements ShardValues {
     if (signal.aborted) return this.#drop();
     signal.addEventListener('abort', () => this.#drop());
     this.#isClosed = true;
-    const [keys, place, { closing }] = [this.#held, this.#scope?.host.place, this.#host];
+    const [keys, place, { closing }] = [this.#ownKeys, this.#scope?.host.place, this.#host];
     if (keys === null) return;
     if (place !== undefined) closing.set(place, keys);
     this.saved = keys.close();
@@ -71,7 +71,7 @@ export class KeyedShard<Value> implements ShardValues {
   }
 
   /** The shard's values, or `null` if a later ownership has taken them over. */
-  get #held(): ShardKeys<Value> | null {
+  get #ownKeys(): ShardKeys<Value> | null {
     return this.#opened?.holder === this.#holder ? this.#opened : null;
   }
 
@@ -90,7 +90,7 @@ export class KeyedShard<Value> implements ShardValues {
 
   #drop(): void {
     this.#isClosed = true;
-    this.#held?.drop();
+    this.#ownKeys?.drop();
   }
 
   async #use<T>(key: string, work: (value: Value) => T | Promise<T>): Promise<T> {
@@ -135,7 +135,7 @@ export class KeyedShard<Value> implements ShardValues {
   #checkKey(key: string): void {
     if (typeof key !== 'string')
       throw new EvenkeelError('invalid_argument', `use: the key must be a string, not ${typeof key}`);
-    if (this.#held?.get(key) === undefined && this.#scope?.host.hasKey(key) === false) {
+    if (this.#ownKeys?.get(key) === undefined && this.#scope?.host.hasKey(key) === false) {
       const message = 'use: this key belongs to another shard: pass the key of the request';
       throw new EvenkeelError('invalid_argument', message);
     }

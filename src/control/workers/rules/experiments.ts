@@ -1,6 +1,6 @@
 import { isFailing, isServing } from '../../../../placement/model/index.ts';
 import { TIMES } from '../../../../placement/service/index.ts';
-import { outcomeOf, type Facts } from '../facts.ts';
+import { assessShard, type Facts } from '../facts.ts';
 import type { IncidentOf } from '../incidents.ts';
 
 type Experiment = IncidentOf<'experiment'>;
@@ -26,7 +26,7 @@ function followed(facts: Facts, experiment: Experiment): Experiment | null {
   if (worker?.incarnation !== experiment.worker.incarnation || !isServing(worker)) return null;
   if (row === undefined || owner === undefined || row.parked !== undefined) return null;
   if (owner.id === worker.id || isFailing(row)) return row.move && { ...experiment, worksSinceMs: Infinity };
-  const works = outcomeOf(facts, row, owner) === 'works' && facts.isHeard(owner);
+  const works = assessShard(facts, row, owner) === 'works' && facts.isHeard(owner);
   return {
     ...experiment,
     worker,

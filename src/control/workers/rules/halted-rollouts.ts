@@ -36,7 +36,7 @@ type Halt = IncidentOf<'halt'>;
  * yet, so it halts the rollouts until it has counted some.
  */
 export function haltsAtElection(state: StateView, nowMs: number): Halt[] {
-  return newerReleases(state.brokers.values()).map((each) => haltOf(each, nowMs + TIMES.countingMs));
+  return newerReleases(state.brokers.values()).map((each) => createHalt(each, nowMs + TIMES.countingMs));
 }
 
 export function isHalted(worker: Broker, halts: readonly ServiceRelease[]): boolean {
@@ -57,7 +57,7 @@ export function judgeRollouts(
   const { brokers, copies, policy } = state;
   const proven = failingReleases(brokers.values(), traffic)
     .filter((each) => each.isHalted)
-    .map((each) => haltOf(each, nowMs));
+    .map((each) => createHalt(each, nowMs));
   const unproven = earlier.filter(({ countedAtMs }) => nowMs < countedAtMs);
   const commands: Verdict[] = [];
   for (const worker of brokers.values()) {
@@ -71,10 +71,10 @@ export function judgeRollouts(
     if (copies.get(broker) !== 1 && policyInForce(policy).dampForMs > 0)
       commands.push({ type: 'setMode', broker, ...DAMPING });
   }
-  const incidents = [...proven, ...haltedByLoads.map((each) => haltOf(each, nowMs)), ...unproven];
+  const incidents = [...proven, ...haltedByLoads.map((each) => createHalt(each, nowMs)), ...unproven];
   return { commands, incidents };
 }
 
-function haltOf({ resource, release }: ServiceRelease, countedAtMs: number): Halt {
+function createHalt({ resource, release }: ServiceRelease, countedAtMs: number): Halt {
   return { kind: 'halt', resource, release, countedAtMs };
 }

@@ -12,14 +12,14 @@ import {
 import {
   backOffMs,
   blameFor,
-  isSound,
+  isInGoodStanding,
   suitsTrial,
   TIMES,
   type Blame,
 } from '../../../../placement/service/index.ts';
 import type { AssignmentRow, StateView } from '../../../state/index.ts';
 import type { Unserved } from '../../outages/unserved-shards.ts';
-import { outcomeOf, ownedBy, type Facts } from '../facts.ts';
+import { assessShard, ownedBy, type Facts } from '../facts.ts';
 import { ofKind, type Incident, type IncidentOf, type Ruling, type Verdict } from '../incidents.ts';
 import { concludeExperiments } from './experiments.ts';
 
@@ -54,8 +54,8 @@ export function judgeHandlers(
     const [{ shard }, worker] = [row, state.brokers.get(row.leader)];
     if (worker === undefined) continue;
     const { resource } = splitShard(shard);
-    if (!evidence.has(resource)) evidence.set(resource, evidenceOf(facts, failures, resource));
-    const blame = blameOf(state, row, evidence.get(resource)!, atFault.has(worker.id));
+    if (!evidence.has(resource)) evidence.set(resource, gatherEvidence(facts, failures, resource));
+    const blame = assignBlame(state, row, evidence.get(resource)!, atFault.has(worker.id));
     if (blame === 'shard' || blame === 'nobody') continue;
     const activationMs = activations.get(shard)?.tookMs ?? 0;
     const experiment = { kind: 'experiment', shard, worker, activationMs, worksSinceMs: Infinity } as const;
@@ -73,7 +73,7 @@ export function damps({ policy }: StateView): boolean {
   return policyInForce(policy).dampForMs > 0;
 }
 
-function blameOf(state: StateView, row: AssignmentRow, evidence: Evidence, isProven: boolean): Blame {
+function assignBlame(state: StateView, row: AssignmentRow, evidence: Evidence, isProven: boolean): Blame {
   const owner = state.brokers.get(row.leader)!;
   const failedOn = (row.failed?.on ?? []).filter((id) => isServing(state.brokers.get(id)));
   const hasOthers = (ids: ReadonlySet<string>, than = [owner.id]): boolean =>
@@ -137,18 +137,22 @@ function recentFailures(
   return [...new Map(all.map((each) => [`${each.resource} ${each.worker}`, each])).values()];
 }
 
-function evidenceOf(facts: Facts, failures: readonly IncidentOf<'failure'>[], resource: string): Evidence {
+function gatherEvidence(
+  facts: Facts,
+  failures: readonly IncidentOf<'failure'>[],
+  resource: string,
+): Evidence {
   const recovering = new Set(
     failures.filter((each) => each.resource === resource).map(({ worker }) => worker),
   );
   const evidence: Evidence = { owners: new Set(), serving: new Set(), healthy: new Set() };
   for (const worker of facts.workersOf(resource).filter(isServing)) {
     const rows = ownedBy(facts.state, worker).filter(({ shard }) => shard.startsWith(`${resource}/`));
-    const serves = facts.isHeard(worker) && rows.some((row) => outcomeOf(facts, row, worker) === 'works');
-    const isIdle = rows.length === 0 && isLive(worker) && isSound(worker);
+    const serves = facts.isHeard(worker) && rows.some((row) => assessShard(facts, row, worker) === 'works');
+    const isIdle = rows.length === 0 && isLive(worker) && isInGoodStanding(worker);
     const fails = (): boolean =>
       recovering.has(worker.id) ||
-      rows.some((row) => outcomeOf(facts, row, worker) === 'fails' && !hasFailedElsewhere(row));
+      rows.some((row) => assessShard(facts, row, worker) === 'fails' && !hasFailedElsewhere(row));
     if (rows.length > 0) evidence.owners.add(worker.id);
     if (serves) evidence.serving.add(worker.id);
     if (isIdle || (serves && !fails())) evidence.healthy.add(worker.id);

@@ -2,7 +2,7 @@
 import { isServing, releaseOf, splitShard } from '../../../../placement/model/index.ts';
 import { resourcesOf, suitsTrial, TIMES } from '../../../../placement/service/index.ts';
 import { rowsWithCopyOn, type BrokerRow, type StateView } from '../../../state/index.ts';
-import { hasShard, outcomeOf, ownedBy, type Facts } from '../facts.ts';
+import { hasShard, assessShard, ownedBy, type Facts } from '../facts.ts';
 import type { Incident, IncidentOf, Ruling, Verdict } from '../incidents.ts';
 
 /**
@@ -69,6 +69,6 @@ function reasonToEnd(facts: Facts, workers: readonly BrokerRow[]): keyof typeof 
 function servedBy(facts: Facts, worker: BrokerRow): string[] {
   if (facts.unservedBy(worker).length > 0 || !facts.isHeard(worker)) return [];
   return ownedBy(facts.state, worker)
-    .filter((row) => outcomeOf(facts, row, worker) === 'works')
+    .filter((row) => assessShard(facts, row, worker) === 'works')
     .map(({ shard }) => splitShard(shard).resource);
 }

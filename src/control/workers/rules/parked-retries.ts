@@ -9,8 +9,8 @@ import {
   type Parked,
 } from '../../../../placement/model/index.ts';
 import {
-  bestOf,
-  isSound,
+  pickBest,
+  isInGoodStanding,
   isSpare,
   resourcesOf,
   SPARE_REASONS,
@@ -27,7 +27,7 @@ type Step = CommandOf<'setMode' | 'unparkShard'>;
  * Returns the next step for each service that has a parked shard to try. A service tries one shard at a time,
  * so that a crash can be blamed on that shard.
  */
-export function retriesOf(facts: Facts, parked: readonly string[]): Step[] {
+export function planRetries(facts: Facts, parked: readonly string[]): Step[] {
   const { state, nowMs } = facts;
   const rows = parked
     .flatMap((shard) => state.assignments.get(shard) ?? [])
@@ -36,7 +36,7 @@ export function retriesOf(facts: Facts, parked: readonly string[]): Step[] {
   const busy = new Set<BrokerRow>();
   return rows.flatMap((row) => {
     const workers = facts.workersOf(splitShard(row.shard).resource);
-    const isDue = row.parked!.untilMs! <= nowMs || ofNewReleases(workers, row.parked!).length > 0;
+    const isDue = row.parked!.untilMs! <= nowMs || findNewReleaseWorkers(workers, row.parked!).length > 0;
     if (!isDue || workers.some((worker) => busy.has(worker))) return [];
     for (const worker of workers) busy.add(worker);
     return nextSteps(facts, row, workers);
@@ -44,7 +44,7 @@ export function retriesOf(facts: Facts, parked: readonly string[]): Step[] {
 }
 
 /** Returns the workers whose release has passed its trial, and was not running when the shard was parked. */
-export function ofNewReleases(workers: readonly BrokerRow[], { atMs, on }: Parked): BrokerRow[] {
+export function findNewReleaseWorkers(workers: readonly BrokerRow[], { atMs, on }: Parked): BrokerRow[] {
   const ranThen = (worker: BrokerRow): boolean =>
     worker.registeredAtMs <= atMs
       ? on.includes(worker.id) || (worker.downSinceMs ?? Infinity) > atMs
@@ -65,11 +65,11 @@ function nextSteps(facts: Facts, row: AssignmentRow, workers: readonly BrokerRow
   if (spare === undefined) return [resume];
   // A spare of a new release is freed soon, because a deploy needs its new workers. Otherwise the shard has
   // the spare to itself for twice as long as the shard was parked.
-  const tryingMs = ofNewReleases(workers, row.parked!).includes(spare)
+  const tryingMs = findNewReleaseWorkers(workers, row.parked!).includes(spare)
     ? TIMES.verdictMs
     : Math.min(Math.max(2 * (nowMs - row.parked!.atMs), TIMES.watchedMs), TIMES.suspectedMs);
   const isOverdue = emptying !== undefined && nowMs >= emptying.damping!.untilMs - TIMES.emptyingMs;
-  if (isOverdue || loadOf(state, spare) === 0) return [enter(spare, 'trying', tryingMs), resume];
+  if (isOverdue || countShards(state, spare) === 0) return [enter(spare, 'trying', tryingMs), resume];
   return emptying === undefined ? [enter(spare, 'emptying', 2 * TIMES.emptyingMs)] : [];
 }
 
@@ -83,22 +83,22 @@ function chooseSpare(
   workers: readonly BrokerRow[],
 ): BrokerRow | undefined {
   const { paused, approval } = policyInForce(state.policy);
-  const isHealthy = (worker: BrokerRow): boolean => isLive(worker) && isSound(worker);
-  const fresh = new Set(ofNewReleases(workers, parked));
-  const best = bestOf(workers.filter(isHealthy), (worker) => [
+  const isHealthy = (worker: BrokerRow): boolean => isLive(worker) && isInGoodStanding(worker);
+  const fresh = new Set(findNewReleaseWorkers(workers, parked));
+  const best = pickBest(workers.filter(isHealthy), (worker) => [
     Number(!fresh.has(worker)),
-    loadOf(state, worker),
+    countShards(state, worker),
     Number(worker.id === parked.on.at(-1)),
   ]);
   if (best === undefined) return undefined;
   const hasSuccessors = resourcesOf(best).every((resource) =>
     workersOf(resource).some((other) => other !== best && isHealthy(other)),
   );
-  const mayEmpty = loadOf(state, best) === 0 || (!paused && approval !== 'rebalance');
+  const mayEmpty = countShards(state, best) === 0 || (!paused && approval !== 'rebalance');
   return hasSuccessors && mayEmpty ? best : undefined;
 }
 
-function loadOf(state: StateView, { id }: BrokerRow): number {
+function countShards(state: StateView, { id }: BrokerRow): number {
   return rowsWithCopyOn(state, id).filter(({ parked }) => parked === undefined).length;
 }
 

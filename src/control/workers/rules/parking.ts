@@ -19,7 +19,7 @@ import {
 import type { BrokerRow, StateView } from '../../../state/index.ts';
 import { hasShard, ownedBy, type Facts } from '../facts.ts';
 import { ofKind, type Incident, type Memory, type Ruling, type Suspect, type Verdict } from '../incidents.ts';
-import { ofNewReleases } from './parked-retries.ts';
+import { findNewReleaseWorkers } from './parked-retries.ts';
 
 /**
  * At most this fraction of a resource's shards is parked, because if more crash their workers, the cause is
@@ -45,7 +45,7 @@ export function judgeResumption(facts: Facts, { incidents }: Memory, shard: stri
   const { crashes, on, atMs, untilMs } = parked;
   if (untilMs === null) return { commands: [], incidents, cleared: [shard] };
   const { resource } = splitShard(shard);
-  const isNewRelease = ofNewReleases(facts.workersOf(resource), parked).length > 0;
+  const isNewRelease = findNewReleaseWorkers(facts.workersOf(resource), parked).length > 0;
   const suspect: Suspect = {
     shard,
     serial: crashCounts(incidents).get(resource) ?? 0,
@@ -77,7 +77,7 @@ export function judgeCrash(facts: Facts, memory: Memory, worker: BrokerRow, atMs
         inSync.includes(worker.id) || state.brokers.get(worker.id)?.incarnation !== worker.incarnation,
     )
     .map(({ shard }) =>
-      involvementOf(memory.suspects.get(shard), worker, {
+      recordInvolvement(memory.suspects.get(shard), worker, {
         shard,
         atMs,
         serial: counts.get(splitShard(shard).resource) ?? 0,
@@ -120,7 +120,7 @@ function withCrashOf(worker: BrokerRow, incidents: readonly Incident[]): Inciden
   ];
 }
 
-function involvementOf(
+function recordInvolvement(
   before: Suspect | undefined,
   worker: BrokerRow,
   crash: Pick<Suspect, 'shard' | 'serial' | 'atMs'>,

@@ -27,7 +27,7 @@ export function keptChecks(state: StateView): Finding[] {
 }
 
 /** Returns the findings about a broker that `broker dismiss` ends. */
-export function dismissibleOf(state: StateView, id: string): string[] {
+export function listDismissible(state: StateView, id: string): string[] {
   const isGone = !isServing(state.brokers.get(id));
   return [
     ...refusedStores(state).flatMap(({ broker, why }) => (broker === id ? [`${id} ${why}`] : [])),

@@ -13,16 +13,18 @@ const MAX_NAMED = 3;
  */
 export function rulesChecks(rows: readonly RulesRow[]): Finding[] {
   if (rows.length === 0) return [];
-  const problems = rows.flatMap(problemsOf);
+  const problems = rows.flatMap(listProblems);
   const ok = problems.length === 0;
   const ledElsewhere = rows.reduce((sum, row) => sum + row.ledElsewhere, 0);
   const lines = ok ? ['every copy is where its constraints allow'] : firstLines(problems, MAX_NAMED);
   if (ledElsewhere > 0) lines.push(`leaders outside their first zone: ${ledElsewhere}`);
-  const facts = rows.filter((row) => problemsOf(row).length > 0).map((row) => fact('constraints_unmet', row));
+  const facts = rows
+    .filter((row) => listProblems(row).length > 0)
+    .map((row) => fact('constraints_unmet', row));
   return [{ name: 'constraints', ok, detail: lines.join('; '), facts }];
 }
 
-function problemsOf({ resource, brokersLacking, misplaced }: RulesRow): string[] {
+function listProblems({ resource, brokersLacking, misplaced }: RulesRow): string[] {
   if (brokersLacking > 0) {
     const brokers = brokersLacking === 1 ? 'broker that meets' : 'brokers that meet';
     return [

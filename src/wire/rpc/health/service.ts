@@ -69,7 +69,7 @@ export function serviceChecks(conditions: Observed, counts: readonly CauseCount[
   const appends: Finding = {
     name: 'appends',
     ok: false,
-    detail: linesOf(refusing, state).join('; '),
+    detail: describeCauses(refusing, state).join('; '),
     shards: sum(refusing),
     facts: refusing.map(factOf),
   };
@@ -101,7 +101,7 @@ function leadersCheck(counts: readonly CauseCount[], state: Rows): Finding {
     ...(leaderless > 0 ? [`${counted(leaderless, 'shard')} without a serving leader`] : []),
     ...(moving.length > 0 ? [`${sum(moving)} of them moving to a leader`] : []),
     ...(unknown.length > 0 ? [`${counted(sum(unknown), 'shard')} may not be served`] : []),
-    ...linesOf([...unserved, ...unknown], state),
+    ...describeCauses([...unserved, ...unknown], state),
   ];
   const all = among('unwanted').length === 0 ? 'every shard' : 'every shard that is wanted';
   return {
@@ -166,7 +166,7 @@ function failingText({ resource, shards, shard, broker }: CauseCount, { assignme
 }
 
 /** Returns a line for each cause, which names the shard that has waited longest. */
-function linesOf(counts: readonly CauseCount[], state: Rows): string[] {
+function describeCauses(counts: readonly CauseCount[], state: Rows): string[] {
   const longestFirst = counts.toSorted(compareWaits);
   // Parked shards get a line for each resource, because each was parked for a reason of its own.
   const lineOf = ({ cause, resource }: CauseCount): string => (cause === 'parked' ? resource : cause);

@@ -110,7 +110,7 @@ export async function shardChecks(
   const counts = await countCauses(conditions, clock);
   const lacking = lackingCopies(state, await countReplication(state, clock));
   const failing = await failingMoves(state, clock);
-  const { resourcesOutOfLevel } = await countSpreads(state, clock);
+  const { unbalancedResources } = await countSpreads(state, clock);
   const known = typeof concerns === 'string' ? null : concerns;
   const waiting = counts.reduce((sum, { cause, shards }) => sum + (cause === 'awaits_disks' ? shards : 0), 0);
   const [leaders, ...ofService] = serviceChecks(conditions, counts);
@@ -128,7 +128,7 @@ export async function shardChecks(
     brokersCheck(state, known, await listDue(state, clock, known?.nowMs ?? state.timeMs)),
     ...(await modeChecks(state, clock, known)),
     movesCheck(failing, state, known?.nowMs ?? state.timeMs),
-    pausedCheck(state, resourcesOutOfLevel),
+    pausedCheck(state, unbalancedResources),
     ...stopChecks(known),
     placementCheck(concerns, waiting),
   ];
@@ -272,7 +272,7 @@ function movesCheck({ count, worst, failures }: Failing, state: StateView, nowMs
  * Checks whether placement is paused. An operator may pause it on purpose, so the check fails only if work
  * waits for the end of the pause.
  */
-function pausedCheck(state: StateView, resourcesOutOfLevel: number): Finding {
+function pausedCheck(state: StateView, unbalancedResources: number): Finding {
   const name = 'paused';
   if (!state.policy.paused) return { name, ok: true, detail: 'placement is not paused' };
   const waiting: string[] = [];
@@ -284,8 +284,8 @@ function pausedCheck(state: StateView, resourcesOutOfLevel: number): Finding {
   const lost = [...withCopies('down'), ...withCopies('left')];
   if (draining.length > 0) waiting.push(`drain ${draining.slice(0, MAX_NAMED).join(', ')}`);
   if (lost.length > 0) waiting.push(`replace the copies of ${lost.slice(0, MAX_NAMED).join(', ')}`);
-  if (resourcesOutOfLevel > 0)
-    waiting.push(`balance ${resourcesOutOfLevel === 1 ? '1 resource' : `${resourcesOutOfLevel} resources`}`);
+  if (unbalancedResources > 0)
+    waiting.push(`balance ${unbalancedResources === 1 ? '1 resource' : `${unbalancedResources} resources`}`);
   if (waiting.length === 0)
     return { name, ok: true, detail: 'placement is paused, and no work waits for it' };
   const detail = `placement is paused; run evenkeel placement resume to ${waiting.join('; ')}`;

@@ -46,7 +46,7 @@ const tail = defineRead({
     const members = await Promise.all(
       context.node.raftStatus().members.map(async ({ id }) => {
         const from = seen.get(id) ?? 0;
-        const lines = await linesOf(context, id, { after: from, limit });
+        const lines = await readLines(context, id, { after: from, limit });
         return { id, lines, last: lines?.at(-1)?.sequence ?? from };
       }),
     );
@@ -59,7 +59,7 @@ const tail = defineRead({
   },
 });
 
-async function linesOf(
+async function readLines(
   context: RpcContext,
   member: string,
   range: { after: number; limit: number },

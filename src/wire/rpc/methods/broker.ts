@@ -13,7 +13,7 @@ import { EvenkeelError, notFound, noneNamed } from '../../../errors.ts';
 import type { BrokerContacts } from '../../../node/index.ts';
 import { type BrokerRow, inShardOrder } from '../../../state/index.ts';
 import { countLoads, emptyLoad, listDeploys, STOP_HARMS, stopObstacles } from '../../../views/index.ts';
-import { dismissibleOf } from '../health/kept.ts';
+import { listDismissible } from '../health/kept.ts';
 import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas/common.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
 import { leaderHint } from '../leader-hint.ts';
@@ -329,7 +329,7 @@ const dismiss = defineWrite({
   async handler(context, { id: broker, dryRun }) {
     const { node } = context;
     await node.readBarrier(context.remainingMs());
-    const findings = dismissibleOf(node.state, broker);
+    const findings = listDismissible(node.state, broker);
     if (dryRun) return { revision: node.state.revision, findings };
     const { revision } = await context.propose({ type: 'dismissRecords', broker });
     return { revision, findings };

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { EvenkeelError } from '../../../errors.ts';
 import { Conditions } from '../../../views/index.ts';
-import { checkServed, leaderOf } from '../../broker/resolve.ts';
+import { checkServed, findLeader } from '../../broker/resolve.ts';
 import { conditionsNow } from '../leader-hint.ts';
 import { defineRead } from '../method.ts';
 import { counterSchema, idSchema, kindSchema, nameSchema, shardSchema } from '../schemas/common.ts';
@@ -32,8 +32,8 @@ const resolve = defineRead({
   async handler(context, { kind, name, key = null, shard = null }) {
     if ((key === null) === (shard === null))
       throw new EvenkeelError('invalid_argument', 'resolve takes either a shard or a key');
-    const find = (): ReturnType<typeof leaderOf> =>
-      leaderOf(context.node.state, { kind, name }, { key, shard });
+    const find = (): ReturnType<typeof findLeader> =>
+      findLeader(context.node.state, { kind, name }, { key, shard });
     const known = await conditionsNow(context, find().shard);
     // The owner is looked up again, because the row may have changed during the wait.
     const answer = find();

@@ -188,7 +188,7 @@ const list = defineRead({
       if (found.cause !== null) conditions[row.shard] = found;
       return assignmentRow(row);
     });
-    const judged = withProblems || unhealthy ? problemsOf(state, page, conditions) : null;
+    const judged = withProblems || unhealthy ? listProblems(state, page, conditions) : null;
     const answer = { revision, items, next, conditions, ...(withProblems && judged) };
     if (!unhealthy) return answer;
     return { ...answer, problems: judged?.problems, unplaced: countUnplaced(state, scope) };
@@ -215,7 +215,7 @@ function refusesAppends(state: StateView, { shard, inSync }: AssignmentRow): boo
   return tooFewInSync(inSync, state.resources.get(splitShard(shard).resource) ?? {}) !== null;
 }
 
-function problemsOf(
+function listProblems(
   state: StateView,
   rows: readonly AssignmentRow[],
   conditions: Readonly<Record<string, ShardCondition>>,

@@ -41,7 +41,7 @@ function survey(context: RpcContext, hold?: Survey['hold']): Promise<Survey> {
   return surveyVersions(context.node, Math.min(MEMBER_TIMEOUT_MS, context.remainingMs()), hold);
 }
 
-function answerOf({ node }: RpcContext, found: Survey): z.output<z.ZodObject<typeof answer>> {
+function buildAnswer({ node }: RpcContext, found: Survey): z.output<z.ZodObject<typeof answer>> {
   const version = node.state.clusterVersion;
   return {
     version,
@@ -56,7 +56,7 @@ function answerOf({ node }: RpcContext, found: Survey): z.output<z.ZodObject<typ
  * Tells the members to hold the cluster at its current version, or to release the hold. Members that are away
  * learn it from the others.
  */
-async function setHold(context: RpcContext, held: boolean): Promise<ReturnType<typeof answerOf>> {
+async function setHold(context: RpcContext, held: boolean): Promise<ReturnType<typeof buildAnswer>> {
   const { node, clock } = context;
   await node.readBarrier(context.remainingMs());
   const version = node.state.clusterVersion;
@@ -67,7 +67,7 @@ async function setHold(context: RpcContext, held: boolean): Promise<ReturnType<t
   await node.readBarrier(context.remainingMs());
   if (held && hasReached(node.state, version + 1))
     throw new EvenkeelError('conflict', `the cluster has just risen to version ${node.state.clusterVersion}`);
-  return answerOf(context, found);
+  return buildAnswer(context, found);
 }
 
 const show = defineRead({
@@ -77,7 +77,7 @@ const show = defineRead({
   params: {},
   answer,
   http: { verb: 'GET', path: '/cluster/version' },
-  handler: async (context) => answerOf(context, await survey(context)),
+  handler: async (context) => buildAnswer(context, await survey(context)),
 });
 
 const hold = defineWrite({
@@ -124,7 +124,7 @@ const raise = defineWrite({
       const why = obstacles(found, from).join('; ');
       throw new EvenkeelError('refused', `the cluster stays at version ${from}: ${why}`);
     }
-    return answerOf(context, found);
+    return buildAnswer(context, found);
   },
 });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sizesOf } from '../../../../placement/layout/input/sizes.ts';
+import { estimateSizes } from '../../../../placement/layout/input/sizes.ts';
 import { assignment } from '../../support/rows.ts';
 
 const sized = (sizes: (number | undefined)[]) =>
@@ -9,5 +9,5 @@ const sized = (sizes: (number | undefined)[]) =>
 
 it('takes an unknown size for the median, and gives no size to a shard without data', () => {
   const rows = [...sized([1, 5, undefined, 9, 100]), undefined];
-  expect([...sizesOf(rows, (s) => s !== 4)]).toEqual([1, 5, 5, 9, 0, 0]);
+  expect([...estimateSizes(rows, (s) => s !== 4)]).toEqual([1, 5, 5, 9, 0, 0]);
 });

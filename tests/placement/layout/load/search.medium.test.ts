@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Assignment, ClusterFile } from '../../../../placement/index.ts';
-import { layout, loadLevels } from '../../../../placement/layout/index.ts';
+import { layout, measureLoadRatios } from '../../../../placement/layout/index.ts';
 import { MIN_GAIN } from '../../../../placement/layout/load/leaderships.ts';
 import { compareObjectives } from '../../../../placement/layout/rules/objective.ts';
 import { scaled } from '../../../support/scale.ts';
@@ -165,7 +165,7 @@ it(`a tiny cluster mostly ends within the tolerance of the best loads, and alway
     const best = all[0]!;
     const { cluster, loads, moves } = levelled(file);
 
-    const { bound, ratio } = loadLevels(cluster)!.busiest;
+    const { bound, ratio } = measureLoadRatios(cluster)!.busiest;
     const least = best.loads[0]! <= LIMIT * bound ? LIMIT : best.loads[0]! / bound;
     expect(ratio, `seed ${seed}`).toBeLessThanOrEqual(1.15 * least);
     const hottest = Math.max(...file.assignments.map(({ load }) => load));

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { simulate } from '../../../../placement/index.ts';
-import { layout, loadLevels } from '../../../../placement/layout/index.ts';
+import { layout, measureLoadRatios } from '../../../../placement/layout/index.ts';
 import { snapshot } from '../../support/rows.ts';
 import { levelCluster, skewed, SKEWS } from '../../support/skewed.ts';
 
@@ -9,7 +9,7 @@ it.each(SKEWS)(
   (row) => {
     const file = skewed(levelCluster(row, { loadTolerance: 5 }), 'load', { skew: row.skew, seed: 1 });
     const { cluster, moves, levels } = simulate(file, { events: [], maxPasses: 1_000 }).phases[0]!;
-    expect(loadLevels(cluster)?.busiest.ratio).toBeLessThanOrEqual(row.ratio);
+    expect(measureLoadRatios(cluster)?.busiest.ratio).toBeLessThanOrEqual(row.ratio);
     expect(moves.length).toBeLessThanOrEqual(row.handOvers);
     expect(moves.filter(({ reason, copied }) => reason !== 'load' || copied)).toEqual([]);
     expect(levels).toMatchObject({ maxLeaderSpreadPerResource: 0, leaderSpreadTotal: 0 });

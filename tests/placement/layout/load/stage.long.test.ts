@@ -6,7 +6,7 @@ import {
   type ClusterFile,
   type Policy,
 } from '../../../../placement/index.ts';
-import { loadLevels } from '../../../../placement/layout/index.ts';
+import { measureLoadRatios } from '../../../../placement/layout/index.ts';
 import { MAX_COUNTER } from '../../../../placement/model/index.ts';
 import { parseEvents } from '../../../../src/cluster-file/index.ts';
 import {
@@ -37,7 +37,7 @@ function run(file: ClusterFile, ...events: object[]) {
     maxPasses: 5_000,
   });
   expect(settled).toBe(true);
-  return phases.map((phase) => ({ ...phase, ratio: loadLevels(phase.cluster)?.busiest.ratio }));
+  return phases.map((phase) => ({ ...phase, ratio: measureLoadRatios(phase.cluster)?.busiest.ratio }));
 }
 
 const hot = (seed = 2) =>
@@ -211,7 +211,7 @@ describe('calm', () => {
 
   it('leaves the leaderships of a cordoned broker alone', () => {
     const file = hot();
-    const { broker: id } = loadLevels(file)!.busiest;
+    const { broker: id } = measureLoadRatios(file)!.busiest;
     const cordon = { untilMs: 9_000, reason: '' };
     const { moves } = planFile({
       ...file,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { levelsOf } from '../../../../placement/layout/report/levels.ts';
+import { measureLevels } from '../../../../placement/layout/report/levels.ts';
 import { assignment, broker, resource, snapshot } from '../../support/rows.ts';
 
 it('levels count the leaders and copies of every broker, and their spreads compare live brokers only', () => {
@@ -17,7 +17,7 @@ it('levels count the leaders and copies of every broker, and their spreads compa
       assignment('stream:audit/0', ['b1']),
     ],
   });
-  expect(levelsOf(cluster)).toEqual({
+  expect(measureLevels(cluster)).toEqual({
     leaders: {
       'stream:audit': { b1: 1, b2: 0, b3: 0 },
       'stream:orders': { b1: 2, b2: 1, b3: 0 },
@@ -45,7 +45,7 @@ it('levels count the leaders and copies of every broker, and their spreads compa
 });
 
 it('levels of a cluster without brokers and shards are zero', () => {
-  expect(levelsOf(snapshot({}))).toMatchObject({
+  expect(measureLevels(snapshot({}))).toMatchObject({
     maxLeaderSpreadPerResource: 0,
     leaderSpreadTotal: 0,
     copySpreadTotal: 0,

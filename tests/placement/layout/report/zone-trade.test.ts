@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { plan, type PlacementSnapshot, type Policy } from '../../../../placement/index.ts';
-import { levelsOf } from '../../../../placement/layout/index.ts';
+import { measureLevels } from '../../../../placement/layout/index.ts';
 import { riskSentences } from '../../../../placement/model/index.ts';
-import { previewOf } from '../../../../src/control/planner/questions.ts';
+import { previewLayout } from '../../../../src/control/planner/questions.ts';
 import { dryRunCommand, tradeSentences } from '../../../../src/views/zone-text.ts';
 import { zoneChecks } from '../../../../src/wire/rpc/health/rules.ts';
 import { SEED_RACKS } from '../../support/uneven-zones.ts';
@@ -25,10 +25,12 @@ function placed(letters: string, keys: Partial<Policy>): PlacementSnapshot {
 describe.each(SEED_RACKS)('the price of the racks $letters', ({ letters, each, narrow }) => {
   const [spread, balanced] = [placed(letters, { zonePolicy: 'zone' }), placed(letters, {})];
   const most = Math.max(...Object.values(copiesById(spread)));
-  const stopped = Math.max(...levelsOf(balanced).zoneLosses!.map(({ withoutAppends }) => withoutAppends));
+  const stopped = Math.max(
+    ...measureLevels(balanced).zoneLosses!.map(({ withoutAppends }) => withoutAppends),
+  );
 
   it.each(['zone', 'majority'] as const)('under %s is a broker above its share', (zonePolicy) => {
-    const { zoneTrade, zoneLosses } = levelsOf(under(spread, { zonePolicy }));
+    const { zoneTrade, zoneLosses } = measureLevels(under(spread, { zonePolicy }));
     expect(zoneTrade).toMatchObject({
       zonePolicy,
       other: { zonePolicy: 'broker', mostCopies: each, onFewerZones: narrow },
@@ -38,7 +40,7 @@ describe.each(SEED_RACKS)('the price of the racks $letters', ({ letters, each, n
   });
 
   it('under broker is the appends of some shards, and health only notes it', () => {
-    const levels = levelsOf(balanced);
+    const levels = measureLevels(balanced);
     expect(levels.zoneTrade).toEqual({
       zonePolicy: 'broker',
       aboveShare: [],
@@ -53,7 +55,7 @@ describe.each(SEED_RACKS)('the price of the racks $letters', ({ letters, each, n
   });
 
   it('after an upgrade includes what balanceTotals would gain and cost', () => {
-    const { zoneTrade } = levelsOf(under(spread, { zonePolicy: 'broker', balanceTotals: false }));
+    const { zoneTrade } = measureLevels(under(spread, { zonePolicy: 'broker', balanceTotals: false }));
     expect(zoneTrade!.other).toEqual({
       balanceTotals: true,
       mostCopies: each,
@@ -68,11 +70,11 @@ describe.each(SEED_RACKS)('the price of the racks $letters', ({ letters, each, n
 
 it.each(['ABC', 'ABCABC', 'AAA', '-----', 'ABCDABC'])('the racks %s have no price', (letters) => {
   for (const zonePolicy of ['broker', 'zone'] as const)
-    expect(levelsOf(placed(letters, { zonePolicy })).zoneTrade).toBeUndefined();
+    expect(measureLevels(placed(letters, { zonePolicy })).zoneTrade).toBeUndefined();
 });
 
 it('names no other policy where none would help', () => {
-  expect(levelsOf(placed('AAAAB', {})).zoneTrade).toMatchObject({
+  expect(measureLevels(placed('AAAAB', {})).zoneTrade).toMatchObject({
     aboveShare: [{ copies: 120, share: 72 }],
     other: null,
   });
@@ -81,14 +83,14 @@ it('names no other policy where none would help', () => {
 it('a copy that is out of sync saves no shard', () => {
   const { assignments, ...rest } = placed('ABC', {});
   const lagging = assignments.map((row) => ({ ...row, inSync: [row.leader] }));
-  expect(levelsOf({ ...rest, assignments: lagging }).zoneLosses!.map((row) => row.withoutCopy)).toEqual([
+  expect(measureLevels({ ...rest, assignments: lagging }).zoneLosses!.map((row) => row.withoutCopy)).toEqual([
     40, 40, 40,
   ]);
 });
 
 it('neither does one on a broker that is down', () => {
   const { brokers, ...rest } = placed('ABC', {});
-  const { zoneLosses } = levelsOf({
+  const { zoneLosses } = measureLevels({
     ...rest,
     brokers: brokers.with(0, { ...brokers[0]!, lifecycle: 'down' }),
   });
@@ -98,12 +100,12 @@ it('neither does one on a broker that is down', () => {
 it('blames no policy for what a cordon may have caused', () => {
   const { brokers, ...rest } = placed('ABCAB', {});
   const cordoned = brokers.with(2, { ...brokers[2]!, cordon: { untilMs: 1e12, reason: 'full' } });
-  expect(levelsOf({ ...rest, brokers: cordoned }).zoneTrade).toBeUndefined();
+  expect(measureLevels({ ...rest, brokers: cordoned }).zoneTrade).toBeUndefined();
 });
 
 it('names the resources whose own policy has the price', () => {
   const { resources, ...rest } = under(placed('ABCAB', { zonePolicy: 'zone' }), { zonePolicy: 'broker' });
-  const { zoneTrade } = levelsOf({
+  const { zoneTrade } = measureLevels({
     ...rest,
     resources: resources.map((row) => ({ ...row, zonePolicy: 'zone' })),
   });
@@ -126,13 +128,13 @@ describe('five copies in zones of 4, 2 and 2 brokers', () => {
   }
 
   it('under majority, the note that offers broker says what the loss of a zone would then stop', () => {
-    expect(tradeSentences(levelsOf(fivefold('majority')).zoneTrade!).at(-1)).toBe(
+    expect(tradeSentences(measureLevels(fivefold('majority')).zoneTrade!).at(-1)).toBe(
       'the loss of a zone would then stop the appends of about 24 shards, instead of 0',
     );
   });
 
   it.each(['zone', 'broker'] as const)('under %s, a note offers majority', (zonePolicy) => {
-    expect(levelsOf(fivefold(zonePolicy)).zoneTrade).toMatchObject({
+    expect(measureLevels(fivefold(zonePolicy)).zoneTrade).toMatchObject({
       ...{ zonePolicy, crowded: 24, withoutAppends: 24 },
       other: { zonePolicy: 'majority', withoutAppends: 0 },
     });
@@ -143,7 +145,7 @@ describe('five copies in zones of 4, 2 and 2 brokers', () => {
     const changed = { ...under(safe, { zonePolicy: 'broker' }), layout: null };
     const risks = [
       plan(changed, REPORTS),
-      previewOf(safe, REPORTS, { policy: changed.policy }),
+      previewLayout(safe, REPORTS, { policy: changed.policy }),
       plan(safe, REPORTS),
     ];
     const sentence = 'afterwards the loss of zone A would stop the appends of 24 shards, instead of 0';
@@ -152,7 +154,7 @@ describe('five copies in zones of 4, 2 and 2 brokers', () => {
 
   it('a third copy in a zone is avoided where copies are made, and no copy moves for that alone', () => {
     const start = fivefold('broker', 'AAAABBCD');
-    expect(levelsOf(start).zoneLosses![0]).toMatchObject({ zone: 'A', withoutAppends: 24 });
+    expect(measureLevels(start).zoneLosses![0]).toMatchObject({ zone: 'A', withoutAppends: 24 });
     // Pairs of shards with two copies in A each exchange a follower, so that one has three, and the other one.
     const rows = start.assignments.map((row) => ({ ...row, replicas: [...row.replicas] }));
     const zoneOf = new Map(start.brokers.map(({ id, zone }) => [id, zone]));
@@ -179,7 +181,10 @@ describe('five copies in zones of 4, 2 and 2 brokers', () => {
       layout: null,
       assignments: rows.map((row) => ({ ...row, inSync: row.replicas })),
     };
-    expect([levelsOf(worse).zoneLosses![0]!.withoutAppends, plan(worse, REPORTS).moves]).toEqual([25, []]);
+    expect([measureLevels(worse).zoneLosses![0]!.withoutAppends, plan(worse, REPORTS).moves]).toEqual([
+      25,
+      [],
+    ]);
   });
 });
 
@@ -187,12 +192,12 @@ it('no note offers majority where that policy is in force', () => {
   const rows = cluster(racks('AABBBCCDD'), [{ name: 's', shards: 48, factor: 7 }], {
     zonePolicy: 'majority',
   });
-  expect(levelsOf(place(rows).end).zoneTrade?.other?.zonePolicy).not.toBe('majority');
+  expect(measureLevels(place(rows).end).zoneTrade?.other?.zonePolicy).not.toBe('majority');
 });
 
 it('a note names a zone whose loss would stop more shards, although the worst zone stays the same', () => {
   const empty = cluster(racks('ABBCCCC'), [{ name: 's', shards: 48, factor: 4 }]);
   const resources = empty.resources.map((row) => ({ ...row, minInSync: 3 }));
-  const { zoneTrade } = levelsOf(place(under({ ...empty, resources }, { zonePolicy: 'zone' })).end);
+  const { zoneTrade } = measureLevels(place(under({ ...empty, resources }, { zonePolicy: 'zone' })).end);
   expect(tradeSentences(zoneTrade!).at(-1)).toMatch(/^the loss of zone B .* about \d+ shards, instead of 0$/);
 });

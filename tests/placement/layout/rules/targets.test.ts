@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import type { PlacementSnapshot } from '../../../../placement/index.ts';
 import { BrokerTable } from '../../../../placement/layout/input/brokers.ts';
 import { LayoutInput } from '../../../../placement/layout/input/input.ts';
-import { targetsOf } from '../../../../placement/layout/rules/targets.ts';
+import { computeTargets } from '../../../../placement/layout/rules/targets.ts';
 import { zoneRule } from '../../../../placement/layout/rules/zones.ts';
 import { cluster, place, racks, type BrokerSpec } from '../support.ts';
 
 /** By resource and broker: floor and ceiling of copies. */
 function bounds(start: PlacementSnapshot) {
-  const { shares } = targetsOf(new LayoutInput(place(start).end)).copies;
+  const { shares } = computeTargets(new LayoutInput(place(start).end)).copies;
   return shares.map(({ floor, ceiling }) => start.brokers.map((_, b) => [floor[b], ceiling[b]]));
 }
 

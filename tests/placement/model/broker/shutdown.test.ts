@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import {
   delaysShutdown,
   hasDeparted,
-  successorsOf,
+  listSuccessors,
   withCondition,
   withoutCondition,
   type Broker,
@@ -33,7 +33,7 @@ it.each<[string, Scene, string[]]>([
   ['nobody during a move', { row: { move: joining() } }, []],
   ['nobody if its own copy is stale', { row: { inSync: ['b2', 'b3'] } }, []],
 ])('a stopping leader can hand over to %s', (_, scene, ids) => {
-  expect(successorsOf(rowOf({ replicas: THREE, ...scene.row }), brokersOf(scene.brokers))).toEqual(ids);
+  expect(listSuccessors(rowOf({ replicas: THREE, ...scene.row }), brokersOf(scene.brokers))).toEqual(ids);
 });
 
 const LAGGING = { row: { inSync: ['b1', 'b2'] }, rules: { minInSync: 2 } };

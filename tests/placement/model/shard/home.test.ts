@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import {
-  homeOf,
+  decideHome,
   isTemporarilyAbsent,
   withHome,
   writeStep,
@@ -45,11 +45,11 @@ it.each<[string, Scene, string | undefined]>([
   ['kept while that copy catches up', { row: { ...AWAY, inSync: ['b2'] } }, 'b1'],
   ['none once that broker could lead and is not chosen', { row: AWAY }, undefined],
 ])('the home of a shard is %s', (_, scene, home) => {
-  expect(homeOf(rowOf(scene.row), brokersOf(scene.brokers), [])).toBe(home);
+  expect(decideHome(rowOf(scene.row), brokersOf(scene.brokers), [])).toBe(home);
 });
 
 it('a shard keeps a home that the layout waits for', () => {
-  expect(homeOf(rowOf(AWAY), brokersOf(), ['b1'])).toBe('b1');
+  expect(decideHome(rowOf(AWAY), brokersOf(), ['b1'])).toBe('b1');
 });
 
 it('a home must have a copy, and a row whose home stays is the same object', () => {

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import {
   isOptional,
   REASONS,
-  routeOf,
+  planRoute,
   withAim,
   withoutOptional,
   type Aim,
@@ -17,7 +17,7 @@ const zoned = (...zones: string[]) => Object.fromEntries(zones.map((zone, i) => 
 
 /** `+`: the destination gets a copy. `-b1`: the copy on b1 leaves. */
 function route({ row, brokers: changes, rules = {} }: Scene): string {
-  return routeOf(rowOf(row), brokersOf(changes), rules)
+  return planRoute(rowOf(row), brokersOf(changes), rules)
     .map(
       ({ role, from, to, drops, adds, reason }) =>
         `${role} ${from ?? ''}>${adds ? '+' : ''}${to ?? ''}${drops === null ? '' : ` -${drops}`} ${reason}`,

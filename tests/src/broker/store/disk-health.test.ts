@@ -17,7 +17,7 @@ it.each([
   ['30 calm seconds', 'ok', [8_000, 9_000, 10_000, ...calm(30)]],
 ])('after %s a disk is %s', (_, health, syncs) => {
   const judge = new DiskJudge();
-  syncs.forEach((longestMs, second) => judge.look({ longestMs, longestReadMs: 0, nowMs: second * 1_000 }));
+  syncs.forEach((longestMs, second) => judge.judge({ longestMs, longestReadMs: 0, nowMs: second * 1_000 }));
   expect(judge.health).toBe(health);
 });
 
@@ -27,7 +27,7 @@ it.each([
   [10_000, 'failed'],
 ])('after three reads of %d ms a disk is %s', (longestReadMs, health) => {
   const judge = new DiskJudge();
-  for (const nowMs of [0, 1_000, 2_000]) judge.look({ longestMs: 0, longestReadMs, nowMs });
+  for (const nowMs of [0, 1_000, 2_000]) judge.judge({ longestMs: 0, longestReadMs, nowMs });
   expect(judge.health).toBe(health);
 });
 

@@ -11,7 +11,7 @@ const setting: Setting = { banner: ['banner'], warnings: [], exports: [], progra
 const now = { 'stream:a': { b1: 1, b2: 1 }, 'stream:s': { b1: 2, b2: 2 } };
 const two: Frame['brokers'] = ['b1', 'b2'].map((id) => ({ id, lifecycle: 'live' }));
 const frame: Frame = {
-  ...{ state: 'level', isLevel: true, term: 2, leaderId: 'n1', troubles: [], minimum: 2, now },
+  ...{ state: 'level', isBalanced: true, term: 2, leaderId: 'n1', troubles: [], minimum: 2, now },
   brokers: two,
   brokersBefore: two,
   before: { ...now, 'stream:s': { b1: 4 } },

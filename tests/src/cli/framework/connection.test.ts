@@ -2,7 +2,7 @@ import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { CliCommand } from '../../../../src/cli/framework/command.ts';
-import { addConnectionOptions, connectionOf } from '../../../../src/cli/framework/connection.ts';
+import { addConnectionOptions, resolveConnection } from '../../../../src/cli/framework/connection.ts';
 import type { CliEnvironment } from '../../../../src/cli/index.ts';
 import type { ConnectOptions } from '../../../../src/platform/net/net.ts';
 import { writePrivateFile } from '../../../../src/platform/disk/private-file.ts';
@@ -30,7 +30,7 @@ async function dialer(line: string, env: Record<string, string> = {}) {
   const recorder = { connect: (_: string, options: ConnectOptions) => void (tls = options.tls) };
   const environment = { net: recorder, env: { HOME: home.path, ...env } } as unknown as CliEnvironment;
   const command = addConnectionOptions(new CliCommand()).parse(wordsOf(line), { from: 'user' });
-  const { net, endpoints, token } = await connectionOf(command, environment);
+  const { net, endpoints, token } = await resolveConnection(command, environment);
   return async () => {
     await net.connect('', { path: '', maxPayloadBytes: 0, timeoutMs: 0 });
     return {

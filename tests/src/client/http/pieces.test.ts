@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { originOf } from '../../../../src/client/http/worker-address.ts';
-import { encoderOf } from '../../../../src/client/http/parsed-body.ts';
+import { parseOrigin } from '../../../../src/client/http/worker-address.ts';
+import { chooseEncoder } from '../../../../src/client/http/parsed-body.ts';
 import { FrameEnds } from '../../../../src/client/http/web-socket.ts';
 
 function frameOf(length: number): Buffer {
@@ -36,7 +36,7 @@ it.each([
   ['grpc://w1:1', ''],
   ['', ''],
 ])('the address %j is the origin %j', (address, origin) => {
-  expect(Object.values(originOf(address) ?? {}).join(' ')).toBe(origin);
+  expect(Object.values(parseOrigin(address) ?? {}).join(' ')).toBe(origin);
 });
 
 const FORM = 'application/x-www-form-urlencoded';
@@ -51,7 +51,7 @@ it.each([
   [FORM, 'a=1&b=x%20y&b=z', { a: '1', b: ['x y', 'z'] }],
   [FORM, 'a%5B%5D=1', { a: ['1'] }],
 ])('a parsed body of %s becomes %s again', (type, sent, parsed) => {
-  const encode = encoderOf(parsed, {
+  const encode = chooseEncoder(parsed, {
     'content-type': type,
     'content-length': String(Buffer.byteLength(sent)),
   });
@@ -65,5 +65,5 @@ it.each([
   [FORM, { a: { b: '1' } }],
   [FORM, { a: [] }],
 ])('a body of %s that was read as %j is refused', (type, parsed) => {
-  expect(() => encoderOf(parsed, { 'content-type': type })).toThrow('call handle before the parser');
+  expect(() => chooseEncoder(parsed, { 'content-type': type })).toThrow('call handle before the parser');
 });

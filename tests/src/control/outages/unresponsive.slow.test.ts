@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY } from '../../../../placement/index.ts';
 import type { Liveness } from '../../../../src/control/leases/liveness.ts';
-import { ReportBook } from '../../../../src/control/reports/report-book.ts';
+import { OffsetBook } from '../../../../src/control/reports/offset-book.ts';
 import { DEFAULT_BROKER_TIMINGS } from '../../../../src/control/leases/timings.ts';
 import { Unresponsive } from '../../../../src/control/outages/unresponsive.ts';
 import type { StateView } from '../../../../src/state/index.ts';
@@ -150,7 +150,7 @@ it.each([
       ['b1', 'b2'].map((id) => [id, { id, incarnation: 1, disk: 'failed', lifecycle: 'live' }]),
     );
     const state = { brokers, policy: DEFAULT_POLICY } as unknown as StateView;
-    const book = new ReportBook(0);
+    const book = new OffsetBook(0);
     const liveness = { sessionLives: () => true } as unknown as Liveness;
     const unresponsive = new Unresponsive(state, liveness, book, DEFAULT_BROKER_TIMINGS);
     const move = staged({ step: 'fenced' });

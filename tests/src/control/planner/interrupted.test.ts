@@ -8,8 +8,8 @@ import {
   planFile,
 } from '../../../../placement/index.ts';
 import { readClusterFile } from '../../../../src/cluster-file/index.ts';
-import { rowOf } from '../../../../src/control/placement-rows.ts';
-import { snapshotOf } from '../../../../src/control/planner/host.ts';
+import { toPlacementRow } from '../../../../src/control/placement-rows.ts';
+import { takeSnapshot } from '../../../../src/control/planner/host.ts';
 import { SCALE, scaled } from '../../../support/scale.ts';
 import { dice, randomCluster } from '../../../placement/support/random-cluster.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';
@@ -28,12 +28,12 @@ function disturb(live: Live, roll: (sides: number) => number): void {
   const { shard, leader, replicas, move } = any(h.state.assignments.list());
   const serving = replicas.filter((one) => isServing(h.broker(one)));
   const byHand = (): void => {
-    const snapshot = snapshotOf(h.state, h.timeMs);
+    const snapshot = takeSnapshot(h.state, h.timeMs);
     const answer =
       move === null
         ? operatorMove(snapshot, NO_REPORTS, { shard, role: 'leader', from: null, to: id })
         : operatorCancel(snapshot, NO_REPORTS, shard);
-    if ('step' in answer) h.ok({ type: 'placement', rows: [rowOf(answer.step, h.state)!] });
+    if ('step' in answer) h.ok({ type: 'placement', rows: [toPlacementRow(answer.step, h.state)!] });
   };
   any<() => unknown>([
     () => h.register(id, { zone, maxShards }),

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, operatorMove, type Policy } from '../../../../placement/index.ts';
-import { rowOf } from '../../../../src/control/placement-rows.ts';
-import { snapshotOf } from '../../../../src/control/planner/host.ts';
+import { toPlacementRow } from '../../../../src/control/placement-rows.ts';
+import { takeSnapshot } from '../../../../src/control/planner/host.ts';
 import { SCALE, scaled } from '../../../support/scale.ts';
 import { randomCluster } from '../../../placement/support/random-cluster.ts';
 import { assignment, brokers, clusterOf, NO_REPORTS } from '../../../placement/support/rows.ts';
@@ -136,14 +136,14 @@ describe('a layout', () => {
     const live = await atRest({ paused: true });
     const { state, timeMs } = live.h;
     const { shard } = state.assignments.list().find(({ aim }) => aim?.leader === 'b2')!;
-    const answer = operatorMove(snapshotOf(state, timeMs), NO_REPORTS, {
+    const answer = operatorMove(takeSnapshot(state, timeMs), NO_REPORTS, {
       shard,
       role: 'leader',
       from: null,
       to: 'b4',
     });
     if ('refused' in answer) throw new Error(answer.refused);
-    live.h.ok({ type: 'placement', rows: [rowOf(answer.step, state)!] });
+    live.h.ok({ type: 'placement', rows: [toPlacementRow(answer.step, state)!] });
     expect(live.aimed).not.toContain(shard);
     live.setPolicy({ paused: false });
     await live.walk();

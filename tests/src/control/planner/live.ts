@@ -2,9 +2,9 @@ import { expect } from 'vitest';
 import { isServing, type ClusterFile, type Plan, type Policy } from '../../../../placement/index.ts';
 import { exportCluster } from '../../../../src/cluster-file/index.ts';
 import type { Command, PlacementRow } from '../../../../src/command/index.ts';
-import { ReportBook } from '../../../../src/control/reports/report-book.ts';
+import { OffsetBook } from '../../../../src/control/reports/offset-book.ts';
 import { InlinePlanner, type PlanInput } from '../../../../src/control/index.ts';
-import { entriesOf } from '../../../../src/control/placement-rows.ts';
+import { generateEntries } from '../../../../src/control/placement-rows.ts';
 import { CLUSTER_VERSIONS } from '../../../../src/version.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';
 import { drained } from '../../../support/drained.ts';
@@ -39,7 +39,7 @@ export class Live {
     const { shards: _none, ...others } = NO_REPORTS;
     return {
       nowMs: timeMs,
-      reports: new ReportBook(timeMs).view(state.moving.values(), state.brokers, others),
+      reports: new OffsetBook(timeMs).view(state.moving.values(), state.brokers, others),
     };
   };
 
@@ -60,7 +60,7 @@ export class Live {
   async decide(): Promise<Command[]> {
     const open = await this.#planner.plan(this.#input);
     const entries: Command[] = [];
-    for await (const entry of entriesOf(open, this.h.state)) entries.push(entry);
+    for await (const entry of generateEntries(open, this.h.state)) entries.push(entry);
     return entries;
   }
 

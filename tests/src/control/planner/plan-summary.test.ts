@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Step, WaitingRow } from '../../../../placement/index.ts';
-import { summaryOf } from '../../../../src/control/planner/plan-summary.ts';
+import { summarizePass } from '../../../../src/control/planner/plan-summary.ts';
 
 describe('the summary of a plan', () => {
   it('counts the rows of each list by reason, in order, with the first row of each', () => {
@@ -25,8 +25,8 @@ describe('the summary of a plan', () => {
     };
     const result = { ...rest, steps, findings, waiting: [row('stream:s/3', 'no_room')] };
     // The findings are counted once, and a pass must not add to that count.
-    summaryOf(result);
-    const { waiting, unplaceable, ...figures } = summaryOf(result);
+    summarizePass(result);
+    const { waiting, unplaceable, ...figures } = summarizePass(result);
     expect([...waiting]).toEqual([
       ['no_room', { count: 3, first: a }],
       ['settling', { count: 1, first: b }],

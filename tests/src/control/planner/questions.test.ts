@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { snapshotOf } from '../../../../src/control/planner/host.ts';
-import { previewOf } from '../../../../src/control/planner/questions.ts';
+import { takeSnapshot } from '../../../../src/control/planner/host.ts';
+import { previewLayout } from '../../../../src/control/planner/questions.ts';
 import type { Intent } from '../../../../src/node/index.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
 import { broker, replicated } from '../../../support/rows.ts';
@@ -12,7 +12,7 @@ function price(intent: Intent) {
   const state = new HandState('b1', 'b2');
   state.write((rows) => rows.noteRegistration(nowMs));
   state.shards(4, ['b1', 'b2']);
-  return previewOf(snapshotOf(state.view, nowMs), reports, intent);
+  return previewLayout(takeSnapshot(state.view, nowMs), reports, intent);
 }
 
 describe('the price of a change', () => {

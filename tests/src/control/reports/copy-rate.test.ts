@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY, type ShardReport } from '../../../../placement/index.ts';
-import { ReportBook } from '../../../../src/control/reports/report-book.ts';
+import { OffsetBook } from '../../../../src/control/reports/offset-book.ts';
 import { Harness } from '../../apply/harness.ts';
 import { decided, staged } from '../../../support/rows.ts';
 
@@ -11,7 +11,7 @@ const NOBODY = {
 };
 
 let h: Harness;
-let book: ReportBook;
+let book: OffsetBook;
 
 beforeEach(() => {
   h = new Harness();
@@ -23,7 +23,7 @@ beforeEach(() => {
     step: 'stage',
     next: decided(['b1', 'b2'], { inSync: ['b1'], state: 'active', move: staged() }),
   });
-  book = new ReportBook(0);
+  book = new OffsetBook(0);
 });
 
 /** Reports offsets at `nowMs`. Returns whether the report may change the plan. */

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { confirm, report } from '../../../../src/control/reports/report-service.ts';
+import { confirm, report } from '../../../../src/control/reports/take-reports.ts';
 import type { ReportParams, ShardReportParams } from '../../../../src/node/index.ts';
 import { staged } from '../../../support/rows.ts';
 import { HandLeader, resultsOf, sessionOf } from '../hand-leader.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_POLICY } from '../../../../placement/index.ts';
-import { ReportBook } from '../../../../src/control/reports/report-book.ts';
+import { OffsetBook } from '../../../../src/control/reports/offset-book.ts';
 import type { AssignmentRow, BrokerRow } from '../../../../src/state/index.ts';
 import { assignmentRow, staged } from '../../../support/rows.ts';
 
@@ -20,7 +20,7 @@ const brokers = (incarnation: number): Map<string, BrokerRow> =>
 
 describe('the progress of a move', () => {
   function reporting(incarnation = 1) {
-    const book = new ReportBook(1_000);
+    const book = new OffsetBook(1_000);
     return (nowMs: number, offset: number, patch: { row?: AssignmentRow; incarnation?: number } = {}) => {
       const row = patch.row ?? ROW;
       const registered = brokers(patch.incarnation ?? incarnation);
@@ -58,7 +58,7 @@ describe('the progress of a move', () => {
 
 describe('the offsets of a shard', () => {
   function noted() {
-    const book = new ReportBook(1_000);
+    const book = new OffsetBook(1_000);
     const note = (followers: Record<string, number>, row = ROW, nowMs = 2_000): boolean =>
       book.note({ shard: row.shard, generation: row.generation, leaderOffset: 900, followers }, row, {
         destination: brokers(1).get('b2'),
@@ -152,7 +152,7 @@ it('a destination named like a method of every object has no offset until it is 
     inSync: ['b1'],
     move: staged({ to: 'constructor', copied: true }),
   });
-  const book = new ReportBook(1_000);
+  const book = new OffsetBook(1_000);
   const report = { shard: row.shard, generation: row.generation, leaderOffset: 900, followers: {} };
   book.note(report, row, { destination: undefined, nowMs: 2_000, policy: DEFAULT_POLICY });
   expect(book.view([row], new Map(), NOBODY).shards.get(row.shard)?.lagRecords).toBeNull();

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { writePlan } from '../../../../src/kafka/index.ts';
-import { scriptOf } from '../../../../src/kafka/output/script.ts';
+import { renderScript } from '../../../../src/kafka/output/script.ts';
 import { topic } from '../support/clusters.ts';
 import { on, planOf, times } from '../support/plans.ts';
 
@@ -31,7 +31,7 @@ describe('the scripts of a plan', () => {
     symlinkSync('/usr/bin/dirname', join(home, 'bin', 'dirname'));
     for (const file of [MAIN, 'bin/evenkeel']) writeFileSync(join(home, file), ECHO, { mode: 0o755 });
     for (const file of ['run.sh', 'rollback.sh'] as const)
-      writeFileSync(join(home, PLAN, file), scriptOf(file, ['/bin/sh', join(home, MAIN)]));
+      writeFileSync(join(home, PLAN, file), renderScript(file, ['/bin/sh', join(home, MAIN)]));
   });
 
   const run = (script: string, ...args: string[]) =>

@@ -1,9 +1,9 @@
 import {
-  filesOf,
+  renderFiles,
   planReassignment,
   readBrokers,
   readTopics,
-  summaryOf,
+  summarisePlan,
   type PlanOptions,
 } from '../../../../src/kafka/index.ts';
 import { brokersText, describeText, onRacks, type TestPartition } from './clusters.ts';
@@ -17,11 +17,11 @@ export const on = (letters: string) => ({ list: readBrokers(brokersText(onRacks(
 export function planOf(topics: readonly TestPartition[] | string, options: PlanOptions) {
   const listing = readTopics(typeof topics === 'string' ? topics : describeText(topics), 'topics.txt');
   const plan = planReassignment(listing, options);
-  const summary = summaryOf(plan);
+  const summary = summarisePlan(plan);
   const changed = new Map(plan.changes.map(({ partition, to }) => [partition, to]));
   return {
     summary,
-    files: filesOf(plan),
+    files: renderFiles(plan),
     end: listing.topics.flatMap(({ partitions }) =>
       partitions.map((each) => changed.get(each) ?? each.replicas),
     ),

@@ -1,6 +1,6 @@
 import { EvenkeelError } from '../../../../src/errors.ts';
 import {
-  rollbackOf,
+  reversePlan,
   Run,
   type PlanOptions,
   type RunEvent,
@@ -136,7 +136,7 @@ export class Operator {
       },
     } as unknown as Clock;
     return new Run(
-      rollback === true ? rollbackOf(this.plan) : this.plan,
+      rollback === true ? reversePlan(this.plan) : this.plan,
       { stallTimeoutMs: 300_000, ...options },
       { tools, workspace, clock, signal: this.#controller.signal, tell: (event) => this.events.push(event) },
     );

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { inOrder } from '../../../../placement/index.ts';
-import { hashRow, rowHasherOf, StateHash, type Plain } from '../../../../src/state/hash/hash.ts';
+import { hashRow, createRowHasher, StateHash, type Plain } from '../../../../src/state/hash/hash.ts';
 import { scaled } from '../../../support/scale.ts';
 
 const header = hashRow('header', {});
@@ -34,7 +34,7 @@ describe('the state hash', () => {
       { move: null, leader: 'b1' },
       { move: { to: 'b2', from: 'b1' }, home: 'b3', leader: 'b1' },
     ])
-      expect(rowHasherOf('t', fields)(row)).toEqual(hashRow('t', inOrder(fields)(row)));
+      expect(createRowHasher('t', fields)(row)).toEqual(hashRow('t', inOrder(fields)(row)));
   });
 
   it('differs for rows that differ in one value', () => {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { FieldTable } from '../../../../placement/index.ts';
-import { readerOf } from '../../../../src/state/read/table.ts';
+import { createRowReader } from '../../../../src/state/read/table.ts';
 
-const read = readerOf({
+const read = createRowReader({
   id: { type: 'id' },
   cap: { type: 'integer', min: 1, max: 9, nullable: true },
   role: { type: 'oneOf', of: ['a', 'b'] },
@@ -14,7 +14,7 @@ const read = readerOf({
 
 const ROW = { id: 'x', cap: null, role: 'a', labels: { a: 'b' }, patch: { a: null }, parts: [{ n: 1 }] };
 
-describe('readerOf', () => {
+describe('createRowReader', () => {
   it('returns a valid row, with and without optional fields', () => {
     expect(read(ROW, 'row')).toEqual(ROW);
     expect(read({ ...ROW, on: true }, 'row')).toEqual({ ...ROW, on: true });

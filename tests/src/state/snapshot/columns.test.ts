@@ -1,15 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { columnReaderOf, columnWriterOf } from '../../../../src/state/snapshot/columns.ts';
-import { blockHasherOf, rowHasherOf } from '../../../../src/state/hash/hash.ts';
+import { createColumnReader, createColumnWriter } from '../../../../src/state/snapshot/columns.ts';
+import { createBlockHasher, createRowHasher } from '../../../../src/state/hash/hash.ts';
 
 const table = {
   name: { type: 'text', nullable: true },
   brokers: { type: 'list', of: { type: 'id' } },
   labels: { type: 'map', optional: true },
 } as const;
-const write = columnWriterOf(table);
-const read = columnReaderOf(table);
+const write = createColumnWriter(table);
+const read = createColumnReader(table);
 
 const text = fc.constantFrom('', 'a', 'b', 'a,b', 'null', 'é'.repeat(3_000));
 const row = fc.record(
@@ -29,7 +29,7 @@ describe('a block of rows by column', () => {
   });
 
   it('has the hash and the size of its rows together', () => {
-    const [hashOne, hashAll] = [rowHasherOf('t', table), blockHasherOf('t', table)];
+    const [hashOne, hashAll] = [createRowHasher('t', table), createBlockHasher('t', table)];
     fc.assert(
       fc.property(fc.array(row, { minLength: 1 }), (rows) => {
         const sum = rows

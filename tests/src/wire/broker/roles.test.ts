@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { readRequest } from '../../../../src/wire/broker/requests.ts';
-import { needOf } from '../../../../src/wire/broker/guarded.ts';
+import { requiredRole } from '../../../../src/wire/broker/guarded.ts';
 import { ANONYMOUS } from '../../../../src/access/index.ts';
 import { HandState } from '../../../support/fakes/hand-state.ts';
 
@@ -18,5 +18,5 @@ it.each([
   ['watch', { filter: { resources: ['stream:jobs', 'stream:orders'] } }, 'view'],
   ['heartbeat', { incarnation: 1 }, 'broker'],
 ])('the request %s %j of broker b1 needs the role %s', (type, fields, need) => {
-  expect(needOf(readRequest(type, fields), { ...ANONYMOUS, role: 'broker:b1' }, state.view)).toBe(need);
+  expect(requiredRole(readRequest(type, fields), { ...ANONYMOUS, role: 'broker:b1' }, state.view)).toBe(need);
 });

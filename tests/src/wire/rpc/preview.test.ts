@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { snapshotOf } from '../../../../src/control/planner/host.ts';
-import { previewOf } from '../../../../src/control/planner/questions.ts';
+import { takeSnapshot } from '../../../../src/control/planner/host.ts';
+import { previewLayout } from '../../../../src/control/planner/questions.ts';
 import { NO_REPORTS } from '../../../placement/support/rows.ts';
 import { AdminNode } from '../../../support/fakes/admin-node.ts';
 
@@ -11,7 +11,7 @@ beforeEach(async () => {
   harness.register('b1', { labels: { disk: 'ssd' } });
   harness.register('b2');
   admin.node.serve('placement.price', async (intent) =>
-    previewOf(snapshotOf(harness.state, 0), NO_REPORTS, intent),
+    previewLayout(takeSnapshot(harness.state, 0), NO_REPORTS, intent),
   );
 });
 afterEach(() => admin.stop());

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { loadLevels } from '../../../../placement/layout/index.ts';
+import { measureLoadRatios } from '../../../../placement/layout/index.ts';
 import type { Broker } from '../../../../placement/index.ts';
 import { assignment, broker, brokers, resource, snapshot } from '../../support/rows.ts';
 
@@ -7,7 +7,7 @@ import { assignment, broker, brokers, resource, snapshot } from '../../support/r
 function levels(rows: Broker[], led: [string, number][], loadTolerance: number | null = null) {
   const assignments = led.map(([id, load], i) => ({ ...assignment(`stream:s/${i}`, [id]), load }));
   const resources = [resource('s', led.length)];
-  return loadLevels(snapshot({ brokers: rows, resources, assignments, policy: { loadTolerance } }));
+  return measureLoadRatios(snapshot({ brokers: rows, resources, assignments, policy: { loadTolerance } }));
 }
 
 const TWO = brokers('a', 'b');
@@ -71,7 +71,7 @@ it('shares the load of a draining broker among the others, but not that of a cor
 
 it('gives brokers that share no resource bounds of their own', () => {
   const zones = ['x', 'y'];
-  const found = loadLevels(
+  const found = measureLoadRatios(
     snapshot({
       brokers: zones.map((zone) => broker(zone, { zone })),
       resources: zones.map((zone) => resource(zone, 1, { leaderZones: [zone] })),

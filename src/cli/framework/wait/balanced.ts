@@ -9,7 +9,7 @@ import { waitingReasons } from './reasons.ts';
  *
  * @param afterwards - what the error says happens next if the wait ends early.
  */
-export function waitUntilLevel(
+export function waitUntilBalanced(
   session: Session,
   id: string,
   isReady: (broker: BrokerItem) => boolean,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { DEFAULT_POLICY } from '../../../../placement/index.ts';
 import type { Command } from '../../../../src/command/index.ts';
-import { report } from '../../../../src/control/reports/report-service.ts';
+import { report } from '../../../../src/control/reports/take-reports.ts';
 import type { LeaderTerm } from '../../../../src/control/leader-term.ts';
 import type { StateView } from '../../../../src/state/index.ts';
 

@@ -22,7 +22,7 @@ const PUSH = { times: 8, most: 4 };
  * must pass another shard on, and the first of these exchanges gains nothing. So further searches make the
  * fullest brokers' bytes more expensive, which pushes them off, and then balance again.
  */
-export function levelled(start: Disks, { ignoresLeaders }: { ignoresLeaders: boolean }): Disks {
+export function balanceBytes(start: Disks, { ignoresLeaders }: { ignoresLeaders: boolean }): Disks {
   const most = { copies: 0, bytes: Infinity, handOvers: 0 };
   const terms = { leastGain: start.noise, most, ignoresLeaders };
   const descend = (disks: Disks, pushed: readonly boolean[] = []): Disks => {

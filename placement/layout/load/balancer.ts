@@ -5,7 +5,7 @@ import { compareObjectives } from '../rules/objective.ts';
 import { Chains } from './chains.ts';
 import { Group } from './group.ts';
 import { MIN_GAIN, type Leaderships } from './leaderships.ts';
-import { limitOf } from './levels.ts';
+import { toleranceToRatio } from './ratios.ts';
 
 /**
  * Once leaderships move at all, they move until the brokers are within this fraction of the tolerance. The
@@ -29,7 +29,7 @@ interface Result {
 }
 
 /** Balances the load of one group of brokers by chains of hand-overs. */
-export class Levelling {
+export class LoadBalancer {
   readonly #state: Leaderships;
   readonly #members: readonly number[];
   /**
@@ -46,8 +46,8 @@ export class Levelling {
   constructor(state: Leaderships, members: readonly number[], tolerance: number) {
     this.#state = state;
     this.#members = members;
-    this.#limit = limitOf(tolerance);
-    this.#aim = limitOf(AIM * tolerance);
+    this.#limit = toleranceToRatio(tolerance);
+    this.#aim = toleranceToRatio(AIM * tolerance);
     this.#start = state.leader.slice();
     this.#whole = new Group(state, members);
   }
@@ -162,8 +162,8 @@ export class Levelling {
       .sort((s, t) => state.load[t]! - state.load[s]! || s - t);
     return hottest.slice(0, RESTARTS.shards).flatMap((s) =>
       state
-        .optionsOf(s)
-        .sort((a, b) => state.level(a) - state.level(b))
+        .possibleLeaders(s)
+        .sort((a, b) => state.loadPerWeight(a) - state.loadPerWeight(b))
         .slice(0, RESTARTS.leaders)
         .map((b) => [s, b] as const),
     );

@@ -3,7 +3,7 @@ import { PendingRegistrations } from './pending-registrations.ts';
 import { RefusedBrokers } from './refused-brokers.ts';
 
 /** The brokers that are in the middle of registering or leaving, as far as this term knows. */
-export class Registrations {
+export class BrokersInTransition {
   readonly pending = new PendingRegistrations();
   readonly refused: RefusedBrokers;
   /**

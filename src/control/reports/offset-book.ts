@@ -39,7 +39,7 @@ interface ShardOffsets {
  * The offsets that shard leaders have reported to this Raft leader. They never enter the log, and a new Raft leader
  * starts without them. A move therefore stalls or times out only after the full timeout under one leader.
  */
-export class ReportBook {
+export class OffsetBook {
   readonly catchUps = new CatchUps();
   readonly #shards = new Map<string, ShardOffsets>();
   /** For each shard, the last move whose destination has reported that it is prepared. */

@@ -9,7 +9,7 @@ import {
   type Resource,
 } from '../../model/index.ts';
 import { BrokerTable, RANK } from '../input/brokers.ts';
-import { fairShares, groupsOf, meanWithin, type PoolLoad } from './shares.ts';
+import { fairShares, connectPools, meanWithin, type PoolLoad } from './shares.ts';
 
 /** The most shards that `tooHot` names. */
 const MOST_NAMED = 5;
@@ -41,7 +41,7 @@ export interface HotShard {
 }
 
 /** How balanced the load of a cluster is. */
-export interface LoadLevels {
+export interface LoadRatios {
   /** Every broker, sorted by id. */
   readonly brokers: readonly BrokerLoad[];
   /** The broker with the highest ratio of load to bound. No placement can bring the highest ratio below 1. */
@@ -59,10 +59,12 @@ export interface LoadLevels {
  *
  * @returns `null` if no shard has a load, or if no broker could take any.
  */
-export function loadLevels(rows: LoadRows & { readonly assignments: Iterable<Led> }): LoadLevels | null {
+export function measureLoadRatios(
+  rows: LoadRows & { readonly assignments: Iterable<Led> },
+): LoadRatios | null {
   const count = new LoadCount(rows);
   for (const row of rows.assignments) count.add(row);
-  return count.levels();
+  return count.ratios();
 }
 
 interface LoadRows {
@@ -73,7 +75,7 @@ interface LoadRows {
 
 type Led = Pick<Assignment, 'shard' | 'leader' | 'load'>;
 
-/** Computes `loadLevels` from one assignment at a time, so that a caller can do it in slices. */
+/** Computes `measureLoadRatios` from one assignment at a time, so that a caller can do it in slices. */
 export class LoadCount {
   readonly #brokers: BrokerTable;
   readonly #resources: ReadonlyMap<string, Resource>;
@@ -96,8 +98,8 @@ export class LoadCount {
     this.#tally.add(pool, this.#brokers.find(leader) ?? this.#brokers.nowhere, shard, load);
   }
 
-  levels(): LoadLevels | null {
-    return this.#tally.levels(this.#policy.loadTolerance ?? 0);
+  ratios(): LoadRatios | null {
+    return this.#tally.ratios(this.#policy.loadTolerance ?? 0);
   }
 }
 
@@ -156,7 +158,7 @@ export class LoadTally<Shard> {
   groups(): LoadGroup[] {
     const { weight } = this.#brokers;
     const pools = this.#poolLoads();
-    return groupsOf(pools).map((members) => {
+    return connectPools(pools).map((members) => {
       const mean = meanWithin(members, pools, weight);
       let bound = mean;
       for (const [{ leading }, { hottest }] of this.#pools) {
@@ -173,11 +175,11 @@ export class LoadTally<Shard> {
    *
    * @param tolerance - in percent
    */
-  levels(tolerance: number): LoadLevels | null {
+  ratios(tolerance: number): LoadRatios | null {
     const { rows, weight } = this.#brokers;
     const groupOf = new Map(this.groups().flatMap((group) => group.members.map((b) => [b, group])));
     const shares = this.#fairShares();
-    let busiest: LoadLevels['busiest'] | undefined;
+    let busiest: LoadRatios['busiest'] | undefined;
     const brokers = rows.map(({ id: broker }, b): BrokerLoad => {
       const load = this.#led[b]!;
       const bound = (groupOf.get(b)?.bound ?? 0) * weight[b]!;
@@ -194,7 +196,9 @@ export class LoadTally<Shard> {
     });
     const tooHot = [...this.#pools].flatMap(([{ leading }, { hottest }]) => {
       const share = groupOf.get(leading[0]!)!.mean * this.#largestWeight(leading);
-      return hottest.flatMap((row) => (row.load > share * limitOf(tolerance) ? { ...row, share } : []));
+      return hottest.flatMap((row) =>
+        row.load > share * toleranceToRatio(tolerance) ? { ...row, share } : [],
+      );
     });
     return busiest === undefined
       ? null
@@ -243,7 +247,7 @@ export function aboveFairShare<Row extends BrokerLoad>(brokers: readonly Row[], 
 }
 
 /** Converts a tolerance in percent to the highest allowed ratio, with a small margin for rounding errors. */
-export function limitOf(tolerance: number): number {
+export function toleranceToRatio(tolerance: number): number {
   return 1 + tolerance / 100 + 1e-9;
 }
 

@@ -58,7 +58,7 @@ export interface Rate extends Claim {
   readonly source: 'run' | 'broker' | 'default' | 'hidden' | 'shared';
 }
 
-export interface Throttling {
+export interface ThrottlePlan {
   /** The rates of the brokers that may send or receive a throttled copy. */
   readonly limits: readonly Rate[];
   /** The moves that lack a replica, and so get no throttle. */
@@ -79,7 +79,7 @@ export interface Throttling {
  * Works out the throttle settings that the moves need, and the changes that get the cluster there.
  * @param moves The moves in flight, and those about to start.
  */
-export function throttlingFor(moves: readonly Move[], cluster: Cluster, terms: Terms): Throttling {
+export function planThrottles(moves: readonly Move[], cluster: Cluster, terms: Terms): ThrottlePlan {
   const { claims } = terms;
   const repairs = new Set(terms.throttlesRepairs ? [] : moves.filter((move) => isRepair(move, cluster)));
   const others = moves.filter((move) => !repairs.has(move));
@@ -89,7 +89,7 @@ export function throttlingFor(moves: readonly Move[], cluster: Cluster, terms: T
   const inUse = brokersInUse(cluster, moves);
   const rates = involved
     .filter(({ name }) => !isDown(cluster, Number(name)))
-    .map((rate) => rateOf(rate, cluster, terms))
+    .map((rate) => chooseRate(rate, cluster, terms))
     .map((rate) => (inUse.has(rate.name) ? unraised(rate, cluster) : rate));
   const names = new Set(throttled.map(nameOf));
   // Kafka's tool throttles every reassignment in flight with one rate, and times out on a broker that is
@@ -132,7 +132,7 @@ export function throttlingFor(moves: readonly Move[], cluster: Cluster, terms: T
  * Chooses a broker's rate: the run's, or a lower one that others have set. Brokers up to Kafka 3.8 ignore a
  * default rate (KAFKA-10190), so even a default is set on each broker.
  */
-function rateOf(rate: Setting, cluster: Cluster, terms: Terms): Rate {
+function chooseRate(rate: Setting, cluster: Cluster, terms: Terms): Rate {
   const foreign = terms.claims.foreignRate(rate, cluster);
   const theirs = Number(foreign ?? cluster.defaults.get(rate.key) ?? Infinity);
   const isLower = theirs < terms.bytes;
@@ -192,8 +192,8 @@ function isListedByOthers({ topic: name, partition }: Move, cluster: Cluster, cl
   return entries.some((entry) => entry === '*' || entry.startsWith(`${partition}:`));
 }
 
-function executeFor(moves: readonly Move[], cluster: Cluster, terms: Terms): Throttling['byExecute'] {
-  const rates = ratesFor(moves, cluster).map((rate) => rateOf(rate, cluster, terms));
+function executeFor(moves: readonly Move[], cluster: Cluster, terms: Terms): ThrottlePlan['byExecute'] {
+  const rates = ratesFor(moves, cluster).map((rate) => chooseRate(rate, cluster, terms));
   // If a move ends just before `--execute`, Kafka's tool lists its new replicas as the senders.
   const sendersAfter = moves.map(({ topic: name, partition, to }): Claim => ({
     type: 'topics',

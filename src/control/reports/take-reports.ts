@@ -5,7 +5,7 @@ import { assignmentWithId, type AssignmentRow, type StateView } from '../../stat
 import { recordContact } from '../leases/contact.ts';
 import { displacedAmong, noteKept } from './displaced.ts';
 import { release } from '../workers/give-up-shard.ts';
-import { sameCopies } from './report-book.ts';
+import { sameCopies } from './offset-book.ts';
 import type {
   AnswerOf,
   ConfirmParams,

@@ -8,7 +8,7 @@ import { CutOvers } from './cut-over.ts';
 import { FreeSpace } from './free-space.ts';
 import { OwnerReports } from './owner-reports.ts';
 import { Recovery } from './recovery.ts';
-import { ReportBook } from './report-book.ts';
+import { OffsetBook } from './offset-book.ts';
 import { UnsavedShards } from './unsaved-shards.ts';
 import { Vitals } from './vitals.ts';
 
@@ -20,8 +20,8 @@ interface Term {
 }
 
 /** Everything that brokers have reported to the Raft leader in one term. */
-export class BrokerReports {
-  readonly shards: ReportBook;
+export class TermReports {
+  readonly shards: OffsetBook;
   readonly owners = new OwnerReports();
   readonly freeSpace = new FreeSpace();
   readonly vitals = new Vitals();
@@ -32,7 +32,7 @@ export class BrokerReports {
   readonly cutOvers: CutOvers | null;
 
   constructor(term: Term, options: ControlOptions, writing: PassesOptions) {
-    this.shards = new ReportBook(writing.nowMs());
+    this.shards = new OffsetBook(writing.nowMs());
     this.unsaved = new UnsavedShards(options.node.state, () => term.passes.wake());
     this.recovery = new Recovery(options.node.state);
     this.loads = new LoadRecorder({
