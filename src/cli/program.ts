@@ -2,7 +2,7 @@ import { withoutSecrets } from '../platform/text/secrets.ts';
 import { VERSION } from '../version.ts';
 import { CliCommand } from './framework/command.ts';
 import type { CliEnvironment } from './framework/environment.ts';
-import { NOUNS, type Noun } from './nouns.ts';
+import { NOUN_GROUPS, NOUNS, type Noun } from './nouns.ts';
 import { shortened } from './framework/output/output.ts';
 
 /** Returns the program with its nouns, none of them loaded yet. Usage errors are thrown and do not exit. */
@@ -24,7 +24,9 @@ export function buildProgram(environment: CliEnvironment, more: readonly Noun[] 
     .showHelpAfterError('(add --help for usage)');
   for (const noun of [...NOUNS, ...more]) {
     const command = program.command(noun.name, { hidden: noun.summary === undefined });
+    command.helpGroup(NOUN_GROUPS[noun.group ?? 'run']);
     command.description(noun.summary ?? '').lazily(async () => (await noun.load())(command, environment));
   }
-  return program;
+  // This comes after the nouns, because a noun would inherit the program's `help` command with its heading.
+  return program.commandsGroup(NOUN_GROUPS.program).helpCommand(true);
 }
