@@ -33,8 +33,8 @@ export const TIMES = {
   /** An activation that takes longer than this is reported. A shorter activation is not worth a message. */
   slowActivationMs: RUN,
   /**
-   * A shard that was moved as an experiment must work this long on its new worker. The time exceeds
-   * `slowActivationMs`, so a hanging activation is reported first.
+   * A shard that was moved as an experiment must work this long on its new worker. That is longer than an
+   * activation goes unreported, so a hanging activation is noticed first.
    */
   experimentMs: RUN + RETRY.first,
   /**

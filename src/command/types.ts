@@ -169,7 +169,7 @@ const SINGLE_COMMANDS = {
     /** Whether the broker has said that it serves nothing any more. */
     leaseEnded: { ...flag, optional: true },
     /**
-     * Set if the broker did not stop cleanly, but its lease is known to be over (docs/internals/crashes.md).
+     * Set if the broker did not stop cleanly, but its lease is known to be over (docs/internals/workers.md).
      */
     leaseOver: {
       type: 'record',

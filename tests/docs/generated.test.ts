@@ -41,7 +41,7 @@ const SECTIONS: readonly Section[] = [
   ['configuration.md', 'policy', () => tableOf(model.policyFields)],
   ['events.md', 'layout events', layoutEvents],
   ['events.md', 'history events', historyEvents],
-  ['worker-times.md', 'times', workerTimes],
+  ['../internals/workers.md', 'times', workerTimes],
   ['formats.md', 'features', featureTable],
   ['compatibility.md', 'cluster versions', versionTable],
   ['metrics.md', 'metrics', metrics],

@@ -96,6 +96,16 @@ it.each([
   expect(anchorsOf(page)).toContain(anchor);
 });
 
+// Earlier releases have linked to these pages, so each still leads to its text.
+it.each([
+  'docs/internals/crashes.md',
+  'docs/internals/deploys.md',
+  'docs/internals/parking.md',
+  'docs/reference/worker-times.md',
+])('%s leads to the page about workers', (page) => {
+  expect(readPage(page)).toMatch(/\]\((\.\.\/internals\/)?workers\.md#/);
+});
+
 describe('the checks of pages', () => {
   it.each([
     ['evenkeel broker drain b2 --wait --slowly', '--slowly'],

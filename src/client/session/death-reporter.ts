@@ -20,7 +20,7 @@ interface Session {
 
 /**
  * Gives the cluster proof that this process has died, so that a failover need not wait for its lease
- * (docs/internals/crashes.md).
+ * (docs/internals/workers.md).
  */
 export class DeathReporter {
   readonly #stopListening: () => void;

@@ -1,6 +1,6 @@
 // The three proofs that a lease is over before its broker counts as silent: the process has announced its
 // death, its connection has closed and the lease has run out, or its successor has seen it end
-// (docs/internals/crashes.md). None of these is a guess.
+// (docs/internals/workers.md). None of these is a guess.
 import { hasDeparted, hasFeature, isServing, splitShard } from '../../../placement/model/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { RegisterParams } from '../../node/index.ts';

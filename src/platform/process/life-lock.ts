@@ -1,6 +1,6 @@
 // A life lock lets a restarted process prove that its predecessor has died, so that nobody has to wait for
 // the predecessor's lease to end. The lock is an abstract Unix socket, which the kernel frees only when its
-// process dies. A file beside it names the last holder. docs/internals/crashes.md has the argument for each
+// process dies. A file beside it names the last holder. docs/internals/workers.md has the argument for each
 // step.
 import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';

@@ -2,7 +2,7 @@ import { isMainThread } from 'node:worker_threads';
 import { describeThrown } from '../thrown.ts';
 import type { LifeLock } from './life-lock.ts';
 
-/** How a process lets others know of its death (docs/internals/crashes.md). */
+/** How a process lets others know of its death (docs/internals/workers.md). */
 export interface Lifetime {
   /** Whether this code runs in a worker thread. The end of a thread says nothing about its process. */
   readonly isThread?: boolean;
