@@ -13,4 +13,4 @@ const { moves, minimumLeaderMoves } = planFile(cluster);
 for (const { role, shard, from, to, why } of moves) {
   console.log(`${role} ${shard}: ${from ?? '-'} to ${to ?? '-'}, because ${why.detail}`);
 }
-console.log(`fewest leadership moves until the cluster is level: ${minimumLeaderMoves ?? 'unknown'}`);
+console.log(`fewest leadership moves until the cluster is balanced: ${minimumLeaderMoves ?? 'unknown'}`);

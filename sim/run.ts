@@ -293,7 +293,7 @@ class Run {
     let unbalanced: string | null = null;
     await this.#within(
       SETTLE_MS,
-      () => `a level cluster (${unbalanced})`,
+      () => `a balanced cluster (${unbalanced})`,
       () => {
         const view = this.#cluster.member(this.#plan.core[0] as string)?.placement;
         unbalanced = view?.unbalanced() ?? (view === undefined ? 'no view' : null);

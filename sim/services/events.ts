@@ -100,7 +100,7 @@ async function replace({ fleet, machines: { world } }: Stage, old: Pod, release:
     pod.worker?.ready !== true && !pod.isStopping;
     await world.pause(500)
   )
-    if (world.nowMs > endMs) throw new Error(`no progress: ${pod.id} of a sound release is not ready`);
+    if (world.nowMs > endMs) throw new Error(`no progress: ${pod.id} of a healthy release is not ready`);
   await fleet.stop(old);
   return pod;
 }

@@ -141,6 +141,6 @@ async function play(world: SimWorld, random: SimRandom): Promise<void> {
   while (!isBalanced() && world.nowMs < endMs) await world.pause(250);
   if (!isBalanced())
     throw new Error(
-      `overload: not level ${BALANCE_MS} ms after nodes were ${Math.round(slowness)} times slower`,
+      `overload: not balanced ${BALANCE_MS} ms after nodes were ${Math.round(slowness)} times slower`,
     );
 }

@@ -104,7 +104,7 @@ describe('evenkeel dev', () => {
     rmSync(dataDirectory(one), { recursive: true, force: true });
   });
 
-  it('exits with 1 if the cluster is not level in time', async () => {
+  it('exits with 1 if the cluster is not balanced in time', async () => {
     const directory = newDirectory();
     const file = join(directory, 'paused.json');
     const replicas = ['b1', 'b2'];
@@ -119,7 +119,7 @@ describe('evenkeel dev', () => {
     writeFileSync(file, JSON.stringify({ version: 1, brokers, resources, assignments, policy }));
     const one = dev('--port', '0', '--nodes', '1', '--cluster', file, '--until-level', '--timeout', '1s');
     expect((await one.exited).code).toBe(1);
-    expect(one.stderr).toMatch(/not level \(placement is paused; .*leaders b1=.* after 1s/);
+    expect(one.stderr).toMatch(/not balanced \(placement is paused; .*leaders b1=.* after 1s/);
     expect(one.stdout).toMatch(/^s:b1=4,b2=0,b3=0$/m);
   });
 

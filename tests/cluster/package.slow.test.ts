@@ -194,7 +194,7 @@ describe('the examples', () => {
     node(project, TSC, '-p', '.');
 
     const lopsided = join(project, 'node_modules', 'evenkeel', 'examples', 'lopsided.json');
-    expect(node(project, 'out/plan.js', lopsided)).toContain('until the cluster is level: 13');
+    expect(node(project, 'out/plan.js', lopsided)).toContain('until the cluster is balanced: 13');
 
     const [port, peerPort] = await freePorts(2);
     const address = `127.0.0.1:${port}`;

@@ -25,7 +25,7 @@ export function loadConflicts(
   const more =
     others === 0 ? '' : `, and ${others} more ${others === 1 ? 'stays' : 'stay'} above the tolerance`;
   const why = isFinished
-    ? 'no hand-over to a copy in sync was found that helps enough and keeps the counts level'
+    ? 'no hand-over to a copy in sync was found that helps enough and keeps the counts balanced'
     : 'one layout searches no further. Once its moves are done, run `evenkeel placement rebalance` to go on';
   const detail = `it ${carriesText(furthest)} in the end${more}: ${why}`;
   return [...conflicts, { rule: 'load', broker: furthest.broker, detail }];

@@ -39,8 +39,9 @@ export class EventLog implements Display {
     }
     const busiest = busiestText(frame);
     if (busiest !== null && busiest !== (last && busiestText(last))) this.step(`load: ${busiest}`);
-    if (state === last?.state || state === 'starting' || state === 'levelling') return;
-    this.step(`state: ${state}`);
+    if (state === last?.state || state === 'starting' || state === 'balancing') return;
+    // Scripts that start a cluster for their tests wait for a line that begins with `state: level`.
+    this.step(`state: ${state === 'balanced' ? 'level (balanced)' : state}`);
     if (this.#maySuggest)
       this.step(['try in another terminal:', ...suggestions(frame, this.#setting)].join('\n  '));
     this.#maySuggest = false;

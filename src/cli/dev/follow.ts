@@ -54,10 +54,10 @@ export async function follow(dev: Dev, results: readonly string[]): Promise<() =
     // state may be ahead of the node that is read.
     const isCurrent = new Set(members.flatMap(({ appliedIndex }) => appliedIndex ?? [])).size === 1;
     const isBalanced = isDone(placement, levels) && isCurrent && counter.revision >= levels.revision;
-    let state: Frame['state'] = clock.now() - busy.atMs < IDLE_MS ? 'levelling' : 'waiting';
+    let state: Frame['state'] = clock.now() - busy.atMs < IDLE_MS ? 'balancing' : 'waiting';
     if (leaderId === null) state = 'no quorum';
     else if (placement.paused) state = 'paused';
-    else if (isBalanced && !brokers.some(isDraining)) state = 'level';
+    else if (isBalanced && !brokers.some(isDraining)) state = 'balanced';
     const troubles = [...listTroubles(group, members, brokers), ...problems];
     return {
       state,

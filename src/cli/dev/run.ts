@@ -193,7 +193,7 @@ async function show(
 }
 
 function notBalanced({ frame }: Seen): Unfinished {
-  const wait = { until: 'the cluster is level', afterwards: 'dev stops it' };
+  const wait = { until: 'the cluster is balanced', afterwards: 'dev stops it' };
   if (frame === null) return { ...wait, undone: 'no node has answered' };
   const { state, levels, troubles } = frame;
   const facts = [
@@ -203,7 +203,7 @@ function notBalanced({ frame }: Seen): Unfinished {
     `leaders ${pairsText(levels.leadersTotal)}`,
     `spread of a resource up to ${levels.actual.maxLeaderSpreadPerResource}`,
   ];
-  return { ...wait, undone: `the cluster is not level (${facts.join('; ')})` };
+  return { ...wait, undone: `the cluster is not balanced (${facts.join('; ')})` };
 }
 
 /** Returns the failed health checks, and why shards wait. */

@@ -94,7 +94,7 @@ export function measureLoad(
       ),
       ...noteOn(
         'load_uneven',
-        `these brokers stay more than ${loadTolerance} % above the bound, since no other preferred leaders were found that help and keep the counts level`,
+        `these brokers stay more than ${loadTolerance} % above the bound, since no other preferred leaders were found that help and keep the counts balanced`,
         above.map(({ broker }) => broker),
       ),
     ],

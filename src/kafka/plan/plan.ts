@@ -111,9 +111,9 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
 function checkOptions(options: PlanOptions): void {
   const { only, loads, sizes, demote = [], add, sizeTolerance, copyBudgetBytes } = options;
   if (loads !== undefined && only === 'remove')
-    throw invalid('--only remove changes nothing else, so it cannot level --load: make two plans');
+    throw invalid('--only remove changes nothing else, so it cannot balance --load: make two plans');
   if (demote.length > 0 && loads !== undefined && only !== 'leaders')
-    throw invalid('--demote changes no other leader, so it cannot level --load: add --only leaders');
+    throw invalid('--demote changes no other leader, so it cannot balance --load: add --only leaders');
   if (demote.length > 0 && add !== undefined)
     throw invalid('--demote copies nothing, so it cannot fill the brokers of --add: make two plans');
   if (sizes === undefined && (sizeTolerance ?? copyBudgetBytes) !== undefined)

@@ -98,7 +98,7 @@ describe('tables', () => {
     [
       'cluster status',
       `cluster test  revision 2  term 3  leader n1  client ${VERSION}
-placement not level  leader moves left 1  in flight 1
+placement not balanced  leader moves left 1  in flight 1
 state 1 % full
 
 ID  PEER ADDRESS    ROLE    VOTER  READY  TERM  COMMIT  APPLIED  VERSION

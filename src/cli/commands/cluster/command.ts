@@ -73,7 +73,7 @@ function statusText(
 }
 
 function placementText({ paused, level, leaderMovesLeft, movesInFlight, stops }: PlacementStatus): string {
-  const balanceText = level === null ? 'level unknown' : level ? 'level' : 'not level';
+  const balanceText = level === null ? 'balance unknown' : level ? 'balanced' : 'not balanced';
   const left = leaderMovesLeft ?? (level === true ? 0 : 'unknown');
   const pausedText =
     paused || stops !== undefined

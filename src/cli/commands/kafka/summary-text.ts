@@ -21,7 +21,7 @@ const CAUSES: readonly (readonly [keyof Summary['causes'], string])[] = [
   ['repair', 'to repair partitions that lack a replica'],
   ['drain', 'to empty the removed brokers'],
   ['zones', 'to put partitions on more racks (optional)'],
-  ['levelling', 'to level the brokers (optional)'],
+  ['levelling', 'to balance the brokers (optional)'],
 ];
 
 const sizeText = (bytes: number | null): string | null => (bytes === null ? null : bytesText(bytes));
@@ -169,7 +169,7 @@ function costLines(summary: Summary): string[] {
     withoutCopies === 0 ? '' : ` (${counted(withoutCopies, 'batch copies', 'batches copy')} nothing)`;
   const changeLines = [
     `leader changes: ${against(changes.leaderChanges, lowerBound.leaderChanges, leaderBound)}`,
-    `new copies:     ${against(changes.copies, lowerBound.copies, 'counts this level need')}${changes.copies === 0 ? '' : `, ${size}`}`,
+    `new copies:     ${against(changes.copies, lowerBound.copies, 'this balance needs')}${changes.copies === 0 ? '' : `, ${size}`}`,
     ...causeLines(summary),
     `reassignments:  ${counted(changes.partitions, 'partition')} in ${counted(batches.length, 'batch', 'batches')}${cheap}`,
   ];

@@ -17,7 +17,9 @@ const FIGURES: readonly (readonly [figure: keyof Evenness, name: string])[] = [
  */
 export function priceLines({ price, gain, deferred }: LayoutHeader): string[] {
   const causes = COPY_CAUSES.flatMap((cause) =>
-    price === undefined || price[cause].copies === 0 ? [] : `${costText(price[cause])} for ${cause}`,
+    price === undefined || price[cause].copies === 0
+      ? []
+      : `${costText(price[cause])} for ${cause === 'levelling' ? 'balance' : cause}`,
   );
   const lines = causes.length === 0 ? [] : [`price: ${causes.join(', ')}`];
   if (gain !== undefined) lines.push(`the optional moves buy: ${gainText(gain)}`);

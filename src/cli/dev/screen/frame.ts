@@ -6,7 +6,7 @@ import type { ShownMove } from './moves.ts';
 /** The state of the cluster at one moment. */
 export interface Frame {
   /** `starting`: `dev` has paused placement itself, and resumes it soon. */
-  readonly state: 'starting' | 'paused' | 'levelling' | 'waiting' | 'level' | 'no quorum';
+  readonly state: 'starting' | 'paused' | 'balancing' | 'waiting' | 'balanced' | 'no quorum';
   /** Whether nothing is left to move, and `finished` has every move. A paused cluster can be balanced too. */
   readonly isBalanced: boolean;
   readonly term: number;
@@ -57,7 +57,7 @@ export function rewound(frame: Frame, count: number): Frame {
     const { resource } = splitShard(shard);
     now[resource] = { ...now[resource], [from]: led[0], [to]: led[1] };
   }
-  const state = frame.state === 'level' ? 'levelling' : frame.state;
+  const state = frame.state === 'balanced' ? 'balancing' : frame.state;
   return { ...frame, state, now, finished: frame.finished.slice(0, count) };
 }
 

@@ -48,7 +48,7 @@ export function leaderTable(frame: Frame, columns: number): LeaderTable {
   const line = (name: string, cells: readonly string[]): string =>
     [clipped(name, nameWidth).padEnd(nameWidth), ...cells.slice(0, fitting)].join(GAP);
   const text = ({ name, cells }: Row): string => {
-    const tone = (cells.at(-1)?.[1] ?? 0) <= 1 || frame.state === 'level' ? 'good' : 'warning';
+    const tone = (cells.at(-1)?.[1] ?? 0) <= 1 || frame.state === 'balanced' ? 'good' : 'warning';
     return line(
       name,
       cells.map(

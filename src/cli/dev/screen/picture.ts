@@ -65,7 +65,7 @@ export function picture(frame: Frame, setting: Setting, size: Size, mayTry = tru
     .map((move, i) => line(i < 1 ? 'lastMove' : i < 3 ? 'recentMove' : 'olderMove', moveText(move)));
   // The commands are not clipped but wrapped by the terminal, since a command that is cut off is useless.
   const commands = suggestions(frame, setting).map((text): Line => ({ part: 'suggestion', text }));
-  const isAtRest = mayTry && frame.state !== 'starting' && frame.state !== 'levelling';
+  const isAtRest = mayTry && frame.state !== 'starting' && frame.state !== 'balancing';
   const legend = line('legend');
   const bars = loadBars(frame).map(({ text, tone }) => line('load', text, tone));
   const kept = fit(size, [
@@ -112,17 +112,17 @@ function status(frame: Frame): [text: string, tone: Tone] {
   const busiest = busiestText(frame);
   switch (state) {
     case 'starting':
-      if (busiest !== null) return [`HOT: ${busiest}; levelling begins in a moment`, 'bad'];
+      if (busiest !== null) return [`HOT: ${busiest}; balancing begins in a moment`, 'bad'];
       return [
-        minimum ? 'LOPSIDED: levelling begins in a moment' : 'READY: placement begins in a moment',
+        minimum ? 'UNBALANCED: balancing begins in a moment' : 'READY: placement begins in a moment',
         'warning',
       ];
-    case 'levelling':
-      return [`LEVELLING: ${countText(done, minimum)} leadership moves done`, 'warning'];
-    case 'level':
-      if (done === 0) return ['LEVEL: nothing to move', 'good'];
+    case 'balancing':
+      return [`BALANCING: ${countText(done, minimum)} leadership moves done`, 'warning'];
+    case 'balanced':
+      if (done === 0) return ['BALANCED: nothing to move', 'good'];
       return [
-        `LEVEL after ${counted(done, 'move')}${done === minimum ? ', the proven minimum' : ''}`,
+        `BALANCED after ${counted(done, 'move')}${done === minimum ? ', the proven minimum' : ''}`,
         'good',
       ];
     case 'waiting':

@@ -17,7 +17,7 @@ export function waitUntilBalanced(
 ): Promise<void> {
   const { client } = session;
   return waitUntil(session, {
-    until: `${id} is ready and the cluster is level`,
+    until: `${id} is ready and the cluster is balanced`,
     async check() {
       // The broker is read before the cluster's status, because a broker that has just become ready may cause
       // further moves.
@@ -29,7 +29,7 @@ export function waitUntilBalanced(
       const done = wasReady && level === true && !paused;
       const rest = paused
         ? 'placement is paused'
-        : `the cluster is not level, ${counted(movesInFlight, 'move')} in flight`;
+        : `the cluster is not balanced, ${counted(movesInFlight, 'move')} in flight`;
       return { done, text: wasReady && !done ? `${loadText(broker)}; ${rest}` : loadText(broker), left };
     },
     async reasons() {

@@ -11,7 +11,7 @@ const setting: Setting = { banner: ['banner'], warnings: [], exports: [], progra
 const now = { 'stream:a': { b1: 1, b2: 1 }, 'stream:s': { b1: 2, b2: 2 } };
 const two: Frame['brokers'] = ['b1', 'b2'].map((id) => ({ id, lifecycle: 'live' }));
 const frame: Frame = {
-  ...{ state: 'level', isBalanced: true, term: 2, leaderId: 'n1', troubles: [], minimum: 2, now },
+  ...{ state: 'balanced', isBalanced: true, term: 2, leaderId: 'n1', troubles: [], minimum: 2, now },
   brokers: two,
   brokersBefore: two,
   before: { ...now, 'stream:s': { b1: 4 } },
@@ -38,7 +38,7 @@ const drawn = (shown: Frame, columns: number, rows: number): string =>
 describe('the picture of dev', () => {
   it('has the worst resource first, a legend, moves with reasons and three commands', () => {
     expect(drawn(frame, 80, 24)).toMatchInlineSnapshot(`
-      "LEVEL after 2 moves, the proven minimum
+      "BALANCED after 2 moves, the proven minimum
       banner
       raft leader n1, term 2
 
@@ -88,7 +88,7 @@ describe('the picture of dev', () => {
           Array.from({ length: resources }, (_, n) => [`stream:${'s'.repeat(n + 1)}`, { b: n ** 2 }]),
         );
         const lines = drawn({ ...frame, brokers, now: many }, columns, rows).split('\n');
-        expect(lines[0]).toMatch(/^LEVEL after 2 moves/);
+        expect(lines[0]).toMatch(/^BALANCED after 2 moves/);
         const height = lines.reduce((sum, { length }) => sum + Math.max(1, Math.ceil(length / columns)), 0);
         expect(height).toBeLessThanOrEqual(rows);
         // Only commands may wrap.
@@ -120,8 +120,8 @@ it('the screen of dev shows quick moves one by one, draws only changes, and give
   screen.show(frame);
   for (let n = 0; n < 5; n += 1) tick();
   expect(
-    writes.splice(0).map((text) => /(LEVEL\w*)[^]*\ns +(4 → \d)/.exec(text)?.slice(1).join(' ')),
-  ).toEqual(['LEVELLING 4 → 4', 'LEVELLING 4 → 3', 'LEVEL 4 → 2']);
+    writes.splice(0).map((text) => /(BALANC\w*)[^]*\ns +(4 → \d)/.exec(text)?.slice(1).join(' ')),
+  ).toEqual(['BALANCING 4 → 4', 'BALANCING 4 → 3', 'BALANCED 4 → 2']);
   screen.end();
   expect(writes.splice(0)[0]).toContain('\u001B[?25h');
   screen.show({ ...frame, state: 'paused' });
@@ -144,7 +144,7 @@ describe('dev without a terminal', () => {
       raft leader n1, term 2
       moved the leadership of stream:s/0 from b1 to b2 (1 of 2)
       moved the leadership of stream:s/1 from b1 to b2 (2 of 2)
-      state: level
+      state: level (balanced)
       try in another terminal:
         evenkeel cluster health
         evenkeel shard explain s/0

@@ -55,7 +55,7 @@ describe('plan', () => {
       policy: { copyBudget: 2 },
     };
     const { out } = await cli(['plan', '-f', 'c.json'], { 'c.json': cluster });
-    expect(out).toContain('price: 1 copy (1 KiB) for drain, 1 copy (1 KiB) for levelling');
+    expect(out).toContain('price: 1 copy (1 KiB) for drain, 1 copy (1 KiB) for balance');
     expect(out).toContain('copy spread in total 4 -> 2, fullest broker 5 KiB -> 4 KiB');
     expect(out).toContain('over the budget: 1 copy (1 KiB)');
     expect(out).toMatch(/^BROKER +SIZE NOW +SIZE AFTER\nb1 +5 KiB +4 KiB\nb2 +0 B +2 KiB\nb3 +1 KiB +0 B$/m);
