@@ -31,10 +31,46 @@ export function startMoves(
   why: (entry: QueuedMove) => Why,
 ): void {
   if (hold === 'paused') return;
+  const withoutRoom: QueuedMove[] = [];
+  const rings = new OpenRings(pass, queue);
+  // A move gives way only to moves of a ring that are about to start, so that no move waits for ever.
+  const isAboutToStart = (entry: QueuedMove): boolean =>
+    entry.row.move !== null ||
+    pass.written.has(entry.row.shard) ||
+    [null, 'slot'].includes(obstacleTo(pass, entry, hold));
+  for (const { entries, isFull } of listLanes(pass, queue)) {
+    for (const entry of entries) {
+      if (isFull() || (hold !== null && isOptional(entry.reason))) break;
+      const { row, to } = entry;
+      const obstacle = obstacleTo(pass, entry, hold);
+      if (obstacle === 'no_room') withoutRoom.push(entry);
+      if (obstacle !== null) continue;
+      const givesWay = isOptional(entry.reason) && rings.shutOutBy(entry).some(isAboutToStart);
+      if (givesWay) continue;
+      if (to === null) pass.write(row, entry, {}, { step: 'drop', why: why(entry) });
+      else startMove(pass, row, { ...entry, to }, why(entry));
+    }
+  }
+  // A full broker may still get room from a move in flight. Only when nothing moves are such moves stuck.
+  const isStuck = withoutRoom.length > 0 && isAtRest(pass) && hold !== 'settling';
+  if (!isStuck) return;
+  // While optional moves wait for approval, one of them may free the room that a needed move lacks.
+  const hasFreedRoom = hold !== null && freeCapacity(pass, queue, withoutRoom);
+  if (!hasFreedRoom) resolveFull(pass, withoutRoom);
+}
+
+/** The queued moves of one kind, and a test of whether all slots for that kind are taken. */
+interface Lane {
+  readonly entries: Iterable<QueuedMove>;
+  readonly isFull: () => boolean;
+}
+
+/** Returns the lanes in the order in which they are served: drops, hand-overs, and then copies. */
+function listLanes(pass: Pass, queue: MoveQueue): Lane[] {
   const { slots, ephemeralSlots, policy } = pass;
   const mayStartEphemeral = (): boolean =>
     queue.hasEphemeral && hasOwnPace({ durable: false }, pass.cluster.facts) && !ephemeralSlots.isSpent;
-  const lanes = [
+  return [
     { entries: queue.lanes.drops, isFull: () => false },
     {
       entries: queue.lanes.handOvers,
@@ -42,27 +78,11 @@ export function startMoves(
     },
     { entries: queue.lanes.copies, isFull: () => slots.copies >= policy.maxConcurrentMoves },
   ];
-  const withoutRoom: QueuedMove[] = [];
-  const rings = new OpenRings(pass, queue);
-  // A move gives way only to moves of a ring that are about to start, so that no move waits for ever.
-  const isNear = (entry: QueuedMove): boolean =>
-    entry.row.move !== null ||
-    pass.written.has(entry.row.shard) ||
-    [null, 'slot'].includes(obstacleTo(pass, entry, hold));
-  for (const { entries, isFull } of lanes) {
-    for (const entry of entries) {
-      if (isFull() || (hold !== null && isOptional(entry.reason))) break;
-      const { row, to } = entry;
-      const obstacle = obstacleTo(pass, entry, hold);
-      if (obstacle === 'no_room') withoutRoom.push(entry);
-      if (obstacle !== null || (isOptional(entry.reason) && rings.shutOutBy(entry).some(isNear))) continue;
-      if (to === null) pass.write(row, entry, {}, { step: 'drop', why: why(entry) });
-      else startMove(pass, row, { ...entry, to }, why(entry));
-    }
-  }
-  const isStill = pass.steps.length === 0 && slots.copies + slots.handovers + ephemeralSlots.inFlight === 0;
-  if (!isStill || withoutRoom.length === 0 || hold === 'settling') return;
-  if (hold === null || !freeCapacity(pass, queue, withoutRoom)) resolveFull(pass, withoutRoom);
+}
+
+/** Whether the pass has written nothing, and no move is in flight. */
+function isAtRest({ steps, slots, ephemeralSlots }: Pass): boolean {
+  return steps.length === 0 && slots.copies + slots.handovers + ephemeralSlots.inFlight === 0;
 }
 
 /**
@@ -100,46 +120,77 @@ function freeCapacity(pass: Pass, queue: MoveQueue, blocked: QueuedMove[]): bool
 
 /** Returns what a move must wait for, or `null` if the move may start now. */
 export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): WaitReason | null {
-  const { row, role, from, to, drops, copied, adds } = entry;
+  const { to } = entry;
   const stop = pass.stopped.by(entry);
   if (stop !== undefined) return stopWait(stop);
   if (hold === 'paused' || (hold !== null && isOptional(entry.reason))) return hold;
   if (to !== null && !hasSlot(pass, entry, to)) return 'slot';
-  const isLater = role === 'follower' ? from === row.leader : !adds && !row.replicas.includes(to ?? '');
-  if (isLater || row.move !== null || pass.written.has(row.shard)) return 'earlier_move';
+  return (
+    obstacleInShard(pass, entry) ??
+    (to === null ? obstacleToDrop(pass, entry, hold) : obstacleAtDestination(pass, entry, to))
+  );
+}
+
+/** Returns what the shard itself must finish before any move of it can start, or `null`. */
+function obstacleInShard(pass: Pass, entry: QueuedMove): WaitReason | null {
+  const { row, drops } = entry;
+  if (needsEarlierMove(entry) || row.move !== null || pass.written.has(row.shard)) return 'earlier_move';
   // Wait until the leader has confirmed the shard. The confirmation raises the generation, so an earlier step
   // would be refused as stale.
   if (!pass.cluster.leaderServes(row) || row.state !== 'active') return 'leader';
   if (waitsForSaves(pass, row)) return 'unsaved';
   if (drops !== null && !pass.serves(drops) && (isLeased(pass, row, drops) || isAwaited(pass, row, drops)))
     return 'leased';
+  return null;
+}
+
+/**
+ * Whether another move of the same shard must come first. The leader's copy can leave only after the
+ * hand-over, and a hand-over that makes no copy needs the move that makes it.
+ */
+function needsEarlierMove({ row, role, from, to, adds }: QueuedMove): boolean {
+  return role === 'follower' ? from === row.leader : !adds && !row.replicas.includes(to ?? '');
+}
+
+/** Returns what the drop of a surplus copy must wait for, or `null`. */
+function obstacleToDrop(pass: Pass, { row, drops }: QueuedMove, hold: Hold | null): WaitReason | null {
+  const surplus = drops ?? '';
   const { durable, replicationFactor, minInSync = 1 } = pass.cluster.resourceOf(row.shard);
-  if (to === null) {
-    if (hold === 'settling' || row.replicas.length <= replicationFactor) return 'settling';
-    const behind = row.aim?.replicas.find((id) => row.replicas.includes(id) && !row.inSync.includes(id));
-    const isOfUse = pass.isLive(drops ?? '') || (minInSync > 1 && row.inSync.length <= minInSync);
-    if (durable && behind !== undefined && isOfUse && row.inSync.includes(drops ?? '')) {
-      pass.wait(row, 'out_of_sync', `the surplus copy on ${drops} stays while ${behind} is not in sync`);
-      return 'out_of_sync';
-    }
-    return pass.mayDrop(row, drops ?? '') ? null : unheard(pass);
+  if (hold === 'settling' || row.replicas.length <= replicationFactor) return 'settling';
+  const behind = row.aim?.replicas.find((id) => row.replicas.includes(id) && !row.inSync.includes(id));
+  // A copy on a broker that is not live is kept only if appends would stop without it.
+  const isOfUse = pass.isLive(surplus) || (minInSync > 1 && row.inSync.length <= minInSync);
+  if (durable && behind !== undefined && isOfUse && row.inSync.includes(surplus)) {
+    pass.wait(row, 'out_of_sync', `the surplus copy on ${drops} stays while ${behind} is not in sync`);
+    return 'out_of_sync';
   }
+  return pass.mayDrop(row, surplus) ? null : unheard(pass);
+}
+
+/** Returns why the destination cannot take the copy or the leadership yet, or `null`. */
+function obstacleAtDestination(pass: Pass, entry: QueuedMove, to: string): WaitReason | null {
+  const { row, copied, adds } = entry;
   if (!pass.mayHold(row, to) || isClosedTo(entry, pass.cluster.brokers.get(to))) return 'settling';
-  const fromMs = isOptional(entry.reason)
-    ? Math.max(
-        pass.service(entry.resource).balancesAtMs(pass.cluster.brokers.get(to)!),
-        watchedUntilMs(pass, row),
-      )
-    : 0;
+  const fromMs = earliestStartMs(pass, entry, to);
   if (pass.nowMs < fromMs) {
     pass.wakeAt(fromMs);
     return 'settling';
   }
   if (!pass.isHeard(to)) return unheard(pass);
   if (adds) return pass.hasCapacity(to) ? waitForSpace(pass, row, to) : 'no_room';
-  if (copied || !durable || row.inSync.includes(to)) return null;
+  if (copied || !pass.cluster.resourceOf(row.shard).durable || row.inSync.includes(to)) return null;
   pass.wait(row, 'out_of_sync', `${to} is to lead it, but its copy is not in sync`);
   return 'out_of_sync';
+}
+
+/**
+ * Returns the cluster time from which a move may start. Only a move for balance waits: until its service
+ * balances shards towards the destination, and until the shard is no longer watched as the cause of a crash.
+ */
+function earliestStartMs(pass: Pass, { row, reason, resource }: QueuedMove, to: string): number {
+  if (!isOptional(reason)) return 0;
+  const balancesAtMs = pass.service(resource).balancesAtMs(pass.cluster.brokers.get(to)!);
+  return Math.max(balancesAtMs, watchedUntilMs(pass, row));
 }
 
 /**

@@ -643,8 +643,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
       {
         file: 'src/client/session/registrar.ts',
-        find: 'if (!error.retriable) this.#isRefused = true;',
-        replace: '',
+        find: 'this.#isRefused = true;\n    if (sentAtMs !== null)',
+        replace: 'if (sentAtMs !== null)',
       },
     ],
   },

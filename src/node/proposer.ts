@@ -78,11 +78,7 @@ export class Proposer {
       const tried = this.#node.leadership();
       const { leaderId } = tried;
       const local = leaderId === nodeId;
-      if (options.inTerm !== undefined && (!local || tried.term !== options.inTerm)) {
-        throw new EvenkeelError('no_leader', `this node is not the leader in term ${options.inTerm}`, {
-          leader: leaderId,
-        });
-      }
+      if (options.inTerm !== undefined) checkLeadsTerm(tried, nodeId, options.inTerm);
       const tryMs = endMs - clock.now();
       if (tryMs <= 0) throw unknown ?? noLeader(leaderId);
       if (leaderId !== null) {
@@ -91,11 +87,12 @@ export class Proposer {
           if (local) this.#checkDisks(command, options.inTerm ?? null);
           result = local ? await this.#proposeHere(data, tryMs) : await this.#forward(leaderId, data, tryMs);
         } catch (error) {
-          if (error instanceof SilentLeader && options.request !== undefined) unknown = error;
-          else if (!isCertainlyUnproposed(error) || options.inTerm !== undefined) throw unknown ?? error;
+          if (!maySendAgain(error, options)) throw unknown ?? error;
+          if (error instanceof SilentLeader) unknown = error;
         }
         if (result !== null) return proposed(result, unknown);
       }
+      // Without a leader there is nobody to retry with, so only an election or the deadline ends the wait.
       const leftMs = endMs - clock.now();
       backoff ??= new Backoff(BACKOFF);
       const delayMs = backoff.next();
@@ -254,6 +251,25 @@ function proposed(result: CommandResult, unknown: SilentLeader | null): Proposed
   // After an earlier attempt, an expired session means an unknown outcome: that attempt may have taken effect
   // before the session was dropped.
   throw result.error.code === 'session_expired' && unknown !== null ? unknown : errorOf(result);
+}
+
+/** Throws `no_leader` unless this node leads in the term to which a command is bound. */
+function checkLeadsTerm(
+  { leaderId, term }: { leaderId: string | null; term: number },
+  nodeId: string,
+  inTerm: number,
+): void {
+  if (leaderId === nodeId && term === inTerm) return;
+  throw new EvenkeelError('no_leader', `this node is not the leader in term ${inTerm}`, { leader: leaderId });
+}
+
+/**
+ * Whether a command may be sent again after this error. If the leader has fallen silent, the command may be
+ * in its log, so it needs a request id. A command that is bound to one term is never passed to another leader.
+ */
+function maySendAgain(error: unknown, { request, inTerm }: ProposeOptions): boolean {
+  if (error instanceof SilentLeader && request !== undefined) return true;
+  return isCertainlyUnproposed(error) && inTerm === undefined;
 }
 
 /** Whether the command is certainly in no log and never will be. */

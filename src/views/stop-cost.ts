@@ -7,7 +7,7 @@ import {
   splitShard,
 } from '../../placement/model/index.ts';
 import { hasWorkerLabel, namedResources } from '../../placement/model/broker/workers.ts';
-import type { BrokerRow, StateView } from '../state/index.ts';
+import type { AssignmentRow, BrokerRow, StateView } from '../state/index.ts';
 import { inSlices } from '../platform/slices.ts';
 
 const MAX_NAMED = 5;
@@ -27,10 +27,15 @@ export interface StopObstacle {
   readonly detail: string;
 }
 
-interface Tally {
+/** What a stop would do to one shard. */
+interface ShardHarm {
   readonly reason: Harm;
   readonly permanent: boolean;
   readonly forWorkers: boolean;
+}
+
+/** The shards that would suffer the same harm. */
+interface Tally extends ShardHarm {
   readonly shards: string[];
   /** For each other broker with a copy, why that copy cannot be relied on. */
   readonly absent: Map<string, string>;
@@ -47,36 +52,64 @@ export async function stopObstacles(
   id: string,
   silent: ReadonlySet<string>,
 ): Promise<StopObstacle[]> {
-  const doubts = new Map([...state.brokers].map(([other, row]) => [other, whyUnreliable(row, silent)]));
-  const resources = new Map(state.resources);
-  const isDraining = state.brokers.get(id)?.drain === true;
-  const others = [...state.brokers.values()].filter((row) => row.id !== id && doubts.get(row.id) === null);
-  // A worker keeps no records, so any other worker of the resource can take its shards.
-  const withOtherWorker = new Set(
-    others.flatMap(({ labels }) => namedResources(labels).map(({ resource }) => resource)),
-  );
+  const stop = describeStop(state, id, silent);
   const tallies = new Map<string, Tally>();
-  await inSlices(state.assignments.list(), clock, ({ shard, replicas, inSync, move, aim }) => {
-    const resource = inSync.includes(id) ? resources.get(splitShard(shard).resource) : undefined;
-    if (resource === undefined) return;
-    const forWorkers = hasWorkerLabel(resource.constraints?.brokers);
-    if (forWorkers && withOtherWorker.has(resourceKey(resource))) return;
-    const { replicationFactor, minInSync = 1 } = resource;
-    const left = inSync.filter((other) => other !== id && doubts.get(other) === null).length;
-    if (left >= minInSync) return;
-    const reason = left === 0 ? 'last_copy' : 'min_in_sync';
-    const leaves = isDraining || move?.drops === id || aim?.replicas.includes(id) === false;
-    const permanent = replicationFactor <= minInSync && !leaves && !forWorkers;
-    const key = `${reason} ${permanent} ${forWorkers}`;
-    const tally: Tally = tallies.get(key) ?? { reason, permanent, forWorkers, shards: [], absent: new Map() };
+  await inSlices(state.assignments.list(), clock, (row) => {
+    const harm = findHarm(row, stop);
+    if (harm === null) return;
+    const key = `${harm.reason} ${harm.permanent} ${harm.forWorkers}`;
+    const tally: Tally = tallies.get(key) ?? { ...harm, shards: [], absent: new Map() };
     tallies.set(key, tally);
-    tally.shards.push(shard);
-    for (const other of replicas) {
-      const why = doubts.get(other) ?? (inSync.includes(other) ? null : 'is not in sync');
+    tally.shards.push(row.shard);
+    for (const other of row.replicas) {
+      const why = stop.doubts.get(other) ?? (row.inSync.includes(other) ? null : 'is not in sync');
       if (other !== id && why !== null) tally.absent.set(other, why);
     }
   });
-  return [...tallies].sort(([a], [b]) => compareStrings(a, b)).map(([, tally]) => findObstacle(id, tally));
+  return [...tallies].sort(([a], [b]) => compareStrings(a, b)).map(([, tally]) => toObstacle(id, tally));
+}
+
+/** The circumstances in which a broker would stop. They are copied, because the state changes between slices. */
+interface Stop {
+  readonly id: string;
+  readonly isDraining: boolean;
+  readonly resources: StateView['resources'];
+  /** For each broker, why its copies cannot be relied on, or `null` if they can. */
+  readonly doubts: ReadonlyMap<string, string | null>;
+  /** The keys of the resources that another reliable worker serves. */
+  readonly withOtherWorker: ReadonlySet<string>;
+}
+
+function describeStop(state: StateView, id: string, silent: ReadonlySet<string>): Stop {
+  const doubts = new Map([...state.brokers].map(([other, row]) => [other, whyUnreliable(row, silent)]));
+  const others = [...state.brokers.values()].filter((row) => row.id !== id && doubts.get(row.id) === null);
+  const served = others.flatMap(({ labels }) => namedResources(labels).map(({ resource }) => resource));
+  return {
+    id,
+    isDraining: state.brokers.get(id)?.drain === true,
+    resources: new Map(state.resources),
+    doubts,
+    withOtherWorker: new Set(served),
+  };
+}
+
+/** Returns what the stop would do to one shard, or `null` if the shard can do without the broker. */
+function findHarm({ shard, inSync, move, aim }: AssignmentRow, stop: Stop): ShardHarm | null {
+  const { id, doubts } = stop;
+  const resource = inSync.includes(id) ? stop.resources.get(splitShard(shard).resource) : undefined;
+  if (resource === undefined) return null;
+  const forWorkers = hasWorkerLabel(resource.constraints?.brokers);
+  // A worker keeps no records, so any other worker of the resource can take its shards.
+  if (forWorkers && stop.withOtherWorker.has(resourceKey(resource))) return null;
+  const { replicationFactor, minInSync = 1 } = resource;
+  const reliableCopies = inSync.filter((other) => other !== id && doubts.get(other) === null).length;
+  if (reliableCopies >= minInSync) return null;
+  const isBeingReplaced = stop.isDraining || move?.drops === id || aim?.replicas.includes(id) === false;
+  return {
+    reason: reliableCopies === 0 ? 'last_copy' : 'min_in_sync',
+    permanent: replicationFactor <= minInSync && !isBeingReplaced && !forWorkers,
+    forWorkers,
+  };
 }
 
 /**
@@ -91,7 +124,7 @@ function whyUnreliable(broker: BrokerRow, silent: ReadonlySet<string>): string |
   return broker.maintenance === undefined ? null : 'is in maintenance and may stop at any time';
 }
 
-function findObstacle(id: string, { reason, permanent, forWorkers, shards, absent }: Tally): StopObstacle {
+function toObstacle(id: string, { reason, permanent, forWorkers, shards, absent }: Tally): StopObstacle {
   const first = shards.sort(compareShards).slice(0, MAX_NAMED);
   const named = listed(first, shards.length);
   const obstacle = { reason, permanent, count: shards.length, shards: first };

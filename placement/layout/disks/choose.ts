@@ -34,51 +34,97 @@ const MIN_GAIN_FRACTION = 0.005;
  *
  * @param isPromising - returns false if no exchange that begins with this move can gain anything
  */
-export function chooseMovingCopies(
-  disks: Disks,
-  goal: Goal,
-  isPromising: (position: number, to: number) => boolean,
-): void {
+export function chooseMovingCopies(disks: Disks, goal: Goal, isPromising: MoveTest): void {
   const exchanger = new Exchanger(disks, goal);
   const mostOffers = Math.max(OFFERS.least, OFFERS.perPosition * disks.copies.broker.length);
   // Most copies stay where they are, so one index of all copies serves every round.
-  const all = new Holdings(disks, disks.freeShards);
-  for (let round = 0, gained = 0; exchanger.offers < mostOffers; round++) {
-    const shards = disks.freeShards.filter((s) => disks.copies.beyond(s, disks.cluster.copies) > 0);
-    const moving = new Holdings(disks, shards);
-    const { destinations, partners, others } = sampleFor(shards.length);
-    const byFullness = disks.byFullness();
-    const emptiest = byFullness.slice(0, others);
-    const fullest = byFullness.toReversed().slice(0, others);
-    let gain = 0;
-    const tryMove = (position: number, to: number): void => {
-      const from = disks.copies.broker[position]!;
-      const added = disks.copiesAdded(position, to);
-      if (added > 0 || (others === 0 && !isPromising(position, to))) return;
-      // Moving a shard that stays so far costs a copy. Such a partner is affordable only if the first move
-      // saves a copy.
-      const holdings = added < 0 ? all : moving;
-      const s = disks.shardOf[position]!;
-      const offers: Offers = (offer) => {
-        const visit = (giver: number, count: number, takers: readonly number[]): void => {
-          const offerAll = (other: number): void => takers.forEach((taker) => offer(other, taker));
-          holdings.sample(giver, s, count, offerAll);
-          holdings.largest(giver, count, offerAll);
-        };
-        visit(to, partners, [from]);
-        for (const giver of others === 0 ? [] : new Set([to, ...fullest]))
-          visit(giver, others, [from, ...emptiest]);
-      };
-      gain += exchanger.exchange(position, to, offers);
-    };
-    for (const s of shards) {
-      for (const to of chooseDestinations(disks, s, { count: destinations, round, emptiest }))
-        for (let position = disks.copies.first[s]!; position < disks.copies.end[s]!; position++)
-          if (!disks.copies.has(s, to)) tryMove(position, to);
-    }
-    gained += gain;
-    if (gain <= gained * MIN_GAIN_FRACTION) return;
+  const search: Search = { disks, exchanger, isPromising, all: new Holdings(disks, disks.freeShards) };
+  let gainSoFar = 0;
+  for (let number = 0; exchanger.offers < mostOffers; number++) {
+    const gain = searchRound(search, beginRound(disks, number));
+    gainSoFar += gain;
+    if (gain <= gainSoFar * MIN_GAIN_FRACTION) return;
   }
+}
+
+/** A test of the move that takes the copy at a position to a broker. */
+type MoveTest = (position: number, to: number) => boolean;
+
+/** What all rounds of a search share. */
+interface Search {
+  readonly disks: Disks;
+  readonly exchanger: Exchanger;
+  readonly isPromising: MoveTest;
+  /** The copies of all shards that may move, by broker. */
+  readonly all: Holdings;
+}
+
+/** What one round knows of the layout at its beginning. */
+interface Round {
+  readonly number: number;
+  /** The shards that are planned to get a new copy. */
+  readonly shards: readonly number[];
+  /** The copies of those shards, by broker. */
+  readonly moving: Holdings;
+  readonly sample: typeof SAMPLE.least;
+  readonly emptiest: readonly number[];
+  readonly fullest: readonly number[];
+}
+
+function beginRound(disks: Disks, number: number): Round {
+  const shards = disks.freeShards.filter((s) => disks.copies.beyond(s, disks.cluster.copies) > 0);
+  const sample = sampleFor(shards.length);
+  const byFullness = disks.byFullness();
+  return {
+    number,
+    shards,
+    moving: new Holdings(disks, shards),
+    sample,
+    emptiest: byFullness.slice(0, sample.others),
+    fullest: byFullness.toReversed().slice(0, sample.others),
+  };
+}
+
+/** Tries some other destinations for each copy of each moving shard. Returns what the exchanges have gained. */
+function searchRound(search: Search, round: Round): number {
+  const { disks } = search;
+  const { copies } = disks;
+  let gain = 0;
+  for (const s of round.shards) {
+    for (const to of chooseDestinations(disks, s, round))
+      for (let position = copies.first[s]!; position < copies.end[s]!; position++)
+        if (!copies.has(s, to)) gain += tryMove(search, round, position, to);
+  }
+  return gain;
+}
+
+/**
+ * Looks for a partner copy whose move makes up for the move of the copy at `position` to broker `to`, and
+ * carries the best such pair out. Returns the gain, which is 0 if no pair helps.
+ */
+function tryMove(search: Search, round: Round, position: number, to: number): number {
+  const { disks } = search;
+  const { partners, others } = round.sample;
+  const added = disks.copiesAdded(position, to);
+  if (added > 0 || (others === 0 && !search.isPromising(position, to))) return 0;
+  // Moving a shard that stays so far costs a copy. Such a partner is affordable only if the first move
+  // saves a copy.
+  const holdings = added < 0 ? search.all : round.moving;
+  const s = disks.shardOf[position]!;
+  const from = disks.copies.broker[position]!;
+  const offers: Offers = (offer) => {
+    const offerCopies = (giver: number, count: number, takers: readonly number[]): void => {
+      const offerToTakers = (partner: number): void => takers.forEach((taker) => offer(partner, taker));
+      holdings.sample(giver, s, count, offerToTakers);
+      holdings.largest(giver, count, offerToTakers);
+    };
+    // The usual partner goes the opposite way. In a wide search, the fullest and emptiest brokers take part too.
+    offerCopies(to, partners, [from]);
+    if (others === 0) return;
+    for (const giver of new Set([to, ...round.fullest]))
+      offerCopies(giver, others, [from, ...round.emptiest]);
+  };
+  return search.exchanger.exchange(position, to, offers);
 }
 
 function sampleFor(moving: number): typeof SAMPLE.least {
@@ -95,8 +141,9 @@ function sampleFor(moving: number): typeof SAMPLE.least {
 function chooseDestinations(
   { cluster, copies }: Disks,
   s: number,
-  { count, round, emptiest }: { count: number; round: number; emptiest: readonly number[] },
+  { number: round, sample, emptiest }: Round,
 ): number[] {
+  const count = sample.destinations;
   const { open } = cluster.pool(s);
   const leaving = cluster.copies.of(s).filter((b) => !copies.has(s, b));
   if (count >= open.length) return [...new Set([...leaving, ...open])];

@@ -71,6 +71,15 @@ interface Asked {
   readonly reason: Reason;
 }
 
+type Rule = keyof typeof RULES;
+
+/** The role of a move, and the indexes of the brokers at its ends. An end that the move lacks is NONE. */
+interface MoveEnds {
+  readonly role: MoveRole;
+  readonly from: number;
+  readonly to: number;
+}
+
 type Counts = Readonly<Record<MoveRole, Int32Array>>;
 
 /** Returns an explainer for the rows and moves of a snapshot. Building it reads all rows. */
@@ -115,37 +124,17 @@ export class Reasons {
     const { counts, shares, totals, text: countsText } = this.#standing(s, role);
     const text = reason === 'load' ? (b: number) => this.#carries(b) : countsText;
     const ends = [from, to].filter((b) => b !== NONE);
-    const isUneven = ends.some((b) => outside(shares, b, counts[b]!) > 0);
-    const byCount =
-      role === 'leader' ? (isUneven ? 'resource' : 'cluster') : isUneven ? 'copies' : 'copies_total';
-    const uneven = !isUneven && this.#relieves(s, { role, from, to }) ? 'size' : byCount;
-    const { rank: ranks, live } = brokers;
-    const choice = ranks[to]! < RANK.damped ? 'in_sync_copy' : 'last_choice';
-    const promoted = this.#cluster.brokers.isDraining(to) ? 'draining_last_choice' : choice;
-    const rules = { new: 'resource_share', failover: promoted, balance: uneven, level: uneven } as const;
-    const isOwnRule = reason !== 'new' && reason !== 'failover' && reason !== 'balance' && reason !== 'level';
-    const handsOver = role === 'leader' && (reason === 'balance' || reason === 'drain') && live[from] === 1;
-    const byRank = ranks[from]! < RANK.damped ? 'leader_zone' : 'leads_nothing';
-    const isHome = handsOver && this.#cluster.preferredLeaders.get(s) === to;
-    const rule = isHome
-      ? 'home'
-      : handsOver && ranks[to]! < ranks[from]!
-        ? byRank
-        : isOwnRule
-          ? reason
-          : rules[reason];
+    const isResourceUneven = ends.some((b) => outside(shares, b, counts[b]!) > 0);
+    const rule = this.#chooseRule(s, { role, from, to }, reason, isResourceUneven);
     const ephemeral = shards.resource(s).durable ? [] : ['there is no log to copy'];
     const own = reason === 'load' ? [`its load is ${loadText(shards.rows[s]?.load ?? 0)}`] : [];
-    const pool =
-      reason === 'failover' || reason === 'load' || to === NONE
-        ? copies.of(s)
-        : this.#cluster.brokers.liveList;
-    const barOf = (b: number): string | null => (to === NONE ? null : this.#bar(s, b, { role, from }));
+    // A failover, a hand-over for load and a drop can only choose among the shard's copies.
+    const choosesAmongCopies = reason === 'failover' || reason === 'load' || to === NONE;
     const nearest = findNearestRivals(
-      pool,
+      choosesAmongCopies ? copies.of(s) : this.#cluster.brokers.liveList,
       ends,
       { counts, shares, total: this.#totals[role], totals },
-      barOf,
+      (b) => (to === NONE ? null : this.#bar(s, b, { role, from })),
     );
     return {
       rule,
@@ -155,6 +144,35 @@ export class Reasons {
       rejected: nearest.map(({ b, bar }) => ({ broker: brokers.id(b), by: bar ?? text(b) })),
       runnerUp: to !== NONE && nearest[0]?.bar === null ? brokers.id(nearest[0].b) : null,
     };
+  }
+
+  /**
+   * Returns the rule that explains a move. A reason such as `restore` is a rule by itself. The general
+   * reasons `balance`, `level` and `failover` are narrowed down by the brokers at the ends of the move.
+   */
+  #chooseRule(s: number, move: MoveEnds, reason: Reason, isResourceUneven: boolean): Rule {
+    const { role, from, to } = move;
+    const { rank, live } = this.#cluster.pool(s);
+    const isPlannedHandOver =
+      role === 'leader' && (reason === 'balance' || reason === 'drain') && live[from] === 1;
+    if (isPlannedHandOver && this.#cluster.preferredLeaders.get(s) === to) return 'home';
+    // A lower rank is a better one.
+    if (isPlannedHandOver && rank[to]! < rank[from]!)
+      return rank[from]! < RANK.damped ? 'leader_zone' : 'leads_nothing';
+    switch (reason) {
+      case 'new':
+        return 'resource_share';
+      case 'failover':
+        if (this.#cluster.brokers.isDraining(to)) return 'draining_last_choice';
+        return rank[to]! < RANK.damped ? 'in_sync_copy' : 'last_choice';
+      case 'balance':
+      case 'level':
+        if (isResourceUneven) return role === 'leader' ? 'resource' : 'copies';
+        if (this.#relieves(s, move)) return 'size';
+        return role === 'leader' ? 'cluster' : 'copies_total';
+      default:
+        return reason;
+    }
   }
 
   /**
@@ -203,7 +221,7 @@ export class Reasons {
    * Whether the move copies data although the totals of both brokers are within their shares. Only
    * `sizeTolerance` can explain such a move.
    */
-  #relieves(s: number, { role, from, to }: { role: MoveRole; from: number; to: number }): boolean {
+  #relieves(s: number, { role, from, to }: MoveEnds): boolean {
     const { snapshot, shards, copies } = this.#cluster;
     if ((snapshot.policy.sizeTolerance ?? null) === null || !shards.hasSizes) return false;
     const isBalanced = (own: MoveRole, { totals }: RoleShares): boolean =>

@@ -42,58 +42,112 @@ export interface AdmissionResult {
  * @param reserves - whether to also admit new shards that fit only after other copies have moved
  */
 export function admit(input: LayoutInput, { reserves = false } = {}): AdmissionResult {
-  const cluster = input.draft();
-  const waits = new WaitList(input.shards);
-  let { expiresAtMs } = input;
-  const { shards, state, brokers, pools, free } = cluster;
-  const heardOf = memoized((pool: BrokerTable) => pool.open.filter((b) => cluster.heard[b] === 1));
-  const isTight = brokers.liveList.some((b) => free[b]! < shards.count);
-  const arrivalOf = new Map<number, Settling | null>();
-  const arrivalFor = (s: number): Settling | null => {
-    const r = shards.resourceOf[s]!;
-    if (!arrivalOf.has(r)) arrivalOf.set(r, findSettling(cluster.snapshot, pools[r]!, shards.resources[r]!));
-    return arrivalOf.get(r)!;
-  };
-  const waitFor = ({ placesAtMs, detail }: Settling, s: number): void => {
-    expiresAtMs = Math.min(expiresAtMs, placesAtMs);
-    waits.add('waiting', s, 'settling', detail);
-  };
-  // If the shard's last owner was gone before the current workers began to arrive, the resource was scaled to
-  // zero. The shard then waits for the new fleet, as in a cold start.
-  const awaitsNewFleet = (s: number): boolean => {
-    const goneAtMs = brokers.rows[brokers.indexOf(shards.rows[s]!.leader)]?.downSinceMs ?? Infinity;
-    return goneAtMs < (arrivalFor(s)?.beganAtMs ?? -Infinity);
-  };
+  const admission = new Admission(input);
+  const { cluster, waits } = admission;
+  const { shards, state } = cluster;
   const idle: number[] = [];
   for (let s = state.indexOf(IDLE); s >= 0; s = state.indexOf(IDLE, s + 1)) idle.push(s);
+
+  // Shards that have lost their leader come first, so they get the room that is left before new shards do.
   for (const s of idle) {
-    if (shards.rows[s] === undefined || shards.rows[s].parked !== undefined) continue;
-    if (shards.resource(s).durable) listUnavailable(cluster, s, waits);
-    else if (awaitsNewFleet(s)) waitFor(arrivalFor(s)!, s);
-    else if (heardOf(cluster.pool(s)).length > 0 && !isTight) state[s] = EMPTY;
-    else admitEphemeral(cluster, s, heardOf(cluster.pool(s)), waits);
+    const row = shards.rows[s];
+    if (row !== undefined && row.parked === undefined) admission.admitLeaderless(s);
   }
-  const mayLead = memoized((pool: BrokerTable) => heardOf(pool).some((b) => free[b]! > 0));
-  const waiting: number[] = [];
-  for (const s of idle) {
-    if (shards.rows[s] !== undefined) continue;
-    const settling = arrivalFor(s);
-    if (settling !== null) waitFor(settling, s);
-    else if (!isTight && mayLead(cluster.pool(s))) state[s] = EMPTY;
-    else waiting.push(s);
-  }
-  const leadable = waiting.filter((s) => mayLead(cluster.pool(s)));
-  for (const s of fitting(cluster, free, leadable)) state[s] = EMPTY;
-  const refusal = memoized((pool: BrokerTable) => explainRefusal(cluster, pool, mayLead(pool)));
-  const refused = waiting.filter((s) => {
-    if (state[s] === EMPTY) return false;
-    const { as, reason, detail } = refusal(cluster.pool(s));
-    waits.add(as, s, reason, detail);
-    return reason === 'no_room' && heardOf(cluster.pool(s)).length > 0;
-  });
-  const reserved = reserves ? fittingLater(cluster, refused) : [];
+  const withoutRoom = admission.admitNew(idle.filter((s) => shards.rows[s] === undefined));
+
+  const reserved = reserves ? fittingLater(cluster, withoutRoom) : [];
   for (const s of reserved) state[s] = EMPTY;
+  const { expiresAtMs } = admission;
   return { admitted: cluster.with({ reserved: new Set(reserved), expiresAtMs }), waits };
+}
+
+/** One run of `admit`. A shard is admitted by changing its state from IDLE, and otherwise gets a row in `waits`. */
+class Admission {
+  readonly cluster: LayoutInput;
+  readonly waits: WaitList;
+  /** When the layout must be computed again, because a shard has then waited long enough for brokers. */
+  expiresAtMs: number;
+  /** Whether the cap of some broker could be reached. If not, every shard fits. */
+  readonly #isTight: boolean;
+  readonly #settlingByResource = new Map<number, Settling | null>();
+  /** Returns the brokers of a pool that take copies, and that were heard within their lease. */
+  readonly #heardIn = memoized((pool: BrokerTable) => pool.open.filter((b) => this.cluster.heard[b] === 1));
+  /** Returns whether some broker of a pool could lead a new shard now. */
+  readonly #hasLeaderFor = memoized((pool: BrokerTable) =>
+    this.#heardIn(pool).some((b) => this.cluster.free[b]! > 0),
+  );
+
+  constructor(input: LayoutInput) {
+    this.cluster = input.draft();
+    this.waits = new WaitList(input.shards);
+    this.expiresAtMs = input.expiresAtMs;
+    const { brokers, free, shards } = this.cluster;
+    this.#isTight = brokers.liveList.some((b) => free[b]! < shards.count);
+  }
+
+  /** Decides about a placed shard that has neither a leader nor a successor. */
+  admitLeaderless(s: number): void {
+    const { cluster, waits } = this;
+    if (cluster.shards.resource(s).durable) return listUnavailable(cluster, s, waits);
+    const settling = this.#findSettling(s);
+    if (settling !== null && this.#wasScaledToZero(s, settling)) return this.#waitFor(settling, s);
+    const heard = this.#heardIn(cluster.pool(s));
+    if (heard.length > 0 && !this.#isTight) cluster.state[s] = EMPTY;
+    else admitEphemeral(cluster, s, heard, waits);
+  }
+
+  /** Admits the new shards that fit. Returns the shards that lack nothing but room. */
+  admitNew(shards: readonly number[]): number[] {
+    const { cluster } = this;
+    const { state } = cluster;
+    const doubtful: number[] = [];
+    for (const s of shards) {
+      const settling = this.#findSettling(s);
+      if (settling !== null) this.#waitFor(settling, s);
+      else if (!this.#isTight && this.#hasLeaderFor(cluster.pool(s))) state[s] = EMPTY;
+      else doubtful.push(s);
+    }
+    const leadable = doubtful.filter((s) => this.#hasLeaderFor(cluster.pool(s)));
+    for (const s of fitting(cluster, cluster.free, leadable)) state[s] = EMPTY;
+    return this.#refuse(doubtful.filter((s) => state[s] !== EMPTY));
+  }
+
+  /** Lists new shards with the reason why they are not placed. Returns those that lack nothing but room. */
+  #refuse(shards: readonly number[]): number[] {
+    const { cluster } = this;
+    const explain = memoized((pool: BrokerTable) => explainRefusal(cluster, pool, this.#hasLeaderFor(pool)));
+    const withoutRoom: number[] = [];
+    for (const s of shards) {
+      const { as, reason, detail } = explain(cluster.pool(s));
+      this.waits.add(as, s, reason, detail);
+      if (reason === 'no_room' && this.#heardIn(cluster.pool(s)).length > 0) withoutRoom.push(s);
+    }
+    return withoutRoom;
+  }
+
+  /**
+   * Whether the shard's last owner was gone before the current workers began to arrive. The shard then waits
+   * for the new fleet, as in a cold start.
+   */
+  #wasScaledToZero(s: number, { beganAtMs }: Settling): boolean {
+    const { brokers, shards } = this.cluster;
+    const goneAtMs = brokers.rows[brokers.indexOf(shards.rows[s]!.leader)]?.downSinceMs ?? Infinity;
+    return goneAtMs < (beganAtMs ?? -Infinity);
+  }
+
+  /** Returns why the shard's resource still waits for brokers to arrive, or `null` if it does not. */
+  #findSettling(s: number): Settling | null {
+    const { snapshot, pools, shards } = this.cluster;
+    const r = shards.resourceOf[s]!;
+    if (!this.#settlingByResource.has(r))
+      this.#settlingByResource.set(r, findSettling(snapshot, pools[r]!, shards.resources[r]!));
+    return this.#settlingByResource.get(r)!;
+  }
+
+  #waitFor({ placesAtMs, detail }: Settling, s: number): void {
+    this.expiresAtMs = Math.min(this.expiresAtMs, placesAtMs);
+    this.waits.add('waiting', s, 'settling', detail);
+  }
 }
 
 /** Returns the refused shards that would fit if all copies could be rearranged freely. */

@@ -67,33 +67,44 @@ export function planRoute(row: Assignment, brokers: BrokerTable, rules: Ruled): 
   const { aim } = row;
   if (aim === undefined) return [];
   const today = row.move === null ? row : afterMove(row);
-  const { leader } = today;
   const legs = exchanges(row, today, aim, brokers, rules).map(([from, to]): Leg => {
     const reason =
       to === null ? 'surplus' : copyReason(aim, from === null ? undefined : brokers.get(from), rules);
     return { role: 'follower', from, to, drops: from, reason, adds: to !== null };
   });
+  const { leader } = today;
   if (leader === aim.leader) return legs;
-  const mayStay = isLive(brokers.get(leader)) && whyLeadsNothing(brokers.get(leader)) === null;
-  const optional = aim.reason === 'load' ? 'load' : 'balance';
-  const reason = mayStay ? (whyLeaves(brokers.get(leader), rules) ?? optional) : 'drain';
+  const reason = handOverReason(aim, brokers.get(leader), rules);
   const handOver: Leg = { role: 'leader', from: leader, to: aim.leader, drops: null, reason, adds: false };
+
+  // As a rule, one move both copies the shard to its new leader and hands it over. There are two exceptions.
   const copy = legs.find(({ to }) => to === aim.leader);
-  // A copy that is needed anyway must not wait for the approval of the hand-over.
-  if (copy !== undefined && isOptional(reason) && !isOptional(copy.reason)) return [...legs, handOver];
-  // A hand-over for load never makes a copy itself, so the copy stays a separate move.
-  if (copy !== undefined && reason === 'load' && aim.replicas.includes(leader)) return [...legs, handOver];
+  if (copy !== undefined && mustCopyFirst(copy, handOver, aim)) return [...legs, handOver];
   // Only the balance of copies may cost a zone. So a copy that loses a zone keeps its own reason, and is not
   // merged into the hand-over.
   if (copy !== undefined && isOptional(reason) && costsZone(copy, today.replicas, brokers)) {
     const others = legs.filter((leg) => leg !== copy);
     return copy.drops === leader ? [{ ...copy, role: 'leader' }, ...others] : [copy, handOver, ...others];
   }
-  // Merge the new leader's copy into the hand-over. A copy left by a failed attempt is merged too, so that it
-  // replaces another copy only at the cut-over.
-  const joined = copy ?? legs.find(({ from, to }) => to === null && (from === leader || row.failedMoves > 0));
-  const first = { ...handOver, drops: joined?.drops ?? null, adds: copy !== undefined };
-  return [first, ...legs.filter((leg) => leg !== joined)];
+  // If the new leader has its copy already, the hand-over takes a drop along instead: that of the old leader's
+  // copy, or one that a failed attempt has left. The shard then loses that copy only at the cut-over.
+  const merged = copy ?? legs.find(({ from, to }) => to === null && (from === leader || row.failedMoves > 0));
+  const first = { ...handOver, drops: merged?.drops ?? null, adds: copy !== undefined };
+  return [first, ...legs.filter((leg) => leg !== merged)];
+}
+
+/** Returns why the present leader of a shard hands it over. */
+function handOverReason(aim: Aim, leader: Broker | undefined, rules: Ruled): Reason {
+  if (!isLive(leader) || whyLeadsNothing(leader) !== null) return 'drain';
+  return whyLeaves(leader, rules) ?? (aim.reason === 'load' ? 'load' : 'balance');
+}
+
+/** Whether the copy to the new leader must be a move of its own, which comes before the hand-over. */
+function mustCopyFirst(copy: Leg, { from, reason }: Leg, aim: Aim): boolean {
+  // A copy that is needed anyway must not wait for the approval of the hand-over.
+  if (isOptional(reason) && !isOptional(copy.reason)) return true;
+  // A hand-over for load never makes a copy itself, unless the old leader gives its copy up too.
+  return reason === 'load' && aim.replicas.includes(from!);
 }
 
 function costsZone({ to, drops }: Leg, replicas: readonly string[], brokers: BrokerTable): boolean {

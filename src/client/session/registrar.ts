@@ -124,39 +124,34 @@ export class Registrar {
     connection: BrokerConnection,
     inventoryFor?: number,
   ): Promise<BrokerAnswers['register'] | null> {
-    const { clusterId, registration, store, lease, view, isCurrent } = this.#options;
+    const { registration, store, lease, isCurrent } = this.#options;
     const pending = this.#options.proofs?.();
     const proofs = pending && (await pending);
     const resumes = this.incarnation;
-    if (resumes === null && lease.isGivenUp) throw new Error('a closing broker does not register');
-    const counted = resumes === null ? await this.#countStart(connection) : {};
+    const isNew = resumes === null;
+    if (isNew && lease.isGivenUp) throw new Error('a closing broker does not register');
+    const counted = isNew ? await this.#countStart(connection) : {};
     if (!isCurrent(connection)) return null;
+
     const broker = { ...registration, ...counted };
     const lineage = this.#knownLineage;
     const fields = {
-      ...(clusterId !== undefined && { clusterId }),
-      lineage,
       broker,
       ...proofs,
-      ...(resumes !== null && { incarnation: resumes }),
-      ...(this.#seen !== null && { seen: this.#seen }),
-      ...(resumes === null && view.highestEpoch > 0 && { highestEpoch: view.highestEpoch }),
+      ...this.#describeHistory(resumes),
+      ...this.#describeAbilities(resumes),
       ...(inventoryFor !== undefined && { inventoryFor }),
-      ...(this.#options.nonExclusive === true && { nonExclusive: true }),
-      ...(this.#options.trials === true && { trials: true }),
-      ...(this.#options.revivable === true && resumes !== null && !lease.isGivenUp && { revivable: true }),
-      ...(lineage === null && store?.hasRecords !== undefined && { hasRecords: store.hasRecords }),
     };
-    const sentAtMs = resumes === null ? this.#unanswered.sent() : null;
+    // Only a new registration is tracked, because the cluster may accept it although the answer is lost.
+    const sentAtMs = isNew ? this.#unanswered.sent() : null;
     let answer: BrokerAnswers['register'];
     try {
       answer = await connection.request('register', fields, REQUEST_TIMEOUT_MS);
     } catch (error) {
       if (!(error instanceof EvenkeelError)) throw error;
-      if (!error.retriable) this.#isRefused = true;
-      if (sentAtMs !== null && !error.retriable) this.#unanswered.answered(sentAtMs);
+      if (!error.retriable) this.#noteRefusal(sentAtMs);
       return this.#refused(connection, error, {
-        kind: resumes === null ? 'new' : 'resume',
+        kind: isNew ? 'new' : 'resume',
         canSendInventory: inventoryFor === undefined && store?.inventory !== undefined,
         // Without a store id the broker never exits for this, since the other registration may be an earlier
         // one of this same process.
@@ -165,17 +160,63 @@ export class Registrar {
       });
     }
     if (!isCurrent(connection)) return null;
-    if ((answer.lineage ?? lineage) !== lineage) this.#forgetHistory();
-    else if (resumes === null) this.#checkNotBehind(answer.revision);
-    if (sentAtMs !== null) {
-      lease.end();
+    this.#accept(answer, lineage, sentAtMs);
+    return answer;
+  }
+
+  /** Returns the fields of `register` by which the cluster checks that it continues the broker's history. */
+  #describeHistory(resumes: number | null): object {
+    const { clusterId, store, view } = this.#options;
+    const lineage = this.#knownLineage;
+    return {
+      ...(clusterId !== undefined && { clusterId }),
+      lineage,
+      ...(resumes !== null && { incarnation: resumes }),
+      ...(this.#seen !== null && { seen: this.#seen }),
+      ...(resumes === null && view.highestEpoch > 0 && { highestEpoch: view.highestEpoch }),
+      ...(lineage === null && store?.hasRecords !== undefined && { hasRecords: store.hasRecords }),
+    };
+  }
+
+  /** Returns the fields of `register` that say which optional parts of the protocol the broker supports. */
+  #describeAbilities(resumes: number | null): object {
+    const { nonExclusive, trials, revivable, lease } = this.#options;
+    return {
+      ...(nonExclusive === true && { nonExclusive }),
+      ...(trials === true && { trials }),
+      ...(revivable === true && resumes !== null && !lease.isGivenUp && { revivable }),
+    };
+  }
+
+  /**
+   * Records a refusal that waiting does not change.
+   *
+   * @param sentAtMs When a new registration was sent, or `null` if the broker tried to resume one.
+   */
+  #noteRefusal(sentAtMs: number | null): void {
+    this.#isRefused = true;
+    if (sentAtMs !== null) this.#unanswered.answered(sentAtMs);
+  }
+
+  /**
+   * Takes the cluster's acceptance of a `register`.
+   *
+   * @param lineage The lineage that the broker has named in its request.
+   * @param sentAtMs When a new registration was sent, or `null` if the broker has resumed one.
+   */
+  #accept(answer: BrokerAnswers['register'], lineage: number | null, sentAtMs: number | null): void {
+    const isNew = sentAtMs !== null;
+    const isOtherLineage = (answer.lineage ?? lineage) !== lineage;
+    if (isOtherLineage) this.#forgetHistory();
+    else if (isNew) this.#checkNotBehind(answer.revision);
+    if (isNew) {
+      this.#options.lease.end();
       this.#unanswered.answered(sentAtMs);
       this.#state = { name: 'registered', incarnation: answer.incarnation, revision: answer.revision };
     }
     this.#lineage = answer.lineage;
     this.#isRefused = false;
-    this.#options.onRegistered(answer, resumes !== null);
-    return answer;
+    this.#options.onRegistered(answer, !isNew);
   }
 
   /** Stores the cluster's lineage, if it is new. The broker must not receive any row before that. */

@@ -50,43 +50,75 @@ export async function report(
   const { copies = [], prepared = [], discards } = params;
   if ([params.shards, copies, prepared].some((shards) => isAhead(state, shards)))
     await leaderTerm.readBarrier();
+  noteCopies(leaderTerm, state, params);
+  const isPreparationAwaited = notePrepared(leaderTerm, state, params);
+  const { results, changes, released, affectsPlan } = noteShards(leaderTerm, state, params);
+  if (isPreparationAwaited || affectsPlan) leaderTerm.passes.wake();
+
+  for (const [at, result] of await writeChanges(leaderTerm, params, changes)) results.set(at, result);
+  for (const row of released) await release(leaderTerm, state, row);
+  const keep = discards && (await displacedAmong(leaderTerm, state, discards));
+  return { ...inOrder(params.shards, results), ...(keep && { keep }) };
+}
+
+/** Records where the broker's copies end, for choosing leaders after a restore. */
+function noteCopies(leaderTerm: LeaderTerm, state: StateView, { broker, copies = [] }: ReportParams): void {
   for (const copy of copies) {
     const row = assignmentWithId(state, copy.shard);
     if (row?.generation !== copy.generation || !row.replicas.includes(broker)) continue;
     leaderTerm.reports.recovery.note(row, broker, copy);
   }
-  const results = new Map<number, ShardResult>();
-  const changes: ReportedChange[] = [];
-  const released: AssignmentRow[] = [];
-  let affectsPlan = notePrepared(leaderTerm, state, params);
-  params.shards.forEach((reported, at) => {
-    const checked = check(state, broker, reported);
-    if (typeof checked === 'string') {
-      results.set(at, checked);
-      return;
+}
+
+/** The shards of a report, sorted by what is left to do for them. */
+interface NotedShards {
+  /** The results that are known without the log, by the index of the shard in the report. */
+  readonly results: Map<number, ShardResult>;
+  readonly changes: ReportedChange[];
+  /** The shards that the broker asks to be relieved of. */
+  readonly released: AssignmentRow[];
+  /** Whether the offsets let some move take its next step. */
+  affectsPlan: boolean;
+}
+
+/** Records the offsets of the reported shards, and finds those whose rows must change. */
+function noteShards(leaderTerm: LeaderTerm, state: StateView, params: ReportParams): NotedShards {
+  const noted: NotedShards = { results: new Map(), changes: [], released: [], affectsPlan: false };
+  for (const [at, reported] of params.shards.entries()) {
+    const row = check(state, params.broker, reported);
+    if (typeof row === 'string') {
+      noted.results.set(at, row);
+      continue;
     }
     const { failing, ...facts } = reported;
     const isAboutHandler =
-      failing !== undefined && hasOwnPace(state.resources.get(splitShard(checked.shard).resource), state);
-    if (reported.release && !isAboutHandler) released.push(checked);
+      failing !== undefined && hasOwnPace(state.resources.get(splitShard(row.shard).resource), state);
+    if (reported.release && !isAboutHandler) noted.released.push(row);
     // Brokers name a shard by its id, but the log names it by its key, which differs after a rename.
-    const shard = { ...facts, shard: checked.shard, ...(isAboutHandler && { failing }) };
-    const options = {
-      destination: checked.move === null ? undefined : state.brokers.get(checked.move.to),
-      nowMs: leaderTerm.nowMs(),
-      policy: state.policy,
-    };
-    if (leaderTerm.reports.shards.note(shard, checked, options)) affectsPlan = true;
-    const changesSet = shard.inSync !== null && !sameCopies(shard.inSync, checked.inSync);
-    if (changesSet || isAboutHandler || (shard.drained && !checked.drained))
-      changes.push({ at, shard, row: checked, onlyDrains: !changesSet && !isAboutHandler });
-    else results.set(at, 'accepted');
+    const shard = { ...facts, shard: row.shard, ...(isAboutHandler && { failing }) };
+    if (noteOffsets(leaderTerm, state, shard, row)) noted.affectsPlan = true;
+
+    const changesInSync = shard.inSync !== null && !sameCopies(shard.inSync, row.inSync);
+    const hasJustDrained = shard.drained && !row.drained;
+    if (changesInSync || isAboutHandler) noted.changes.push({ at, shard, row, onlyDrains: false });
+    else if (hasJustDrained) noted.changes.push({ at, shard, row, onlyDrains: true });
+    else noted.results.set(at, 'accepted');
+  }
+  return noted;
+}
+
+/** Records the offsets of one shard. Returns whether they let its move take the next step. */
+function noteOffsets(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  shard: ShardReportParams,
+  row: AssignmentRow,
+): boolean {
+  return leaderTerm.reports.shards.note(shard, row, {
+    destination: row.move === null ? undefined : state.brokers.get(row.move.to),
+    nowMs: leaderTerm.nowMs(),
+    policy: state.policy,
   });
-  if (affectsPlan) leaderTerm.passes.wake();
-  for (const [at, result] of await writeChanges(leaderTerm, params, changes)) results.set(at, result);
-  for (const row of released) await release(leaderTerm, state, row);
-  const keep = discards && (await displacedAmong(leaderTerm, state, discards));
-  return { ...inOrder(params.shards, results), ...(keep && { keep }) };
 }
 
 /**

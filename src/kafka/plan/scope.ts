@@ -38,48 +38,41 @@ export interface Scope {
 }
 
 /**
+ * What a plan does with a partition.
+ *
+ * - `movable`: the plan may change it.
+ * - `awaitsSync`: it must change although a replica lags, so its batch may have to wait.
+ * - `outOfSync`, `offline`: it stays as it is, and a note says why.
+ * - `unconcerned`: it stays as it is, because the options ask nothing of it that could be done.
+ */
+const FATES = ['movable', 'awaitsSync', 'outOfSync', 'offline', 'unconcerned'] as const;
+type Fate = (typeof FATES)[number];
+
+/**
  * Decides which partitions may change. The others stay as they are, and count as load on their brokers.
  * @throws EvenkeelError `invalid_argument` if Kafka could not run the plan, or the plan would stop producers
  */
 export function decideScope(listing: Listing, brokers: Brokers, options: ScopeOptions): Scope {
-  const all = listing.topics;
   checkOptions(options, brokers);
-  const chosen = chosenTopics(all, options);
+  const chosen = chosenTopics(listing.topics, options);
   const topics = chosen.filter(({ leftAlone }) => leftAlone === null);
-  const { live, removed, demoted } = brokers;
-  const { only, replicationFactor } = options;
-  const makesCopies = only !== 'leaders' && demoted.size === 0;
   const movable = new Map<Partition, number>();
-  const offline: Partition[] = [];
-  const outOfSync: Partition[] = [];
-  const awaitsSync: Partition[] = [];
+  const byFate = new Map<Fate, Partition[]>(FATES.map((fate) => [fate, []]));
   for (const topic of topics) {
-    checkFactor(topic, replicationFactor);
+    checkFactor(topic, options.replicationFactor);
     for (const partition of topic.partitions) {
-      const { replicas, state } = partition;
-      const isr = state?.isr ?? replicas;
-      const size = replicationFactor ?? replicas.length;
-      const isDemoted = demoted.has(replicas[0]!) || demoted.has(state?.leader ?? -1);
-      const mustChange = isDemoted || size !== replicas.length || replicas.some((id) => removed.has(id));
-      const lags = isr !== replicas && replicas.some((id) => !removed.has(id) && !isr.includes(id));
-      const isOnDownBroker = replicas.some((id) => !removed.has(id) && !live.has(id));
-      if (only === 'remove' && !mustChange) continue;
-      if (demoted.size > 0 && only === undefined && !replicas.some((id) => demoted.has(id))) continue;
-      if (state?.leader === null || !isr.some((id) => live.has(id))) offline.push(partition);
-      else if (isOnDownBroker && makesCopies) throw brokerDown(partition, brokers);
-      else if (isOnDownBroker || (lags && !mustChange)) outOfSync.push(partition);
-      else if (isr.some((id) => !demoted.has(id))) {
-        if (makesCopies) checkRoom(partition, size, brokers);
-        if (lags) awaitsSync.push(partition);
-        movable.set(partition, size);
-      }
+      const size = options.replicationFactor ?? partition.replicas.length;
+      const fate = decideFate(partition, size, brokers, options);
+      byFate.get(fate)!.push(partition);
+      if (fate === 'movable' || fate === 'awaitsSync') movable.set(partition, size);
     }
   }
+  const offline = byFate.get('offline')!;
   const notes = [
     ...noteOn(
       'no_match',
       '--exclude takes * for any text, and no topic matches',
-      (options.exclude ?? []).filter((pattern) => !all.some(({ name }) => matches(pattern, name))),
+      (options.exclude ?? []).filter((pattern) => !listing.topics.some(({ name }) => matches(pattern, name))),
     ),
     ...leftAloneNotes(chosen),
     ...noteOn(
@@ -90,20 +83,50 @@ export function decideScope(listing: Listing, brokers: Brokers, options: ScopeOp
     ...noteOn(
       'out_of_sync',
       'partitions with a replica out of sync stay as they are, since Kafka would not finish their reassignment. Plan again once they have caught up',
-      outOfSync.map(nameOf),
+      byFate.get('outOfSync')!.map(nameOf),
     ),
     ...noteOn(
       'awaits_sync',
       'these partitions must change but have a replica out of sync. If that stays, their batch waits until it has caught up',
-      awaitsSync.map(nameOf),
+      byFate.get('awaitsSync')!.map(nameOf),
     ),
     ...noteOn(
       'mixed_factors',
       'the partitions of these topics differ in their number of replicas, and each keeps its own. Before Kafka 2.6 a reassignment in flight looks the same',
-      replicationFactor === undefined ? topics.filter(hasMixedFactors).map(({ name }) => name) : [],
+      options.replicationFactor === undefined ? topics.filter(hasMixedFactors).map(({ name }) => name) : [],
     ),
   ];
   return { topics, movable, notes };
+}
+
+/**
+ * Decides what the plan may do with one partition, which is to have `size` replicas.
+ * @throws EvenkeelError `invalid_argument` if the partition needs a broker that is down, or more brokers than are left
+ */
+function decideFate(partition: Partition, size: number, brokers: Brokers, { only }: ScopeOptions): Fate {
+  const { live, removed, demoted } = brokers;
+  const { replicas, state } = partition;
+  const isLedByDemoted = demoted.has(replicas[0]!) || demoted.has(state?.leader ?? -1);
+  const mustChange = isLedByDemoted || size !== replicas.length || replicas.some((id) => removed.has(id));
+  if (only === 'remove' && !mustChange) return 'unconcerned';
+  const onlyDemotes = demoted.size > 0 && only === undefined;
+  if (onlyDemotes && !replicas.some((id) => demoted.has(id))) return 'unconcerned';
+
+  // A listing without the state of its partitions counts every replica as in sync.
+  const isr = state?.isr ?? replicas;
+  if (state?.leader === null || !isr.some((id) => live.has(id))) return 'offline';
+
+  const makesCopies = only !== 'leaders' && demoted.size === 0;
+  if (replicas.some((id) => !removed.has(id) && !live.has(id))) {
+    if (makesCopies) throw brokerDown(partition, brokers);
+    return 'outOfSync';
+  }
+  const lags = isr !== replicas && replicas.some((id) => !removed.has(id) && !isr.includes(id));
+  if (lags && !mustChange) return 'outOfSync';
+  const hasNoOtherLeader = isr.every((id) => demoted.has(id));
+  if (hasNoOtherLeader) return 'unconcerned';
+  if (makesCopies) checkRoom(partition, size, brokers);
+  return lags ? 'awaitsSync' : 'movable';
 }
 
 function checkOptions({ only, replicationFactor }: ScopeOptions, { removed, demoted }: Brokers): void {

@@ -30,6 +30,23 @@ type Waiting = Pick<Unserved, 'shard' | 'cause' | 'sinceMs'>;
  */
 type Evidence = Record<'owners' | 'serving' | 'healthy', Set<string>>;
 
+type Experiment = IncidentOf<'experiment'>;
+
+/** What one judgement has found so far. */
+interface Findings {
+  /** The experiments whose outcome is still open, by the id of the worker whose shard was moved. */
+  readonly experiments: Map<string, Experiment>;
+  /** The workers that are known to be at fault, by id, each with the shard that has shown it. */
+  readonly atFault: Map<string, Experiment>;
+  /** The failing shards that may move to another worker. */
+  readonly mayLeave: Set<string>;
+}
+
+/**
+ * Decides which failing shards may move to another worker, and which workers back off.
+ *
+ * @param incidents - what the last judgement has remembered. The ruling has what the next one needs
+ */
 export function judgeHandlers(
   facts: Facts,
   incidents: readonly Incident[],
@@ -42,31 +59,43 @@ export function judgeHandlers(
   const activations = timedActivations(facts, ofKind(incidents, 'activation'), unserved);
   const failures = recentFailures(facts, ofKind(incidents, 'failure'), failing);
   const { open, proofs } = concludeExperiments(facts, ofKind(incidents, 'experiment'));
-  /**
-   * The open experiments by worker id. `atFault` has the workers that an experiment has proved to be at
-   * fault.
-   */
-  const experiments = new Map(open.map((each) => [each.worker.id, each]));
-  const atFault = new Map(proofs.map((each) => [each.worker.id, each]));
-  const evidence = new Map<string, Evidence>();
-  const mayLeave = new Set<string>();
+  const findings: Findings = {
+    experiments: new Map(open.map((each) => [each.worker.id, each])),
+    atFault: new Map(proofs.map((each) => [each.worker.id, each])),
+    mayLeave: new Set(),
+  };
+  const { experiments, atFault, mayLeave } = findings;
+  const evidenceByResource = new Map<string, Evidence>();
   for (const row of failing) {
-    const [{ shard }, worker] = [row, state.brokers.get(row.leader)];
+    const worker = state.brokers.get(row.leader);
     if (worker === undefined) continue;
+    const { shard } = row;
     const { resource } = splitShard(shard);
-    if (!evidence.has(resource)) evidence.set(resource, gatherEvidence(facts, failures, resource));
-    const blame = assignBlame(state, row, evidence.get(resource)!, atFault.has(worker.id));
-    if (blame === 'shard' || blame === 'nobody') continue;
+    const evidence = evidenceByResource.get(resource) ?? gatherEvidence(facts, failures, resource);
+    evidenceByResource.set(resource, evidence);
+    const blame = assignBlame(state, row, evidence, atFault.has(worker.id));
     const activationMs = activations.get(shard)?.tookMs ?? 0;
-    const experiment = { kind: 'experiment', shard, worker, activationMs, worksSinceMs: Infinity } as const;
-    if (blame === 'release') atFault.set(worker.id, experiment);
-    if (blame === 'undecided' && !experiments.has(worker.id)) experiments.set(worker.id, experiment);
-    if (blame !== 'undecided' || experiments.get(worker.id)?.shard === shard) mayLeave.add(shard);
+    actOnBlame(blame, { kind: 'experiment', shard, worker, activationMs, worksSinceMs: Infinity }, findings);
   }
   const commands = [...atFault.values()]
     .filter(({ worker }) => damps(state) && !hasFailingHandlers(worker))
     .map((each) => backOff(facts, each));
   return { commands, mayLeave, incidents: [...activations.values(), ...failures, ...experiments.values()] };
+}
+
+/** Adds to the findings what follows from the blame for one failing shard. */
+function actOnBlame(blame: Blame, failure: Experiment, { experiments, atFault, mayLeave }: Findings): void {
+  const { shard, worker } = failure;
+  // Another worker would fail in the same way, so the shard stays.
+  if (blame === 'shard' || blame === 'nobody') return;
+  if (blame === 'undecided') {
+    // One shard of the worker moves as an experiment. Its other failing shards wait for the outcome.
+    if (!experiments.has(worker.id)) experiments.set(worker.id, failure);
+    if (experiments.get(worker.id)?.shard === shard) mayLeave.add(shard);
+    return;
+  }
+  if (blame === 'release') atFault.set(worker.id, failure);
+  mayLeave.add(shard);
 }
 
 export function damps({ policy }: StateView): boolean {

@@ -19,6 +19,7 @@ import {
   SHARD_PROBLEMS,
   shardProblem,
   worded,
+  type Conditions,
   type ShardCondition,
   type ShardProblem,
 } from '../../../views/index.ts';
@@ -148,44 +149,23 @@ const list = defineRead({
   },
   http: { verb: 'GET', path: '/shard-assignments' },
   async handler(context, params) {
-    const {
-      node: { state },
-      clock,
-      admitLarge,
-      scope,
-    } = context;
-    const { kind, resource, leader, broker, unhealthy, affected, withProblems, moving, top, limit, after } =
-      params;
-    const search = params.search?.toLowerCase();
-    await admitLarge();
+    const { node, clock, scope } = context;
+    const { state } = node;
+    const { kind, resource, after, unhealthy, withProblems, top, limit } = params;
+    await context.admitLarge();
     const known = await conditionsNow(context);
     const { revision } = state;
+
     const wanted = { kind, resource, after, scope };
-    const matches = (row: AssignmentRow): boolean => {
-      if (!scope.hasShard(row.shard)) return false;
-      if (leader !== undefined && row.leader !== leader) return false;
-      if (broker !== undefined && !row.replicas.includes(broker)) return false;
-      if (moving && row.move === null && row.aim === undefined) return false;
-      if (search !== undefined && !row.shard.toLowerCase().includes(search)) return false;
-      if (top !== undefined && row[top] === undefined) return false;
-      if (!unhealthy && !affected) return true;
-      const { condition } = known.of(row.shard, row);
-      if (condition !== 'served') return condition !== 'unwanted';
-      return !affected && shardProblem(state, row) !== null;
-    };
-    const isFiltered = unhealthy || affected || moving || (leader ?? broker ?? search ?? top) !== undefined;
-    const found = isFiltered
-      ? await assignmentsWhere(state, wanted, matches, clock)
+    const found = hasRowFilter(params)
+      ? await assignmentsWhere(state, wanted, createRowFilter(params, scope, known), clock)
       : assignmentsInOrder(state, wanted);
-    const rows = top === undefined ? found : largest([...found], top, limit);
-    const page: AssignmentRow[] = [];
-    for (const row of rows) if (page.push(row) > limit) break;
-    const next = page.length > limit ? (page[limit - 1]?.shard ?? null) : null;
-    page.length = Math.min(page.length, limit);
+    const { page, next } = takePage(top === undefined ? found : largest([...found], top, limit), limit);
+
     const conditions: Record<string, ShardCondition> = {};
     const items = await mapInSlices(page, clock, (row): Assignment => {
-      const found = known.of(row.shard, row);
-      if (found.cause !== null) conditions[row.shard] = found;
+      const condition = known.of(row.shard, row);
+      if (condition.cause !== null) conditions[row.shard] = condition;
       return assignmentRow(row);
     });
     const judged = withProblems || unhealthy ? listProblems(state, page, conditions) : null;
@@ -194,6 +174,60 @@ const list = defineRead({
     return { ...answer, problems: judged?.problems, unplaced: countUnplaced(state, scope) };
   },
 });
+
+/** The parameters of `shard.list` that test each row, so that all rows have to be read. */
+interface RowFilter {
+  readonly leader?: string | undefined;
+  readonly broker?: string | undefined;
+  readonly search?: string | undefined;
+  readonly top?: 'load' | 'sizeBytes' | undefined;
+  readonly moving: boolean;
+  readonly unhealthy: boolean;
+  readonly affected: boolean;
+}
+
+function hasRowFilter({ leader, broker, search, top, moving, unhealthy, affected }: RowFilter): boolean {
+  return (
+    moving || unhealthy || affected || [leader, broker, search, top].some((given) => given !== undefined)
+  );
+}
+
+function createRowFilter(
+  filter: RowFilter,
+  scope: Scope,
+  known: Conditions,
+): (row: AssignmentRow) => boolean {
+  const { leader, broker, top, moving, unhealthy, affected } = filter;
+  const search = filter.search?.toLowerCase();
+  const isInTrouble = (row: AssignmentRow): boolean => {
+    const { condition } = known.of(row.shard, row);
+    if (condition !== 'served') return condition !== 'unwanted';
+    // A served shard that lacks a copy is unhealthy, but its clients are not affected.
+    return !affected && shardProblem(known.state, row) !== null;
+  };
+  return (row) => {
+    if (!scope.hasShard(row.shard)) return false;
+    if (leader !== undefined && row.leader !== leader) return false;
+    if (broker !== undefined && !row.replicas.includes(broker)) return false;
+    if (moving && row.move === null && row.aim === undefined) return false;
+    if (search !== undefined && !row.shard.toLowerCase().includes(search)) return false;
+    if (top !== undefined && row[top] === undefined) return false;
+    return unhealthy || affected ? isInTrouble(row) : true;
+  };
+}
+
+/** Returns the first rows. `next` is the last shard among them if more rows follow, and otherwise `null`. */
+function takePage(
+  rows: Iterable<AssignmentRow>,
+  limit: number,
+): { page: AssignmentRow[]; next: string | null } {
+  const page: AssignmentRow[] = [];
+  for (const row of rows) {
+    if (page.length === limit) return { page, next: page.at(-1)!.shard };
+    page.push(row);
+  }
+  return { page, next: null };
+}
 
 function countUnplaced(state: StateView, scope: Scope): number {
   const shards = [...state.resources].reduce(
