@@ -10,44 +10,59 @@ import { lackOfSpace } from './space.ts';
  * the moves are listed as waiting.
  */
 export function resolveFull(pass: Pass, blocked: readonly QueuedMove[]): void {
-  const { brokers } = pass.cluster;
-  const free = [...brokers.keys()].filter(
-    (id) =>
-      pass.isLive(id) &&
-      pass.isHeard(id) &&
-      !pass.isLate(id) &&
-      pass.hasCapacity(id) &&
-      whyNoNewLeaders(brokers.get(id)) === null,
-  );
+  const withRoom = [...pass.cluster.brokers.keys()].filter((id) => mayTakeDetours(pass, id));
   // Prefer the detour of a follower, because a leader's detour would move the leadership twice.
-  const leads = ({ row, drops }: QueuedMove): number => Number(drops === row.leader);
-  for (const entry of findRing(pass, blocked).sort((a, b) => leads(a) - leads(b))) {
-    const { row, drops } = entry;
-    const zones = (id: string): number =>
-      zonesOf([id, ...row.replicas.filter((one) => one !== drops)], brokers);
-    const aimed = row.aim?.replicas ?? [];
-    const fewestZones = Math.min(2, zonesOf(row.replicas, brokers), zonesOf(aimed, brokers));
-    const stays = (id: string): number => Number(aimed.includes(id));
-    const [via] = free
-      .filter((id) => !row.replicas.includes(id) && !pass.failures(row).some(({ to }) => to === id))
-      .filter(
-        (id) => pass.mayHold(row, id) && zones(id) >= fewestZones && lackOfSpace(pass, row, id) === null,
-      )
-      .filter((to) => pass.stopped.by({ ...entry, to }) === undefined)
-      .sort((a, b) => stays(b) - stays(a) || zones(b) - zones(a) || compareStrings(a, b));
+  const movesLeader = ({ row, drops }: QueuedMove): boolean => drops === row.leader;
+  const ring = findRing(pass, blocked).sort((a, b) => Number(movesLeader(a)) - Number(movesLeader(b)));
+  for (const entry of ring) {
+    const via = chooseDetour(pass, entry, withRoom);
     if (via === undefined) continue;
     const detail = `${entry.to} is in a ring of full brokers: it goes by way of ${via}, which costs one more copy`;
-    const role = drops === row.leader ? 'leader' : 'follower';
-    startMove(pass, row, { ...entry, role, from: drops, to: via }, byRule('detour', detail));
+    const role = movesLeader(entry) ? 'leader' : 'follower';
+    startMove(pass, entry.row, { ...entry, role, from: entry.drops, to: via }, byRule('detour', detail));
     return;
   }
-  for (const { row, to } of blocked) {
-    const until =
-      pass.cluster.facts.layout?.discarded === true
-        ? 'the moves that would free it were discarded'
-        : 'no copy can leave it first';
-    pass.wait(row, 'no_room', `${to} is at maxShards ${brokers.get(to ?? '')?.maxShards}, and ${until}`);
-  }
+  listWithoutRoom(pass, blocked);
+}
+
+function mayTakeDetours(pass: Pass, id: string): boolean {
+  const isResponsive = pass.isLive(id) && pass.isHeard(id) && !pass.isLate(id);
+  return isResponsive && pass.hasCapacity(id) && whyNoNewLeaders(pass.cluster.brokers.get(id)) === null;
+}
+
+/**
+ * Returns the broker through which a blocked move can make its detour, if there is one. A broker that the shard
+ * is aimed at anyway comes first, and then the one that keeps the shard in the most zones.
+ */
+function chooseDetour(pass: Pass, entry: QueuedMove, withRoom: readonly string[]): string | undefined {
+  const { row, drops } = entry;
+  const { brokers } = pass.cluster;
+  const staying = row.replicas.filter((id) => id !== drops);
+  const aimed = row.aim?.replicas ?? [];
+  const zonesWith = (id: string): number => zonesOf([id, ...staying], brokers);
+  // The detour must not leave a shard in a single zone if the shard has two now and is to have two.
+  const fewestZones = Math.min(2, zonesOf(row.replicas, brokers), zonesOf(aimed, brokers));
+  const suits = (id: string): boolean =>
+    !row.replicas.includes(id) &&
+    !pass.failures(row).some(({ to }) => to === id) &&
+    pass.mayHold(row, id) &&
+    zonesWith(id) >= fewestZones &&
+    lackOfSpace(pass, row, id) === null &&
+    pass.stopped.by({ ...entry, to: id }) === undefined;
+  const isAimed = (id: string): number => Number(aimed.includes(id));
+  return withRoom
+    .filter(suits)
+    .sort((a, b) => isAimed(b) - isAimed(a) || zonesWith(b) - zonesWith(a) || compareStrings(a, b))[0];
+}
+
+function listWithoutRoom(pass: Pass, blocked: readonly QueuedMove[]): void {
+  const { brokers, facts } = pass.cluster;
+  const why =
+    facts.layout?.discarded === true
+      ? 'the moves that would free it were discarded'
+      : 'no copy can leave it first';
+  for (const { row, to } of blocked)
+    pass.wait(row, 'no_room', `${to} is at maxShards ${brokers.get(to ?? '')?.maxShards}, and ${why}`);
 }
 
 /**

@@ -63,50 +63,117 @@ export function estimateZoneTrade(rows: Rows, today: Today, evenZones = false): 
   const brokers = new BrokerTable(rows.brokers);
   if (brokers.zones.length < 2 || brokers.zones.every((zone) => zone.length === 1)) return null;
   if (brokers.open.length < brokers.liveList.length) return null;
+  const comparison = comparePolicies(brokers, rows, today, evenZones);
+  const advice = chooseAdvice(comparison, rows, today, evenZones);
+  if (advice === null) return null;
+  const { zonePolicy, other } = advice;
+  const crowded = ceiling(comparison.own.crowded);
+  return {
+    zonePolicy,
+    aboveShare: comparison.above.map(({ b, copies, share }) => ({ broker: brokers.id(b), copies, share })),
+    onFewerZones: today.onFewerZones,
+    ...(crowded > 0 && { crowded }),
+    ...(other?.withoutAppends !== undefined && { withoutAppends: stoppedBy(today.losses, other.zone) }),
+    other,
+  };
+}
+
+/** The estimates for the policies in force, beside those for other policies. */
+interface Comparison {
+  /** The outcome of the policies in force. */
+  readonly own: Outcome;
+  /** Returns the outcome if every resource had this policy. */
+  readonly under: (policy: ZonePolicy) => Outcome;
+  /** The brokers that the zones keep above their share of copies, the furthest above first. */
+  readonly above: readonly { readonly b: number; readonly copies: number; readonly share: number }[];
+  /** A policy in force that gives up zones for balance, if there is one. */
+  readonly trading: ZonePolicy | undefined;
+  /** A policy in force that puts more copies into a zone than an even spread needs, if there is one. */
+  readonly crowding: ZonePolicy | undefined;
+  /** A policy in force that never gives up a zone for balance, if there is one. */
+  readonly strict: ZonePolicy | undefined;
+  /** Whether the totals of copies may be uneven only because `balanceTotals` is off. */
+  readonly ignoresTotals: boolean;
+}
+
+function comparePolicies(brokers: BrokerTable, rows: Rows, today: Today, evenZones: boolean): Comparison {
   const kinds = groupIntoKinds(brokers, rows, evenZones);
-  const all = (policy: ZonePolicy): Outcome =>
+  const own = estimateOutcome(brokers, kinds);
+  const under = (policy: ZonePolicy): Outcome =>
     estimateOutcome(brokers, kinds, ({ pool, rule }) => zoneRule(pool, policy, rule.factor, evenZones));
-  const [own, balanced, spread] = [estimateOutcome(brokers, kinds), all('broker'), all('zone')];
-  const even = estimateOutcome(brokers, kinds, ({ rule }) => ({
+  const findPolicyThat = (test: (outcome: Outcome) => boolean): ZonePolicy | undefined =>
+    kinds.find((kind) => test(estimateOutcome(brokers, [kind])))?.rule.policy;
+  const trading = findPolicyThat(({ onFewerZones }) => onFewerZones > SLACK);
+  const ignoresTotals = !balancesTotals(rows) && trading === 'broker' && today.isMoving !== true;
+
+  // A broker's share is what it would have if zones did not matter at all.
+  const withoutZones = estimateOutcome(brokers, kinds, ({ rule }) => ({
     ...rule,
     policy: 'broker',
     most: rule.factor,
   }));
-  const has = (b: number): number => today.copiesOn(brokers.id(b));
-  const shareOf = (b: number): number => ceiling(even.copies[b]!);
-  const totals = balancesTotals(rows) ? {} : ({ balanceTotals: true } as const);
-  const trading = kinds.find((kind) => estimateOutcome(brokers, [kind]).onFewerZones > SLACK)?.rule.policy;
   // Without `balanceTotals`, a broker may keep as many copies as the policy `zone` would give it.
-  const ignoresTotals = !balancesTotals(rows) && trading === 'broker' && today.isMoving !== true;
+  const explained = ignoresTotals ? under('zone') : own;
   const above = brokers.open
-    .filter((b) => Math.min(has(b), ceiling((ignoresTotals ? spread : own).copies[b]!)) > shareOf(b))
-    .sort((a, b) => has(b) - shareOf(b) - (has(a) - shareOf(a)));
-  const { onFewerZones } = today;
-  const crowded = ceiling(own.crowded);
-  const trade = (zonePolicy: ZonePolicy, other: ZoneAlternative | null): ZoneTrade => ({
-    zonePolicy,
-    aboveShare: above.map((b) => ({ broker: brokers.id(b), copies: has(b), share: shareOf(b) })),
-    onFewerZones,
-    ...(crowded > 0 && { crowded }),
-    ...(other?.withoutAppends !== undefined && { withoutAppends: stoppedBy(today.losses, other.zone) }),
-    other,
-  });
-  const figuresOf = (outcome: Outcome): Figures => figuresBeside(today, outcome);
-  const crowding = kinds.find((kind) => estimateOutcome(brokers, [kind]).crowded > SLACK)?.rule.policy;
-  const safest = evenZones ? 'zone' : 'majority';
-  // Even `majority` may allow more copies in a zone than an even spread needs, such as three of seven copies
-  // in one of four zones.
-  if (crowding !== undefined && all(safest).crowded < own.crowded - SLACK)
-    return trade(crowding, { ...changeTo(safest, rows), ...figuresOf(all(safest)) });
-  const wouldGain =
-    onFewerZones > ceiling(own.onFewerZones) || above.some((b) => has(b) > ceiling(own.copies[b]!));
-  if (ignoresTotals && wouldGain) return trade('broker', { ...totals, ...figuresOf(own) });
-  const strict = kinds.find(({ rule }) => rule.policy !== 'broker' && rule.factor > 1)?.rule.policy;
-  if (strict !== undefined && above.some((b) => ceiling(own.copies[b]!) > ceiling(balanced.copies[b]!)))
-    return trade(strict, { ...changeTo('broker', rows), ...totals, ...figuresOf(balanced) });
-  if (trading !== undefined && onFewerZones > 0)
-    return trade(trading, { ...changeTo('zone', rows), ...figuresOf(spread) });
-  return above.length > 0 ? trade(rows.policy.zonePolicy, null) : null;
+    .map((b) => ({ b, copies: today.copiesOn(brokers.id(b)), share: ceiling(withoutZones.copies[b]!) }))
+    .filter(({ b, copies, share }) => Math.min(copies, ceiling(explained.copies[b]!)) > share)
+    .sort((x, y) => y.copies - y.share - (x.copies - x.share));
+  return {
+    own,
+    under,
+    above,
+    trading,
+    crowding: findPolicyThat(({ crowded }) => crowded > SLACK),
+    strict: kinds.find(({ rule }) => rule.policy !== 'broker' && rule.factor > 1)?.rule.policy,
+    ignoresTotals,
+  };
+}
+
+/**
+ * Returns the policy whose cost is worth a note, with the change that would help. The first case that applies
+ * counts, and safety comes before balance. Returns `null` if no policy costs anything.
+ */
+function chooseAdvice(
+  { own, under, above, trading, crowding, strict, ignoresTotals }: Comparison,
+  rows: Rows,
+  today: Today,
+  evenZones: boolean,
+): Pick<ZoneTrade, 'zonePolicy' | 'other'> | null {
+  const totals = balancesTotals(rows) ? {} : ({ balanceTotals: true } as const);
+
+  // 1. A safer policy would crowd the zones less. Even `majority` may allow more copies in a zone than an even
+  // spread needs, such as three of seven copies in one of four zones, so it does not always help.
+  if (crowding !== undefined) {
+    const safest = evenZones ? 'zone' : 'majority';
+    const safer = under(safest);
+    if (safer.crowded < own.crowded - SLACK)
+      return { zonePolicy: crowding, other: { ...changeTo(safest, rows), ...figuresBeside(today, safer) } };
+  }
+
+  // 2. The policy `broker` would do better with `balanceTotals`.
+  const isBelowItsBest =
+    today.onFewerZones > ceiling(own.onFewerZones) ||
+    above.some(({ b, copies }) => copies > ceiling(own.copies[b]!));
+  if (ignoresTotals && isBelowItsBest)
+    return { zonePolicy: 'broker', other: { ...totals, ...figuresBeside(today, own) } };
+
+  // 3. A strict policy keeps brokers above their share, and the policy `broker` would relieve them.
+  if (strict !== undefined) {
+    const balanced = under('broker');
+    if (above.some(({ b }) => ceiling(own.copies[b]!) > ceiling(balanced.copies[b]!))) {
+      const other = { ...changeTo('broker', rows), ...totals, ...figuresBeside(today, balanced) };
+      return { zonePolicy: strict, other };
+    }
+  }
+
+  // 4. Shards have given up zones for balance, and the policy `zone` would bring the zones back.
+  if (trading !== undefined && today.onFewerZones > 0) {
+    const other = { ...changeTo('zone', rows), ...figuresBeside(today, under('zone')) };
+    return { zonePolicy: trading, other };
+  }
+
+  // 5. The zones cost balance, and no other policy would help.
+  return above.length > 0 ? { zonePolicy: rows.policy.zonePolicy, other: null } : null;
 }
 
 function changeTo(

@@ -45,6 +45,16 @@ interface Attempt {
   readonly expiresAt: number;
 }
 
+/** What the attempts of one call have shown so far. */
+interface CallHistory {
+  readonly write: boolean;
+  /** Whether some attempt may have taken effect. */
+  uncertain: boolean;
+  tries: number;
+  /** The endpoints whose nodes do not know the method. */
+  readonly withoutMethod: Set<string>;
+}
+
 /**
  * Calls the admin methods of a cluster through any of its nodes. If a node fails, the client calls another.
  * Writes belong to a session, so a write that is sent twice takes effect only once.
@@ -221,11 +231,15 @@ export class AdminClient {
   }
 
   async #retry(attempt: Attempt): Promise<AdminAnswer> {
-    const write = 'requestId' in attempt.params;
-    let uncertain = false;
-    const lacking = new Set<string>();
+    const history: CallHistory = {
+      write: 'requestId' in attempt.params,
+      uncertain: false,
+      tries: 0,
+      withoutMethod: new Set(),
+    };
     const backoff = new Backoff(BACKOFF);
-    for (let tries = 1; ; tries += 1) {
+    for (;;) {
+      history.tries += 1;
       const delayMs = backoff.next();
       let link: RpcLink | null = null;
       try {
@@ -233,30 +247,45 @@ export class AdminClient {
         return await this.#send(link, attempt);
       } catch (error) {
         if (!(error instanceof EvenkeelError)) throw error;
-        const sent = link !== null;
-        uncertain ||= sent && UNCERTAIN.has(error.code);
-        if (link !== null && ELSEWHERE.has(error.code)) this.#moveOn(link);
-        if (link !== null && error.code === 'unknown_method') {
-          // During a rolling upgrade, another node may already know the method.
-          if (lacking.has(link.endpoint) || this.#endpoints.length === 1)
-            throw conclude(olderNode(error, link.endpoint), { write, uncertain, tries });
-          lacking.add(link.endpoint);
-          this.#moveOn(link);
-          continue;
-        }
-        // The node closes the connection after this error. The next connection reads the token again.
-        if (error.code === 'unauthenticated') {
-          this.#disconnect();
-          if (tries === 1 && typeof this.#token === 'function') continue;
-        }
-        const remainingMs = attempt.expiresAt - this.#clock.now();
-        // If no node listens, the call fails at once. But once a write has been sent, the client keeps trying
-        // in order to learn its outcome.
-        const hopeless = !error.retriable || (error.code === 'unreachable' && !sent && !uncertain);
-        if (hopeless || remainingMs <= delayMs) throw conclude(error, { write, uncertain, tries });
+        if (this.#handleFailure(error, link, history) === 'retryNow') continue;
+        if (attempt.expiresAt - this.#clock.now() <= delayMs) throw conclude(error, history);
       }
       await sleep(this.#clock, delayMs);
     }
+  }
+
+  /**
+   * Prepares the next attempt of a call, and says when to make it. Throws if another attempt cannot help.
+   *
+   * @param link The connection over which the call was sent, or `null` if none could be opened.
+   */
+  #handleFailure(
+    error: EvenkeelError,
+    link: RpcLink | null,
+    history: CallHistory,
+  ): 'retryNow' | 'retryLater' {
+    if (link !== null) {
+      if (UNCERTAIN.has(error.code)) history.uncertain = true;
+      if (ELSEWHERE.has(error.code)) this.#moveOn(link);
+      if (error.code === 'unknown_method') {
+        // During a rolling upgrade, another node may already know the method.
+        if (history.withoutMethod.has(link.endpoint) || this.#endpoints.length === 1)
+          throw conclude(olderNode(error, link.endpoint), history);
+        history.withoutMethod.add(link.endpoint);
+        this.#moveOn(link);
+        return 'retryNow';
+      }
+    }
+    // The node closes the connection after this error. The next connection reads the token again.
+    if (error.code === 'unauthenticated') {
+      this.#disconnect();
+      if (history.tries === 1 && typeof this.#token === 'function') return 'retryNow';
+    }
+    // If no node listens, the call fails at once. But once a write has been sent, the client keeps trying
+    // in order to learn its outcome.
+    const isNobodyThere = error.code === 'unreachable' && link === null && !history.uncertain;
+    if (!error.retriable || isNobodyThere) throw conclude(error, history);
+    return 'retryLater';
   }
 
   #send(link: RpcLink, { method, params, expiresAt }: Attempt): Promise<AdminAnswer> {

@@ -259,25 +259,44 @@ export class WorkerShards<Name extends string, State> {
     // served, and will move away.
     const table = row && this.#tables.get(splitShard(row.name ?? id).resource);
     if (row !== undefined) table?.exclusivity.see(row);
+    if (row !== undefined && table !== undefined && this.#isPermitted(table))
+      this.#serveIfActive(id, row, table);
+    else this.#stopServing(id, row, seen);
+    if (row !== undefined) this.#queueReports(id, row);
+  }
+
+  /** Starts the handlers of a shard that this worker leads, or ends them gracefully if the shard is not active. */
+  #serveIfActive(id: string, row: WatchedAssignment, table: Table<Name, State>): void {
     const runner = this.#runners.get(id);
-    const mayStart =
-      !this.#isQuiescing &&
-      (!this.#isClosing || (row !== undefined && runner?.hasServed(row.epoch) === true));
-    if (row === undefined || table === undefined || !this.#isPermitted(table)) {
-      // A parked shard, or one whose lease still lasts, has no other owner yet, so it can end gracefully. Any
-      // other is interrupted.
-      if (row === undefined && seen?.parked !== undefined && this.#permission === 'serving')
-        runner?.serve(null);
-      else if (row !== undefined && this.#options.isLeaseEnding())
-        runner?.hurry(this.#options.client.leaseLeftMs * REQUESTS_PART);
-      else runner?.interrupt();
-    } else if (row.state === 'active' && mayStart) this.#createRunner(row, table).serve(row.epoch);
+    // A closing worker takes on no new ownership, but goes on with one that it has served before.
+    const mayStart = !this.#isQuiescing && (!this.#isClosing || runner?.hasServed(row.epoch) === true);
+    if (row.state === 'active' && mayStart) this.#createRunner(row, table).serve(row.epoch);
     else runner?.serve(null);
-    if (row?.state === 'assigning') this.#confirmations.add(id);
-    if (row?.state === 'draining' && this.#isIdle(id)) this.#drains.add(id);
+  }
+
+  /**
+   * Ends the handlers of a shard that this worker may not serve. A parked shard, or one whose lease still
+   * lasts, has no other owner yet, so it can end gracefully. Any other shard is interrupted.
+   *
+   * @param led The shard's row if it names this worker as the leader.
+   * @param seen The shard's row, whichever leader it names.
+   */
+  #stopServing(id: string, led: WatchedAssignment | undefined, seen: WatchedAssignment | undefined): void {
+    const runner = this.#runners.get(id);
+    if (led === undefined && seen?.parked !== undefined && this.#permission === 'serving')
+      runner?.serve(null);
+    else if (led !== undefined && this.#options.isLeaseEnding())
+      runner?.hurry(this.#options.client.leaseLeftMs * REQUESTS_PART);
+    else runner?.interrupt();
+  }
+
+  /** Queues what the cluster waits to hear about a shard that this worker leads. */
+  #queueReports(id: string, row: WatchedAssignment): void {
+    if (row.state === 'assigning') this.#confirmations.add(id);
+    if (row.state === 'draining' && this.#isIdle(id)) this.#drains.add(id);
     const isOnTrial = this.#own?.untried === true;
-    if (row && (row.failed ?? isOnTrial)) this.#runners.get(id)?.verify(isOnTrial || isFailing(row));
-    if (row !== undefined && this.#verdictOn(row) !== null) this.#verdicts.add(id);
+    if (row.failed ?? isOnTrial) this.#runners.get(id)?.verify(isOnTrial || isFailing(row));
+    if (this.#verdictOn(row) !== null) this.#verdicts.add(id);
   }
 
   /**

@@ -31,53 +31,29 @@ export async function register(
   params: RegisterParams,
 ): Promise<RegisterAnswer> {
   const { broker } = params;
-  const { restore } = state.origin;
-  // After a restore nobody may register yet, so that nobody gets a lease or a shard while a lease of the
-  // replaced cluster can still run.
-  if (restoreWaitMs(leaderTerm.nowMs(), timings, state) > 0)
-    throw new EvenkeelError(
-      'unavailable',
-      'the cluster was just restored, and waits until old leases have ended; retry',
-    );
-  if (restore !== undefined && params.incarnation !== null && params.incarnation <= restore.floor)
-    throw new EvenkeelError('must_register', 'the cluster was restored; register without an incarnation');
+  checkRestoreAllows(leaderTerm, state, timings, params);
   if (findBreak(state, params) !== null) await refuseUnknown(leaderTerm, state, params);
+
+  // A broker that names its incarnation resumes its registration.
   if (params.incarnation !== null) {
     if (isRevival(state, params)) await revive(leaderTerm, state, params);
     const row = currentRow(state, broker.id, params.incarnation);
     return openSession(leaderTerm, { row, params }, timings, state);
   }
+
   const rise = riseAboveKnown(state, params, leaderTerm.nowMs());
   if (rise !== null) await leaderTerm.propose(rise);
+  // An earlier attempt of this broker may have been applied although its answer was lost.
   const pending = await adoptPending(leaderTerm, state, broker);
   if (pending !== null) return openSession(leaderTerm, { row: pending, params }, timings, state);
   await endDeadPredecessor(leaderTerm, state, params);
   const known = state.brokers.get(broker.id);
-  // Refuse an evicted broker before anything is proposed. Such a broker keeps trying, and its attempts must
-  // not fill the log.
-  const barred = evictionProblem(known, leaderTerm.nowMs());
-  if (barred !== null) throw new EvenkeelError(barred.code, barred.message);
-  if (known !== undefined && leaderTerm.leases.liveness.sessionLives(known)) {
-    const store = storeOf(known, broker);
-    if (store !== 'same') {
-      const which = store === 'other' ? 'another store' : 'a newer copy of this store';
-      throw new EvenkeelError(
-        'broker_connected',
-        `broker ${broker.id} is connected (incarnation ${known.incarnation}) with ${which}: stop that process, ` +
-          `use another id, or wait ${timings.leaseMs * leaderTerm.leases.liveness.patience} ms after it was last heard`,
-      );
-    }
-  }
-  if (
-    restore !== undefined &&
-    keepsRecords(broker) &&
-    (known?.imported ?? !knowsDisks(state)) &&
-    params.inventoryFor === undefined &&
-    predatesRestore(state, { ...broker, lineage: params.lineage ?? null })
-  ) {
+  if (known !== undefined) checkIdIsFree(leaderTerm, timings, known, broker);
+  if (hasNothingToInventory(state, known, params)) {
     const nothing = { brokers: [], resources: [], copies: [] };
     await leaderTerm.propose({ type: 'takeInventory', broker: broker.id, isEmpty: true, ...nothing });
   }
+
   const before = known?.incarnation ?? 0;
   const { revision, value } = await leaderTerm.proposeEnding(
     broker.id,
@@ -91,16 +67,78 @@ export async function register(
     { onUnknown: (resolved) => leaderTerm.registrations.pending.add({ broker, before, resolved }) },
   );
   leaderTerm.assertLeading();
-  const row = state.brokers.get(broker.id);
-  if (row === undefined)
-    throw new EvenkeelError('unavailable', `broker ${broker.id} was just removed; retry`);
-  // One entry can carry the registrations of two processes with this id. Only the later process may go on,
-  // because the two must not share an incarnation.
-  if (row.incarnation !== (value as { incarnation: number }).incarnation)
-    throw new EvenkeelError('unavailable', `another process has just registered as ${broker.id}; retry`);
+  const row = rowOfRegistration(state, broker.id, (value as { incarnation: number }).incarnation);
   leaderTerm.registrations.leaving.delete(broker.id);
   const answer = openSession(leaderTerm, { row, params }, timings, { revision, origin: state.origin });
   return { ...answer, ...addressConflict(leaderTerm, state, row) };
+}
+
+/** Throws if the cluster was restored too recently, or the broker names a registration from before the restore. */
+function checkRestoreAllows(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  timings: BrokerTimings,
+  { incarnation }: RegisterParams,
+): void {
+  const { restore } = state.origin;
+  // Nobody may get a lease or a shard while a lease of the replaced cluster can still run.
+  if (restoreWaitMs(leaderTerm.nowMs(), timings, state) > 0)
+    throw new EvenkeelError(
+      'unavailable',
+      'the cluster was just restored, and waits until old leases have ended; retry',
+    );
+  if (restore !== undefined && incarnation !== null && incarnation <= restore.floor)
+    throw new EvenkeelError('must_register', 'the cluster was restored; register without an incarnation');
+}
+
+/**
+ * Throws if the id is evicted, or belongs to a connected process with another store. This is checked before
+ * anything is proposed, because a refused broker keeps trying, and its attempts must not fill the log.
+ */
+function checkIdIsFree(
+  leaderTerm: LeaderTerm,
+  timings: BrokerTimings,
+  known: BrokerRow,
+  broker: RegisterParams['broker'],
+): void {
+  const barred = evictionProblem(known, leaderTerm.nowMs());
+  if (barred !== null) throw new EvenkeelError(barred.code, barred.message);
+  const { liveness } = leaderTerm.leases;
+  if (!liveness.sessionLives(known)) return;
+  const store = storeOf(known, broker);
+  if (store === 'same') return;
+  const which = store === 'other' ? 'another store' : 'a newer copy of this store';
+  throw new EvenkeelError(
+    'broker_connected',
+    `broker ${broker.id} is connected (incarnation ${known.incarnation}) with ${which}: stop that process, ` +
+      `use another id, or wait ${timings.leaseMs * liveness.patience} ms after it was last heard`,
+  );
+}
+
+/**
+ * Whether a restored cluster awaits the inventory of this broker, and lets it in although it has sent none.
+ * The broker has no records then, and an empty inventory records that.
+ */
+function hasNothingToInventory(
+  state: StateView,
+  known: BrokerRow | undefined,
+  params: RegisterParams,
+): boolean {
+  const { broker, inventoryFor, lineage = null } = params;
+  if (state.origin.restore === undefined || !keepsRecords(broker) || inventoryFor !== undefined) return false;
+  const isAwaited = known?.imported ?? !knowsDisks(state);
+  return isAwaited && predatesRestore(state, { ...broker, lineage });
+}
+
+/** Returns the row that a registration has just written. Throws `unavailable` if the row has changed since. */
+function rowOfRegistration(state: StateView, id: string, incarnation: number): BrokerRow {
+  const row = state.brokers.get(id);
+  if (row === undefined) throw new EvenkeelError('unavailable', `broker ${id} was just removed; retry`);
+  // One entry can carry the registrations of two processes with this id. Only the later process may go on,
+  // because the two must not share an incarnation.
+  if (row.incarnation !== incarnation)
+    throw new EvenkeelError('unavailable', `another process has just registered as ${id}; retry`);
+  return row;
 }
 
 async function endDeadPredecessor(

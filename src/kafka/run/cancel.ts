@@ -27,71 +27,92 @@ export interface CancelResult {
  * @throws EvenkeelError `conflict` if some stay in flight
  */
 export async function cancelPlan(context: Context, first: Cluster): Promise<CancelResult> {
-  const { admin, observer, throttles, options, pace, plan, noteOnce } = context;
-  const asked = new Map<string, Move>();
-  const whyNot = (move: Move, cluster: Cluster): string | null =>
-    partitionIn(cluster, move) === undefined
-      ? 'kafka-topics does not show their topic'
-      : whyNotCancel(move, cluster, options);
-
-  /**
-   * Cancels the moves that are safe to cancel, or else restores the order of cancelled ones. Returns whether
-   * it has called a tool.
-   */
-  async function act(cluster: Cluster): Promise<boolean> {
-    const moving = observer.inFlight(cluster);
-    const safe = moving.filter((move) => whyNot(move, cluster) === null);
-    const orderable = misordered(context, cluster, asked).filter(
-      ({ from }) => !from.some((id) => isDown(cluster, id)),
-    );
-    for (const move of safe) asked.set(nameOf(move), move);
-    if (safe.length > 0) {
-      const repairs = safe.filter((move) => isRepair(move, cluster)).map(nameOf);
-      if (repairs.length > 0)
-        noteOnce(`cancelling repairs, so these partitions will lack a replica: ${listed(repairs)}`);
-      for (const warning of warningsOfCancel(safe, cluster)) noteOnce(warning);
-      await throttles.adopt(
-        moving.filter((move) => partitionIn(cluster, move) !== undefined),
-        cluster,
-      );
-      await admin.cancel(safe);
-    } else if (orderable.length > 0) {
-      noteOnce(
-        `putting back the order of replicas, and so the preferred leaders: ${listed(orderable.map(nameOf))}`,
-      );
-      for (const move of orderable) reordered.add(move);
-      await admin.execute(orderable.map(reversed), {
-        isAdditional: cluster.moving.size > 0,
-        throttleBytes: null,
-      });
-    }
-    return safe.length + orderable.length > 0;
-  }
-
-  const reordered = new Set<Move>();
+  const { observer, pace } = context;
+  const done: Cancelling = { asked: new Map(), reordered: new Map() };
   let cluster = first;
   for (let round = 0; round < MOST_TRIES; round++) {
-    const hasActed = await pace.retried(async (isFirstTry) =>
-      act(isFirstTry ? cluster : (cluster = await observer.poll())),
-    );
+    const hasActed = await pace.retried(async (isFirstTry) => {
+      if (!isFirstTry) cluster = await observer.poll();
+      return cancelOrReorder(context, cluster, done);
+    });
     if (!hasActed) break;
     if (round > 1) await pace.pause(round);
     cluster = await pace.retried(() => observer.poll());
   }
-  const undone = [
-    ...new Map([...asked, ...[...reordered].map((move) => [nameOf(move), move] as const)]).values(),
-  ].map(reversed);
+  const undone = [...new Map([...done.asked, ...done.reordered]).values()].map(reversed);
   cluster = await tidy(context, cluster, undone);
-  const left = observer.inFlight(cluster);
-  if (left.length > 0) {
-    const causes = describeCauses(left, (move) => whyNot(move, cluster) ?? 'Kafka keeps them in flight');
-    throw new EvenkeelError('conflict', `cannot cancel some partitions: ${causes.join('; ')}`, {
-      partitions: left.map(nameOf),
-    });
-  }
+  checkNoneInFlight(context, cluster);
   context.elections.check(undone, cluster);
+  return describeResult(context, cluster, done);
+}
+
+/** The moves that a cancellation has acted on so far, by the name of their partition. */
+interface Cancelling {
+  /** The moves that Kafka was asked to cancel. */
+  readonly asked: Map<string, Move>;
+  /** The moves whose replicas Kafka was asked to put back into their old order. */
+  readonly reordered: Map<string, Move>;
+}
+
+/**
+ * Cancels the moves that are safe to cancel, or else restores the order of cancelled ones. Returns whether
+ * it has called a tool.
+ */
+async function cancelOrReorder(context: Context, cluster: Cluster, done: Cancelling): Promise<boolean> {
+  const { admin, observer, throttles, noteOnce } = context;
+  const moving = observer.inFlight(cluster);
+  const safe = moving.filter((move) => whyItStays(context, move, cluster) === null);
+  if (safe.length > 0) {
+    for (const move of safe) done.asked.set(nameOf(move), move);
+    const repairs = safe.filter((move) => isRepair(move, cluster)).map(nameOf);
+    if (repairs.length > 0)
+      noteOnce(`cancelling repairs, so these partitions will lack a replica: ${listed(repairs)}`);
+    for (const warning of warningsOfCancel(safe, cluster)) noteOnce(warning);
+    const visible = moving.filter((move) => partitionIn(cluster, move) !== undefined);
+    await throttles.adopt(visible, cluster);
+    await admin.cancel(safe);
+    return true;
+  }
+  // Kafka refuses a reassignment that names a broker that is down.
+  const orderable = misordered(context, cluster, done.asked).filter(
+    ({ from }) => !from.some((id) => isDown(cluster, id)),
+  );
+  if (orderable.length === 0) return false;
+  noteOnce(
+    `putting back the order of replicas, and so the preferred leaders: ${listed(orderable.map(nameOf))}`,
+  );
+  for (const move of orderable) done.reordered.set(nameOf(move), move);
+  await admin.execute(orderable.map(reversed), {
+    isAdditional: cluster.moving.size > 0,
+    throttleBytes: null,
+  });
+  return true;
+}
+
+/** Returns why a move in flight is not cancelled, or `null` if it may be. */
+function whyItStays({ options }: Context, move: Move, cluster: Cluster): string | null {
+  return partitionIn(cluster, move) === undefined
+    ? 'kafka-topics does not show their topic'
+    : whyNotCancel(move, cluster, options);
+}
+
+/** @throws EvenkeelError `conflict`, with the causes, if moves of the plan are still in flight */
+function checkNoneInFlight(context: Context, cluster: Cluster): void {
+  const left = context.observer.inFlight(cluster);
+  if (left.length === 0) return;
+  const causes = describeCauses(
+    left,
+    (move) => whyItStays(context, move, cluster) ?? 'Kafka keeps them in flight',
+  );
+  throw new EvenkeelError('conflict', `cannot cancel some partitions: ${causes.join('; ')}`, {
+    partitions: left.map(nameOf),
+  });
+}
+
+function describeResult(context: Context, cluster: Cluster, { asked }: Cancelling): CancelResult {
   const isBack = (move: Move): boolean => {
-    const replicas = hasTopic(cluster, move.topic, plan) ? partitionIn(cluster, move)?.replicas : undefined;
+    const isKnown = hasTopic(cluster, move.topic, context.plan);
+    const replicas = isKnown ? partitionIn(cluster, move)?.replicas : undefined;
     return replicas?.length === move.from.length && without(replicas, move.from).length === 0;
   };
   const text =

@@ -13,6 +13,16 @@ const MOST_CALLS_WITHOUT_EFFECT = 5;
 const STAYS_THROTTLED =
   'without kafka-configs, finished partitions stay throttled while anything is in flight, and their producers take from the rate';
 
+/** One call of `kafka-reassign-partitions --execute`. */
+interface Execution {
+  readonly pending: readonly Move[];
+  /** The moves in flight, and the pending ones. */
+  readonly moves: readonly Move[];
+  readonly plan: ThrottlePlan;
+  /** The throttle that the call sets, or `null` if it only starts moves. */
+  readonly throttle: ThrottlePlan['byExecute'];
+}
+
 /**
  * Makes the calls that change the cluster for one step. It starts, throttles and cancels moves, and reports
  * that to the operator.
@@ -57,55 +67,62 @@ export class Submitter {
    * settings.
    */
   async start(pending: readonly Move[], moving: readonly Move[], cluster: Cluster): Promise<boolean> {
-    const { admin, observer, throttles, rate } = this.#context;
+    const { throttles, rate } = this.#context;
     const moves = [...moving, ...pending];
     if (moves.length > 0) await rate.save();
     if (!this.#isAnnounced) await throttles.adopt(moving, cluster);
-    const throttling = throttles.compare(moves, cluster);
-    if (moves.length > 0) this.#announce(pending, moving, throttling);
-    const { changes, leftovers, byExecute } = throttling;
-    const isCleared = leftovers.length > 0 && this.#mayVerify && (await throttles.clearAtOnce(cluster));
-    this.#mayVerify &&= !isCleared;
-    if (leftovers.length > 0 && !isCleared && cluster.brokers === null)
-      this.#context.noteOnce(STAYS_THROTTLED);
+    const plan = throttles.compare(moves, cluster);
+    if (moves.length > 0) this.#announce(pending, moving, plan);
+    const { changes, leftovers, byExecute } = plan;
+
+    // The settings of finished moves go first: all at once by `--verify` if that is safe, or else one by one.
+    const isCleared = leftovers.length > 0 && (await this.#clearAtOnce(cluster));
     // After `--verify`, another poll is needed unless `--execute` follows, which sets everything that the
     // batch needs.
     if (isCleared && byExecute === null) return false;
-    const altered = [
-      ...(isCleared || cluster.brokers === null ? [] : leftovers),
-      ...(byExecute === null ? changes : []),
-    ];
+    const toRemove = isCleared || cluster.brokers === null ? [] : leftovers;
+    const altered = byExecute === null ? [...toRemove, ...changes] : toRemove;
     if (altered.length > 0) {
       await this.#call('kafka-configs --alter', altered.map(settingText), () => throttles.alter(altered));
       return false;
     }
-    const withThrottle = byExecute !== null && (isCleared || changes.length > 0);
-    if (!withThrottle && pending.length === 0) {
+
+    const throttle = isCleared || changes.length > 0 ? byExecute : null;
+    if (throttle === null && pending.length === 0) {
       this.#lastCall = { text: '', count: 0 };
       return true;
     }
-    for (const move of pending) this.submitted.add(move);
-    observer.isInFlight = true;
-    const how = {
-      isAdditional: cluster.moving.size > 0,
-      throttleBytes: withThrottle ? byExecute.bytes : null,
-    };
-    // Existing rates that already fit are recorded too. Otherwise a later run would think that the batch was
-    // started by hand.
-    const settings = withThrottle
-      ? byExecute.settings
-      : throttling.limits.filter(({ before }) => before !== undefined);
-    const execute = (): Promise<boolean> =>
-      throttles.make(settings, () => admin.execute(withThrottle ? moves : pending, how));
-    const isTaken = await this.#call(
-      'kafka-reassign-partitions --execute',
-      pending.length > 0 ? pending.map(nameOf) : changes.map(settingText),
-      execute,
-    );
-    if (isTaken) for (const move of pending) this.started.add(move);
+    await this.#execute({ pending, moves, plan, throttle }, cluster);
     // If only the throttle was set, the caller polls again soon, so that a copy does not run long without a
     // throttle.
     return pending.length > 0;
+  }
+
+  /** Tries to remove all throttle settings with one call of `--verify`. Returns whether it has. */
+  async #clearAtOnce(cluster: Cluster): Promise<boolean> {
+    const isCleared = this.#mayVerify && (await this.#context.throttles.clearAtOnce(cluster));
+    if (isCleared) this.#mayVerify = false;
+    else if (cluster.brokers === null) this.#context.noteOnce(STAYS_THROTTLED);
+    return isCleared;
+  }
+
+  /** Calls `--execute`, which starts the pending moves, and with a throttle also sets it for all moves. */
+  async #execute({ pending, moves, plan, throttle }: Execution, cluster: Cluster): Promise<void> {
+    const { admin, observer, throttles } = this.#context;
+    for (const move of pending) this.submitted.add(move);
+    observer.isInFlight = true;
+    const how = { isAdditional: cluster.moving.size > 0, throttleBytes: throttle?.bytes ?? null };
+    // Existing rates that already fit are recorded too. Otherwise a later run would think that the batch was
+    // started by hand.
+    const settings = throttle?.settings ?? plan.limits.filter(({ before }) => before !== undefined);
+    const execute = (): Promise<boolean> =>
+      throttles.make(settings, () => admin.execute(throttle === null ? pending : moves, how));
+    const isTaken = await this.#call(
+      'kafka-reassign-partitions --execute',
+      pending.length > 0 ? pending.map(nameOf) : plan.changes.map(settingText),
+      execute,
+    );
+    if (isTaken) for (const move of pending) this.started.add(move);
   }
 
   #announce(pending: readonly Move[], moving: readonly Move[], throttling: ThrottlePlan): void {
