@@ -50,7 +50,7 @@ export class Successors {
   }
 
   count({ shard }: Assignment, id: string): void {
-    const portion = this.#getDivision(shard).portions?.findLast((each) => each.id === id);
+    const portion = this.#ensureDivision(shard).portions?.findLast((each) => each.id === id);
     if (portion !== undefined) portion.left--;
   }
 
@@ -62,7 +62,7 @@ export class Successors {
    */
   choose(row: Assignment, aim: string | undefined, hasSlot = (_id: string) => true): string | undefined {
     const { brokers } = this.#pass.cluster;
-    const division = this.#getDivision(row.shard);
+    const division = this.#ensureDivision(row.shard);
     const isAimed =
       division.service.deploy === null &&
       aim !== undefined &&
@@ -136,7 +136,7 @@ export class Successors {
    */
   #candidates(row: Assignment): string[] {
     const { brokers } = this.#pass.cluster;
-    const division = this.#getDivision(row.shard);
+    const division = this.#ensureDivision(row.shard);
     const isForAny = this.#isForAnyWorker(row);
     if (isForAny && division.isEmpty) return [];
     const found = listSuccessors(row, brokers);
@@ -151,7 +151,7 @@ export class Successors {
 
   #drawbacks(row: Assignment, id: string): Rank {
     const pass = this.#pass;
-    const { service } = this.#getDivision(row.shard);
+    const { service } = this.#ensureDivision(row.shard);
     return successorRank(pass.cluster.brokers.get(id)!, {
       deploy: service.deploy,
       hasFailedThere: row.failed?.on.includes(id) === true,
@@ -162,7 +162,7 @@ export class Successors {
     });
   }
 
-  #getDivision(shard: string): Division {
+  #ensureDivision(shard: string): Division {
     const { resource } = splitShard(shard);
     let division = this.#divisions.get(resource);
     if (division === undefined) {

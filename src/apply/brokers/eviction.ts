@@ -22,7 +22,7 @@ export function* evictBroker(state: ClusterState, command: CommandOf<'evictBroke
   if (row === undefined) return unknownBroker(broker);
   const spared = unresponsive === null ? null : whySpared(state, row, unresponsive);
   if (spared !== null) return refuse('refused', spared);
-  const { text: loss, refusal } = yield* describeCost(state, command);
+  const { text: loss, refusal } = yield* measureCost(state, command);
   if (row.evicted === 'operator') return done({ loss });
   if (refusal !== null && !force) return refuse('refused', refusal);
   state.putBroker(evicted(row, unresponsive === null ? 'operator' : 'unresponsive', state.timeMs));
@@ -35,7 +35,7 @@ function whySpared(state: ClusterState, row: BrokerRow, incarnation: number): st
   return evictionUnderWay(state.brokers.values(), (id) => state.copies.has(id));
 }
 
-function* describeCost(state: ClusterState, command: CommandOf<'evictBroker'>): Sliced<EvictionCost> {
+function* measureCost(state: ClusterState, command: CommandOf<'evictBroker'>): Sliced<EvictionCost> {
   const cost = new EvictionCost(command.broker, state.brokers, new Set(command.unheard));
   for (const row of yield* rowsOn(state, command.broker)) {
     const resource = resourceOf(state, row.shard);

@@ -270,7 +270,7 @@ export class WorkerShards<Name extends string, State> {
     const runner = this.#runners.get(id);
     // A closing worker takes on no new ownership, but goes on with one that it has served before.
     const mayStart = !this.#isQuiescing && (!this.#isClosing || runner?.hasServed(row.epoch) === true);
-    if (row.state === 'active' && mayStart) this.#createRunner(row, table).serve(row.epoch);
+    if (row.state === 'active' && mayStart) this.#ensureRunner(row, table).serve(row.epoch);
     else runner?.serve(null);
   }
 
@@ -373,7 +373,7 @@ export class WorkerShards<Name extends string, State> {
     return table && { resource: table.given, shard: number };
   }
 
-  #createRunner(
+  #ensureRunner(
     { shard: id, name = id }: WatchedAssignment,
     table: Table<Name, State>,
   ): ShardRunner<Name, State> {

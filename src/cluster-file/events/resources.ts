@@ -68,7 +68,7 @@ function selectionIn({ kind, selector, all }: z.output<typeof selecting>, name: 
 
 function actionOf(type: ManyType, command: ResourceCommand, name: string): WhatIfAction {
   return withoutProblem(
-    { type, changes: (rows: WhatIfRows) => readChanges(rows, command) },
+    { type, changes: (rows: WhatIfRows) => computeChanges(rows, command) },
     name,
     commandProblem(command),
   );
@@ -80,17 +80,17 @@ export function checkAsLive(action: WhatIfAction, rows: WhatIfRows): void {
     const refusal = idlePolicyRefusal(action.patch, rows.brokers.values());
     if (refusal !== null) throw new EventRefused(refusal.message);
   } else if (action.type === 'create') {
-    readChanges(rows, { type: 'createResource', resource: action.resource });
+    computeChanges(rows, { type: 'createResource', resource: action.resource });
   } else if (action.type === 'setResource' || action.type === 'delete') {
     const row = rows.resources.get(action.resource);
     if (row === undefined) return;
     const target = { kind: row.kind, name: row.name, expectedRevision: null };
-    if (action.type === 'delete') readChanges(rows, { type: 'deleteResource', ...target });
-    else readChanges(rows, { type: 'alterResource', ...target, ...action.patch });
+    if (action.type === 'delete') computeChanges(rows, { type: 'deleteResource', ...target });
+    else computeChanges(rows, { type: 'alterResource', ...target, ...action.patch });
   }
 }
 
-function readChanges(rows: WhatIfRows, command: ResourceCommand): Map<string, Resource | null> {
+function computeChanges(rows: WhatIfRows, command: ResourceCommand): Map<string, Resource | null> {
   const resources = new Map(
     [...rows.resources].map(([key, row]) => [key, { ...row, revision: 0, createdRevision: 0 }]),
   );

@@ -11,7 +11,7 @@ const RELEASE: Column<BrokerItem> = { name: 'RELEASE', cell: (broker) => release
 
 const TONES = { live: 'good', draining: 'warning', down: 'bad', left: 'bad' } as const;
 
-const NOTES: Column<BrokerItem> = { name: 'NOTES', cell: (broker) => listMarks(broker) || null };
+const NOTES: Column<BrokerItem> = { name: 'NOTES', cell: (broker) => marksText(broker) || null };
 
 /**
  * Returns the table of `broker list`.
@@ -24,7 +24,7 @@ export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null
     ...(brokers.some(releaseOf) ? [RELEASE] : []),
     { name: 'LIFECYCLE', cell: ({ lifecycle }) => lifecycle, tone: ({ lifecycle }) => TONES[lifecycle] },
     { name: 'DRAIN', cell: ({ drain }) => drain },
-    ...(brokers.some((broker) => listMarks(broker) !== '') ? [NOTES] : []),
+    ...(brokers.some((broker) => marksText(broker) !== '') ? [NOTES] : []),
     { name: 'LEADERS', cell: ({ leaders }) => leaders },
     { name: 'COPIES', cell: ({ copies }) => copies },
     { name: 'MAX', cell: ({ maxShards }) => maxShards },
@@ -37,7 +37,7 @@ export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null
   return table(columns, brokers, wide);
 }
 
-function listMarks(broker: BrokerItem): string {
+function marksText(broker: BrokerItem): string {
   return [
     ...MODES.filter((mode) => broker[mode] !== undefined),
     ...[broker.shutdown, broker.evicted && 'evicted', broker.disk && `disk-${broker.disk}`].filter(Boolean),
