@@ -26,16 +26,16 @@ const { values } = parseArgs({
     release: { type: 'string' },
   },
 });
-const {
-  renderFiles: filesOf,
-  nameOf,
-  ONLY,
-  planReassignment,
-  readLogDirs,
-  readTopics,
-  summarisePlan: summaryOf,
-  writePlan,
-} = await built<typeof Kafka>('src/kafka/index.js', values.release);
+/** The names under which 0.5.0 and earlier releases have two of the functions. */
+interface EarlierNames {
+  readonly filesOf?: typeof Kafka.renderFiles;
+  readonly summaryOf?: typeof Kafka.summarisePlan;
+}
+
+const kafka = await built<typeof Kafka & EarlierNames>('src/kafka/index.js', values.release);
+const { nameOf, ONLY, planReassignment, readLogDirs, readTopics, writePlan } = kafka;
+const renderFiles = kafka.filesOf ?? kafka.renderFiles;
+const summarisePlan = kafka.summaryOf ?? kafka.summarisePlan;
 const brokers = Number(values.brokers);
 const topicSizes = values['topic-sizes'].split(',').map(Number);
 const only = ONLY.find((each) => each === values.only);
@@ -152,8 +152,8 @@ try {
     const plan = await timed('plan', () =>
       planReassignment(listing, { racks, sizes, only, remove: [...Array(Number(values.removed)).keys()] }),
     );
-    await timed('write', () => writePlan(join(directory, 'plan'), filesOf(plan)));
-    return timed('summary', () => summaryOf(plan));
+    await timed('write', () => writePlan(join(directory, 'plan'), renderFiles(plan)));
+    return timed('summary', () => summarisePlan(plan));
   });
   console.log(
     `${partitions} partitions on ${brokers} brokers: ${changes.copies} copies (at least ${lowerBound.copies}), ` +

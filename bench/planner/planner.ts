@@ -3,7 +3,8 @@
  * planner itself, the other uses the planner's thread as a node does. Linux only.
  *   npm run bench -- planner [--layouts 0,1,2] [--match 'joins|dies']
  * With `--events` it measures what single events cost, beside another built checkout.
- *   npm run bench -- planner --events [--release DIRECTORY] [--shards 100000] [--match joins]
+ *   npm run bench -- planner --events [--release DIRECTORY] [--turns 1] [--shards 100000] [--match joins] [--way pass|file]
+ * The way `pass` is what a Raft leader does after the event, and `file` is what `evenkeel plan -f` does.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -25,7 +26,8 @@ const { values } = parseArgs({
     stops: { type: 'string' },
     events: { type: 'boolean' },
     event: { type: 'string' },
-    way: { type: 'string' },
+    way: { type: 'string', default: 'pass' },
+    turns: { type: 'string', default: '1' },
     release: { type: 'string' },
     shards: { type: 'string', default: '100000' },
   },
@@ -35,7 +37,13 @@ if (values.event !== undefined) await measureEvent(values.event, values.release!
 else if (values.events === true) {
   const node = [...process.execArgv, `--max-old-space-size=${HEAP_MIB}`, import.meta.filename];
   await compareEvents(
-    { match: new RegExp(values.match), shards: Number(values.shards), release: values.release },
+    {
+      match: new RegExp(values.match),
+      shards: Number(values.shards),
+      release: values.release,
+      way: values.way as Way,
+      turns: Number(values.turns),
+    },
     (file, build, way) => [...node, '--event', file, '--release', build, '--way', way],
   );
 } else if (values.passes !== undefined)

@@ -1,5 +1,5 @@
 /**
- * The time, revisions, CPU and memory until a fleet is level after a start, a join, a leave and a deploy, with default settings.
+ * The time, revisions, CPU and memory until a fleet is balanced after a start, a join, a leave and a deploy, with default settings.
  *   npm run bench -- level [--workers 200] [--shards 20000] [--scenes start,join,leave,deploy] [--release DIR]
  *   npm run bench -- level --scenes durable [--workers 100] [--shards 100000]
  * The three nodes are processes of their own, and all workers share this one. A deploy starts `--batch` new workers,
@@ -42,7 +42,7 @@ function print(
 ): void {
   const sorted = gapsMs.toSorted((a, b) => a - b);
   const gap = (part: number): string => `${sorted[Math.floor(part * (sorted.length - 1))]?.toFixed(0)} ms`;
-  const time = seconds === null ? `not level after ${values['limit-s']} s` : `${seconds.toFixed(1)} s`;
+  const time = seconds === null ? `not balanced after ${values['limit-s']} s` : `${seconds.toFixed(1)} s`;
   const moves =
     sorted.length === 0
       ? 'no move'

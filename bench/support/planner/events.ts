@@ -8,10 +8,11 @@ import type * as Placement from '../../../placement/index.ts';
 import type { LayoutHeader, PlacementSnapshot, Resource } from '../../../placement/model/index.ts';
 import type * as Simulated from '../../../placement/what-if/index.ts';
 import { built, THIS_BUILD } from '../built.ts';
+import { median } from '../load.ts';
 import { brokersOf, NO_REPORTS, NOW_MS, placedBy, resourcesOf, withBroker } from './layouts.ts';
 import { emptyCluster } from './scenes.ts';
 
-const LATER_RUNS = 5;
+const LATER_RUNS = 3;
 const SWEEP_MS = 200;
 
 interface Event {
@@ -22,7 +23,7 @@ interface Event {
   readonly isService?: true;
   /** The zones of the brokers, in turn. Default: three of equal size. */
   readonly zones?: string;
-  readonly happen: (level: PlacementSnapshot) => PlacementSnapshot;
+  readonly happen: (cluster: PlacementSnapshot) => PlacementSnapshot;
 }
 
 /** CPU seconds, and what the layout moves. */
@@ -31,6 +32,8 @@ interface Cost {
   readonly first: number;
   /** The median of further ones. */
   readonly later: number;
+  /** The peak memory of the process, MiB. */
+  readonly mib: number;
   readonly copies: number;
   readonly handOvers: number;
 }
@@ -40,17 +43,18 @@ export type Way = 'pass' | 'file';
 
 const joining =
   (count: number, zones?: string): Event['happen'] =>
-  (level) => ({
-    ...level,
+  (cluster) => ({
+    ...cluster,
     brokers: [
-      ...level.brokers,
-      ...brokersFor(level.brokers.length + count, level.brokers[0]!.zone === null, zones).slice(-count),
+      ...cluster.brokers,
+      ...brokersFor(cluster.brokers.length + count, cluster.brokers[0]!.zone === null, zones).slice(-count),
     ],
   });
-const draining: Event['happen'] = (level) => withBroker(level, 'b5', { drain: true, lifecycle: 'draining' });
-const creating: Event['happen'] = (level) => ({
-  ...level,
-  resources: [...level.resources, { ...level.resources[0]!, name: 'new', shards: 12 }],
+const draining: Event['happen'] = (cluster) =>
+  withBroker(cluster, 'b5', { drain: true, lifecycle: 'draining' });
+const creating: Event['happen'] = (cluster) => ({
+  ...cluster,
+  resources: [...cluster.resources, { ...cluster.resources[0]!, name: 'new', shards: 12 }],
 });
 
 const UNEVEN = { brokers: 100, sizes: [100], zones: 'abcab' };
@@ -76,7 +80,7 @@ function brokersFor(count: number, areWorkers: boolean, zones?: string): Placeme
   }));
 }
 
-async function levelCluster(
+async function balancedCluster(
   { brokers, sizes, isService, zones }: Event,
   shards: number,
 ): Promise<PlacementSnapshot> {
@@ -118,57 +122,66 @@ export async function measureEvent(file: string, build: string, way: Way): Promi
     const { user, system } = process.cpuUsage(before);
     return { header, seconds: (user + system) / 1e6 };
   });
-  const median = later.map(({ seconds }) => seconds).sort((a, b) => a - b)[LATER_RUNS >> 1]!;
-  const { copies, leaderMoves: handOvers } = first!.header;
-  console.log(JSON.stringify({ first: first!.seconds, later: median, copies, handOvers } satisfies Cost));
+  const cost: Cost = {
+    first: first!.seconds,
+    later: median(later.map(({ seconds }) => seconds)),
+    mib: process.resourceUsage().maxRSS / 1_024,
+    copies: first!.header.copies,
+    handOvers: first!.header.leaderMoves,
+  };
+  console.log(JSON.stringify(cost));
+}
+
+interface Comparison {
+  readonly match: RegExp;
+  readonly shards: number;
+  /** The folder of the other build, if there is one. */
+  readonly release: string | undefined;
+  readonly way: Way;
+  /** How often each build is measured. The builds take turns, and each figure is the median. */
+  readonly turns: number;
 }
 
 /** @param run Returns the arguments of Node that call `measureEvent`. */
 export async function compareEvents(
-  { match, shards, release }: { match: RegExp; shards: number; release: string | undefined },
+  { match, shards, release, way, turns }: Comparison,
   run: (file: string, build: string, way: Way) => readonly string[],
 ): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'evenkeel-bench-'));
   const file = join(directory, 'cluster.json');
-  const costsIn = (build: string, way: Way): Cost =>
+  const measure = (build: string): Cost =>
     JSON.parse(execFileSync(process.execPath, run(file, build, way), { encoding: 'utf8' })) as Cost;
   const builds = release === undefined ? [THIS_BUILD] : [THIS_BUILD, release];
   const print = (cells: readonly string[]): void => console.log(`| ${cells.join(' | ')} |`);
-  const titles = [
-    'first pass',
-    'later passes',
-    'first plan of a file',
-    'later plans',
-    'copies',
-    'hand-overs',
-  ];
-  console.log(
-    `CPU seconds${release === undefined ? '' : '; in brackets those of the other build, and the ratio'}`,
-  );
+  const titles = ['first, CPU s', 'later, CPU s', 'peak MiB', 'copies', 'hand-overs'];
+  if (release !== undefined) console.log('In brackets: the other build, and this one as a part of it.');
   print(['event', ...titles]);
   print(['---', ...titles.map(() => '---:')]);
   try {
     for (const event of EVENTS.filter(({ name }) => match.test(name))) {
-      writeFileSync(file, JSON.stringify(event.happen(await levelCluster(event, shards))));
-      const [passes, files] = [
-        builds.map((build) => costsIn(build, 'pass')),
-        builds.map((build) => costsIn(build, 'file')),
-      ];
-      const times = [passes, files].flatMap((costs) => [timeText(costs, 'first'), timeText(costs, 'later')]);
-      print([event.name, ...times, countText(passes, 'copies'), countText(passes, 'handOvers')]);
+      writeFileSync(file, JSON.stringify(event.happen(await balancedCluster(event, shards))));
+      const costsByTurn = Array.from({ length: turns }, () => builds.map(measure));
+      const medians = (key: keyof Cost): number[] =>
+        builds.map((_, at) => median(costsByTurn.map((costs) => costs[at]![key])));
+      print([
+        event.name,
+        costText(medians('first'), 2),
+        costText(medians('later'), 2),
+        costText(medians('mib'), 0),
+        countText(medians('copies')),
+        countText(medians('handOvers')),
+      ]);
     }
   } finally {
     rmSync(directory, { recursive: true });
   }
 }
 
-function timeText([own, other]: readonly Cost[], key: keyof Cost): string {
-  const seconds = own![key].toFixed(2);
-  return other === undefined
-    ? seconds
-    : `${seconds} (${other[key].toFixed(2)}, ${(other[key] / own![key]).toFixed(1)})`;
+function costText([own = NaN, other]: readonly number[], digits: number): string {
+  const text = own.toFixed(digits);
+  return other === undefined ? text : `${text} (${other.toFixed(digits)}, ${(own / other).toFixed(2)})`;
 }
 
-function countText([own, other]: readonly Cost[], key: keyof Cost): string {
-  return other === undefined ? String(own![key]) : `${own![key]} (${other[key]})`;
+function countText([own, other]: readonly number[]): string {
+  return other === undefined ? String(own) : `${own} (${other})`;
 }
