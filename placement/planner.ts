@@ -279,7 +279,7 @@ function findingsToReport({ cluster }: Pass, made: ComputedLayout, vacant: Vacan
   };
 }
 
-/** Whether a layout must be written now: none stands, the standing layout has expired, or the events have settled. */
+/** Whether a layout must be written now: none stands, the standing one has expired, or the wait for more events is over. */
 function isDue(pass: Pass): boolean {
   const { layout: standing, events } = pass.cluster.facts;
   const dueMs =

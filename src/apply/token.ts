@@ -6,7 +6,7 @@ import { noneNamed } from '../errors.ts';
 /** Adds a token, and deletes those that expired long ago. It also works while the state is full. */
 export function createToken(state: ClusterState, { token, keepsExpired }: CommandOf<'createToken'>): Outcome {
   const { id, name, bootstrap, createdAtMs } = token;
-  // A repeated bootstrap token is no error, since every node proposes it.
+  // A repeated bootstrap token is accepted, since every node proposes it.
   if (bootstrap && state.tokens.has(id)) return done({ id });
   if (state.tokens.has(id) || named(state, name) !== undefined) {
     return refuse('already_exists', `the token ${name} exists: choose another name, or revoke it first`);

@@ -82,7 +82,7 @@ export class SnapshotStore {
     if (record === undefined || offset >= snapshot.bytes || offset % record.chunkBytes !== 0) return null;
     const value = await this.#options.store.get(chunkKey(record.id, offset));
     const data = value === null ? null : decodeChunk(value, record.id, offset);
-    // A missing chunk is no damage if the snapshot was deleted during the read.
+    // A chunk may be missing if the snapshot was deleted during the read.
     if (data !== null || this.#find(snapshot) === undefined) return data;
     throw this.#options.damaged(`the snapshot at ${snapshot.meta.index} is damaged at byte ${offset}`);
   }

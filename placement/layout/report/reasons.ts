@@ -159,20 +159,15 @@ export class Reasons {
     // A lower rank is a better one.
     if (isPlannedHandOver && rank[to]! < rank[from]!)
       return rank[from]! < RANK.damped ? 'leader_zone' : 'leads_nothing';
-    switch (reason) {
-      case 'new':
-        return 'resource_share';
-      case 'failover':
-        if (this.#cluster.brokers.isDraining(to)) return 'draining_last_choice';
-        return rank[to]! < RANK.damped ? 'in_sync_copy' : 'last_choice';
-      case 'balance':
-      case 'level':
-        if (isResourceUneven) return role === 'leader' ? 'resource' : 'copies';
-        if (this.#relieves(s, move)) return 'size';
-        return role === 'leader' ? 'cluster' : 'copies_total';
-      default:
-        return reason;
+    if (reason === 'new') return 'resource_share';
+    if (reason === 'failover') {
+      if (this.#cluster.brokers.isDraining(to)) return 'draining_last_choice';
+      return rank[to]! < RANK.damped ? 'in_sync_copy' : 'last_choice';
     }
+    if (reason !== 'balance' && reason !== 'level') return reason;
+    if (isResourceUneven) return role === 'leader' ? 'resource' : 'copies';
+    if (this.#relieves(s, move)) return 'size';
+    return role === 'leader' ? 'cluster' : 'copies_total';
   }
 
   /**

@@ -170,7 +170,7 @@ export class Exchange {
   }
 
   /**
-   * Answers 502 on the socket, and breaks the connection. The route sees a caller that has left, whereas an
+   * Writes a 502 to the socket, and breaks the connection. The route sees a caller that has left, whereas an
    * answer through the response would make the route's own answer throw.
    */
   #cut(): void {

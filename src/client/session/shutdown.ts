@@ -213,7 +213,7 @@ export class Shutdown {
    * Repeats a request, one at a time, until `isDone` or the time limit. A request that hangs does not extend
    * the limit.
    *
-   * @returns Whether `isDone` held in time.
+   * @returns Whether `isDone` became true in time.
    */
   async #repeat(send: () => Promise<unknown>, isDone: () => boolean, limitMs: number): Promise<boolean> {
     const clock = this.#clock;

@@ -5,7 +5,7 @@ import type { Connecting } from '../connecting/connection-options.ts';
 import type { WorkerResource } from './options.ts';
 
 /**
- * Creates a resource for workers. It is no error if another worker has just created it.
+ * Creates a resource for workers. It also succeeds if another worker has just created it.
  *
  * @throws {EvenkeelError} `permission_denied`, with the command that an operator must run
  */

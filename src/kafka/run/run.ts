@@ -227,7 +227,7 @@ export class Run {
     if (step.kind === 'copy' || step.kind === 'restore')
       tell({ type: 'progress', step, arrived, ...meter.progress });
     await throttles.forgetCleared(ended, topicsOf(step.moves));
-    // The elections for the last step are held at the end of the run.
+    // The elections for the last step take place at the end of the run.
     if (next !== undefined) await elections.mend(step.moves, ended);
     return ended === seen ? null : ended;
   }
