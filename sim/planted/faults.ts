@@ -386,8 +386,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/client/session/heartbeats.ts',
-        find: 'lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs });',
-        replace: 'lease.renew(lease.moment(), { leaseMs: answer.leaseMs, marginMs });',
+        find: 'lease.renew(sent.moment,',
+        replace: 'lease.renew(lease.moment(),',
       },
     ],
   },

@@ -21,43 +21,79 @@ export function bytesOn({ brokers }: LayoutInput, copies: Sets, sizes: Float64Ar
  * brokers divide the bytes that they hold.
  */
 export function byteShares(cluster: LayoutInput, targets: Targets, copies: Sets): Float64Array {
-  const { brokers, shards, pools, state } = cluster;
+  const { brokers } = cluster;
   // An older Raft leader divides bytes by weight alone. While the cluster may elect such a leader, use its
   // rule, or it would undo these moves.
   const isByWeight = !hasFeature(cluster.snapshot, 'byteShares');
-  const kinds = new Map<
-    object,
-    { pool: BrokerTable; bytes: number; held: Int32Array; resources: Map<Shares, number> }
-  >();
-  pools.forEach((pool, r) => {
-    const { takes } = pool;
-    const rule = isByWeight ? pool : targets.zones[r]!;
-    if (!kinds.has(rule)) kinds.set(rule, { pool, bytes: 0, held: brokers.counts(), resources: new Map() });
-    const kind = kinds.get(rule)!;
-    const { sizes } = shards;
-    for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
-      for (let position = copies.first[s]!; state[s] !== IDLE && position < copies.end[s]!; position++) {
-        const b = copies.broker[position]!;
-        kind.bytes += takes[b]! * sizes[s]!;
-        kind.held[b]! += takes[b]!;
-      }
-    }
-    const own = targets.copies.shares[r]!;
-    kind.resources.set(own, (kind.resources.get(own) ?? 0) + 1);
-  });
   const shares = new Float64Array(brokers.nowhere + 1);
-  for (const { pool, bytes, held, resources } of kinds.values()) {
-    const due = shares.map(
-      (_, b) =>
-        brokers.takes[b]! * [...resources].reduce((sum, [{ exact }, times]) => sum + times * exact[b]!, 0),
-    );
+  for (const group of groupByRules(cluster, targets, copies, isByWeight)) {
     const parts = isByWeight
-      ? due.map((_, b) => (pool.takes[b] === 1 && brokers.cap[b]! > 0 ? brokers.weight[b]! : 0))
-      : withinReach(brokers, due, held);
-    const all = parts.reduce((sum, part) => sum + part, 0);
-    if (all > 0) parts.forEach((part, b) => (shares[b]! += (bytes * part) / all));
+      ? partsByWeight(brokers, group.pool)
+      : withinReach(brokers, copiesDue(brokers, group), group.copies);
+    const allParts = parts.reduce((sum, part) => sum + part, 0);
+    if (allParts > 0) parts.forEach((part, b) => (shares[b]! += (group.bytes * part) / allParts));
   }
   return shares;
+}
+
+/** Resources with the same rules, whose bytes are divided together. */
+interface RuleGroup {
+  readonly pool: BrokerTable;
+  /** The bytes of these resources on brokers that take copies. */
+  bytes: number;
+  /** The copies of these resources on each broker that takes copies. */
+  readonly copies: Int32Array;
+  /** How many of the resources have each division of copies among the brokers. */
+  readonly resourcesByShares: Map<Shares, number>;
+}
+
+function groupByRules(
+  cluster: LayoutInput,
+  targets: Targets,
+  copies: Sets,
+  isByWeight: boolean,
+): RuleGroup[] {
+  const groups = new Map<object, RuleGroup>();
+  for (const [r, pool] of cluster.pools.entries()) {
+    const rules = isByWeight ? pool : targets.zones[r]!;
+    if (!groups.has(rules))
+      groups.set(rules, { pool, bytes: 0, copies: cluster.brokers.counts(), resourcesByShares: new Map() });
+    const group = groups.get(rules)!;
+    addCopies(group, cluster, copies, r);
+    const shares = targets.copies.shares[r]!;
+    group.resourcesByShares.set(shares, (group.resourcesByShares.get(shares) ?? 0) + 1);
+  }
+  return [...groups.values()];
+}
+
+/** Adds the copies and bytes of resource `r` to its group. */
+function addCopies(group: RuleGroup, { shards, state, pools }: LayoutInput, copies: Sets, r: number): void {
+  const { takes } = pools[r]!;
+  const { sizes } = shards;
+  for (let s = shards.first[r]!; s < shards.first[r + 1]!; s++) {
+    if (state[s] === IDLE) continue;
+    for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
+      const b = copies.broker[position]!;
+      group.bytes += takes[b]! * sizes[s]!;
+      group.copies[b]! += takes[b]!;
+    }
+  }
+}
+
+/** Returns how many copies of the group's resources each broker should have. */
+function copiesDue(brokers: BrokerTable, { resourcesByShares }: RuleGroup): Float64Array {
+  return Float64Array.from(brokers.counts(), (_, b) => {
+    let due = 0;
+    for (const [{ exact }, resources] of resourcesByShares) due += resources * exact[b]!;
+    return brokers.takes[b]! * due;
+  });
+}
+
+/** Returns the weight of each broker that can take copies of the pool, and 0 for the others. */
+function partsByWeight(brokers: BrokerTable, pool: BrokerTable): Float64Array {
+  return Float64Array.from(brokers.counts(), (_, b) =>
+    pool.takes[b] === 1 && brokers.cap[b]! > 0 ? brokers.weight[b]! : 0,
+  );
 }
 
 /**

@@ -284,35 +284,49 @@ export class LayoutInput {
 
   #readUnusual(s: number, row: Assignment, served: string | undefined): void {
     const { brokers } = this;
-    const { durable, replicationFactor } = this.shards.resource(s);
+    const { durable } = this.shards.resource(s);
     const leader = brokers.indexOf(row.leader);
     const serves = brokers.serving[leader] === 1 && row.inSync.includes(row.leader);
     // A leader that is late to confirm is replaced, unless the same process may still serve the shard at an
     // earlier epoch.
-    const replaced = !serves || (served !== undefined && served !== 'leader');
-    const able = replaced && durable ? this.#ableToLead(s, row) : null;
-    const isLed = serves && !able?.length;
-    const move = row.move !== null && this.#finishes(s, row.move, isLed, able ?? []) ? row.move : null;
+    const isLate = served !== undefined && served !== 'leader';
+    const successors = durable && (!serves || isLate) ? this.#ableToLead(s, row) : [];
+    const keepsLeader = serves && successors.length === 0;
+    // The layout starts from where the shard will be after its move in flight, unless that move cannot finish.
+    const move = row.move !== null && this.#finishes(s, row.move, keepsLeader, successors) ? row.move : null;
+    this.#readCopies(s, row, move);
+
+    if (move !== null) this.moves.set(s, move);
+    if (row.home !== undefined) this.preferredLeaders.set(s, brokers.indexOf(row.home));
+    if (row.failures !== undefined) this.failures.add(s, row);
+    if (keepsLeader) {
+      this.state[s] = LED;
+      this.leader[s] = move?.role === 'leader' ? brokers.indexOf(move.to) : leader;
+    } else if (successors.length > 0) {
+      this.state[s] = LEADERLESS;
+      this.successors.set(s, move === null ? successors : this.#apartFrom(move, successors));
+    }
+  }
+
+  /**
+   * Records the copies that an unusual shard has once its move has ended. A copy that is about to leave still
+   * takes a place on its broker.
+   *
+   * @param move - the move in flight, or `null` if there is none or it cannot finish
+   */
+  #readCopies(s: number, row: Assignment, move: Assignment['move']): void {
+    const { durable, replicationFactor } = this.shards.resource(s);
+    // A move that cannot finish takes its incomplete copy with it.
     const incomplete = row.move?.copied === true && !row.inSync.includes(row.move.to) ? row.move.to : null;
-    const leaves = move === null ? incomplete : move.drops;
+    const leaving = move === null ? incomplete : move.drops;
     for (const id of row.replicas) {
-      const b = id === row.leader ? leader : brokers.indexOf(id);
+      const b = this.brokers.indexOf(id);
       this.free[b]!--;
-      if (id === leaves) continue;
+      if (id === leaving) continue;
       const position = this.copies.add(s, b);
       if (durable && !row.inSync.includes(id) && id !== move?.to) this.#noteBehind(position, b);
     }
     if (this.copies.size(s) > replicationFactor) this.#noteStale(s, replicationFactor);
-    if (move !== null) this.moves.set(s, move);
-    if (row.home !== undefined) this.preferredLeaders.set(s, brokers.indexOf(row.home));
-    if (row.failures !== undefined) this.failures.add(s, row);
-    if (isLed) {
-      this.state[s] = LED;
-      this.leader[s] = move?.role === 'leader' ? brokers.indexOf(move.to) : leader;
-    } else if (able !== null && able.length > 0) {
-      this.state[s] = LEADERLESS;
-      this.successors.set(s, move === null ? able : this.#apartFrom(move, able));
-    }
   }
 
   #noteStale(s: number, factor: number): void {

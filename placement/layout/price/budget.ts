@@ -78,7 +78,7 @@ export function withinBudget(cluster: LayoutInput, targets: Targets, whole: Plac
   const needed = draft.copies.clone();
   const spent = measureCopies(cluster, draft);
   // If the needed copies alone exceed the budget, no optional copy is made, not even of an empty shard.
-  if (isWithin(spent, budget)) spend(draft, optional, less(budget, spent));
+  if (isWithin(spent, budget)) new Spender(draft, less(budget, spent)).spend(optional);
   const { copies } = draft;
   const leader = leadersAmong(cluster, targets, copies);
   leader.forEach((b, s) => {
@@ -97,43 +97,97 @@ export function withinBudget(cluster: LayoutInput, targets: Targets, whole: Plac
   return { leader, copies };
 }
 
-/** Makes moves, the largest gain first, as long as the budget lasts. */
-function spend(draft: Draft, moves: readonly CopyMove[], budget: Cost): void {
-  const { change, cluster, targets } = draft;
-  const most = { copies: change.copies + budget.copies, bytes: change.bytes + budget.bytes };
-  const sizeOf = ({ position }: CopyMove): number => cluster.shards.sizes[draft.shardOf[position]!]!;
-  const isAffordable = (move: CopyMove): boolean =>
-    draft.copies.broker[move.position] !== move.to &&
-    change.copies < most.copies &&
-    change.bytes + sizeOf(move) <= most.bytes;
-  const fits = ({ to }: CopyMove): boolean => draft.copiesOn(to) < targets.cap[to]!;
-  const weightOf = (move: CopyMove): number => (budget.bytes === Infinity ? 1 : 1 + sizeOf(move));
-  /**
-   * Ranks a move by its change to the objective; lower is better. Under a budget in bytes, the change is
-   * divided by the size of the shard.
-   */
-  const rankOf = (move: CopyMove): number[] => changeBy(draft, move).map((part) => part / weightOf(move));
-  for (let left = moves.filter(isAffordable); ; left = left.filter(isAffordable)) {
-    const ranked = left.filter(fits).map((move) => ({ move, rank: rankOf(move) }));
-    const [best] = ranked.sort((a, b) => compareObjectives(a.rank, b.rank));
-    if (best === undefined) return;
-    draft.move(best.move.position, best.move.to);
-    if (ranked.length <= MOST_TAKEN_SINGLY) continue;
-    const half = { copies: (most.copies - change.copies) / 2, bytes: (most.bytes - change.bytes) / 2 };
+/** A move with its change to the objective at the time when it was ranked. Lower is better. */
+interface RankedMove {
+  readonly move: CopyMove;
+  readonly rank: readonly number[];
+}
+
+/** Makes moves in a draft, the largest gain first, as long as a budget lasts. */
+class Spender {
+  readonly #draft: Draft;
+  /** What the draft may cost in the end. */
+  readonly #most: Cost;
+  readonly #limitsBytes: boolean;
+
+  constructor(draft: Draft, budget: Cost) {
+    this.#draft = draft;
+    this.#most = { copies: draft.change.copies + budget.copies, bytes: draft.change.bytes + budget.bytes };
+    this.#limitsBytes = budget.bytes !== Infinity;
+  }
+
+  spend(moves: readonly CopyMove[]): void {
+    let left = moves;
+    for (;;) {
+      left = left.filter((move) => this.#isAffordable(move));
+      const ranked = left
+        .filter((move) => this.#hasRoom(move))
+        .map((move) => ({ move, rank: this.#rank(move) }))
+        .sort((a, b) => compareObjectives(a.rank, b.rank));
+      const best = ranked[0]?.move;
+      if (best === undefined) return;
+      this.#draft.move(best.position, best.to);
+      // Ranking all moves again after each single one would take quadratic time.
+      if (ranked.length > MOST_TAKEN_SINGLY) this.#makeBatch(this.#chooseBatch(ranked));
+    }
+  }
+
+  /** Returns the best moves: at most half of all, for at most half of the remaining budget. */
+  #chooseBatch(ranked: readonly RankedMove[]): RankedMove[] {
+    const { change } = this.#draft;
+    const mostMoves = Math.min((this.#most.copies - change.copies) / 2, ranked.length / 2);
+    const mostBytes = (this.#most.bytes - change.bytes) / 2;
+    const batch: RankedMove[] = [];
     let bytes = 0;
-    const batch = ranked.filter(
-      ({ move }, i) => i <= Math.min(half.copies, ranked.length / 2) && (bytes += sizeOf(move)) <= half.bytes,
-    );
+    for (const [i, entry] of ranked.entries()) {
+      bytes += this.#size(entry.move);
+      if (i > mostMoves || bytes > mostBytes) break;
+      batch.push(entry);
+    }
+    return batch;
+  }
+
+  /** Makes each move of a batch, unless the moves before it have taken much of its gain away. */
+  #makeBatch(batch: readonly RankedMove[]): void {
+    const { cluster, targets } = this.#draft;
     // Near the end, a move gains almost nothing in the totals, so a relative leeway is not enough. This
     // absolute leeway allows each broker a few copies.
-    const some = (LEEWAY * batch.length) / cluster.brokers.open.length;
+    const absoluteLeeway = (LEEWAY * batch.length) / cluster.brokers.open.length;
     for (const { move, rank } of batch) {
-      const at = rank.length - (targets.tradesZones ? 2 : 1);
-      const totals = rank[at]!;
-      const enough = rank.with(at, totals + LEEWAY * Math.abs(totals) + some / weightOf(move));
-      if (isAffordable(move) && fits(move) && compareObjectives(rankOf(move), enough) <= 0)
-        draft.move(move.position, move.to);
+      if (!this.#isAffordable(move) || !this.#hasRoom(move)) continue;
+      const totalsAt = rank.length - (targets.tradesZones ? 2 : 1);
+      const totals = rank[totalsAt]!;
+      const worstTotals = totals + LEEWAY * Math.abs(totals) + absoluteLeeway / this.#weight(move);
+      if (compareObjectives(this.#rank(move), rank.with(totalsAt, worstTotals)) <= 0)
+        this.#draft.move(move.position, move.to);
     }
+  }
+
+  /** Whether the move is still to be made, and the budget has enough left for it. */
+  #isAffordable(move: CopyMove): boolean {
+    const { copies, change } = this.#draft;
+    const isMade = copies.broker[move.position] === move.to;
+    return (
+      !isMade && change.copies < this.#most.copies && change.bytes + this.#size(move) <= this.#most.bytes
+    );
+  }
+
+  #hasRoom({ to }: CopyMove): boolean {
+    return this.#draft.copiesOn(to) < this.#draft.targets.cap[to]!;
+  }
+
+  /** Returns the move's change to the objective. Under a budget in bytes, that is the change for each byte. */
+  #rank(move: CopyMove): number[] {
+    const weight = this.#weight(move);
+    return changeBy(this.#draft, move).map((part) => part / weight);
+  }
+
+  #weight(move: CopyMove): number {
+    return this.#limitsBytes ? 1 + this.#size(move) : 1;
+  }
+
+  #size({ position }: CopyMove): number {
+    return this.#draft.cluster.shards.sizes[this.#draft.shardOf[position]!]!;
   }
 }
 

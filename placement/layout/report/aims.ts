@@ -60,28 +60,28 @@ export function listAims(
   outcome: FinalPlaces,
   forLoad: ReadonlySet<number> = new Set(),
 ): ShardAim[] {
-  const { brokers, shards, state, copies: today } = cluster;
-  const { copies, firstLeader } = outcome;
-  const named = (leader: number, set: number[]): string[] => {
-    if (set[0] !== leader) set.unshift(...set.splice(set.indexOf(leader), 1));
-    return Array.from(set, (b) => brokers.id(b));
-  };
+  const { brokers, shards, state } = cluster;
   const aims: ShardAim[] = [];
   const forTotals = movedForTotals(cluster, targets, outcome);
   for (const s of outcome.touched) {
-    const leader = outcome.leader[s]!;
-    const first = firstLeader[s]!;
-    const stays =
-      cluster.isNew(s) ||
-      (leader === first && copies.size(s) === today.size(s) && copies.beyond(s, today) === 0);
-    if (state[s] === IDLE || (state[s] === LED && stays) || cluster.reserved.has(s)) continue;
+    if (state[s] === IDLE || cluster.reserved.has(s)) continue;
+    const needsMoves = hasMovesLeft(cluster, outcome, s);
+    if (state[s] === LED && !needsMoves) continue;
+
+    // A shard without a leader is first promoted or placed, and may then have to move on.
     const isPlaced = shards.rows[s] !== undefined;
-    const replicas = named(leader, copies.of(s));
-    const reason = stays ? (isPlaced ? 'failover' : 'new') : explainAim(cluster, targets, outcome, s);
+    const firstLeader = outcome.firstLeader[s]!;
+    const leader = outcome.leader[s]!;
+    const replicas = idsWithLeaderFirst(cluster, leader, outcome.copies.of(s));
+    let place: ShardAim['place'] = null;
+    if (!isPlaced)
+      place = needsMoves ? idsWithLeaderFirst(cluster, firstLeader, cluster.copies.of(s)) : replicas;
+    let reason: ShardAim['reason'] = isPlaced ? 'failover' : 'new';
+    if (needsMoves) reason = explainAim(cluster, targets, outcome, s);
     aims.push({
       shard: shards.key(s),
-      promote: isPlaced && state[s] !== LED ? brokers.id(first) : null,
-      place: isPlaced ? null : stays ? replicas : named(first, today.of(s)),
+      promote: isPlaced && state[s] !== LED ? brokers.id(firstLeader) : null,
+      place,
       leader: brokers.id(leader),
       replicas,
       reason: reason === 'balance' && forLoad.has(s) ? 'load' : reason,
@@ -89,6 +89,23 @@ export function listAims(
     });
   }
   return aims;
+}
+
+/** Whether a shard is not yet where the layout wants it once it has its first leader. */
+function hasMovesLeft(
+  cluster: LayoutInput,
+  { leader, firstLeader, copies }: FinalPlaces,
+  s: number,
+): boolean {
+  if (cluster.isNew(s)) return false;
+  const today = cluster.copies;
+  return leader[s] !== firstLeader[s] || copies.size(s) !== today.size(s) || copies.beyond(s, today) > 0;
+}
+
+/** Returns the ids of a shard's brokers, with its leader first. It reorders `set`. */
+function idsWithLeaderFirst({ brokers }: LayoutInput, leader: number, set: number[]): string[] {
+  if (set[0] !== leader) set.unshift(...set.splice(set.indexOf(leader), 1));
+  return Array.from(set, (b) => brokers.id(b));
 }
 
 /**

@@ -28,49 +28,74 @@ export function listUnmet(
   let missing = 0;
   for (const s of places.touched) {
     if (cluster.state[s] === IDLE || cluster.reserved.has(s)) continue;
-    const brokers = cluster.pool(s);
     const leader = places.leader[s]!;
     const rule = targets.zones[shards.resourceOf[s]!]!;
     const lacks = shards.resource(s).replicationFactor - spread.read(copies, s).live;
+    // A copy on a broker that is still awaited does not count as missing.
     if (lacks > 0 && lacks > copies.of(s).filter((b) => awaited[b] === 1).length) {
       short.push(s);
       missing += rule.factor - spread.live;
-    } else if (brokers.rank[leader] === RANK.barred) {
-      const nobody = shards.resource(s).durable
-        ? 'no broker that takes leaderships has a copy in sync'
-        : 'no other can take it';
-      const detail = `${named(brokers, [leader])} should hand it over, but ${nobody}`;
-      waits.add('waiting', s, 'no_destination', detail);
+    } else if (cluster.pool(s).rank[leader] === RANK.barred) {
+      waits.add('waiting', s, 'no_destination', whyNoHandOver(cluster, s, leader));
     }
-    if (spread.violations(rule) === 0) continue;
-    const excess = (b: number): number =>
-      spread.inGroup[brokers.groupOf[b]!]! - rule.limit[brokers.groupOf[b]!]!;
-    const over = brokers.zones.map((zone) => zone[0]!).filter((b) => excess(b) > 0);
-    const full = brokers.liveList.filter(
-      (b) => excess(b) < 0 && total[b]! >= brokers.cap[b]! && !copies.has(s, b),
-    );
-    const closed = brokers.closed.filter((b) => (copies.has(s, b) ? excess(b) > 0 : excess(b) < 0));
-    const details = [
-      ...over.map(
-        (b) =>
-          `zone ${brokers.zoneName(b)} has ${spread.inGroup[brokers.groupOf[b]!]} copies, and its limit is ${rule.limit[brokers.groupOf[b]!]}`,
-      ),
-      ...full.map((b) => `zone ${brokers.zoneName(b)}: ${atCap(cluster, b)}`),
-      ...closed.map((b) => `no copy moves to or from ${named(brokers, [b])}`),
-    ];
-    unspread.push({
-      shard: shards.key(s),
-      zones: countZones(brokers, copies, s),
-      possible: Math.min(rule.factor, brokers.zones.length),
-      reason: full.length > 0 ? 'zone_full' : 'pending',
-      detail: details.join('; ') || 'a copy must still move to a missing zone',
-    });
+    if (spread.violations(rule) > 0)
+      unspread.push(describeUnspread(cluster, s, { copies, total, spread, rule }));
   }
   for (const s of short) {
     const { reason, detail } = whyShort(cluster, s, places, missing);
     waits.add('waiting', s, reason, detail);
   }
   return unspread;
+}
+
+/** Explains why a leader that should lead nothing keeps a shard. */
+function whyNoHandOver(cluster: LayoutInput, s: number, leader: number): string {
+  const nobody = cluster.shards.resource(s).durable
+    ? 'no broker that takes leaderships has a copy in sync'
+    : 'no other can take it';
+  return `${named(cluster.pool(s), [leader])} should hand it over, but ${nobody}`;
+}
+
+/** The facts about a shard that breaks its zone rule in the finished layout. */
+interface Breach {
+  readonly copies: FinalPlaces['copies'];
+  /** The copies on each broker. */
+  readonly total: Int32Array;
+  /** The shard's copies by zone. */
+  readonly spread: Spread;
+  readonly rule: Targets['zones'][number];
+}
+
+/** Says which zones have too many copies of a shard, and which brokers keep the shard from being spread. */
+function describeUnspread(
+  cluster: LayoutInput,
+  s: number,
+  { copies, total, spread, rule }: Breach,
+): UnspreadRow {
+  const brokers = cluster.pool(s);
+  const inZone = (b: number): number => spread.inGroup[brokers.groupOf[b]!]!;
+  const limit = (b: number): number => rule.limit[brokers.groupOf[b]!]!;
+  const isCrowded = (b: number): boolean => inZone(b) > limit(b);
+  const couldTakeCopy = (b: number): boolean => inZone(b) < limit(b) && !copies.has(s, b);
+
+  // A zone is represented by its first broker.
+  const crowded = brokers.zones.map((zone) => zone[0]!).filter(isCrowded);
+  const full = brokers.liveList.filter((b) => couldTakeCopy(b) && total[b]! >= brokers.cap[b]!);
+  const closed = brokers.closed.filter((b) => (copies.has(s, b) ? isCrowded(b) : couldTakeCopy(b)));
+  const details = [
+    ...crowded.map(
+      (b) => `zone ${brokers.zoneName(b)} has ${inZone(b)} copies, and its limit is ${limit(b)}`,
+    ),
+    ...full.map((b) => `zone ${brokers.zoneName(b)}: ${atCap(cluster, b)}`),
+    ...closed.map((b) => `no copy moves to or from ${named(brokers, [b])}`),
+  ];
+  return {
+    shard: cluster.shards.key(s),
+    zones: countZones(brokers, copies, s),
+    possible: Math.min(rule.factor, brokers.zones.length),
+    reason: full.length > 0 ? 'zone_full' : 'pending',
+    detail: details.join('; ') || 'a copy must still move to a missing zone',
+  };
 }
 
 /** Why a shard ends with too few copies on live brokers. */

@@ -4,7 +4,7 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { BrokerAnswers } from '../../protocol/index.ts';
 import { REQUEST_TIMEOUT_MS, type BrokerConnection } from './broker-connection.ts';
-import { LEASE_RESERVE, type Lease } from './lease.ts';
+import { LEASE_RESERVE, type Lease, type Moment } from './lease.ts';
 
 /** With this many heartbeats unanswered on a connection, the client sends no more on it. */
 const MAX_BEATS_UNANSWERED = 4;
@@ -35,6 +35,15 @@ interface HeartbeatOptions {
   readonly onStall?: (stalledMs: number) => void;
   /** Called when this connection no longer renews the lease, and should be replaced. */
   readonly onUseless: () => void;
+}
+
+/** A heartbeat that waits for its answer. */
+interface SentBeat {
+  readonly atMs: number;
+  /** When the heartbeat was sent, in the form from which the lease counts. */
+  readonly moment: Moment;
+  /** The interval between heartbeats at that time. */
+  readonly heartbeatMs: number;
 }
 
 /** Renews the lease of one registration over one connection, from `start` to `stop`. */
@@ -93,57 +102,65 @@ export class Heartbeats {
   }
 
   #beat(): void {
-    const { clock, connection, lease, registered, lags, onAnswer, onUseless } = this.#options;
-    const { incarnation, marginMs } = registered;
+    const { clock, connection, lease, registered, onUseless } = this.#options;
     const { heartbeatMs, leaseMs } = this.#pace;
     this.#noteStall();
     this.#dueAtMs = clock.now() + heartbeatMs;
     this.#timer.set(() => this.#beat(), heartbeatMs);
-    // The broker switches to another node if this one is silent, or has renewed nothing for a whole lease.
     const nowMs = clock.now();
-    const patienceMs = Math.min(PATIENCE * (this.#slowestMs ?? this.#options.registerMs), 2 * leaseMs);
-    const isSilent = nowMs - connection.heardAtMs > Math.max(leaseMs / 2, patienceMs);
-    if (isSilent || nowMs - this.#renewedAtMs > Math.max(leaseMs, patienceMs)) {
-      onUseless();
-      return;
-    }
+    if (this.#isNodeUseless(nowMs)) return onUseless();
     if (this.#unanswered >= MAX_BEATS_UNANSWERED) return;
-    const sentAt = lease.moment();
+
+    const sent: SentBeat = { atMs: nowMs, moment: lease.moment(), heartbeatMs };
     this.#unanswered++;
-    const answered = (answer: BrokerAnswers['heartbeat']): void => {
-      if (!this.#timer.isSet) return;
-      this.#unanswered--;
-      this.#slowestMs = Math.max(clock.now() - nowMs, DECAY * (this.#slowestMs ?? 0));
-      this.#pace = { leaseMs: answer.leaseMs, heartbeatMs: answer.heartbeatMs ?? registered.heartbeatMs };
-      if (this.#pace.heartbeatMs < heartbeatMs)
-        this.#timer.set(() => this.#beat(), Math.max(0, nowMs + this.#pace.heartbeatMs - clock.now()));
-      // While the lease is valid the broker cannot have been declared down, so its view need not catch up
-      // first.
-      const from = lease.isValid() ? 0 : (answer.leaseFromRevision ?? 0);
-      this.#awaitedRevision = lags(from) ? from : null;
-      if (this.#awaitedRevision === null) {
-        this.#renewedAtMs = clock.now();
-        lease.renew(sentAt, { leaseMs: answer.leaseMs, marginMs });
-      }
-      onAnswer(answer);
-    };
-    const refused = (error: unknown): void => {
-      if (!this.#timer.isSet) return;
-      this.#unanswered--;
-      const code = error instanceof EvenkeelError ? error.code : null;
-      // A broker that is leaving has ended its registration itself, and waits for the answer on this connection.
-      if (!lease.isGivenUp && (code === 'must_register' || code === 'stale_incarnation')) onUseless();
-    };
-    // `refused` is the second argument of `then`, so that an error thrown by a handler does not count as a
-    // refusal.
+    const fields = { incarnation: registered.incarnation, ...this.#options.fields() };
+    // Refusals are handled by the second argument of `then`, so that an error thrown by a handler does not
+    // count as a refusal.
     unawaited(
-      connection
-        .request(
-          'heartbeat',
-          { incarnation, ...this.#options.fields() },
-          Math.max(leaseMs, REQUEST_TIMEOUT_MS),
-        )
-        .then(answered, refused),
+      connection.request('heartbeat', fields, Math.max(leaseMs, REQUEST_TIMEOUT_MS)).then(
+        (answer) => this.#answered(sent, answer),
+        (error: unknown) => this.#refused(error),
+      ),
     );
+  }
+
+  /**
+   * Whether the broker should switch to another node, because this one is silent or has renewed nothing for a
+   * whole lease. A node that has been slow lately gets more time.
+   */
+  #isNodeUseless(nowMs: number): boolean {
+    const { leaseMs } = this.#pace;
+    const patienceMs = Math.min(PATIENCE * (this.#slowestMs ?? this.#options.registerMs), 2 * leaseMs);
+    const isSilent = nowMs - this.#options.connection.heardAtMs > Math.max(leaseMs / 2, patienceMs);
+    return isSilent || nowMs - this.#renewedAtMs > Math.max(leaseMs, patienceMs);
+  }
+
+  #answered(sent: SentBeat, answer: BrokerAnswers['heartbeat']): void {
+    if (!this.#timer.isSet) return;
+    const { clock, lease, registered, lags, onAnswer } = this.#options;
+    this.#unanswered--;
+    this.#slowestMs = Math.max(clock.now() - sent.atMs, DECAY * (this.#slowestMs ?? 0));
+    this.#pace = { leaseMs: answer.leaseMs, heartbeatMs: answer.heartbeatMs ?? registered.heartbeatMs };
+    // If the nodes ask for more frequent heartbeats, the timer that is set would fire too late.
+    if (this.#pace.heartbeatMs < sent.heartbeatMs)
+      this.#timer.set(() => this.#beat(), Math.max(0, sent.atMs + this.#pace.heartbeatMs - clock.now()));
+    // While the lease is valid the broker cannot have been declared down, so its view need not catch up
+    // first.
+    const from = lease.isValid() ? 0 : (answer.leaseFromRevision ?? 0);
+    this.#awaitedRevision = lags(from) ? from : null;
+    if (this.#awaitedRevision === null) {
+      this.#renewedAtMs = clock.now();
+      lease.renew(sent.moment, { leaseMs: answer.leaseMs, marginMs: registered.marginMs });
+    }
+    onAnswer(answer);
+  }
+
+  #refused(error: unknown): void {
+    if (!this.#timer.isSet) return;
+    this.#unanswered--;
+    const code = error instanceof EvenkeelError ? error.code : null;
+    const isRegistrationOver = code === 'must_register' || code === 'stale_incarnation';
+    // A broker that is leaving has ended its registration itself, and waits for the answer on this connection.
+    if (isRegistrationOver && !this.#options.lease.isGivenUp) this.#options.onUseless();
   }
 }
