@@ -31,10 +31,10 @@ const SLICE_BYTES = 64 * MIB;
 /** The least pause before a pass, ms. Deletions that follow each other closely share a pass. */
 const MIN_PAUSE_MS = 2_000;
 /**
- * The pause before a pass is at least this many times as long as the last pass took, which leaves most of the
- * disk's time to writes.
+ * The pause before a pass is at least this many times as long as the last pass took. Compactions then take
+ * about 3 % of the time, so that even three copies that share a disk lose only a tenth of it.
  */
-const PAUSE_PER_PASS = 9;
+const PAUSE_PER_PASS = 30;
 /** The longest pause, so that dead keys do not pile up after one large deletion, ms. */
 const MAX_PAUSE_MS = 20_000;
 

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { KeyRange } from '../../../../src/platform/disk/disk.ts';
 import { Reclaimer } from '../../../../src/platform/disk/reclaimer.ts';
+import { sleep } from '../../../../src/platform/waits.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 import { scaled } from '../../../support/scale.ts';
 
@@ -16,12 +17,13 @@ function storeOf(logs: readonly (readonly [dead: number, live: number])[]) {
   const within = ({ gte, lt }: KeyRange) =>
     keys.slice(placeOf(gte), placeOf(lt)).filter((key) => key !== 'freed');
   const compacted: number[] = [];
-  const faults = { failures: 0 };
+  const faults = { failures: 0, compactionMs: 0 };
   const reclaimer = new Reclaimer(
     {
       sizeOf: async (range) => within(range).length * MIB,
       async compact(range) {
         if (faults.failures-- > 0) throw new Error('input/output error');
+        if (faults.compactionMs > 0) await sleep(clock, faults.compactionMs);
         compacted.push(within(range).length);
         for (let at = placeOf(range.gte); at < placeOf(range.lt); at++)
           if (keys[at] === 'dead') keys[at] = 'freed';
@@ -65,6 +67,18 @@ it('compacts a range again with the next pass if the first attempt has failed', 
   add([1, 0]);
   await clock.advance(2_000);
   expect(count('dead')).toBe(1);
+});
+
+it('compacts for about 3 % of the time while deletions keep coming', async () => {
+  const { clock, faults, add, compacted } = storeOf([]);
+  faults.compactionMs = 300;
+  for (let second = 0; second < 100; second++) {
+    add([4, 0]);
+    await clock.advance(1_000);
+  }
+  const busyPart = (compacted.length * faults.compactionMs) / 100_000;
+  expect(busyPart).toBeGreaterThan(0.02);
+  expect(busyPart).toBeLessThan(0.04);
 });
 
 it('compacts nothing after it is stopped', async () => {
