@@ -47,6 +47,20 @@ export const DIFFERENCES: readonly Difference[] = [
     reason:
       'These reports were silent about the loss of a rack, and release 0.5.0 added a table and notes. `kafka assign` prints them to standard error, so its result is the same.',
   },
+  {
+    releases: ['0.5.0'],
+    test: 'tests/docs/commands.test.ts > the commands of docs/guides/kafka.md work, and print what it shows',
+    failure: /^AssertionError: evenkeel kafka plan /,
+    reason:
+      'A note in the report said "level", and release 0.6.0 says "balanced". Only people read that sentence.',
+  },
+  {
+    releases: ['0.4.0', '0.5.0'],
+    test: 'tests/cluster/dev.test.ts > evenkeel dev > exits with 1 if the cluster is not level in time',
+    failure: /to match \/not level/,
+    reason:
+      'The message said "not level", and release 0.6.0 says "not balanced". The exit status is the same.',
+  },
   ...[
     "tests/cluster/console/file.test.ts > the views pass axe-core and fit the window: 'light', 1280 px",
     "tests/cluster/console/file.test.ts > the views pass axe-core and fit the window: 'dark', 375 px",
