@@ -39,12 +39,21 @@ export function plan(rows: PlacementSnapshot | OlderSnapshot, reports: Reports |
   return planCluster(new Cluster(snapshot), snapshot, wholeReports(reports));
 }
 
+const isInFlight = (entry: QueuedMove): boolean => entry.index < 0;
+
 /** Like `plan`, for a `Cluster` that has already indexed the rows of the snapshot. */
 export function planCluster(cluster: Cluster, snapshot: PlacementSnapshot, reports: Reports): Plan {
   const pass = new Pass(cluster, snapshot.nowMs, reports);
   const { result, queue, preview, explainer } = new Planner(pass.cluster).run(pass);
   const { decided, steps, findings, hold, pending, nextDeadlineMs } = result;
   const entries = [...pass.cluster.queue.lanes.flying, ...(preview?.queue ?? queue).list()];
+  // A previewed layout is not decided yet, so all of its moves wait for the end of the settle time.
+  const isPreviewed = preview !== null && preview.queue !== queue;
+  const stateOf = (entry: QueuedMove): PlannedMove['state'] => {
+    if (isInFlight(entry)) return 'in_flight';
+    if (starts(pass, entry)) return 'starts';
+    return isPreviewed ? 'settling' : (obstacleTo(pass, entry, hold) ?? 'slot');
+  };
   const moves = entries.map((entry): PlannedMove => {
     const { row, role, from, to, drops, reason, copied } = entry;
     const move: Omit<PlannedMove, 'state' | 'why'> = {
@@ -57,10 +66,8 @@ export function planCluster(cluster: Cluster, snapshot: PlacementSnapshot, repor
       copies: copied,
     };
     if (copied && row.sizeBytes !== undefined) Object.assign(move, { sizeBytes: row.sizeBytes });
-    const waitsFor = (): PlannedMove['state'] =>
-      preview !== null && preview.queue !== queue ? 'settling' : (obstacleTo(pass, entry, hold) ?? 'slot');
-    const state = entry.index < 0 ? 'in_flight' : starts(pass, entry) ? 'starts' : waitsFor();
-    const stop = entry.index < 0 ? undefined : pass.stopped.by(entry);
+    const state = stateOf(entry);
+    const stop = isInFlight(entry) ? undefined : pass.stopped.by(entry);
     if (stop !== undefined) pass.wait(row, stopWait(stop), stopText(stop));
     if (state === 'awaits_approval') pass.wait(row, state, WAITS[state]);
     return Object.assign(move, { state, why: explainer().why(move) });

@@ -33,7 +33,8 @@ export function startMoves(
   if (hold === 'paused') return;
   const withoutRoom: QueuedMove[] = [];
   const rings = new OpenRings(pass, queue);
-  // A move gives way only to moves of a ring that are about to start, so that no move waits for ever.
+  // In a ring, each move needs the place that the next one frees. An optional move must not take the ring's last
+  // free place. It gives way only to moves that are about to start, so that no move waits for ever.
   const isAboutToStart = (entry: QueuedMove): boolean =>
     entry.row.move !== null ||
     pass.written.has(entry.row.shard) ||
@@ -53,7 +54,11 @@ export function startMoves(
   }
   // A full broker may still get room from a move in flight. Only when nothing moves are such moves stuck.
   const isStuck = withoutRoom.length > 0 && isAtRest(pass) && hold !== 'settling';
-  if (!isStuck) return;
+  if (isStuck) makeRoom(pass, queue, hold, withoutRoom);
+}
+
+/** Frees room for moves that only a full broker keeps from starting. */
+function makeRoom(pass: Pass, queue: MoveQueue, hold: Hold | null, withoutRoom: QueuedMove[]): void {
   // While optional moves wait for approval, one of them may free the room that a needed move lacks.
   const hasFreedRoom = hold !== null && freeCapacity(pass, queue, withoutRoom);
   if (!hasFreedRoom) resolveFull(pass, withoutRoom);

@@ -216,6 +216,8 @@ function runPhase(
     layouts: [] as LayoutHeader[],
     moves: [] as WhatIfMove[],
   };
+  // The proven least number of leader moves in this phase. It is `undefined` until a layout is finished, and
+  // `null` if nothing is proven.
   let minimum: number | null | undefined;
   const ended = (end: Run['end']): Run => ({ ...run, minimumLeaderMoves: minimum ?? null, end });
   while (run.passes < Math.min(maxPasses, untilPass)) {
@@ -231,14 +233,15 @@ function runPhase(
       // with the earlier minimum.
       minimum = left !== null && (made === 0 || made + left === minimum) ? made + left : null;
     }
-    const { stops } = cluster;
+    const stopsBefore = cluster.stops;
     if (decided !== null) cluster.adopt(decided);
     for (const step of steps) {
       const finished = cluster.carryOut(step);
       if (finished !== null) run.moves.push(finished);
       run.steps.push(printed(step, run.passes));
     }
-    const isBusy = steps.length > 0 || cluster.awaitsCopies || cluster.stops !== stops;
+    // A change of the pauses and cancellations can free moves, so it calls for another pass, as a step does.
+    const isBusy = steps.length > 0 || cluster.awaitsCopies || cluster.stops !== stopsBefore;
     const hasStopped = finishShutdowns(cluster, { isLate: !isBusy });
     log.update();
     if (hasStopped || isBusy) continue;

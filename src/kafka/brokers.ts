@@ -79,23 +79,15 @@ export function brokersToPlanOn(listing: Listing, options: BrokerOptions): Broke
 export function resolveBrokers(listing: Listing, options: BrokerOptions): Brokers {
   const { list, add = new Map<number, string | null>(), remove = [], demote = [] } = options;
   const { withReplicas, silent } = seenIn(listing);
-  const named = options.racks === undefined || options.racks === 'none' ? [] : [...options.racks.keys()];
+  const withRack = options.racks === undefined || options.racks === 'none' ? [] : [...options.racks.keys()];
   const reported = list?.live ?? listing.liveBrokers;
-  const running = new Set(reported ?? [...[...withReplicas].filter((id) => !silent.includes(id)), ...named]);
+  // Without a list of live brokers, a broker counts as running if it is in an Isr or was given a rack.
+  const running = new Set(
+    reported ?? [...[...withReplicas].filter((id) => !silent.includes(id)), ...withRack],
+  );
   const live = new Set([...running, ...add.keys()]);
   const isUnknown = (id: number): boolean => !live.has(id) && !withReplicas.has(id) && !list?.racks.has(id);
-  const both = remove.find((id) => add.has(id));
-  if (both !== undefined) throw invalid(`broker ${both} is in both --add and --remove`);
-  for (const [flag, ids] of Object.entries({ '--remove': remove, '--demote': demote })) {
-    const id = ids.find(isUnknown);
-    if (id !== undefined)
-      throw invalid(
-        `${flag} names broker ${id}, which is unknown: the cluster has ${brokersText(ascending(live))}`,
-      );
-  }
-  const stranger = named.find(isUnknown);
-  if (stranger !== undefined)
-    throw invalid(`--racks names broker ${stranger}, which is not live: name a new broker with --add`);
+  checkNamedBrokers(options, withRack, live, isUnknown);
   const targets = ascending(live).filter((id) => !remove.includes(id) && !demote.includes(id));
   const errors = [
     [`it did not answer when ${list?.source} was made`, list?.failed ?? []],
@@ -110,12 +102,11 @@ export function resolveBrokers(listing: Listing, options: BrokerOptions): Broker
   const unstarted = reported === null ? [] : ascending(add.keys()).filter((id) => !running.has(id));
   const source = list?.source ?? 'the output of kcat';
   const racks = resolveRacks(options, targets);
+  const known = ascending(new Set([...withReplicas, ...(list?.racks.keys() ?? [])]));
   return {
     live,
     removed: new Set(remove),
-    down: ascending(new Set([...withReplicas, ...(list?.racks.keys() ?? [])])).filter(
-      (id) => !live.has(id) && !remove.includes(id),
-    ),
+    down: known.filter((id) => !live.has(id) && !remove.includes(id)),
     demoted: new Set(demote),
     targets,
     broken,
@@ -141,6 +132,27 @@ export function resolveBrokers(listing: Listing, options: BrokerOptions): Broker
       ),
     ],
   };
+}
+
+/** Throws if the options contradict each other, or name a broker that the cluster does not have. */
+function checkNamedBrokers(
+  { add, remove = [], demote = [] }: BrokerOptions,
+  withRack: readonly number[],
+  live: ReadonlySet<number>,
+  isUnknown: (id: number) => boolean,
+): void {
+  const both = remove.find((id) => add?.has(id));
+  if (both !== undefined) throw invalid(`broker ${both} is in both --add and --remove`);
+  for (const [flag, ids] of Object.entries({ '--remove': remove, '--demote': demote })) {
+    const id = ids.find(isUnknown);
+    if (id !== undefined)
+      throw invalid(
+        `${flag} names broker ${id}, which is unknown: the cluster has ${brokersText(ascending(live))}`,
+      );
+  }
+  const stranger = withRack.find(isUnknown);
+  if (stranger !== undefined)
+    throw invalid(`--racks names broker ${stranger}, which is not live: name a new broker with --add`);
 }
 
 function brokenAmong(

@@ -91,6 +91,12 @@ export function readLiveDescribe(text: string, source: string): Topic[] {
   return readLines(paste, () => {}).builder.build();
 }
 
+/**
+ * Reads the lines in order. A line is a topic's header, a partition's row, or the wrapped end of one of those.
+ * Whatever follows the fixed columns belongs to the topic and the partition that were read last.
+ *
+ * @param onInFlight Is called for a partition whose row shows a running reassignment.
+ */
 function readLines(
   paste: Paste,
   onInFlight: (partition: Partition, place: string, rest: string) => void,
@@ -115,6 +121,7 @@ function readLines(
         `${place} is cut or wrapped: a row needs Topic, Partition, Leader, Replicas and Isr on one line. Save the output to a file in place of copying it`,
       );
     }
+    // `rest` is the text after the fixed columns, or the whole line if it continues the previous one.
     const rest = row?.[6] ?? header?.[4] ?? line;
     if (topic === undefined || (rest === '' && header === null)) continue;
     if (last !== undefined && IN_FLIGHT.test(rest)) onInFlight(last, place, rest);
@@ -126,8 +133,9 @@ function readLines(
     const draft = builder.topic(topic, place);
     draft.leftAlone ??= LEFT_ALONE.find(([sign]) => sign.test(rest))?.[1] ?? null;
     if (header === null) continue;
-    draft.id = header[2] ?? null;
-    draft.count = Number(header[3]);
+    const [, , topicId, partitionCount] = header;
+    draft.id = topicId ?? null;
+    draft.count = Number(partitionCount);
     draft.minInSync = Number(/\bmin\.insync\.replicas=(\d+)/.exec(rest)?.[1]) || null;
     for (const [, key = '', list = ''] of rest.matchAll(THROTTLED))
       draft.throttled.set(key, list.replaceAll(' ', ''));
