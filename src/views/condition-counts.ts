@@ -40,12 +40,13 @@ const scanRows = perRevisionInSlices(async (state, clock) => {
   return { doubtful, unplaced: [...unplaced].filter(([, shards]) => shards > 0) };
 });
 
-/** Counts the shards that are not served, sorted by resource and cause. */
+/** Counts the shards that are not served, sorted by resource and cause. Each count names one shard as an example. */
 export async function countCauses(conditions: Conditions, clock: Clock): Promise<CauseCount[]> {
   const { state, observed } = conditions;
   const counts = new Map<string, CauseCount>();
   // Shards that were parked by hand come last as examples, since the operator already knows about them.
   const byHand = (shard: string): number => Number(state.assignments.get(shard)?.parked?.untilMs === null);
+  // `shard` stands for `shards` shards of its resource, which all share its cause.
   const add = (shard: string, shards: number): void => {
     const { resource } = splitShard(shard);
     const { cause, ...found } = conditions.of(shard);
@@ -58,12 +59,14 @@ export async function countCauses(conditions: Conditions, clock: Clock): Promise
     const example = isFirst ? next : known;
     counts.set(`${resource} ${cause}`, { ...example, shards: shards + (known?.shards ?? 0) });
   };
+  // If no Raft leader has answered, all shards of a resource have the same cause, so the first one stands for all.
   if (observed === null) for (const [key, { shards }] of state.resources) add(`${key}/0`, shards);
   else {
     const { doubtful, unplaced } = await scanRows(state, clock);
     await inSlices([...new Set([...doubtful, ...conditions.observedShards()])], clock, (shard) =>
       add(shard, 1),
     );
+    // Shards without a row are counted together, and the first of them is their example.
     for (const [key, shards] of unplaced) {
       let number = 0;
       while (state.assignments.get(`${key}/${number}`) !== undefined) number++;

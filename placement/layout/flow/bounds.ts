@@ -165,6 +165,10 @@ export class Bounds {
     return TYPICAL;
   }
 
+  /**
+   * Writes the three bounds of shard `s` into the row that begins at `row`. Each is the least cost, over the
+   * shard's copies that may move, of one kind of move: WITHIN, ACROSS or KNOWN.
+   */
   #measure(s: number, row: number): void {
     const { positions, pinned, costs, groups, groupOf, known } = this.#problem;
     const rows = this.#rows;
@@ -175,6 +179,7 @@ export class Bounds {
       if (pinned[position] === 1) continue;
       const own = groupOf[positions.broker[position]!]!;
       const here = costs.at(positions.broker[position]!);
+      // One bound covers all brokers of a group that the shard does not know, so they are not visited one by one.
       for (let group = 0; group < groups.length; group++) {
         const major = groups[group]!.length === 0 ? Infinity : costs.shift(own, group);
         if (major === Infinity) continue;
@@ -185,6 +190,7 @@ export class Bounds {
           rows.lower(entry, major, costs.shiftMinor(own, group) + costs.nonReplica(group) - here);
       }
       if (!hasKnown) continue;
+      // A known broker can be cheaper than the rest of its group, so each one is measured.
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
         const b = known.broker[i]!;
         if (positions.has(s, b)) continue;

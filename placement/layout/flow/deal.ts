@@ -91,6 +91,12 @@ class Dealer {
     this.#load[b] = (this.total[b]! + 1) / (this.#problem.totals.exact[b]! + 1);
   }
 
+  /**
+   * Returns the best broker on which a copy of shard `s` costs less than on `from`, or `NONE`. It tries every
+   * broker that the shard knows, but only a few of the others in each group.
+   *
+   * @param turn Varies the member at which the search of a group begins, so that the copies spread.
+   */
   #cheaperThan(s: number, from: number, turn: number): number {
     const problem = this.#problem;
     const { costs, groupOf, known } = problem;
@@ -110,6 +116,8 @@ class Dealer {
         const b = known.broker[i]!;
         if (groupOf[b] === group && isFree(problem, s, b)) this.#consider(s, b, major, minor + costs.at(b));
       }
+      // No other member costs less than `least`. So the group is skipped if even that cost cannot win, and its
+      // search ends once it has seen enough members at that cost.
       const least = minor + costs.nonReplica(group);
       if (members.length === 0 || !this.#competes(major, least)) continue;
       let next = offset % members.length;

@@ -76,8 +76,8 @@ export function spreadNewShards(cluster: LayoutInput, targets: Targets, places: 
 }
 
 /**
- * A stage that keeps the layout's new copies from tying two brokers. It copies other shards instead, or sends
- * the copies to other brokers.
+ * A stage that keeps the layout's new copies from giving two brokers too many shards in common. It copies other
+ * shards instead, or sends the copies to other brokers.
  */
 export const evenPairs: Stage = (cluster, targets, given) => {
   const { brokers, copies: today } = cluster;

@@ -162,6 +162,10 @@ export class ShardKeeper {
     }
   }
 
+  /**
+   * Makes the local log match the shard's row: drops an obsolete log, and then leads or follows. The row or the
+   * registration can change during any `await`, so both are checked again before a log is dropped or served.
+   */
   async #apply(shard: string, row: WatchedAssignment | undefined): Promise<void> {
     const { self, records, discards } = this.#options;
     const incarnation = this.#options.incarnation();
@@ -185,9 +189,11 @@ export class ShardKeeper {
       }
       if (row === undefined) return;
     }
+    // A broker that is named as the leader but is not in sync neither leads nor follows.
     const leads = row.leader === self && row.inSync.includes(self);
     const open = this.led.get(shard);
     if (leads && open?.continuesWith(row) === true) return this.#lead(row, open.log);
+    // The new leadership is handed the one that it replaces on this broker, if there is one.
     const before = leads ? (open ?? this.#ledBefore.get(shard)) : undefined;
     this.#stopLeading(shard);
     if (row.leader === self) this.#unfollow(shard);
@@ -198,6 +204,7 @@ export class ShardKeeper {
     // The row of an earlier registration gives no right to lead, even if the view has no newer row yet.
     if (this.#closed || this.#options.incarnation() !== incarnation) return;
     if (this.#options.view.assignments.get(shard) !== row) {
+      // A newer row has arrived and will be applied next, so the previous leadership is kept for that call.
       if (before !== undefined) this.#ledBefore.set(shard, before);
     } else if (leads) this.#lead(row, log, before);
     else if (row.leader !== self) this.#follow(row, log);

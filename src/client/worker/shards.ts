@@ -279,7 +279,7 @@ export class WorkerShards<Name extends string, State> {
    * lasts, has no other owner yet, so it can end gracefully. Any other shard is interrupted.
    *
    * @param led The shard's row if it names this worker as the leader.
-   * @param seen The shard's row, whichever leader it names.
+   * @param seen The shard's row, whichever leader it names. It is left out while this worker may take no shard.
    */
   #stopServing(id: string, led: WatchedAssignment | undefined, seen: WatchedAssignment | undefined): void {
     const runner = this.#runners.get(id);

@@ -93,7 +93,7 @@ function checkRestoreAllows(
 
 /**
  * Throws if the id is evicted, or belongs to a connected process with another store. This is checked before
- * anything is proposed, because a refused broker keeps trying, and its attempts must not fill the log.
+ * the registration is proposed, because a refused broker keeps trying, and its attempts must not fill the log.
  */
 function checkIdIsFree(
   leaderTerm: LeaderTerm,

@@ -31,8 +31,8 @@ const SLICE_BYTES = 64 * MIB;
 /** The least pause before a pass, ms. Deletions that follow each other closely share a pass. */
 const MIN_PAUSE_MS = 2_000;
 /**
- * The pause before a pass is at least this many times as long as the last pass took. Compactions then take
- * about 3 % of the time, so that even three copies that share a disk lose only a tenth of it.
+ * The pause before a pass is this many times as long as the last pass took, up to `MAX_PAUSE_MS`. Below that
+ * limit compactions take about 3 % of the time, so that even three brokers that share a disk lose only a tenth.
  */
 const PAUSE_PER_PASS = 30;
 /** The longest pause, so that dead keys do not pile up after one large deletion, ms. */

@@ -43,7 +43,8 @@ export interface Outcome {
 export async function putBack(log: KeptLog, start: number | undefined, shard: LiveShard): Promise<Outcome> {
   const from = start ?? (await firstDifference(log, shard));
   for await (const record of keptRecords(log, from)) decodeRecord(record);
-  // A trimmed copy can begin beyond the end of the shard, so an earlier run may have put its records at lower offsets.
+  // `later` reads the shard's records, to find the batches that an earlier run has appended. A trimmed copy can
+  // begin beyond the end of the shard. Those batches then lie below `from`, so the whole shard is read.
   const later =
     start === undefined ? liveRecords(shard, from > 0 && from === log.start ? undefined : from) : null;
   let found = 0;

@@ -128,6 +128,10 @@ function parseShutdownTimeout(text: string): number {
   return ms;
 }
 
+/**
+ * Runs a broker until a signal arrives or it stops itself. It waits three times: for the start, for the first
+ * word on its lease, and for the end. A signal or a failure cuts each of these waits short.
+ */
 async function runBroker(command: CliCommand, environment: CliEnvironment): Promise<void> {
   const options = command.opts<RunOptions>();
   const connection = await resolveConnection(command, environment);
@@ -197,6 +201,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     return log.info({ signal: started }, 'stopping before the broker is ready');
   const lease = logLease(broker, connection, log);
   const first = await Promise.race([lease.known, interrupted, stopped]);
+  // The line `ready` is for scripts, so it is left out if the start has failed or the cluster refuses the broker.
   if (!(started instanceof Error) && !isRefusal(first))
     environment.out(`ready broker=${id} listen=${started.address}\n`);
   const reason = await Promise.race([interrupted, stopped]);
@@ -208,6 +213,7 @@ async function runBroker(command: CliCommand, environment: CliEnvironment): Prom
     if (gaveUp !== undefined) throw new CliExit(ERRORS[gaveUp.code].exit);
     return;
   }
+  // The broker has stopped itself.
   if (isRefusal(reason)) throw reason;
   const fields = reason instanceof EvenkeelError ? { code: reason.code } : {};
   log.fatal(fields, `the broker stops: ${reason.message}`);

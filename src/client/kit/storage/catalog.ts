@@ -43,7 +43,7 @@ export class Catalog {
    * log is unsaved.
    */
   #dueIn: BrokerView | null = null;
-  /** Counts the changes to the note that do not raise the view's revision. */
+  /** Counts the changes to the catalog that do not raise the view's revision, but must be saved too. */
   #changes = 0;
   #savedVersion = '';
   #saved = '';
