@@ -6,6 +6,7 @@ import { measureBalance, type Levels } from './levels.ts';
 import {
   groupBy,
   MAX_PARTITIONS,
+  partitionsOf,
   type Listing,
   type Note,
   type Partition,
@@ -97,7 +98,7 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
   checkFactor(factor, brokers);
   const minInsyncReplicas = options.minInsyncReplicas ?? commonMinimum(listing);
   const old = found?.partitions ?? [];
-  const existing = listing.topics.flatMap((each) => each.partitions);
+  const existing = partitionsOf(listing.topics);
   const fresh = Array.from({ length: partitions - old.length }, () => ({
     group: found?.name ?? 'new',
     factor,
@@ -130,7 +131,7 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
     existing: old.length,
     brokers: brokersAfter(levels, topic),
     ...(rackLosses && { rackLosses }),
-    ...computeRackTrade(all, levels, cluster, zonePolicy),
+    ...computeRackTrade(all, { levels, ...computeRackLosses(all, cluster) }, cluster, zonePolicy),
     notes: [
       ...listing.notes.filter(({ code }) => code === 'in_flight'),
       ...inputNotes({ ...cluster, sizes: options.sizes }),

@@ -5,6 +5,7 @@ import {
   add,
   ascending,
   nameOf,
+  partitionsOf,
   type Listing,
   type Note,
   type Partition,
@@ -22,7 +23,7 @@ interface Input {
 
 /** Returns the notes on the brokers, on the partitions without a size, and on a `min.insync.replicas` that is not known. */
 export function inputNotes({ listing, brokers, sizes, minInsyncReplicas }: Input): Note[] {
-  const partitions = listing.topics.flatMap((topic) => topic.partitions);
+  const partitions = partitionsOf(listing.topics);
   // The formats of kcat and of reassignment JSON show no topic settings. Only kcat lists brokers, and only
   // the JSON has no state.
   const lacksSettings = listing.liveBrokers !== null || partitions[0]?.state === null;

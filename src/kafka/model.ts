@@ -127,6 +127,13 @@ export function nameOf({ topic, partition }: Pick<Partition, 'topic' | 'partitio
   return `${topic}-${partition}`;
 }
 
+/** Returns the partitions of the topics as one list. `flatMap` takes several times as long. */
+export function partitionsOf(topics: readonly Topic[]): Partition[] {
+  const all: Partition[] = [];
+  for (const { partitions } of topics) for (const partition of partitions) all.push(partition);
+  return all;
+}
+
 export function ascending(ids: Iterable<number>): number[] {
   return [...ids].sort((a, b) => a - b);
 }

@@ -56,11 +56,11 @@ export function computeRackLosses(
 
 /**
  * Computes what uneven racks cost these partitions under the policy.
- * @param levels The counts of the same partitions.
+ * @param measured The counts and the rack losses of the same partitions.
  */
 export function computeRackTrade(
   partitions: readonly Partition[],
-  levels: Levels,
+  { levels, rackLosses = [] }: { levels: Levels; rackLosses?: readonly ZoneLoss[] | undefined },
   cluster: RackedCluster,
   policy: RackPolicy,
 ): Pick<RackFigures, 'rackTrade'> {
@@ -81,7 +81,7 @@ export function computeRackTrade(
     {
       copiesOn: (id) => copies.get(id) ?? 0,
       onFewerZones: levels.rackViolations?.length ?? 0,
-      losses: computeRackLosses(partitions, cluster).rackLosses ?? [],
+      losses: rackLosses,
     },
     true,
   );

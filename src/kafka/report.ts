@@ -2,7 +2,7 @@ import { SharedShards, type WorstPair } from '../../placement/model/index.ts';
 import { resolveBrokers, type BrokerOptions, type Brokers } from './brokers.ts';
 import { brokersToStart, inputNotes } from './input-check.ts';
 import { measureBalance, spreadOf, type BrokerLevels, type Levels, type TopicLevels } from './levels.ts';
-import { add, nameOf, type Listing, type Loads, type Note, type Partition } from './model.ts';
+import { add, nameOf, partitionsOf, type Listing, type Loads, type Note, type Partition } from './model.ts';
 import { checkLoads, measureLoad, type Measured } from './plan/load.ts';
 import { noteOn } from './words.ts';
 import { computeRackLosses, computeRackTrade, type RackFigures, type RackOptions } from './racks.ts';
@@ -41,7 +41,7 @@ export interface Report extends Levels, RackFigures {
 export function reportOn(listing: Listing, options: BrokerOptions & Measured & RackOptions): Report {
   const { sizes, loads } = options;
   const brokers = resolveBrokers(listing, options);
-  const partitions = listing.topics.flatMap((topic) => topic.partitions);
+  const partitions = partitionsOf(listing.topics);
   if (loads !== undefined) checkLoads(partitions, loads);
   const levels = measureBalance(partitions, brokers, { sizes });
   const load = measureLoad(partitions, brokers.targets, options);
@@ -58,6 +58,7 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
   );
   const worstOf = ({ leaderSpread, leadingNowSpread }: TopicReport): number =>
     Math.max(leaderSpread, leadingNowSpread ?? 0);
+  const { rackLosses } = computeRackLosses(partitions, { ...options, listing, brokers });
   return {
     ...levels,
     topics: levels.topics
@@ -68,11 +69,11 @@ export function reportOn(listing: Listing, options: BrokerOptions & Measured & R
       ...(load && { load: load.byBroker.get(row.id) ?? 0, loadNow: loadNow && (loadNow.get(row.id) ?? 0) }),
     })),
     ...(worstPair && { worstPair }),
-    ...computeRackLosses(partitions, { ...options, listing, brokers }),
+    ...(rackLosses && { rackLosses }),
     // Kafka stores no zone policy. Balanced copies suggest `broker`, which gives up racks for balance.
     ...computeRackTrade(
       partitions,
-      levels,
+      { levels, rackLosses },
       { ...options, listing, brokers },
       levels.copySpread <= 1 ? 'broker' : 'zone',
     ),

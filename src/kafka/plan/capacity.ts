@@ -5,6 +5,7 @@ import {
   add,
   ascending,
   nameOf,
+  partitionsOf,
   without,
   type Listing,
   type Note,
@@ -78,7 +79,7 @@ export function checkedDiskUse(
   const { sizes, capacity } = options;
   if (sizes === undefined) return [];
   const capacityOf = (id: number): number | null => capacity?.get(id) ?? capacity?.get(null) ?? null;
-  const all = listing.topics.flatMap(({ partitions }) => partitions);
+  const all = partitionsOf(listing.topics);
   const now = bytesNow(all, sizes, options.onDisk);
   const bytes = new Map(now);
   const peaks = new Map<number, Pick<DiskUse, 'peak' | 'batch'>>();
@@ -126,7 +127,7 @@ export function checkedDiskUse(
 function checkSizesAreKnown({ topics, isWhole }: Listing, sizes: Sizes, limited: readonly DiskUse[]): void {
   const ids = limited.map(({ id }) => id);
   if (ids.length === 0) return;
-  const all = topics.flatMap(({ partitions }) => partitions);
+  const all = partitionsOf(topics);
   const unsized = all.filter(
     (each) => !sizes.has(nameOf(each)) && each.replicas.some((id) => ids.includes(id)),
   );

@@ -5,6 +5,7 @@ import {
   groupBy,
   isSameOrder,
   nameOf,
+  partitionsOf,
   without,
   type Listing,
   type Partition,
@@ -64,7 +65,7 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   const { zonePolicy: policy = 'zone', only } = options;
   const brokers = brokersToPlanOn(listing, options);
   const scope = decideScope(listing, brokers, options);
-  const all = listing.topics.flatMap(({ partitions }) => partitions);
+  const all = partitionsOf(listing.topics);
   const { sizes, loads, loadTolerance } = options;
   checkOptions(options);
   checkCapacityOptions(options, brokers);

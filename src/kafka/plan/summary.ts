@@ -1,7 +1,7 @@
 import { raisedLosses, worstLoss, type ZoneRisk } from '../../../placement/model/index.ts';
 import type { CopyCause } from '../../../placement/model/index.ts';
 import { measureBalance, type BrokerLevels, type Levels } from '../levels.ts';
-import type { Note, Partition, RackPolicy } from '../model.ts';
+import { partitionsOf, type Note, type Partition, type RackPolicy } from '../model.ts';
 import type { NeededOnly } from './arrange.ts';
 import type { Batch } from './batches.ts';
 import { splitCopiesByCause, type Copies } from './causes.ts';
@@ -84,7 +84,7 @@ export interface Summary extends RackFigures {
 /** Computes the figures of a plan, before and after. */
 export function summarisePlan(plan: Plan): Summary {
   const { listing, brokers, scope, sizes, changes, otherPolicy, deferred } = plan;
-  const all = listing.topics.flatMap(({ partitions }) => partitions);
+  const all = partitionsOf(listing.topics);
   const planned = new Set(scope.topics.map(({ name }) => name));
   const among = [...brokers.targets, ...brokers.removed, ...brokers.demoted];
   const before = measureBalance(all, brokers, { sizes, among });
@@ -92,7 +92,7 @@ export function summarisePlan(plan: Plan): Summary {
   const after = measureBalance(atEnd, brokers, { sizes });
   const { rackLosses } = computeRackLosses(atEnd, plan);
   const priceOf = (policy: RackPolicy, cost: Cost, end: readonly Partition[]): Price => {
-    const losses = computeRackLosses(end, plan).rackLosses ?? [];
+    const losses = (end === atEnd ? rackLosses : computeRackLosses(end, plan).rackLosses) ?? [];
     const [rackRisk] = raisedLosses(rackLosses ?? [], losses);
     const levels = end === atEnd ? after : measureBalance(end, brokers, { sizes });
     const copies = levels.brokers.filter(({ id }) => brokers.targets.includes(id)).map((row) => row.copies);
@@ -163,7 +163,7 @@ export function summarisePlan(plan: Plan): Summary {
       : [],
     ...(rackLossesBefore && { rackLossesBefore }),
     ...(rackLosses && { rackLosses }),
-    ...computeRackTrade(atEnd, after, plan, plan.policy),
+    ...computeRackTrade(atEnd, { levels: after, rackLosses }, plan, plan.policy),
     notes: [
       ...collectNotes(plan, all, after),
       ...rackLossNotes(rackLossesBefore, rackLosses),
