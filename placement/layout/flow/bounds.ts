@@ -1,4 +1,5 @@
 import { NONE } from '../input/sets.ts';
+import { Offers } from './offers.ts';
 import { CostTable, isLess, type Groups, type FlowProblem } from './problem.ts';
 
 /** The bounds of a typical shard are the medians over a sample of this many shards. */
@@ -41,7 +42,10 @@ export class PotentialTable extends CostTable {
       if (members.length === 0) highest.set(group, -Infinity, 0);
       else if (only === undefined || only === group) {
         let best = members[0]!;
-        for (const b of members) if (isLess(major[best]!, minor[best]!, major[b]!, minor[b]!)) best = b;
+        for (let i = 1; i < members.length; i++) {
+          const b = members[i]!;
+          if (isLess(major[best]!, minor[best]!, major[b]!, minor[b]!)) best = b;
+        }
         highest.set(group, major[best]!, minor[best]!);
       }
       if (group !== this.#vacant && highest.compare(group, top.major[0]!, top.minor[0]!) > 0)
@@ -55,14 +59,15 @@ export class PotentialTable extends CostTable {
  * move costs a copy, and may lose a zone. One test for each broker covers all these *typical* shards, so a
  * search reads only the shards that an event has made cheaper to move.
  *
- * The *gain* of an arc is positive if the arc lowers the potential at its end, and 0 if the arc is tight.
+ * The *gain* of an arc is 1 if the arc lowers the potential at its end, 0 if the arc is tight, and -1 otherwise.
  */
 export class Bounds {
   readonly #problem: FlowProblem;
   #rows: CostTable;
   /** For each shard, the index at which its row of bounds begins, or NONE until the row is first needed. */
   readonly #rowOf: Int32Array;
-  readonly #rowOfClass: (number | undefined)[] = [];
+  readonly #rowOfClass = new Map<number, number>();
+  readonly #offers: Offers;
   readonly #vacant: number;
   #nextRow: number;
 
@@ -70,6 +75,7 @@ export class Bounds {
     const shards = problem.positions.end.length;
     const rows = (this.#rows = new CostTable(ENTRIES * (SAMPLES + 1)));
     this.#problem = problem;
+    this.#offers = new Offers(problem);
     this.#rowOf = new Int32Array(shards).fill(NONE);
     this.#vacant = problem.groupOf.at(-1)!;
     const sample = Array.from({ length: Math.min(shards, SAMPLES) }, (_, i) => ENTRIES * (i + 1));
@@ -96,8 +102,9 @@ export class Bounds {
   isCheap(s: number): boolean {
     if (this.#problem.hasRareArc?.[s] === 1) return true;
     const row = this.rowOf(s);
-    const isBelow = (entry: number): boolean => this.#compare(row, TYPICAL, entry) < 0;
-    return row !== TYPICAL && (isBelow(WITHIN) || isBelow(ACROSS) || isBelow(KNOWN));
+    if (row === TYPICAL) return false;
+    for (let entry = 0; entry < ENTRIES; entry++) if (this.#compare(row, TYPICAL, entry) < 0) return true;
+    return false;
   }
 
   /**
@@ -112,14 +119,23 @@ export class Bounds {
   }
 
   rowOf(s: number): number {
-    if (this.#rowOf[s] !== NONE) return this.#rowOf[s]!;
+    const row = this.#rowOf[s]!;
+    return row === NONE ? this.#findRow(s) : row;
+  }
+
+  #findRow(s: number): number {
     const own = this.#problem.classOf[s]!;
-    return (this.#rowOf[s] = own === NONE ? this.#newRow(s) : (this.#rowOfClass[own] ??= this.#newRow(s)));
+    let row = this.#rowOfClass.get(own);
+    if (row === undefined) {
+      row = this.#newRow(s);
+      if (own !== NONE) this.#rowOfClass.set(own, row);
+    }
+    return (this.#rowOf[s] = row);
   }
 
   /**
    * Returns an upper bound of the gain of moving a position from the broker `from` to a broker without a
-   * copy. Only the sign of the result is meaningful.
+   * copy.
    */
   nonReplicaGain({ major, minor, highest, top }: PotentialTable, from: number, row = TYPICAL): number {
     const rows = this.#rows;
@@ -135,9 +151,9 @@ export class Bounds {
   }
 
   /** Like `nonReplicaGain`, for the arcs to the brokers that the shard knows. */
-  knownGain(table: PotentialTable, from: number, s: number): number {
+  knownGain(table: PotentialTable, from: number, s: number, row: number): number {
     const { known, positions } = this.#problem;
-    const entry = this.rowOf(s) + KNOWN;
+    const entry = row + KNOWN;
     const major = table.major[from]! + this.#rows.major[entry]!;
     if (major === Infinity) return -1;
     const minor = table.minor[from]! + this.#rows.minor[entry]!;
@@ -172,30 +188,31 @@ export class Bounds {
   #measure(s: number, row: number): void {
     const { positions, pinned, costs, groups, groupOf, known } = this.#problem;
     const rows = this.#rows;
+    const offers = this.#offers;
     for (let entry = 0; entry < ENTRIES; entry++) rows.set(row + entry, Infinity, 0);
     if (positions.size(s) > 0) costs.select(s);
     const hasKnown = known.beyond(s, positions) > 0;
     for (let position = positions.first[s]!; position < positions.end[s]!; position++) {
       if (pinned[position] === 1) continue;
       const own = groupOf[positions.broker[position]!]!;
-      const here = costs.at(positions.broker[position]!);
+      offers.read(positions.broker[position]!, 0, 0);
       // One bound covers all brokers of a group that the shard does not know, so they are not visited one by one.
       for (let group = 0; group < groups.length; group++) {
-        const major = groups[group]!.length === 0 ? Infinity : costs.shift(own, group);
+        const major = groups[group]!.length === 0 ? Infinity : offers.major[group]!;
         if (major === Infinity) continue;
         const entry = row + (group === own ? WITHIN : ACROSS);
         // `PotentialTable.top` does not cover the broker `nowhere`, so an arc to that broker gets no bound.
         if (group === this.#vacant) rows.set(entry, -Infinity, 0);
-        if (major <= rows.major[entry]!)
-          rows.lower(entry, major, costs.shiftMinor(own, group) + costs.nonReplica(group) - here);
+        rows.lower(entry, major, offers.least[group]!);
       }
       if (!hasKnown) continue;
       // A known broker can be cheaper than the rest of its group, so each one is measured.
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
         const b = known.broker[i]!;
         if (positions.has(s, b)) continue;
-        const minor = costs.shiftMinor(own, groupOf[b]!) + costs.at(b) - here;
-        rows.lower(row + KNOWN, costs.shift(own, groupOf[b]!), minor);
+        const group = groupOf[b]!;
+        if (offers.major[group] === Infinity) continue;
+        rows.lower(row + KNOWN, offers.major[group]!, offers.minor[group]! + costs.at(b));
       }
     }
   }

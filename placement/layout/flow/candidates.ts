@@ -53,17 +53,20 @@ export class Candidates {
 
   /** Rebuilds the lists of candidates. Call it whenever the potentials have changed. */
   collect(): void {
-    const { width, problem, shardOf } = this.#network;
-    const { candidates, tree, bounds } = this.#potentials;
+    const { width } = this.#network;
+    const { candidates, tree } = this.#potentials;
     this.#typical = Array.from({ length: width }, () => []);
-    this.#mustTry = this.#typical.map(() => []);
+    this.#mustTry = Array.from({ length: width }, () => []);
     for (const position of tree) this.add(position);
-    for (const positions of candidates) {
-      for (const position of positions) {
-        (bounds.isCheap(shardOf[position]!) ? this.#mustTry : this.#typical)[
-          problem.positions.broker[position]!
-        ]!.push(position);
-      }
+    for (const positions of candidates) this.#distribute(positions);
+  }
+
+  #distribute(positions: readonly number[]): void {
+    const { problem, shardOf } = this.#network;
+    for (let i = 0; i < positions.length; i++) {
+      const position = positions[i]!;
+      const lists = this.#potentials.bounds.isCheap(shardOf[position]!) ? this.#mustTry : this.#typical;
+      lists[problem.positions.broker[position]!]!.push(position);
     }
   }
 

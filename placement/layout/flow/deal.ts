@@ -29,6 +29,15 @@ export function deal(problem: FlowProblem): { unbalanced: number[]; total: Int32
   return { unbalanced, total: dealer.total };
 }
 
+/** The best broker found so far for a position, with the values by which brokers are compared. */
+class Destination {
+  broker = NONE;
+  major = Infinity;
+  minor = Infinity;
+  cell = Infinity;
+  total = Infinity;
+}
+
 class Dealer {
   readonly total: Int32Array;
   readonly #problem: FlowProblem;
@@ -38,13 +47,15 @@ class Dealer {
   readonly #choices: number;
   #shares: Shares;
   #groups: Groups = [];
-  /** The best destination found so far for the current position. */
-  readonly #best = { broker: NONE, major: 0, minor: 0, cell: 0, total: 0 };
+  readonly #best = new Destination();
+  /** The next shard to deal, or NONE. The shards of a class are at their cheapest positions already. */
+  #next: number;
 
   constructor(problem: FlowProblem) {
     this.#problem = problem;
     const vacant = problem.groupOf.length - 1;
     this.#shares = problem.totals;
+    this.#next = problem.classOf.indexOf(NONE);
     this.#count = new Int32Array(problem.groupOf.length);
     this.total = problem.positions.tally(this.#count.slice());
     this.#choices = this.total[vacant]! * vacant <= MOST_FOR_ALL_CHOICES ? Infinity : CHOICES;
@@ -52,15 +63,17 @@ class Dealer {
     for (const b of this.total.keys()) this.#add(b, 0);
   }
 
-  /** Deals the shards of one resource. Returns whether the resource is balanced afterwards. */
+  /** Deals the shards of the next resource. Returns whether the resource is balanced afterwards. */
   dealResource(r: number): boolean {
     const { positions, firstShard, shares, classOf } = this.#problem;
-    const { floor, ceiling } = (this.#shares = shares[r]!);
+    this.#shares = shares[r]!;
     this.#groups = this.#problem.groupsOf[r]!;
     const count = positions.tally(this.#count.fill(0), firstShard[r], firstShard[r + 1]);
-    for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) if (classOf[s] === NONE) this.#dealShard(s);
-    for (let b = 0; b < count.length; b++) if (count[b]! < floor[b]! || count[b]! > ceiling[b]!) return false;
-    return true;
+    while (this.#next !== NONE && this.#next < firstShard[r + 1]!) {
+      this.#dealShard(this.#next);
+      this.#next = classOf.indexOf(NONE, this.#next + 1);
+    }
+    return isWithin(this.#shares, count);
   }
 
   /**
@@ -168,4 +181,9 @@ class Dealer {
     if (count + 1 <= share) return count / share;
     return count < share ? 1 : FULL + count - Math.ceil(share);
   }
+}
+
+function isWithin({ floor, ceiling }: Shares, count: Int32Array): boolean {
+  for (let b = 0; b < count.length; b++) if (count[b]! < floor[b]! || count[b]! > ceiling[b]!) return false;
+  return true;
 }

@@ -57,6 +57,8 @@ export class Network {
    * shards.
    */
   readonly #salt: number;
+  /** The space in which the positions of one resource are shuffled. */
+  readonly #order: Int32Array;
   readonly #unused: number[] = [];
   #cells = 0;
   #open = NONE;
@@ -72,12 +74,13 @@ export class Network {
     this.cell = this.#shared.cell;
     this.count = this.#shared.count;
     this.shardOf = positions.shardOf;
+    this.#order = new Int32Array(items);
     this.cellOf = new Int32Array(items);
     this.brokerOf = new Int32Array(items);
     this.resourceOf = new Int32Array(items);
     this.positionsOfCell = new Rings({ owners: items, items });
     this.cellsOfResource = new Rings({ owners: shares.length, items });
-    this.#tables = shares.map(() => undefined);
+    this.#tables = Array.from(shares, () => undefined);
   }
 
   /** Makes `r` the open resource, which is the resource that `cell` and `count` describe. */
@@ -118,15 +121,16 @@ export class Network {
     const { firstShard } = this.problem;
     // Shuffle the positions. If every broker gave its first shards, all would give the same shards, and the
     // receiving brokers would share too many shards.
-    const order: number[] = [];
+    const order = this.#order;
+    let count = 0;
     for (let s = firstShard[r]!; s < firstShard[r + 1]!; s++) {
       for (let position = first[s]!; position < end[s]!; position++) {
-        const at = (scoreOf(position, this.#salt) >>> 2) % (order.length + 1);
-        order.push(at === order.length ? position : order[at]!);
+        const at = (scoreOf(position, this.#salt) >>> 2) % (count + 1);
+        order[count++] = order[at]!;
         order[at] = position;
       }
     }
-    for (const position of order) this.#enter(position, broker[position]!);
+    for (let i = 0; i < count; i++) this.#enter(order[i]!, broker[order[i]!]!);
   }
 
   /** Returns the cell of a position. This opens the position's resource if it has never been open. */
@@ -141,7 +145,7 @@ export class Network {
    * 0, because the balancer then charges that cost at the two ends of a path.
    */
   cellStep(r: number, b: number, count: number): number {
-    return this.alone === NONE ? this.problem.cellStep(this.problem.shares[r]!, b, count) : 0;
+    return this.alone === NONE ? this.problem.cellStep(r, b, count) : 0;
   }
 
   /** Moves a position to another broker. The position's resource is open afterwards. */

@@ -2,7 +2,9 @@ import { NONE } from '../input/sets.ts';
 import type { Network } from './network.ts';
 import { Candidates } from './candidates.ts';
 import type { Potentials } from './potentials.ts';
-import { CostTable, isFree } from './problem.ts';
+import { Offers } from './offers.ts';
+import { isFree } from './problem.ts';
+import { Takers } from './takers.ts';
 
 /**
  * Finds augmenting paths of tight arcs, and moves positions along those paths. Node `b` is a broker, and node
@@ -23,6 +25,7 @@ export class Paths {
   readonly #via: Int32Array;
   readonly #untried: Int32Array;
   readonly #candidates: Candidates;
+  readonly #takers: Takers;
   #brokerQueue: number[] = [];
   #cellQueue: number[] = [];
   /** The brokers that the search has reached in its last turn. */
@@ -34,14 +37,9 @@ export class Paths {
   /** The tight arcs between cells that this search has met, as pairs of nodes. */
   #arcs: number[] = [];
   /** For each group, the potential that the current position would bring to a broker of that group. */
-  readonly #offer: CostTable;
-  /**
-   * For each group, the least minor potential that a broker must have for the current position's arc to be
-   * tight. It applies only to brokers that the shard does not know.
-   */
-  readonly #least: Float64Array;
-  /** Whether the open resource is flat, so that its cells have the potentials of their brokers. */
-  #isFlat = false;
+  readonly #offers: Offers;
+  /** Whether the cells of the current position's resource have the potentials of their brokers. */
+  #followsBrokers = false;
 
   constructor(network: Network, potentials: Potentials) {
     const nodes = network.width + network.cellOf.length;
@@ -52,14 +50,15 @@ export class Paths {
     this.#leadsOnIn = new Int32Array(nodes);
     this.#untried = new Int32Array(nodes);
     this.#candidates = new Candidates(network, potentials);
-    this.#offer = new CostTable(network.problem.groups.length);
-    this.#least = new Float64Array(network.problem.groups.length);
+    this.#takers = new Takers(network.problem, potentials);
+    this.#offers = new Offers(network.problem);
   }
 
   /**
    * Begins a phase, in which no node counts as a dead end yet. Call it whenever the potentials have changed.
    */
-  beginPhase(): void {
+  beginPhase(takers: readonly number[]): void {
+    this.#takers.set(takers);
     this.#phase++;
     if (this.#network.alone === NONE) this.#candidates.collect();
   }
@@ -88,8 +87,7 @@ export class Paths {
           ? this.#candidates.draw(giver, left)
           : network.positionsOfCell.turn(network.cell[giver]!);
       const r = problem.resourceOf[shardOf[position]!]!;
-      if (problem.positions.broker[position] !== giver || !this.#potentials.isPromising(r, position))
-        continue;
+      if (problem.positions.broker[position] !== giver || !this.#mayReachTaker(r, position)) continue;
       if (!this.#mayGive(network.cellAt(position))) continue;
       this.#takeInHand(r, position);
       for (let i = 0; i < takers.length; i++) {
@@ -102,6 +100,32 @@ export class Paths {
       }
     }
     return NONE;
+  }
+
+  /**
+   * Whether some position of the resource that is being balanced alone has a tight arc to one of the takers.
+   * Without such an arc, every search would read the whole resource in vain.
+   */
+  hasArcTo(takers: readonly number[]): boolean {
+    const { alone: r, problem } = this.#network;
+    const { first, end } = problem.positions;
+    this.#takers.set(takers);
+    for (let s = problem.firstShard[r]!; s < problem.firstShard[r + 1]!; s++) {
+      for (let position = first[s]!; position < end[s]!; position++) {
+        if (!this.#mayReachTaker(r, position)) continue;
+        this.#takeInHand(r, position);
+        for (const b of takers) if (this.#leadsTo(r, position, b)) return true;
+      }
+    }
+    return false;
+  }
+
+  /** Whether the position may have a tight arc to a taker. False is certain, and true is not. */
+  #mayReachTaker(r: number, position: number): boolean {
+    if (!this.#potentials.isPromising(r, position)) return false;
+    if (!this.#potentials.followsBrokers(r)) return true;
+    const { shardOf, problem } = this.#network;
+    return this.#takers.mayBeReachedBy(shardOf[position]!, problem.positions.broker[position]!);
   }
 
   /**
@@ -139,7 +163,9 @@ export class Paths {
    * would read them again.
    */
   #keepOnlyDeadEnds(): void {
-    const [leadsOnIn, arcs, search] = [this.#leadsOnIn, this.#arcs, this.#search];
+    const leadsOnIn = this.#leadsOnIn;
+    const arcs = this.#arcs;
+    const search = this.#search;
     // While a resource is balanced alone, each broker has only one cell, so no cell is a dead end by itself.
     const isAlone = this.#network.alone !== NONE;
     for (const node of this.#cellQueue) if (isAlone || this.#untried[node]! > 0) leadsOnIn[node] = search;
@@ -190,11 +216,12 @@ export class Paths {
   /** Whether the arc from the cell's broker to the cell is tight. */
   #mayGive(cell: number): boolean {
     const network = this.#network;
-    const { broker, cell: cells, flat } = this.#potentials;
+    const { broker, cell: cells } = this.#potentials;
     const r = network.resourceOf[cell]!;
     const b = network.brokerOf[cell]!;
     const step = network.cellStep(r, b, network.positionsOfCell.size[cell]! - 1);
-    return flat[r] === 1 ? step === 0 : cells.compare(cell, broker.major[b]! - step, broker.minor[b]!) === 0;
+    if (this.#potentials.followsBrokers(r)) return step === 0;
+    return cells.compare(cell, broker.major[b]! - step, broker.minor[b]!) === 0;
   }
 
   /** Tries the next promising position of the cell. Returns false if the cell had none left. */
@@ -209,23 +236,17 @@ export class Paths {
     return false;
   }
 
-  /** Makes the position the current one, and computes `#offer` and `#least` for every group. */
+  /** Makes the position the current one, and reads its `#offers`. */
   #takeInHand(r: number, position: number): void {
     const network = this.#network;
-    const { costs, groups, groupOf, positions } = network.problem;
+    const { costs, positions } = network.problem;
     const from = positions.broker[position]!;
-    this.#isFlat = this.#potentials.flat[r] === 1;
+    this.#followsBrokers = this.#potentials.followsBrokers(r);
     // A flat resource is not opened yet: most of its positions have no arc to try, and then its cells are not
     // needed.
-    if (!this.#isFlat) network.open(r);
+    if (!this.#followsBrokers) network.open(r);
     costs.select(network.shardOf[position]!);
-    const startMajor = this.#majorAt(from);
-    const startMinor = this.#minorAt(from) - costs.at(from);
-    for (let group = 0; group < groups.length; group++) {
-      const minor = startMinor + costs.shiftMinor(groupOf[from]!, group);
-      this.#offer.set(group, startMajor + costs.shift(groupOf[from]!, group), minor);
-      this.#least[group] = minor + costs.nonReplica(group);
-    }
+    this.#offers.read(from, this.#majorAt(from), this.#minorAt(from));
   }
 
   /**
@@ -238,73 +259,67 @@ export class Paths {
     const { broker } = this.#potentials;
     const s = network.shardOf[position]!;
     const group = problem.groupOf[b]!;
-    const major = this.#offer.major[group]!;
+    const major = this.#offers.major[group]!;
     const minor = broker.minor[b]!;
-    if (this.#isFlat ? major !== broker.major[b] : major === Infinity) return false;
-    if (minor < this.#least[group]! && !problem.known.has(s, b)) return false;
+    if (this.#followsBrokers ? major !== broker.major[b] : major === Infinity) return false;
+    if (minor < this.#offers.least[group]! && !problem.known.has(s, b)) return false;
     network.open(r);
     if (major + network.cellStep(r, b, network.count[b]!) !== broker.major[b]) return false;
     if (network.cell[b] !== NONE && (major !== this.#majorAt(b) || minor !== this.#minorAt(b))) return false;
-    return isFree(problem, s, b) && this.#offer.minor[group]! + problem.costs.at(b) === minor;
+    return isFree(problem, s, b) && this.#offers.minor[group]! + problem.costs.at(b) === minor;
   }
 
+  /** Follows every tight arc of the position. */
   #tryPosition(position: number, cell: number): void {
-    const network = this.#network;
-    const { groupsOf, groupOf, known } = network.problem;
-    const { broker } = this.#potentials;
-    const s = network.shardOf[position]!;
-    const r = network.resourceOf[cell]!;
+    const { problem, shardOf, resourceOf } = this.#network;
+    const { groupsOf, groupOf, known } = problem;
+    const s = shardOf[position]!;
+    const r = resourceOf[cell]!;
     const groups = groupsOf[r]!;
     this.#takeInHand(r, position);
     for (let group = 0; group < groups.length; group++) {
-      const major = this.#offer.major[group]!;
-      const minor = this.#offer.minor[group]!;
-      const least = this.#least[group]!;
-      if (this.#isFlat ? broker.highest.compare(group, major, least) >= 0 : major + least < Infinity) {
-        const members = groups[group]!;
-        for (let i = this.#next(members, 0, least); i < members.length; i = this.#next(members, i + 1, least))
-          this.#tryArc(r, position, members[i]!, major, minor);
-      }
+      if (this.#offers.major[group] === Infinity) continue;
+      if (this.#mayEnter(group)) this.#tryMembers(r, position, group, groups[group]!);
       for (let i = known.first[s]!; i < known.end[s]!; i++) {
         const b = known.broker[i]!;
-        if (groupOf[b] === group && isFree(network.problem, s, b)) this.#tryArc(r, position, b, major, minor);
+        if (groupOf[b] === group && isFree(problem, s, b)) this.#tryArc(r, position, b, group);
       }
     }
   }
 
-  /**
-   * Returns the index of the first broker from `from` on whose `#minorAt` is at least `least`. Returns the
-   * length of the list if there is none.
-   */
-  #next(brokers: readonly number[], from: number, least: number): number {
-    const { minor } = this.#potentials.broker;
-    let i = from;
-    if (this.#isFlat) {
-      while (i < brokers.length && minor[brokers[i]!]! < least) i++;
-      return i;
+  /** Whether the current position may have a tight arc to a broker of the group that its shard does not know. */
+  #mayEnter(group: number): boolean {
+    const least = this.#offers.least[group]!;
+    if (!this.#followsBrokers) return least < Infinity;
+    return this.#potentials.broker.highest.compare(group, this.#offers.major[group]!, least) >= 0;
+  }
+
+  /** Tries the arcs to those members of a group whose potential is high enough. */
+  #tryMembers(r: number, position: number, group: number, members: readonly number[]): void {
+    const least = this.#offers.least[group]!;
+    const isAlone = this.#network.alone !== NONE;
+    const reachedIn = this.#reachedIn;
+    const phase = this.#phase;
+    for (let i = 0; i < members.length; i++) {
+      const b = members[i]!;
+      // Within one resource a broker has only one cell, so a second arc to the broker adds nothing.
+      if (reachedIn[b] === phase && isAlone) continue;
+      if (this.#minorAt(b) >= least) this.#tryArc(r, position, b, group);
     }
-    const { cell, alone } = this.#network;
-    const ofCell = this.#potentials.cell.minor;
-    for (; i < brokers.length; i++) {
-      const b = brokers[i]!;
-      if (alone !== NONE && this.isReached(b)) continue;
-      if ((cell[b] === NONE ? minor[b]! : ofCell[cell[b]!]!) >= least) break;
-    }
-    return i;
   }
 
   /** Returns the major potential of a broker's cell of the open resource. The cell must have a position. */
   #majorAt(b: number): number {
     const { broker, cell } = this.#potentials;
-    return this.#isFlat ? broker.major[b]! : cell.major[this.#network.cell[b]!]!;
+    return this.#followsBrokers ? broker.major[b]! : cell.major[this.#network.cell[b]!]!;
   }
 
   #minorAt(b: number): number {
-    const cell = this.#isFlat ? NONE : this.#network.cell[b]!;
+    const cell = this.#followsBrokers ? NONE : this.#network.cell[b]!;
     return cell === NONE ? this.#potentials.broker.minor[b]! : this.#potentials.cell.minor[cell]!;
   }
 
-  #tryArc(r: number, position: number, b: number, major: number, minorBefore: number): void {
+  #tryArc(r: number, position: number, b: number, group: number): void {
     const network = this.#network;
     const { broker } = this.#potentials;
     network.open(r);
@@ -315,9 +330,10 @@ export class Paths {
     const isCovered = isTaken && (cell === NONE || this.#mayGive(cell));
     const isReached = isCovered || (cell !== NONE && this.isReached(network.width + cell));
     if (isReached && this.#leadsOnIn[from] === this.#search) return;
+    const major = this.#offers.major[group]!;
     const onward = major + network.cellStep(r, b, network.count[b]!);
     if (cell === NONE ? onward !== broker.major[b] : major !== this.#majorAt(b)) return;
-    const minor = minorBefore + network.problem.costs.at(b);
+    const minor = this.#offers.minor[group]! + network.problem.costs.at(b);
     if (minor !== this.#minorAt(b) || !isFree(network.problem, network.shardOf[position]!, b)) return;
     const reachesBroker = broker.compare(b, onward, minor) === 0;
     if ((reachesBroker || isCovered) && (!isTaken || this.#leadsOnIn[b] === this.#search))

@@ -1,6 +1,7 @@
 import { NONE } from '../input/sets.ts';
 import { Bounds, PotentialTable } from './bounds.ts';
 import type { Network } from './network.ts';
+import { Offers } from './offers.ts';
 import { CostTable, isFree } from './problem.ts';
 
 /**
@@ -14,12 +15,12 @@ import { CostTable, isFree } from './problem.ts';
 export class Potentials {
   readonly broker: PotentialTable;
   /**
-   * The potential of each cell of a resource that is not flat. An empty cell has no entry, and the arc to its
-   * broker counts as tight.
+   * The potential of each cell, unless its resource `followsBrokers`. An empty cell has no entry, and the arc
+   * to its broker counts as tight.
    */
   readonly cell: CostTable;
   /** For each resource, 1 if the resource is flat. */
-  readonly flat: Uint8Array;
+  readonly #flat: Uint8Array;
   readonly #mayBeUnbalanced: Uint8Array;
   /** For each resource, 1 if all its shards were found to be typical, and none has changed since. */
   readonly #allTypical: Uint8Array;
@@ -36,6 +37,7 @@ export class Potentials {
   /** For each position of a resource that is not flat, 0 if none of the position's arcs is tight. */
   readonly #promising: Uint8Array;
   readonly #network: Network;
+  readonly #offers: Offers;
   readonly bounds: Bounds;
   /**
    * The potentials of the open resource's cells, by broker. `#loweredIn` has the last round of Bellman-Ford
@@ -53,14 +55,15 @@ export class Potentials {
   constructor(network: Network, unbalanced: readonly number[]) {
     const { problem, width, cellOf } = network;
     this.#network = network;
+    this.#offers = new Offers(problem);
     this.bounds = new Bounds(problem);
     this.broker = new PotentialTable(problem);
     this.cell = new CostTable(cellOf.length);
-    this.flat = new Uint8Array(problem.shares.length);
-    this.#mayBeUnbalanced = this.flat.slice();
-    this.#allTypical = this.flat.slice();
+    this.#flat = new Uint8Array(problem.shares.length);
+    this.#mayBeUnbalanced = this.#flat.slice();
+    this.#allTypical = this.#flat.slice();
     for (const r of unbalanced) this.#mayBeUnbalanced[r] = 1;
-    this.candidates = problem.shares.map(() => []);
+    this.candidates = Array.from(problem.shares, () => []);
     this.#promising = new Uint8Array(cellOf.length);
     this.#open = new PotentialTable(problem);
     this.#loweredIn = new Int32Array(width);
@@ -72,32 +75,46 @@ export class Potentials {
    */
   compute(): void {
     const { alone, width } = this.#network;
-    const resources = this.flat.length;
+    const resources = this.#flat.length;
     this.tree = [];
-    if (alone !== NONE) return void this.#relaxResource(alone);
+    if (alone !== NONE) {
+      this.#relaxResource(alone);
+      this.broker.survey();
+      return;
+    }
     this.#survey([...this.#network.total.keys()]);
     for (let i = 0, unchanged = 0; unchanged < resources; i++, unchanged++) {
       if (i > resources * (width + 1)) throw new Error('the flow has a negative cycle');
       const r = i % resources;
-      this.flat[r] = Number(this.#isFlat(r));
-      if (this.flat[r] === 1) continue;
+      this.#flat[r] = Number(this.#isFlat(r));
+      if (this.#flat[r] === 1) continue;
       const fallen = this.#relaxResource(r);
+      this.#storeCells(r);
       if (fallen.length === 0) continue;
       this.#survey([...new Set([...this.#steep, ...fallen])]);
       unchanged = 0;
     }
   }
 
+  /**
+   * Whether the resource's cells have the potentials of their brokers. That holds for a flat resource, and for
+   * one that is balanced alone, because the arcs between its cells and the brokers then cost nothing.
+   */
+  followsBrokers(r: number): boolean {
+    return this.#flat[r] === 1 || this.#network.alone !== NONE;
+  }
+
   /** Whether the position may have a tight arc. False is certain, and true is not. */
   isPromising(r: number, position: number): boolean {
-    if (this.flat[r] === 0) return this.#promising[position] === 1;
+    if (this.#flat[r] === 0) return this.#promising[position] === 1;
     const { shardOf, problem } = this.#network;
     const s = shardOf[position]!;
     const from = problem.positions.broker[position]!;
+    if (problem.pinned[position] === 1) return false;
+    const row = this.bounds.rowOf(s);
     return (
-      problem.pinned[position] === 0 &&
-      (this.bounds.nonReplicaGain(this.broker, from, this.bounds.rowOf(s)) >= 0 ||
-        this.bounds.knownGain(this.broker, from, s) >= 0)
+      this.bounds.nonReplicaGain(this.broker, from, row) >= 0 ||
+      this.bounds.knownGain(this.broker, from, s, row) >= 0
     );
   }
 
@@ -108,7 +125,7 @@ export class Potentials {
       this.#promising[position] = 1 - pinned[position]!;
     this.bounds.update(s);
     this.#allTypical[r] = 0;
-    this.#mayBeUnbalanced[r] = 1 - this.flat[r]!;
+    this.#mayBeUnbalanced[r] = 1 - this.#flat[r]!;
   }
 
   #survey(maybeSteep: readonly number[]): void {
@@ -157,13 +174,14 @@ export class Potentials {
       if (this.#round > width + 1) throw new Error('the flow of a resource has a negative cycle');
       this.#relaxRound(r, candidates);
     }
-    return this.#closeCells(r);
+    return this.#lowerBrokers(r);
   }
 
   #relaxRound(r: number, candidates: number[]): void {
     const { firstShard, positions, pinned } = this.#network.problem;
     const { first, end, broker } = positions;
-    const [loweredIn, lastRound] = [this.#loweredIn, this.#round - 1];
+    const loweredIn = this.#loweredIn;
+    const lastRound = this.#round - 1;
     for (let s = firstShard[r]!, last = firstShard[r + 1]!; s < last; s++) {
       for (let position = first[s]!; position < end[s]!; position++) {
         if (pinned[position] === 1 || loweredIn[broker[position]!]! < lastRound) continue;
@@ -174,21 +192,27 @@ export class Potentials {
     }
   }
 
-  /**
-   * Stores the potentials of the open resource's cells, and passes them on to the brokers. Returns the
-   * brokers whose potential fell.
-   */
-  #closeCells(r: number): number[] {
+  /** Stores the potentials of the open resource's cells. */
+  #storeCells(r: number): void {
     const network = this.#network;
     const open = this.#open;
     for (let i = network.cellsOfResource.size[r]!; i > 0; i--) {
       const cell = network.cellsOfResource.turn(r);
       this.cell.set(cell, open.major[network.brokerOf[cell]!]!, open.minor[network.brokerOf[cell]!]!);
     }
+  }
+
+  /** Passes the potentials of the open resource's cells on to the brokers. Returns the brokers whose potential fell. */
+  #lowerBrokers(r: number): number[] {
+    const network = this.#network;
+    const open = this.#open;
     const fallen: number[] = [];
-    for (const b of this.#lowered.splice(0))
+    for (let i = 0; i < this.#lowered.length; i++) {
+      const b = this.#lowered[i]!;
       if (this.broker.lower(b, open.major[b]! + network.cellStep(r, b, network.count[b]!), open.minor[b]!))
         fallen.push(b);
+    }
+    this.#lowered.length = 0;
     return fallen;
   }
 
@@ -201,8 +225,7 @@ export class Potentials {
     const { count, width } = network;
     const { floor, ceiling } = network.problem.shares[r]!;
     const open = this.#open;
-    open.major.set(this.broker.major);
-    open.minor.set(this.broker.minor);
+    open.load(this.broker);
     this.#mayBeUnbalanced[r] = 0;
     for (let b = 0; b < width; b++) {
       const last = Math.max(0, count[b]! - 1);
@@ -220,9 +243,13 @@ export class Potentials {
    */
   #visit(table: PotentialTable, s: number, position: number, candidates: number[]): number {
     const from = this.#network.problem.positions.broker[position]!;
-    const known = this.bounds.knownGain(table, from, s);
-    const bound = Math.max(known, this.bounds.nonReplicaGain(table, from, this.bounds.rowOf(s)));
+    const row = this.bounds.rowOf(s);
+    const known = this.bounds.knownGain(table, from, s, row);
+    const others = this.bounds.nonReplicaGain(table, from, row);
+    const bound = Math.max(known, others);
     const gain = bound > 0 ? this.#relaxPosition(table, s, from) : bound;
+    // A search within one resource tries every position, and needs no candidates.
+    if (this.#network.alone !== NONE) return gain;
     if (gain >= 0 && (known >= 0 || bound > 0 || this.bounds.isCheap(s))) candidates.push(position);
     return gain;
   }
@@ -231,31 +258,28 @@ export class Potentials {
     const { problem } = this.#network;
     const { costs, groupOf, known, positions } = problem;
     const { groups } = table;
-    const own = groupOf[from]!;
+    const offers = this.#offers;
     costs.select(s);
-    const startMajor = table.major[from]!;
-    const startMinor = table.minor[from]! - costs.at(from);
+    offers.read(from, table.major[from]!, table.minor[from]!);
     let gain = -1;
     for (let group = 0; group < groups.length; group++) {
-      const major = startMajor + costs.shift(own, group);
-      if (major > table.highest.major[group]!) continue;
-      const minor = startMinor + costs.shiftMinor(own, group);
-      const least = minor + costs.nonReplica(group);
+      const major = offers.major[group]!;
+      const least = offers.least[group]!;
       const bound = table.highest.compare(group, major, least);
       if (bound < 0 || least === Infinity) continue;
       gain = Math.max(gain, 0);
       if (bound === 0) continue;
-      for (const b of groups[group]!) {
+      const members = groups[group]!;
+      for (let i = 0; i < members.length; i++) {
+        const b = members[i]!;
         if (table.compare(b, major, least) > 0 && isFree(problem, s, b))
-          gain = Math.max(gain, this.#relaxArc(table, b, major, minor));
+          gain = Math.max(gain, this.#relaxArc(table, b, group));
       }
       if (table === this.#open) table.survey(group);
     }
     for (let i = known.first[s]!; i < known.end[s]!; i++) {
       const b = known.broker[i]!;
-      if (positions.has(s, b)) continue;
-      const major = startMajor + costs.shift(own, groupOf[b]!);
-      gain = Math.max(gain, this.#relaxArc(table, b, major, startMinor + costs.shiftMinor(own, groupOf[b]!)));
+      if (!positions.has(s, b)) gain = Math.max(gain, this.#relaxArc(table, b, groupOf[b]!));
     }
     return gain;
   }
@@ -264,8 +288,9 @@ export class Potentials {
    * Relaxes one arc, and returns its gain. Only the potential of a cell is lowered here, because the arc from
    * the cell to its broker may cost more.
    */
-  #relaxArc(table: PotentialTable, b: number, major: number, minorBefore: number): number {
-    const minor = minorBefore + this.#network.problem.costs.at(b);
+  #relaxArc(table: PotentialTable, b: number, group: number): number {
+    const major = this.#offers.major[group]!;
+    const minor = this.#offers.minor[group]! + this.#network.problem.costs.at(b);
     const gain = minor === Infinity ? -1 : table.compare(b, major, minor);
     if (gain > 0 && table === this.#open) {
       table.set(b, major, minor);

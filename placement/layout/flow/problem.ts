@@ -1,5 +1,5 @@
-import type { Sets } from '../input/sets.ts';
-import type { Shares } from '../input/shares.ts';
+import type { Lists, Sets } from '../input/sets.ts';
+import { leaderStep, squaredStep, type Shares } from '../input/shares.ts';
 
 export type Groups = readonly (readonly number[])[];
 
@@ -12,7 +12,7 @@ export type Groups = readonly (readonly number[])[];
  * Bounds are modelled as steep costs, so every problem has a solution. A cost is a pair of whole numbers,
  * *major* before *minor*, because the objective has more tiers than one double can keep apart.
  */
-export interface FlowProblem {
+export class FlowProblem {
   /**
    * The broker of every position. The solver starts from these brokers, and overwrites them with its result.
    */
@@ -33,11 +33,11 @@ export interface FlowProblem {
    * The brokers that each shard *knows*: those that may cost less than `ShardCosts.nonReplica`, or are not in
    * `groups`. As a rule, they have a copy of the shard.
    */
-  readonly known: Sets;
+  readonly known: Lists;
   /**
    * For each shard, 1 if the shard knows a broker that few shards know. A search tries these shards first.
    */
-  readonly hasRareArc?: Uint8Array | undefined;
+  readonly hasRareArc: Uint8Array | undefined;
   /** The brokers that accept new positions, grouped by zone. */
   readonly groups: Groups;
   /** For each resource, `groups` with only the brokers that accept positions of that resource. */
@@ -59,30 +59,77 @@ export interface FlowProblem {
    * Returns an unsigned hash of a shard and a broker. Between brokers of equal cost, the higher score wins.
    */
   readonly score: (s: number, b: number) => number;
+  /** How a cell's distance from its share counts: by `leaderStep`, or by `squaredStep`. */
+  readonly cellCost: 'leader' | 'squared';
+  /** The brokers' caps, or `null` if the flow ignores them. */
+  readonly caps: Caps | null;
+  /** For each group, a minor cost that each position in the group adds. */
+  readonly groupPrices: Float64Array;
+
+  constructor(terms: FlowTerms) {
+    this.positions = terms.positions;
+    this.pinned = terms.pinned;
+    this.classOf = terms.classOf;
+    this.firstShard = terms.firstShard;
+    this.resourceOf = terms.resourceOf;
+    this.known = terms.known;
+    this.hasRareArc = terms.hasRareArc;
+    this.groups = terms.groups;
+    this.groupsOf = terms.groupsOf;
+    this.groupOf = terms.groupOf;
+    this.costs = terms.costs;
+    this.shares = terms.shares;
+    this.totals = terms.totals;
+    this.cellUnit = terms.cellUnit;
+    this.totalUnit = terms.totalUnit;
+    this.score = terms.score;
+    this.cellCost = terms.cellCost;
+    this.caps = terms.caps;
+    this.groupPrices = new Float64Array(terms.groups.length);
+    this.groupPrices.set(terms.groupPrices ?? []);
+  }
+
   /**
    * Returns the major cost of one more position in a cell that has `count` positions. The cost never falls as
    * `count` grows.
    */
-  readonly cellStep: (shares: Shares, b: number, count: number) => number;
+  cellStep(r: number, b: number, count: number): number {
+    const shares = this.shares[r]!;
+    return (
+      this.cellUnit *
+      (this.cellCost === 'leader' ? leaderStep(shares, b, count) : squaredStep(shares, b, count))
+    );
+  }
+
   /** Returns the major cost of one more position on a broker that has `count` positions in total. */
-  readonly capStep: (b: number, count: number) => number;
+  capStep(b: number, count: number): number {
+    const { caps } = this;
+    if (caps === null) return 0;
+    if (count >= caps.hardCap[b]!) return caps.overHardCap;
+    return count >= caps.cap[b]! ? caps.overCap : 0;
+  }
+
   /** Returns the minor cost of one more position on a broker that has `count` positions in total. */
-  readonly totalStep: (b: number, count: number) => number;
+  totalStep(b: number, count: number): number {
+    return this.totalUnit * squaredStep(this.totals, b, count) + this.groupPrices[this.groupOf[b]!]!;
+  }
 }
 
-/**
- * Copies the fields into a literal, so that all problems have the same hidden class in V8
- * (docs/internals/solver.md).
- */
-export function inOneShape(given: FlowProblem): FlowProblem {
-  const { positions, pinned, classOf, firstShard, resourceOf, known, hasRareArc, groups, groupsOf, groupOf } =
-    given;
-  const { costs, shares, totals, cellUnit, totalUnit, score, cellStep, capStep, totalStep } = given;
-  // prettier-ignore
-  return {
-    positions, pinned, classOf, firstShard, resourceOf, known, hasRareArc, groups, groupsOf, groupOf,
-    costs, shares, totals, cellUnit, totalUnit, score, cellStep, capStep, totalStep,
-  };
+/** The fields from which a `FlowProblem` is made. */
+export interface FlowTerms extends Omit<
+  FlowProblem,
+  'cellStep' | 'capStep' | 'totalStep' | 'hasRareArc' | 'groupPrices'
+> {
+  readonly hasRareArc?: Uint8Array;
+  readonly groupPrices?: readonly number[];
+}
+
+/** Two limits on the positions of each broker, and the major cost of each position above a limit. */
+interface Caps {
+  readonly cap: Int32Array;
+  readonly overCap: number;
+  readonly hardCap: Int32Array;
+  readonly overHardCap: number;
 }
 
 /** The costs of one shard's arcs. They are computed on demand, because there are shards × brokers arcs. */
@@ -122,9 +169,14 @@ export class CostTable {
   /** Returns a copy of the table with room for twice as many entries. */
   doubled(): CostTable {
     const table = new CostTable(2 * this.major.length);
-    table.major.set(this.major);
-    table.minor.set(this.minor);
+    table.load(this);
     return table;
+  }
+
+  /** Copies the entries of another table into this one. */
+  load({ major, minor }: CostTable): void {
+    this.major.set(major);
+    this.minor.set(minor);
   }
 
   set(i: number, major: number, minor: number): void {
@@ -142,9 +194,10 @@ export class CostTable {
     return falls;
   }
 
-  /** Negative if entry `i` is below the given cost, 0 if it is equal. */
+  /** Returns -1 if entry `i` is below the given cost, 0 if it is equal, and 1 if it is above. */
   compare(i: number, major: number, minor: number): number {
-    return this.major[i] === major ? this.minor[i]! - minor : this.major[i]! - major;
+    const difference = this.major[i] === major ? this.minor[i]! - minor : this.major[i]! - major;
+    return difference > 0 ? 1 : difference === 0 ? 0 : -1;
   }
 }
 

@@ -3,7 +3,7 @@ import { deal } from './deal.ts';
 import { Network } from './network.ts';
 import { Paths } from './paths.ts';
 import { Potentials } from './potentials.ts';
-import { inOneShape, type FlowProblem } from './problem.ts';
+import { FlowProblem, type FlowTerms } from './problem.ts';
 import { Ranking } from './ranking.ts';
 
 /**
@@ -18,8 +18,8 @@ import { Ranking } from './ranking.ts';
  * Every layer starts from the optimum of the layer before. So the residual network never has a negative
  * cycle, and a part that is already balanced needs no search.
  */
-export function solve(given: FlowProblem): void {
-  const problem = inOneShape(given);
+export function solve(terms: FlowTerms): void {
+  const problem = new FlowProblem(terms);
   const { unbalanced, total } = deal(problem);
   const isBalanced = (count: number, b: number): boolean =>
     problem.capStep(b, count - 1) === 0 &&
@@ -58,8 +58,9 @@ class Balancer {
     const { broker } = this.#potentials;
     this.#network.alone = r;
     if (r !== NONE) this.#network.open(r);
-    for (const b of this.#brokers) broker.set(b, 0, 0);
-    for (const b of this.#brokers) this.#updateCosts(b);
+    broker.major.fill(0);
+    broker.minor.fill(0);
+    this.#updateAllCosts();
     // Guessed potentials are tried first, because they move many positions in one phase. Each guess that
     // moves nothing lengthens the pause before the next guess.
     for (let misses = 0, pause = 0; !this.#isOptimal();) {
@@ -136,29 +137,50 @@ class Balancer {
    */
   #augment(): number {
     this.#potentials.compute();
-    this.#paths.beginPhase();
-    for (const b of this.#brokers) this.#updateCosts(b);
-    const [give, take] = [this.#give, this.#take];
-    const mayGive = (b: number): boolean => this.#mayMove(b, take.queue[0]!);
-    const bestGiver = give.best(this.#brokers);
+    this.#updateAllCosts();
+    const take = this.#take;
     take.queue = [];
-    take.fill(this.#brokers.filter((b) => this.#mayMove(bestGiver, b)));
+    take.fill(this.#listTakers());
     if (take.queue.length === 0) return 0;
+    this.#paths.beginPhase(take.queue);
+    const moved = this.#moveAlong(this.#direct);
+    return this.#maySearchSucceed() ? moved + this.#moveAlong(this.#search) : moved;
+  }
+
+  /** Returns the brokers to which the best giver should pass a position. */
+  #listTakers(): number[] {
+    const bestGiver = this.#give.best(this.#brokers);
+    return this.#brokers.filter((b) => this.#mayMove(bestGiver, b));
+  }
+
+  #maySearchSucceed(): boolean {
+    if (this.#network.alone === NONE) return true;
+    const takers = this.#listTakers();
+    return takers.length > 0 && this.#paths.hasArcTo(takers);
+  }
+
+  /**
+   * Lets each giver, the best first, pass positions on until `find` returns no taker for it. Returns the number
+   * of paths.
+   */
+  #moveAlong(find: (giver: number) => number): number {
+    const give = this.#give;
+    const take = this.#take;
     let moved = 0;
-    for (const find of [this.#direct, this.#search]) {
-      give.fill(this.#brokers.filter(mayGive));
-      for (let giver; (giver = give.queue[0]) !== undefined && mayGive(giver);) {
-        const taker = this.#isHopeful(giver) ? find(giver) : NONE;
-        if (taker === NONE) {
-          give.queue.shift();
-          continue;
-        }
-        this.#updateCosts(giver);
-        this.#updateCosts(taker);
-        give.requeue(giver);
-        take.requeue(taker);
-        moved++;
+    give.fill(this.#brokers.filter((b) => this.#mayMove(b, take.queue[0]!)));
+    while (give.queue.length > 0) {
+      const giver = give.queue[0]!;
+      if (!this.#mayMove(giver, take.queue[0]!)) break;
+      const taker = this.#isHopeful(giver) ? find(giver) : NONE;
+      if (taker === NONE) {
+        give.queue.shift();
+        continue;
       }
+      this.#updateCosts(giver);
+      this.#updateCosts(taker);
+      give.requeue(giver);
+      take.requeue(taker);
+      moved++;
     }
     return moved;
   }
@@ -188,6 +210,10 @@ class Balancer {
     );
   }
 
+  #updateAllCosts(): void {
+    for (let b = 0; b < this.#network.width; b++) this.#updateCosts(b);
+  }
+
   #updateCosts(b: number): void {
     const { problem, alone, count, total } = this.#network;
     const major = this.#potentials.broker.major[b]!;
@@ -197,8 +223,8 @@ class Balancer {
       this.#give.set(b, -problem.capStep(b, n - 1) - major, -problem.totalStep(b, n - 1) - minor);
       this.#take.set(b, problem.capStep(b, n) + major, problem.totalStep(b, n) + minor);
     } else {
-      this.#give.set(b, -problem.cellStep(problem.shares[alone]!, b, count[b]! - 1) - major, -minor);
-      this.#take.set(b, problem.cellStep(problem.shares[alone]!, b, count[b]!) + major, minor);
+      this.#give.set(b, -problem.cellStep(alone, b, count[b]! - 1) - major, -minor);
+      this.#take.set(b, problem.cellStep(alone, b, count[b]!) + major, minor);
     }
   }
 
@@ -210,13 +236,16 @@ class Balancer {
     const { alone, problem } = this.#network;
     const major = alone === NONE ? 0 : problem.cellUnit / 2;
     const minor = problem.totalUnit / 2;
-    const isShort = (b: number): boolean => this.#take.major[b]! < this.#potentials.broker.major[b]!;
-    if (alone !== NONE && !isShort(taker) && isShort(this.#take.queue[0] ?? taker)) return false;
-    return (
-      this.#give.compare(giver, major, minor) <= 0 &&
-      this.#take.compare(taker, major, minor) <= 0 &&
-      this.#pays(giver, taker)
-    );
+    if (!this.#pays(giver, taker)) return false;
+    if (this.#give.compare(giver, major, minor) > 0 || this.#take.compare(taker, major, minor) > 0)
+      return false;
+    const { queue } = this.#take;
+    return alone === NONE || queue.length === 0 || this.#isShort(taker) || !this.#isShort(queue[0]!);
+  }
+
+  /** Whether the broker is below its floor of the resource that is being balanced alone. */
+  #isShort(b: number): boolean {
+    return this.#take.major[b]! < this.#potentials.broker.major[b]!;
   }
 
   #pays(giver: number, taker: number): boolean {

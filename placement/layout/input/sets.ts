@@ -7,6 +7,9 @@ export interface Places {
   readonly copies: Sets;
 }
 
+/** `Sets` that are only read shard by shard, so that their positions need not be in the order of the shards. */
+export type Lists = Pick<Sets, 'first' | 'end' | 'broker' | 'size' | 'has' | 'beyond'>;
+
 /** Caches `Sets.shardOf`. The key is `Sets.first`, so that clones share one entry. */
 const SHARDS_BY_POSITION = new WeakMap<Int32Array, Int32Array>();
 
@@ -48,16 +51,21 @@ export class Sets {
     return shardOf;
   }
 
-  /** Returns, for each shard, the union of this list and the other list. */
-  union(other: Sets): Sets {
-    const first = this.first.slice();
-    for (let s = 0; s < first.length; s++) first[s]! += other.first[s]!;
-    const sets = new Sets(first);
-    for (let s = 0; s < this.end.length; s++) {
-      for (let position = this.first[s]!; position < this.end[s]!; position++)
-        sets.add(s, this.broker[position]!);
-      for (let position = other.first[s]!; position < other.end[s]!; position++)
-        if (!this.has(s, other.broker[position]!)) sets.add(s, other.broker[position]!);
+  /**
+   * Returns, for each shard, the union of this list and the other list. The lists that grow move to the end
+   * of the array, so the other lists can be copied as one block.
+   *
+   * @param growing - the shards whose other list has a broker that this list lacks
+   */
+  union(other: Sets, growing: readonly number[]): Lists {
+    const space = growing.reduce((sum, s) => sum + this.size(s) + other.size(s), 0);
+    const sets = new Sets(this.first.slice(), this.end.slice(), new Int32Array(this.broker.length + space));
+    sets.broker.set(this.broker);
+    let next = this.broker.length;
+    for (const s of growing) {
+      sets.first[s] = next;
+      sets.set(s, this.of(s).concat(other.without(s, this)));
+      next = sets.end[s]!;
     }
     return sets;
   }
@@ -104,6 +112,14 @@ export class Sets {
     if (position === NONE) return;
     this.broker[position] = this.broker[this.first[s]!]!;
     this.broker[this.first[s]!] = b;
+  }
+
+  /** Returns the brokers that are in this list of the shard, but not in the other list. */
+  without(s: number, other: Sets): number[] {
+    const list = [];
+    for (let position = this.first[s]!; position < this.end[s]!; position++)
+      if (!other.has(s, this.broker[position]!)) list.push(this.broker[position]!);
+    return list;
   }
 
   /** Counts the brokers that are in this list of the shard, but not in the other list. */

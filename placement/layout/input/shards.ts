@@ -70,13 +70,9 @@ export class Shards {
     )
       number += unit * digit;
     if (slash === shard.length - 1 || shard[slash] !== '/') return NONE;
-    // The rows of a resource mostly come together, so try the last resource first. Slicing the key out of
-    // every name would take longer than the rest of reading the row.
-    const last = this.resourceKeys[this.#lastResource];
-    const r =
-      last?.length === slash && shard.startsWith(last)
-        ? this.#lastResource
-        : this.#index.get(shard.slice(0, slash));
+    // The rows of a resource mostly come together, so try the last resource first. That saves hashing the key.
+    const key = shard.slice(0, slash);
+    const r = key === this.resourceKeys[this.#lastResource] ? this.#lastResource : this.#index.get(key);
     if (r === undefined) return NONE;
     this.#lastResource = r;
     return number < this.resources[r]!.shards ? this.first[r]! + number : NONE;

@@ -18,9 +18,7 @@ export interface CopyMove {
 export function couldStay(cluster: LayoutInput, copies: Sets, s: number): number[] {
   const today = cluster.copies;
   const { live } = cluster.pool(s);
-  return today
-    .of(s)
-    .filter((b) => live[b] === 1 && !copies.has(s, b) && !cluster.stale.has(today.positionOf(s, b)));
+  return today.without(s, copies).filter((b) => live[b] === 1 && !cluster.stale.has(today.positionOf(s, b)));
 }
 
 /** Returns the layout without its optional copies, and the moves that would make them. Leaders are not changed. */

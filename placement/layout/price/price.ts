@@ -58,7 +58,7 @@ function priceByCause(cluster: LayoutInput, targets: Targets, { copies, touched 
     };
     const staying = couldStay(cluster, copies, s).length;
     const optional = Math.min(made, staying);
-    const drained = today.of(s).filter((b) => cluster.pool(s).isDraining(b) && !copies.has(s, b));
+    const drained = today.without(s, copies).filter((b) => cluster.pool(s).isDraining(b));
     const drain = Math.min(made - optional, drained.length);
     const rule = targets.zones[shards.resourceOf[s]!]!;
     const mended = spread.read(today, s).tooMany(rule) - spread.read(copies, s).tooMany(rule);

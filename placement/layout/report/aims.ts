@@ -150,7 +150,7 @@ function explainAim(
 ): Reason {
   const brokers = cluster.pool(s);
   const today = cluster.copies;
-  const leaving = today.of(s).filter((b) => !copies.has(s, b));
+  const leaving = today.without(s, copies);
   const handsOver = leader[s] !== firstLeader[s];
   const givers = handsOver ? [...leaving, firstLeader[s]!] : leaving;
   if (

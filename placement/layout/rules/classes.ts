@@ -155,16 +155,30 @@ function createFamily({ takes, groupOf, rank }: BrokerTable): Family {
  * Returns the shards that have no class or differ from the current placement, in ascending order. No rule
  * needs to read the other shards.
  */
-export function touchedShards(today: Places, { classOf }: Classes, { leader, copies }: Places): number[] {
-  const touched: number[] = [];
-  const { first, end, broker } = copies;
-  const { end: endToday, broker: brokerToday } = today.copies;
-  const leaderToday = today.leader;
-  for (let s = 0; s < classOf.length; s++) {
-    let differs = (leader[s]! ^ leaderToday[s]!) | (end[s]! ^ endToday[s]!);
-    for (let position = first[s]!; position < end[s]!; position++)
-      differs |= broker[position]! ^ brokerToday[position]!;
-    if (differs !== 0 || classOf[s] === NONE) touched.push(s);
-  }
-  return touched;
+export function touchedShards(
+  today: Places,
+  { classless }: Classes,
+  { leader, copies }: Places,
+): readonly number[] {
+  if (leader === today.leader && copies === today.copies) return classless;
+  const { shardOf } = copies;
+  const isTouched = new Int32Array(leader.length);
+  const touch = (s: number): void => void (isTouched[s] = 1);
+  classless.forEach(touch);
+  differences(leader, today.leader).forEach(touch);
+  differences(copies.end, today.copies.end).forEach(touch);
+  differences(copies.broker, today.copies.broker).forEach((position) => touch(shardOf[position]!));
+  return differences(isTouched, new Int32Array(leader.length));
+}
+
+/** Returns the shards whose given leader is not today's, in ascending order. */
+export function changedLeaders(today: Places, leader: Int32Array): number[] {
+  return differences(leader, today.leader);
+}
+
+/** Returns the indices at which two arrays of equal length differ. */
+function differences(a: Int32Array, b: Int32Array): number[] {
+  const indices: number[] = [];
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) indices.push(i);
+  return indices;
 }

@@ -6,9 +6,8 @@ import { VACANT, type BrokerTable } from '../input/brokers.ts';
 import { IDLE, type LayoutInput } from '../input/input.ts';
 import { isLess, type FlowProblem, type ShardCosts } from '../flow/problem.ts';
 import { solve } from '../flow/solve.ts';
-import { NONE, Sets } from '../input/sets.ts';
-import { squaredStep, type Shares } from '../input/shares.ts';
-import { leadersHaveCopies } from './objective.ts';
+import { NONE, Sets, type Lists } from '../input/sets.ts';
+import { changedLeaders } from './classes.ts';
 import { memoized, type Targets } from './targets.ts';
 import {
   classesFor,
@@ -162,11 +161,17 @@ export function balanceCopies(
   });
   if (targets.regainsZones) dissolveClasses(classOf, costs);
   const common = commonProblem(cluster, targets, targets.copies, minor);
-  const knowsMore = fewest && !leadersHaveCopies(cluster, { leader: preferred, copies: cluster.copies });
-  const known = knowsMore ? cluster.copies.union(Sets.ofOne(preferred)) : cluster.copies;
-  const totalStep = (b: number, count: number): number =>
-    common.totalStep(b, count) + prices[common.groupOf[b]!]!;
-  solve({ ...common, known, positions, pinned, classOf, costs, cellStep, totalStep });
+  const known = fewest ? withLeaders(cluster, preferred) : cluster.copies;
+  solve({ ...common, known, positions, pinned, classOf, costs, cellCost: 'squared', groupPrices: prices });
+}
+
+/** Returns today's copies, and beside them each of the given leaders that has no copy yet. */
+function withLeaders(cluster: LayoutInput, leader: Int32Array): Lists {
+  const { copies } = cluster;
+  const lacking = changedLeaders(cluster, leader).filter(
+    (s) => leader[s] !== NONE && !copies.has(s, leader[s]!),
+  );
+  return lacking.length === 0 ? copies : copies.union(Sets.ofOne(leader), lacking);
 }
 
 /**
@@ -192,10 +197,6 @@ function chooseMinorCosts(
     0,
   );
   return minorFor(cluster, positions, fewest === true ? 'copiesFirst' : 'movesFirst', tradesZones);
-}
-
-function cellStep(shares: Shares, b: number, count: number): number {
-  return MAJOR.resourceShare * squaredStep(shares, b, count);
 }
 
 /** Tie-breaks between sets of copies that need equally many copies made, in units of `Minor.preference`. */
@@ -323,8 +324,10 @@ class CopyCosts implements ShardCosts {
     if (from === to) return to === VACANT ? Infinity : 0;
     const { inGroup, doubled } = this.#spread;
     const change = this.#doubling(from, to);
-    const span = change === 0 ? 0 : change * this.#doublingStep(Math.min(doubled, doubled + change));
-    return span + this.#groupStep(to, inGroup[to]!) - this.#groupStep(from, inGroup[from]! - 1);
+    const limits = this.#groupStep(to, inGroup[to]!) - this.#groupStep(from, inGroup[from]! - 1);
+    if (change === 0) return limits;
+    const span = this.#doublingStep(Math.min(doubled, doubled + change));
+    return change > 0 ? limits + span : limits - span;
   }
 
   shiftMinor(from: number, to: number): number {

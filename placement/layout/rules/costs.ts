@@ -3,9 +3,8 @@
 // Example: a copy costs 2^23 and a hand-over 2^9, so a flow takes a long chain of hand-overs rather than one
 // more copy.
 import type { LayoutInput } from '../input/input.ts';
-import type { FlowProblem } from '../flow/problem.ts';
+import type { FlowTerms } from '../flow/problem.ts';
 import { NONE } from '../input/sets.ts';
-import { squaredStep } from '../input/shares.ts';
 import type { RoleShares, Targets } from './targets.ts';
 
 /**
@@ -151,7 +150,7 @@ export function commonProblem(
   { cap, hardCap, capYieldsToZones }: Targets,
   { shares, totals }: RoleShares,
   { totalShare }: Minor,
-): Omit<FlowProblem, 'positions' | 'pinned' | 'classOf' | 'costs' | 'cellStep'> {
+): Omit<FlowTerms, 'positions' | 'pinned' | 'classOf' | 'costs' | 'cellCost'> {
   const overCap = capYieldsToZones ? MAJOR.zoneLostStrictly : MAJOR.overCap;
   return {
     firstShard: cluster.shards.first,
@@ -165,7 +164,6 @@ export function commonProblem(
     cellUnit: MAJOR.resourceShare,
     totalUnit: totalShare,
     score: (s, b) => cluster.score(s, b),
-    capStep: (b, count) => (count >= hardCap[b]! ? MAJOR.overHardCap : count >= cap[b]! ? overCap : 0),
-    totalStep: (b, count) => totalShare * squaredStep(totals, b, count),
+    caps: { cap, overCap, hardCap, overHardCap: MAJOR.overHardCap },
   };
 }

@@ -118,6 +118,17 @@ export class Draft implements Places {
     return Number(today.has(s, this.copies.broker[position]!)) - Number(today.has(s, to));
   }
 
+  /** Returns how `copiesPerResource` changes if the position goes to the broker. */
+  imbalanceAdded(position: number, to: number): number {
+    const r = this.cluster.shards.resourceOf[this.shardOf[position]!]!;
+    const from = this.copies.broker[position]!;
+    const shares = this.targets.copies.shares[r]!;
+    return (
+      squaredStep(shares, to, this.#copied.inResource(r, to)) -
+      squaredStep(shares, from, this.#copied.inResource(r, from) - 1)
+    );
+  }
+
   /**
    * Moves a copy between two live brokers. If that copy is the leader's, the caller must also move the
    * leadership.
@@ -129,12 +140,9 @@ export class Draft implements Places {
     const from = this.copies.broker[position]!;
     const counts = this.#copied;
     const added = this.copiesAdded(position, to);
-    const shares = targets.copies.shares[r]!;
     change.copies += added;
     change.bytes += added * cluster.shards.sizes[s]!;
-    change.copiesPerResource +=
-      squaredStep(shares, to, counts.inResource(r, to)) -
-      squaredStep(shares, from, counts.inResource(r, from) - 1);
+    change.copiesPerResource += this.imbalanceAdded(position, to);
     change.copyTotals += totalsChange(targets.copies.totals, counts, from, to);
     const changesZone = cluster.brokers.groupOf[from] !== cluster.brokers.groupOf[to];
     if (changesZone) this.#countZones(s, -1);

@@ -4,12 +4,11 @@
 // possible a shard of which that broker has a copy.
 import { VACANT, type BrokerTable } from '../input/brokers.ts';
 import { EMPTY, IDLE, LEADERLESS, LED, type LayoutInput } from '../input/input.ts';
-import type { FlowProblem, ShardCosts } from '../flow/problem.ts';
+import type { FlowTerms, ShardCosts } from '../flow/problem.ts';
 import { solve } from '../flow/solve.ts';
 import { touchedShards } from './classes.ts';
 import { balancePromotions } from './promotions.ts';
 import { NONE, Sets } from '../input/sets.ts';
-import { leaderStep, type Shares } from '../input/shares.ts';
 import type { Targets } from './targets.ts';
 import { classesFor, commonProblem, copyCost, MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
 import { Spread } from './zones.ts';
@@ -90,7 +89,7 @@ export function chooseLeaders(
       : touchedShards(cluster, targets, { leader: cluster.leader, copies: planned.copies });
   if (given !== NO_PENALTY || cluster.keepsLeaders) classOf.fill(NONE);
   else for (const s of touched) classOf[s] = NONE;
-  const start = allowedLeaders(cluster.leader, classOf, penalty);
+  const start = penalty === NO_PENALTY ? cluster.leader : allowedLeaders(cluster.leader, classOf, penalty);
   const problem = leaderProblem(
     cluster,
     targets,
@@ -123,12 +122,12 @@ function arcsTo(
   { copies, state }: LayoutInput,
   planned: Planned,
   touched: readonly number[],
-): Pick<FlowProblem, 'known' | 'hasRareArc'> {
+): Pick<FlowTerms, 'known' | 'hasRareArc'> {
   const copied = touched.filter((s) => planned.copies.beyond(s, copies) > 0);
   const hasRareArc = new Uint8Array(state.length);
   for (const s of copied) hasRareArc[s] = 1;
   const areRare = copied.length <= RARE_PART * state.length;
-  return { known: copies.union(planned.copies), ...(areRare && { hasRareArc }) };
+  return { known: copies.union(planned.copies, copied), ...(areRare && { hasRareArc }) };
 }
 
 /**
@@ -185,7 +184,7 @@ export function fewestLeaderMoves(cluster: LayoutInput, targets: Targets, start:
   }));
   const known = new Sets(problem.positions.first);
   start.forEach((b, s) => b !== NONE && cluster.pool(s).live[b] === 1 && known.add(s, b));
-  solve({ ...problem, known, capStep: () => 0 });
+  solve({ ...problem, known, caps: null });
   return start.reduce((sum, _, s) => sum + problem.positions.beyond(s, known), 0);
 }
 
@@ -194,7 +193,7 @@ function leaderProblem(
   targets: Targets,
   { start, minor, classOf }: { start: Int32Array; minor: Minor; classOf: Int32Array },
   costsOf: (positions: Sets) => ShardCosts,
-): FlowProblem {
+): FlowTerms {
   const { shards, brokers } = cluster;
   const positions = startingPositions(cluster, start, classOf);
   const common = commonProblem(cluster, targets, targets.leaders, minor);
@@ -210,23 +209,18 @@ function leaderProblem(
     pinned: new Uint8Array(shards.count),
     classOf,
     costs: costsOf(positions),
-    cellStep,
+    cellCost: 'leader',
   };
 }
 
 /** Returns where each leadership starts in the flow. Promotions and placements start vacant, so that the solver deals them out. */
 function startingPositions(cluster: LayoutInput, start: Int32Array, classOf: Int32Array): Sets {
   const leaders = start.slice();
-  for (let s = 0; s < leaders.length; s++) {
-    if (classOf[s] !== NONE) continue;
+  for (let s = classOf.indexOf(NONE); s >= 0; s = classOf.indexOf(NONE, s + 1)) {
     if (cluster.state[s] === IDLE) leaders[s] = NONE;
     else if (start[s] === NONE || cluster.pool(s).live[start[s]!] === 0) leaders[s] = cluster.brokers.nowhere;
   }
   return Sets.ofOne(leaders);
-}
-
-function cellStep(shares: Shares, b: number, count: number): number {
-  return MAJOR.resourceShare * leaderStep(shares, b, count);
 }
 
 /**

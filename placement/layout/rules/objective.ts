@@ -4,7 +4,7 @@ import { objectiveList, type Objective } from '../../model/index.ts';
 import { EMPTY, IDLE, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places, type Sets } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
-import { touchedShards } from './classes.ts';
+import { changedLeaders, touchedShards } from './classes.ts';
 import type { Targets } from './targets.ts';
 import { Spread } from './zones.ts';
 
@@ -180,11 +180,7 @@ export function compareObjectives(a: readonly number[], b: readonly number[]): n
 
 /** Counts the hand-overs of a layout. Promotions and placements are not hand-overs. */
 export function leadersMoved(cluster: LayoutInput, { leader }: Places): number {
-  let moved = 0;
-  const today = cluster.leader;
-  for (let s = 0; s < leader.length; s++)
-    if (leader[s] !== today[s] && !staysWith(cluster, s, leader[s]!)) moved++;
-  return moved;
+  return changedLeaders(cluster, leader).filter((s) => !staysWith(cluster, s, leader[s]!)).length;
 }
 
 /** Whether the broker can lead the shard without a hand-over. */

@@ -53,7 +53,7 @@ export function spreadNewShards(cluster: LayoutInput, targets: Targets, places: 
     copies.size(s) * spread.violations(targets.zones[shards.resourceOf[s]!]!);
   const crowding = (s: number): number => spread.read(copies, s).crowding;
   const put = (s: number, position: number, b: number): number => {
-    const change = pairs.move(s, position, b);
+    const change = pairs.move(s, position, copies.broker[position]!, b);
     copies.broker[position] = b;
     return change;
   };
@@ -89,24 +89,7 @@ export const evenPairs: Stage = (cluster, targets, given) => {
   if (copiedIn(given.places).length === 0 || !new Pairs(cluster, given.places).hasTies()) return given;
   const draft = new Exchanges(cluster, targets, given.places);
   const pairs = new Pairs(cluster, draft);
-  const { copies, leader, shardOf, change } = draft;
-  const move = (position: number, to: number): number => {
-    const gain = -pairs.move(shardOf[position]!, position, to);
-    draft.move(position, to);
-    return gain;
-  };
-  const exchange = (position: number, other: number, b: number): boolean => {
-    const a = copies.broker[position]!;
-    if (copies.broker[other] !== b || leader[shardOf[other]!] === b) return false;
-    if (!draft.mayMove(position, b) || !draft.mayMove(other, a)) return false;
-    if (draft.copiesAdded(position, b) + draft.copiesAdded(other, a) > 0) return false;
-    const gain = move(position, b) + move(other, a);
-    if (gain > 0 && change.copies <= 0 && draft.keepsCopyParts() && draft.fits(a) && draft.fits(b))
-      return true;
-    move(other, b);
-    move(position, a);
-    return false;
-  };
+  const { copies, leader } = draft;
   let exchanged = 0;
   for (let round = 0; round < MOST.rounds && pairs.hasTies(); round++) {
     const before = exchanged;
@@ -120,7 +103,8 @@ export const evenPairs: Stage = (cluster, targets, given) => {
         const others = [0, 1, 2].map((i) => open[scoreOf(position, 3 * round + i) % open.length]!);
         for (const b of [...today.of(s), ...others].filter((each) => draft.mayMove(position, each))) {
           (today.has(s, b) ? all : moving).sample(b, s, MOST.partners, (other) => {
-            if (copies.broker[position] === a && exchange(position, other, b)) exchanged++;
+            const areInPlace = copies.broker[position] === a && copies.broker[other] === b;
+            if (areInPlace && tryExchange(draft, pairs, position, other)) exchanged++;
           });
         }
       }
@@ -129,6 +113,35 @@ export const evenPairs: Stage = (cluster, targets, given) => {
   }
   return exchanged === 0 ? given : withOtherCopies(given, { leader, copies });
 };
+
+/**
+ * Exchanges the brokers of two positions, if that spreads the pairs and makes nothing else worse. Returns
+ * whether it did. Most exchanges fail, so every check that needs no move comes first.
+ */
+function tryExchange(draft: Exchanges, pairs: Pairs, position: number, other: number): boolean {
+  const { cluster, copies, leader, shardOf, change } = draft;
+  const s = shardOf[position]!;
+  const t = shardOf[other]!;
+  const a = copies.broker[position]!;
+  const b = copies.broker[other]!;
+  if (leader[t] === b || draft.copiesAdded(position, b) + draft.copiesAdded(other, a) > 0) return false;
+  if (cluster.shards.resourceOf[s] !== cluster.shards.resourceOf[t]) {
+    const imbalance = draft.imbalanceAdded(position, b) + draft.imbalanceAdded(other, a);
+    if (change.copiesPerResource + imbalance > 0) return false;
+  }
+  if (!draft.mayMove(position, b) || !draft.mayMove(other, a)) return false;
+  if (pairs.changeOfExchange(s, t, a, b) >= 0) return false;
+  draft.move(position, b);
+  draft.move(other, a);
+  if (change.copies <= 0 && draft.keepsCopyParts() && draft.fits(a) && draft.fits(b)) {
+    pairs.move(s, position, a, b);
+    pairs.move(t, other, b, a);
+    return true;
+  }
+  draft.move(other, b);
+  draft.move(position, a);
+  return false;
+}
 
 /**
  * Counts, for each pair of brokers, the shards that both have a copy of, and the shards that one leads and
@@ -169,13 +182,38 @@ class Pairs {
   }
 
   /**
-   * Updates the counts for the move of a follower's position to `to`. Call it before the position moves.
-   * Returns the change in the sum of all squared counts.
+   * Updates the counts for the move of a follower's position from one broker to another. Returns the change in
+   * the sum of all squared counts.
    */
-  move(s: number, position: number, to: number): number {
-    return (
-      this.#count(s, position, this.#places.copies.broker[position]!, -1) + this.#count(s, position, to, 1)
-    );
+  move(s: number, position: number, from: number, to: number): number {
+    return this.#count(s, position, from, -1) + this.#count(s, position, to, 1);
+  }
+
+  /**
+   * Returns how the sum of all squared counts would change if shard `s` gave its follower `a` to shard `t`, in
+   * exchange for the follower `b`. Neither shard may have both brokers.
+   */
+  changeOfExchange(s: number, t: number, a: number, b: number): number {
+    return this.#changeOfHalf(s, t, a, b) + this.#changeOfHalf(t, s, b, a);
+  }
+
+  /**
+   * Returns the part of an exchange in which `s` replaces `from` by `to`. With a broker that `other` has too,
+   * the two halves cancel out.
+   */
+  #changeOfHalf(s: number, other: number, from: number, to: number): number {
+    const { copies, leader } = this.#places;
+    let change = leader[s] === leader[other] ? 0 : this.#changeInRow(this.#follows, leader[s]!, from, to);
+    for (let position = copies.first[s]!; position < copies.end[s]!; position++) {
+      const b = copies.broker[position]!;
+      if (b !== from && !copies.has(other, b)) change += this.#changeInRow(this.#shared, b, from, to);
+    }
+    return change;
+  }
+
+  /** Returns how the sum of squares changes if the count of `b` and `from` falls by one, and that of `b` and `to` rises. */
+  #changeInRow(counts: Int32Array, b: number, from: number, to: number): number {
+    return 2 * (counts[b * this.#width + to]! - counts[b * this.#width + from]! + 1);
   }
 
   hasTies(): boolean {

@@ -7,7 +7,7 @@ import type { LayoutInput } from '../input/input.ts';
 import type { FlowProblem } from '../flow/problem.ts';
 import { solve } from '../flow/solve.ts';
 import { NONE, Sets } from '../input/sets.ts';
-import { NO_CAP, rounded, squaredStep, type Shares } from '../input/shares.ts';
+import { NO_CAP, rounded, type Shares } from '../input/shares.ts';
 import { MAJOR, minorFor, scoreCost, type Minor } from './costs.ts';
 
 /** This flow ignores zones, so it has only two groups: all real brokers, and `nowhere`. */
@@ -51,9 +51,8 @@ export function balancePromotions(cluster: LayoutInput, leader: Int32Array, choi
     cellUnit: MAJOR.resourceShare,
     totalUnit: totalShare,
     score: (s, b) => cluster.score(s, b),
-    cellStep: (own, b, count) => MAJOR.resourceShare * squaredStep(own, b, count),
-    capStep: () => 0,
-    totalStep: (b, count) => totalShare * squaredStep(totals, b, count),
+    cellCost: 'squared',
+    caps: null,
   });
   for (const s of choices.keys()) leader[s] = positions.broker[s]!;
 }

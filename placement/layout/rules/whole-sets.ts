@@ -58,26 +58,32 @@ function wholeSet(
   const factor = shards.resource(s).replicationFactor;
   const today = copies.of(s);
   const wanted = planned.copies.of(s).filter((b) => b !== brokers.nowhere);
-  const inOrder = [
-    wanted.filter((b) => today.includes(b)),
-    today.filter((b) => !movesForBalance && brokers.live[b] === 1 && !stale.has(copies.positionOf(s, b))),
-    today.filter((b) => awaited[b] === 1 && today.length <= factor),
-    wanted,
-    today.filter((b) => brokers.isDraining(b)),
-    today.filter((b) => brokers.serving[b] === 0),
-  ];
   const set = [planned.leader[s]!];
-  const crowding = (b: number): number =>
-    set.filter((other) => brokers.zone[other] === brokers.zone[b]).length;
-  for (const candidates of inOrder) {
-    const left = candidates.filter((b) => !set.includes(b));
-    while (left.length > 0 && set.length < factor)
-      set.push(left.sort((a, b) => crowding(a) - crowding(b)).shift()!);
+  const fill = (candidates: readonly number[]): void => fillByZone(set, factor, candidates, brokers.zone);
+  fill(wanted.filter((b) => copies.has(s, b)));
+  if (!movesForBalance)
+    fill(today.filter((b) => brokers.live[b] === 1 && !stale.has(copies.positionOf(s, b))));
+  if (today.length <= factor) fill(today.filter((b) => awaited[b] === 1));
+  fill(wanted);
+  if (set.length < factor) {
+    fill(today.filter((b) => brokers.isDraining(b)));
+    fill(today.filter((b) => brokers.serving[b] === 0));
   }
+  if (movesForBalance || today.includes(set[0]!)) return set;
   // The copy of a new leader displaces an awaited copy. If the shard would lose a zone by that, use the
   // flow's copies instead.
   const span = (list: number[]): number => new Set(list.map((b) => brokers.zone[b])).size;
-  const narrows =
-    !movesForBalance && !today.includes(set[0]!) && span(set) < Math.min(span(today), span(wanted));
+  const narrows = span(set) < Math.min(span(today), span(wanted));
   return narrows && wanted.length === factor && wanted.includes(set[0]!) ? wanted : set;
+}
+
+/** Adds candidates to `set` until it has `size` brokers, each time from the zone that the set uses least. */
+function fillByZone(set: number[], size: number, candidates: readonly number[], zone: Int32Array): void {
+  if (set.length >= size || candidates.length === 0) return;
+  const left = candidates.filter((b) => !set.includes(b));
+  const crowding = (b: number): number => set.filter((other) => zone[other] === zone[b]).length;
+  while (left.length > 0 && set.length < size) {
+    if (left.length > 1) left.sort((a, b) => crowding(a) - crowding(b));
+    set.push(left.shift()!);
+  }
 }

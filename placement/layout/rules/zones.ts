@@ -135,7 +135,9 @@ export class Spread {
     for (let position = sets.first[s]!; position < sets.end[s]!; position++) {
       const group = groupOf[sets.broker[position]!]!;
       this.live += live[sets.broker[position]!]!;
-      if (group !== SOLO && this.inGroup[group]!++ > 0 && group !== VACANT) this.doubled++;
+      if (group === SOLO) continue;
+      const earlier = this.inGroup[group]!++;
+      this.doubled += group !== VACANT && earlier > 0 ? 1 : 0;
     }
     return this;
   }

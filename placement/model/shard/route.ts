@@ -67,14 +67,24 @@ export function planRoute(row: Assignment, brokers: BrokerTable, rules: Ruled): 
   const { aim } = row;
   if (aim === undefined) return [];
   const today = row.move === null ? row : afterMove(row);
-  const legs = exchanges(row, today, aim, brokers, rules).map(([from, to]): Leg => {
+  const legs = Array.from(exchanges(row, today, aim, brokers, rules), ([from, to]): Leg => {
     const reason =
       to === null ? 'surplus' : copyReason(aim, from === null ? undefined : brokers.get(from), rules);
     return { role: 'follower', from, to, drops: from, reason, adds: to !== null };
   });
+  if (today.leader === aim.leader) return legs;
+  const reason = handOverReason(aim, brokers.get(today.leader), rules);
+  return withHandOver(legs, reason, { row, today, aim }, brokers);
+}
+
+/** Adds the hand-over to the moves of a shard's copies. */
+function withHandOver(
+  legs: readonly Leg[],
+  reason: Reason,
+  { row, today, aim }: { row: Assignment; today: Omit<Aim, 'reason'>; aim: Aim },
+  brokers: BrokerTable,
+): Leg[] {
   const { leader } = today;
-  if (leader === aim.leader) return legs;
-  const reason = handOverReason(aim, brokers.get(leader), rules);
   const handOver: Leg = { role: 'leader', from: leader, to: aim.leader, drops: null, reason, adds: false };
 
   // As a rule, one move both copies the shard to its new leader and hands it over. There are two exceptions.
