@@ -290,7 +290,7 @@ export class Paths {
   /** Whether the current position may have a tight arc to a broker of the group that its shard does not know. */
   #mayEnter(group: number): boolean {
     const least = this.#offers.least[group]!;
-    if (!this.#followsBrokers) return least < Infinity;
+    if (!this.#followsBrokers) return least <= this.#potentials.highestMinor[group]!;
     return this.#potentials.broker.highest.compare(group, this.#offers.major[group]!, least) >= 0;
   }
 

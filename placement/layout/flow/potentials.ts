@@ -19,6 +19,8 @@ export class Potentials {
    * to its broker counts as tight.
    */
   readonly cell: CostTable;
+  /** For each group, the highest minor potential of its brokers and their cells, while the totals are balanced. */
+  readonly highestMinor: Float64Array;
   /** For each resource, 1 if the resource is flat. */
   readonly #flat: Uint8Array;
   readonly #mayBeUnbalanced: Uint8Array;
@@ -58,6 +60,7 @@ export class Potentials {
     this.#offers = new Offers(problem);
     this.bounds = new Bounds(problem);
     this.broker = new PotentialTable(problem);
+    this.highestMinor = new Float64Array(problem.groups.length);
     this.cell = new CostTable(cellOf.length);
     this.#flat = new Uint8Array(problem.shares.length);
     this.#mayBeUnbalanced = this.#flat.slice();
@@ -74,14 +77,36 @@ export class Potentials {
    * in `broker`.
    */
   compute(): void {
-    const { alone, width } = this.#network;
-    const resources = this.#flat.length;
+    const { alone } = this.#network;
     this.tree = [];
-    if (alone !== NONE) {
+    if (alone === NONE) {
+      this.#relaxAllResources();
+      this.#findHighestMinors();
+    } else {
       this.#relaxResource(alone);
       this.broker.survey();
-      return;
     }
+  }
+
+  #findHighestMinors(): void {
+    const { problem, brokerOf, cellsOfResource: cells } = this.#network;
+    const highest = this.highestMinor.fill(-Infinity);
+    const include = (minor: number, b: number): void => {
+      const group = problem.groupOf[b]!;
+      highest[group] = Math.max(highest[group]!, minor);
+    };
+    this.broker.minor.forEach(include);
+    for (let r = 0; r < this.#flat.length; r++) {
+      if (this.#flat[r] === 1) continue;
+      for (let left = cells.size[r]!, cell = cells.head(r); left > 0; left--, cell = cells.after(cell))
+        include(this.cell.minor[cell]!, brokerOf[cell]!);
+    }
+  }
+
+  /** Relaxes one resource after the other, until none of them lowers a broker's potential. */
+  #relaxAllResources(): void {
+    const { width } = this.#network;
+    const resources = this.#flat.length;
     this.#survey([...this.#network.total.keys()]);
     for (let i = 0, unchanged = 0; unchanged < resources; i++, unchanged++) {
       if (i > resources * (width + 1)) throw new Error('the flow has a negative cycle');

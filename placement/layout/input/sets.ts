@@ -114,6 +114,14 @@ export class Sets {
     this.broker[this.first[s]!] = b;
   }
 
+  /** Whether the shard has the same brokers at the same positions in a clone of these sets. */
+  isSame(s: number, clone: Sets): boolean {
+    const end = this.end[s]!;
+    let position = this.first[s]!;
+    while (position < end && this.broker[position] === clone.broker[position]) position++;
+    return position === end && end === clone.end[s];
+  }
+
   /** Returns the brokers that are in this list of the shard, but not in the other list. */
   without(s: number, other: Sets): number[] {
     const list = [];

@@ -5,7 +5,7 @@
 // class, and only those are read one by one.
 import { RANK, type BrokerTable } from '../input/brokers.ts';
 import { LED, type LayoutInput } from '../input/input.ts';
-import { NONE, type Places } from '../input/sets.ts';
+import { NONE, type Places, type Sets } from '../input/sets.ts';
 import { countZones, Spread, type ZoneLimits } from './zones.ts';
 
 /**
@@ -157,28 +157,31 @@ function createFamily({ takes, groupOf, rank }: BrokerTable): Family {
  */
 export function touchedShards(
   today: Places,
-  { classless }: Classes,
+  { classOf, classless }: Classes,
   { leader, copies }: Places,
 ): readonly number[] {
   if (leader === today.leader && copies === today.copies) return classless;
-  const { shardOf } = copies;
-  const isTouched = new Int32Array(leader.length);
-  const touch = (s: number): void => void (isTouched[s] = 1);
-  classless.forEach(touch);
-  differences(leader, today.leader).forEach(touch);
-  differences(copies.end, today.copies.end).forEach(touch);
-  differences(copies.broker, today.copies.broker).forEach((position) => touch(shardOf[position]!));
-  return differences(isTouched, new Int32Array(leader.length));
+  return listTouched(classOf, today.leader, today.copies, leader, copies);
+}
+
+/** The loop of `touchedShards`. It takes the arrays themselves, because `Places` come in many hidden classes. */
+function listTouched(
+  classOf: Int32Array,
+  leaderToday: Int32Array,
+  copiesToday: Sets,
+  leader: Int32Array,
+  copies: Sets,
+): number[] {
+  const touched: number[] = [];
+  for (let s = 0; s < classOf.length; s++)
+    if (classOf[s] === NONE || leader[s] !== leaderToday[s] || !copies.isSame(s, copiesToday))
+      touched.push(s);
+  return touched;
 }
 
 /** Returns the shards whose given leader is not today's, in ascending order. */
-export function changedLeaders(today: Places, leader: Int32Array): number[] {
-  return differences(leader, today.leader);
-}
-
-/** Returns the indices at which two arrays of equal length differ. */
-function differences(a: Int32Array, b: Int32Array): number[] {
-  const indices: number[] = [];
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) indices.push(i);
-  return indices;
+export function changedLeaders(today: Int32Array, leader: Int32Array): number[] {
+  const changed: number[] = [];
+  for (let s = 0; s < leader.length; s++) if (leader[s] !== today[s]) changed.push(s);
+  return changed;
 }

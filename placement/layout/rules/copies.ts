@@ -168,7 +168,7 @@ export function balanceCopies(
 /** Returns today's copies, and beside them each of the given leaders that has no copy yet. */
 function withLeaders(cluster: LayoutInput, leader: Int32Array): Lists {
   const { copies } = cluster;
-  const lacking = changedLeaders(cluster, leader).filter(
+  const lacking = changedLeaders(cluster.leader, leader).filter(
     (s) => leader[s] !== NONE && !copies.has(s, leader[s]!),
   );
   return lacking.length === 0 ? copies : copies.union(Sets.ofOne(leader), lacking);

@@ -180,7 +180,7 @@ export function compareObjectives(a: readonly number[], b: readonly number[]): n
 
 /** Counts the hand-overs of a layout. Promotions and placements are not hand-overs. */
 export function leadersMoved(cluster: LayoutInput, { leader }: Places): number {
-  return changedLeaders(cluster, leader).filter((s) => !staysWith(cluster, s, leader[s]!)).length;
+  return changedLeaders(cluster.leader, leader).filter((s) => !staysWith(cluster, s, leader[s]!)).length;
 }
 
 /** Whether the broker can lead the shard without a hand-over. */
