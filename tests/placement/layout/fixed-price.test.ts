@@ -1,6 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import type { PlacementSnapshot } from '../../../placement/index.ts';
 import { Network } from '../../../placement/layout/flow/network.ts';
+import { Paths } from '../../../placement/layout/flow/paths.ts';
 import { layout } from '../../../placement/layout/index.ts';
 import { Sets } from '../../../placement/layout/input/sets.ts';
 import { Spread } from '../../../placement/layout/rules/zones.ts';
@@ -57,4 +58,12 @@ it('the join of a worker visits a few shards for each that it moves', () => {
   const { end } = place(service);
   const joined = { ...end, brokers: [...end.brokers, broker('n')] };
   expect(shardsVisited(joined)).toBeLessThan(2 * layout(joined).aims.length);
+});
+
+it('a join in uneven zones searches for fewer paths than it moves shards', () => {
+  const wide = streams.slice(0, 30).map((stream) => ({ ...stream, shards: 50 }));
+  const { end } = place(cluster(racks('ABCAB'.repeat(10)), wide));
+  const searched = vi.spyOn(Paths.prototype, 'augment');
+  const { aims } = layout({ ...end, brokers: [...end.brokers, broker('n', { zone: 'A' })] });
+  expect(searched.mock.calls.length).toBeLessThan(aims.length);
 });
