@@ -15,6 +15,13 @@ export function shardKey(resource: { kind: ResourceKind; name: string }, number:
 
 /** Splits `stream:a/b/3` into the resource's key `stream:a/b` and the number 3. */
 export function splitShard(shard: string): { resource: string; number: number } {
-  const slash = shard.lastIndexOf('/');
+  const slash = lastSlash(shard);
   return { resource: shard.slice(0, slash), number: Number(shard.slice(slash + 1)) };
+}
+
+/** Like `lastIndexOf('/')`, which V8 does not inline. */
+export function lastSlash(shard: string): number {
+  let at = shard.length - 1;
+  while (at >= 0 && shard[at] !== '/') at--;
+  return at;
 }

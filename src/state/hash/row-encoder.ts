@@ -39,17 +39,22 @@ export class RowEncoder {
     else if (typeof value === 'boolean') this.#word(value ? 2 : 3, 1);
     else if (typeof value === 'number') this.#number(value);
     else if (typeof value === 'string') this.text(value);
-    else if (isList(value)) {
-      this.openList(value.length);
-      for (const item of value) this.value(item);
-    } else {
-      this.openMap();
-      for (const key in value) {
-        this.text(key);
-        this.value(value[key] as Plain);
-      }
-      this.closeMap();
+    else if (isList(value)) this.#items(value);
+    else this.#map(value);
+  }
+
+  #map(map: Readonly<Record<string, Plain>>): void {
+    this.openMap();
+    for (const key in map) {
+      this.text(key);
+      this.value(map[key] as Plain);
     }
+    this.closeMap();
+  }
+
+  #items(items: readonly Plain[]): void {
+    this.openList(items.length);
+    for (let i = 0; i < items.length; i++) this.value(items[i] as Plain);
   }
 
   openList(length: number): void {

@@ -74,7 +74,7 @@ function passes({ type, allowed, item, columns }: Test, value: unknown): boolean
     case 'number':
       return isNumber(value);
     case 'list':
-      return Array.isArray(value) && item !== null && value.every((each) => passes(item, each));
+      return Array.isArray(value) && item !== null && allPass(item, value);
     case 'record':
       return isRow(columns, value);
     case 'map':
@@ -84,4 +84,9 @@ function passes({ type, allowed, item, columns }: Test, value: unknown): boolean
         isPlainMap(value) && Object.values(value).every((text) => text === null || typeof text === 'string')
       );
   }
+}
+
+function allPass(test: Test, values: readonly unknown[]): boolean {
+  for (let i = 0; i < values.length; i++) if (!passes(test, values[i])) return false;
+  return true;
 }

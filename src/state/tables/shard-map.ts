@@ -1,4 +1,5 @@
 import { resourceFields } from '../../../placement/model/index.ts';
+import { lastSlash } from '../../../placement/model/fields/names.ts';
 
 /** A read-only view of values by shard. */
 export interface ShardRows<Row> {
@@ -35,7 +36,7 @@ export class ShardMap<Value> implements ShardRows<Value> {
   }
 
   get(shard: string): Value | undefined {
-    const slash = slashOf(shard);
+    const slash = lastSlash(shard);
     const number = numberAfter(shard, slash);
     return this.#pages.get(this.#resourceOf(shard, slash))?.[number >> PAGE_BITS]?.[number & IN_PAGE];
   }
@@ -45,7 +46,7 @@ export class ShardMap<Value> implements ShardRows<Value> {
   }
 
   set(shard: string, value: Value): void {
-    const slash = slashOf(shard);
+    const slash = lastSlash(shard);
     const number = numberAfter(shard, slash);
     if (number < 0) throw new Error(`"${shard}" does not name a shard`);
     const resource = this.#resourceOf(shard, slash);
@@ -57,7 +58,7 @@ export class ShardMap<Value> implements ShardRows<Value> {
   }
 
   delete(shard: string): void {
-    const slash = slashOf(shard);
+    const slash = lastSlash(shard);
     const number = numberAfter(shard, slash);
     const resource = this.#resourceOf(shard, slash);
     const pages = this.#pages.get(resource);
@@ -99,16 +100,10 @@ export class ShardMap<Value> implements ShardRows<Value> {
    * string would have to be hashed again.
    */
   #resourceOf(shard: string, slash: number): string {
-    const isSame = slash === this.#lastResource.length && shard.startsWith(this.#lastResource);
-    return isSame ? this.#lastResource : (this.#lastResource = shard.slice(0, slash));
+    const resource = shard.slice(0, slash);
+    if (resource !== this.#lastResource) this.#lastResource = resource;
+    return this.#lastResource;
   }
-}
-
-/** Like `lastIndexOf('/')`, which V8 does not inline. */
-function slashOf(shard: string): number {
-  let at = shard.length - 1;
-  while (at >= 0 && shard[at] !== '/') at--;
-  return at;
 }
 
 function put<Value>(values: Sparse<Value>, at: number, value: Value): Value {
@@ -140,7 +135,8 @@ function overwritten<Value>(values: Sparse<Value> = [], written?: Sparse<Value |
 /** Returns the shard number after the slash, or -1 if the text there is not a valid one. */
 function numberAfter(shard: string, slash: number): number {
   const first = slash + 1;
-  if (slash < 0 || first === shard.length) return -1;
+  const digits = shard.length - first;
+  if (slash < 0 || digits === 0 || (digits > 1 && shard.charCodeAt(first) === ZERO)) return -1;
   let number = 0;
   for (let at = first; at < shard.length; at++) {
     const digit = shard.charCodeAt(at) - ZERO;
@@ -148,7 +144,7 @@ function numberAfter(shard: string, slash: number): number {
     number = number * 10 + digit;
     if (number >= SHARD_NUMBERS) return -1;
   }
-  return shard.charCodeAt(first) === ZERO && first + 1 < shard.length ? -1 : number;
+  return number;
 }
 
 const ZERO = '0'.charCodeAt(0);
