@@ -26,16 +26,15 @@ export function auditedRequest(method: string, params: unknown): string {
     if (json.length > Math.min(left, MAX_PARAM_CHARS)) json = '"[too long]"';
     else left -= json.length;
     if (key === 'requestId') requestId = json.startsWith('"') ? json : 'null';
-    else if (key !== 'deadlineMs') shown.push(`${JSON.stringify(key)}:${json}`);
+    else if (key !== 'deadlineMs') shown.push(`${quoted(key)}:${json}`);
   }
-  const name = JSON.stringify(method.slice(0, MAX_METHOD_CHARS));
+  const name = quoted(method.slice(0, MAX_METHOD_CHARS));
   return withoutSecrets(`"method":${name},"params":{${shown.join(',')}},"requestId":${requestId}`);
 }
 
 /** Returns the JSON of a value, with placeholders for the parts that are too long or nested too deeply. */
 function pruned(value: unknown, depth: number): string {
-  if (typeof value === 'string')
-    return value.length > MAX_PARAM_CHARS ? '"[too long]"' : JSON.stringify(value);
+  if (typeof value === 'string') return value.length > MAX_PARAM_CHARS ? '"[too long]"' : quoted(value);
   if (typeof value === 'number' || typeof value === 'boolean') return JSON.stringify(value);
   if (typeof value !== 'object' || value === null) return 'null';
   if (depth >= MAX_DEPTH || value instanceof Uint8Array) return '"[omitted]"';
@@ -44,7 +43,7 @@ function pruned(value: unknown, depth: number): string {
     return `[${value.map((item) => pruned(item, depth + 1)).join(',')}]`;
   }
   const pairs: string[] = [];
-  for (const [key, json] of serialiseFields(value, depth + 1)) pairs.push(`${JSON.stringify(key)}:${json}`);
+  for (const [key, json] of serialiseFields(value, depth + 1)) pairs.push(`${quoted(key)}:${json}`);
   return `{${pairs.join(',')}}`;
 }
 
@@ -63,4 +62,9 @@ function serialiseFields(from: object, depth: number): Map<string, string> {
   }
   if (keys.length > MAX_KEYS) fields.set('[more]', String(keys.length - MAX_KEYS));
   return fields;
+}
+
+/** Returns the JSON of a text. Most texts need no escape, and finding that out costs less than `JSON.stringify`. */
+function quoted(text: string): string {
+  return /[^ !#-[\]-~]/.test(text) ? JSON.stringify(text) : `"${text}"`;
 }

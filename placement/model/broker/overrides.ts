@@ -64,11 +64,7 @@ export function patchLabels(
   labels: Readonly<Record<string, string>>,
   patch: Readonly<Record<string, string | null>>,
 ): Record<string, string> {
-  const valueAt = (key: string): string | null | undefined =>
-    Object.hasOwn(patch, key) ? patch[key] : labels[key];
-  const added = Object.keys(patch).filter((key) => !Object.hasOwn(labels, key));
-  const keys = Object.keys(labels)
-    .concat(added)
-    .filter((key) => valueAt(key) !== null);
-  return mapOf(keys, valueAt) as Record<string, string>;
+  const patched = { ...labels, ...patch };
+  const keys = Object.keys(patched).filter((key) => patched[key] !== null);
+  return mapOf(keys, (key) => patched[key]!);
 }

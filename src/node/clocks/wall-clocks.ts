@@ -36,7 +36,7 @@ export class WallClocks {
     this.own = own;
     this.agreed = {
       now: () => own.now(),
-      wallNow: () => this.#agreedMs([...this.times().values()]),
+      wallNow: () => this.#agreedMs(this.#readAll()),
       setTimeout: (callback, delayMs) => own.setTimeout(callback, delayMs),
       clearTimeout: (timer) => own.clearTimeout(timer),
       defer: (callback) => own.defer(callback),
@@ -74,10 +74,16 @@ export class WallClocks {
 
   /** What each clock shows now, this node's own first. */
   times(): Map<string, number> {
+    const ids = [this.#self, ...this.#readings.keys()];
+    return new Map(this.#readAll().map((ms, i) => [ids[i]!, ms]));
+  }
+
+  /** Returns the values of `times`. Every write asks for them. */
+  #readAll(): number[] {
     const nowMs = this.own.now();
-    const times = new Map([[this.#self, this.own.wallNow()]]);
-    for (const [id, { wallMs, atMs }] of this.#readings) times.set(id, Math.round(wallMs + nowMs - atMs));
-    return times;
+    const all = [this.own.wallNow()];
+    for (const { wallMs, atMs } of this.#readings.values()) all.push(Math.round(wallMs + nowMs - atMs));
+    return all;
   }
 
   #agreedMs(all: readonly number[]): number {

@@ -31,6 +31,14 @@ it('audited parameters are bounded, and padding does not hide the target of a ca
   expect(JSON.stringify(auditedParams(wide)).length).toBeLessThan(5_000);
 });
 
+it('an audited method, key and value are escaped as JSON escapes them', () => {
+  for (const unit of [...Array(0x100).keys(), 0x2028, 0xd800]) {
+    const text = `a${String.fromCharCode(unit)}`;
+    const request = { method: text, params: { [text]: { [text]: text } }, requestId: null };
+    expect(`{${auditedRequest(text, request.params)}}`).toBe(JSON.stringify(request));
+  }
+});
+
 it('an audit log that cannot be written says so once, counts its losses and keeps its tail', async () => {
   const logged: string[] = [];
   const write = (): never => {
