@@ -160,6 +160,7 @@ try {
       `${changes.leaderChanges} leader changes (at least ${lowerBound.leaderChanges}), ${batches.length} batches, ` +
       `leader spread of the worst topic ${after.topicLeaderSpread}`,
   );
+  console.log(`peak memory: ${(process.resourceUsage().maxRSS / 1_024).toFixed(0)} MiB`);
 } finally {
   rmSync(directory, { recursive: true });
 }
