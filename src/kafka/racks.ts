@@ -56,7 +56,7 @@ export function computeRackLosses(
 
 /**
  * Computes what uneven racks cost these partitions under the policy.
- * @param measured The counts and the rack losses of the same partitions.
+ * `levels` and `rackLosses` must describe the same partitions.
  */
 export function computeRackTrade(
   partitions: readonly Partition[],

@@ -63,7 +63,10 @@ class Dealer {
     for (const b of this.total.keys()) this.#add(b, 0);
   }
 
-  /** Deals the shards of the next resource. Returns whether the resource is balanced afterwards. */
+  /**
+   * Deals the shards of one resource, and returns whether the resource is balanced afterwards. Call it once for
+   * every resource, in ascending order.
+   */
   dealResource(r: number): boolean {
     const { positions, firstShard, shares, classOf } = this.#problem;
     this.#shares = shares[r]!;

@@ -1,7 +1,7 @@
 import { CostTable, type FlowProblem } from './problem.ts';
 
 /**
- * What it costs to move one position into each group of brokers. Every part of the solver reads a position's
+ * What it costs to move one position into each group of brokers. Bounds, potentials and paths read a position's
  * arcs through this table. The move to a broker `b` costs the entry of its group, plus `ShardCosts.at(b)`.
  * A forbidden group has an infinite major cost, and its minor costs mean nothing.
  */

@@ -55,7 +55,9 @@ export class Paths {
   }
 
   /**
-   * Begins a phase, in which no node counts as a dead end yet. Call it whenever the potentials have changed.
+   * Begins a phase, in which no node counts as a dead end yet. Call it before using new potentials.
+   *
+   * @param takers - the brokers to which `moveDirectly` may move positions
    */
   beginPhase(takers: readonly number[]): void {
     this.#takers.set(takers);
@@ -104,7 +106,8 @@ export class Paths {
 
   /**
    * Whether some position of the resource that is being balanced alone has a tight arc to one of the takers.
-   * Without such an arc, every search would read the whole resource in vain.
+   * Without such an arc, every search would read the whole resource in vain. The given takers replace those
+   * of `beginPhase`, so call this after the phase's last `moveDirectly`.
    */
   hasArcTo(takers: readonly number[]): boolean {
     const { alone: r, problem } = this.#network;
@@ -243,7 +246,7 @@ export class Paths {
     const from = positions.broker[position]!;
     this.#followsBrokers = this.#potentials.followsBrokers(r);
     // A flat resource is not opened yet: most of its positions have no arc to try, and then its cells are not
-    // needed.
+    // needed. A resource that is balanced alone is open already.
     if (!this.#followsBrokers) network.open(r);
     costs.select(network.shardOf[position]!);
     this.#offers.read(from, this.#majorAt(from), this.#minorAt(from));

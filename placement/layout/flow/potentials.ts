@@ -19,7 +19,7 @@ export class Potentials {
    * to its broker counts as tight.
    */
   readonly cell: CostTable;
-  /** For each group, the highest minor potential of its brokers and their cells, while the totals are balanced. */
+  /** For each group, the highest minor potential of its brokers and their cells. Only a search over all resources has it. */
   readonly highestMinor: Float64Array;
   /** For each resource, 1 if the resource is flat. */
   readonly #flat: Uint8Array;
@@ -290,6 +290,7 @@ export class Potentials {
     for (let group = 0; group < groups.length; group++) {
       const major = offers.major[group]!;
       const least = offers.least[group]!;
+      // The infinite major cost of a forbidden group decides this comparison, whatever `least` is.
       const bound = table.highest.compare(group, major, least);
       if (bound < 0 || least === Infinity) continue;
       gain = Math.max(gain, 0);

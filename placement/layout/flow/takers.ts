@@ -41,11 +41,13 @@ export class Takers {
    * The cells of the shard's resource must have the potentials of their brokers.
    */
   mayBeReachedBy(s: number, from: number): boolean {
-    return this.#bounds.nonReplicaGain(this.#table, from, this.#bounds.rowOf(s)) >= 0 || this.#areKnownTo(s);
+    return (
+      this.#bounds.nonReplicaGain(this.#table, from, this.#bounds.rowOf(s)) >= 0 || this.#knowsFreeTaker(s)
+    );
   }
 
   /** Whether the shard knows a taker on which it has no position. */
-  #areKnownTo(s: number): boolean {
+  #knowsFreeTaker(s: number): boolean {
     const { first, end, broker } = this.#problem.known;
     for (let i = first[s]!; i < end[s]!; i++)
       if (this.#isTaker[broker[i]!] === 1 && isFree(this.#problem, s, broker[i]!)) return true;

@@ -7,7 +7,10 @@ export interface Places {
   readonly copies: Sets;
 }
 
-/** `Sets` that are only read shard by shard, so that their positions need not be in the order of the shards. */
+/**
+ * `Sets` that are only read shard by shard. The lists need not lie in the order of the shards, so `first[s + 1]`
+ * says nothing about shard `s`.
+ */
 export type Lists = Pick<Sets, 'first' | 'end' | 'broker' | 'size' | 'has' | 'beyond'>;
 
 /** Caches `Sets.shardOf`. The key is `Sets.first`, so that clones share one entry. */

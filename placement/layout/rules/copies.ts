@@ -165,7 +165,11 @@ export function balanceCopies(
   solve({ ...common, known, positions, pinned, classOf, costs, cellCost: 'squared', groupPrices: prices });
 }
 
-/** Returns today's copies, and beside them each of the given leaders that has no copy yet. */
+/**
+ * Returns today's copies, and beside them each loose leader that has no copy yet. Today's leaders all have one.
+ *
+ * @param leader - for each shard, its leader if that is loose, else NONE
+ */
 function withLeaders(cluster: LayoutInput, leader: Int32Array): Lists {
   const { copies } = cluster;
   const lacking = changedLeaders(cluster.leader, leader).filter(

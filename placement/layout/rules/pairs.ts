@@ -125,6 +125,7 @@ function tryExchange(draft: Exchanges, pairs: Pairs, position: number, other: nu
   const a = copies.broker[position]!;
   const b = copies.broker[other]!;
   if (leader[t] === b || draft.copiesAdded(position, b) + draft.copiesAdded(other, a) > 0) return false;
+  // Within one resource, the second move restores the counts that the first has changed.
   if (cluster.shards.resourceOf[s] !== cluster.shards.resourceOf[t]) {
     const imbalance = draft.imbalanceAdded(position, b) + draft.imbalanceAdded(other, a);
     if (change.copiesPerResource + imbalance > 0) return false;
