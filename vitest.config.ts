@@ -15,7 +15,7 @@ interface TestFile {
   readonly kind: 'unit' | 'cluster' | 'deploy';
   /** The file replaces a module or counts garbage, so it needs a process of its own. */
   readonly isIsolated: boolean;
-  /** With all its random runs the file keeps every core busy, which would starve other tests. */
+  /** The file keeps every core busy, so it would starve other tests, or they would starve it. */
   readonly runsAlone: boolean;
 }
 
@@ -97,14 +97,19 @@ const coverageSuite = (): object[] => [
   unitProject(({ tier }) => tier === 'quick' || tier === 'medium'),
 ];
 
-/** What `.ci/run` adds to the quick suite. With a tenth of the random runs, no file needs to run alone. */
+/** What `.ci/run` adds to the quick suite. With a tenth of the random runs, no scenario needs to run alone. */
 const commitSuite = (): object[] =>
   inTurn([
     { ...unitProject(isInCommitSuite), name: 'scenarios', ...PATIENT },
     {
       name: 'processes',
       ...PROCESSES,
-      include: filesWhere((file) => file.kind === 'cluster' && isInCommitSuite(file)),
+      include: filesWhere((file) => file.kind === 'cluster' && isInCommitSuite(file) && !file.runsAlone),
+    },
+    {
+      name: 'processes-alone',
+      ...ONE_AT_A_TIME,
+      include: filesWhere((file) => file.kind === 'cluster' && isInCommitSuite(file) && file.runsAlone),
     },
   ]);
 
