@@ -61,6 +61,7 @@ describe.each([
     const { files, settings, settingsBefore, partitions } = readFixture<KafkaFixture>(set, scene);
     const format = SETS_OF_NEWEST_FORMATS.includes(set) ? 2 : 1;
     expect(JSON.parse(files['throttles.json']!)).toMatchObject({ format });
+    expect('rate.json' in files).toBe(set === 'unreleased' || releasesFrom('0.6.0').includes(set));
     const kafka = new FakeKafka([1, 2, 3, 4], partitions);
     for (const stored of partitions)
       Object.assign(kafka.partition(stored.name), stored, { behind: new Map(stored.behind) });
