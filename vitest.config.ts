@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { parseCLI } from 'vitest/node';
+import { partOfFile } from './scripts/nightly-parts.ts';
 import { SlowestFiles } from './scripts/slowest-files.ts';
 
 /** The word before `.test.ts`. A file without such a word is quick. */
@@ -15,7 +16,7 @@ interface TestFile {
   readonly kind: 'unit' | 'cluster' | 'deploy';
   /** The file replaces a module or counts garbage, so it needs a process of its own. */
   readonly isIsolated: boolean;
-  /** The file keeps every core busy, so it would starve other tests, or they would starve it. */
+  /** With all its random runs the file keeps every core busy, which would starve other tests. */
   readonly runsAlone: boolean;
 }
 
@@ -31,9 +32,13 @@ function classify(path: string): TestFile {
   };
 }
 
+/** `scripts/nightly.ts` sets these: the part to run, and the file for its report. */
+const { TEST_PART: PART, TEST_REPORT: REPORT } = process.env;
+
 const FILES = readdirSync(join(import.meta.dirname, 'tests'), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.test.ts'))
-  .map((name) => classify(`tests/${name}`));
+  .map((name) => classify(`tests/${name}`))
+  .filter(({ path }) => PART === undefined || partOfFile(path) === PART);
 
 const filesWhere = (matches: (file: TestFile) => boolean): string[] =>
   FILES.filter(matches).map(({ path }) => path);
@@ -97,19 +102,14 @@ const coverageSuite = (): object[] => [
   unitProject(({ tier }) => tier === 'quick' || tier === 'medium'),
 ];
 
-/** What `.ci/run` adds to the quick suite. With a tenth of the random runs, no scenario needs to run alone. */
+/** What `.ci/run` adds to the quick suite. With a tenth of the random runs, no file needs to run alone. */
 const commitSuite = (): object[] =>
   inTurn([
     { ...unitProject(isInCommitSuite), name: 'scenarios', ...PATIENT },
     {
       name: 'processes',
       ...PROCESSES,
-      include: filesWhere((file) => file.kind === 'cluster' && isInCommitSuite(file) && !file.runsAlone),
-    },
-    {
-      name: 'processes-alone',
-      ...ONE_AT_A_TIME,
-      include: filesWhere((file) => file.kind === 'cluster' && isInCommitSuite(file) && file.runsAlone),
+      include: filesWhere((file) => file.kind === 'cluster' && isInCommitSuite(file)),
     },
   ]);
 
@@ -166,7 +166,8 @@ export default defineConfig(({ mode }) => ({
       include: ['raft/**/*.ts', 'placement/**/*.ts', 'src/**/*.ts'],
       reporter: ['text-summary', 'html'],
     },
-    reporters: ['default', new SlowestFiles()],
+    reporters: ['default', new SlowestFiles(), ...(REPORT === undefined ? [] : ['json'])],
+    outputFile: { json: REPORT ?? '' },
     projects: chooseProjects(mode).map((test) => ({
       test: { ...test, experimental: { fsModuleCache: true } },
     })),

@@ -11,7 +11,12 @@ permissions:
 jobs:
   nightly:
     runs-on: ubuntu-latest
-    timeout-minutes: 300
+    timeout-minutes: 90
+    strategy:
+      # One red part must not hide the results of the others.
+      fail-fast: false
+      matrix:
+        part: [units, simulator, planted, cluster, services, upgrades, old-programs]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -25,4 +30,9 @@ jobs:
       # The nightly suite fails without these programs. The runner's image has the others, such as Chrome and jq.
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish nginx prometheus python3-websockets
       - run: npm ci
-      - run: npm run test:nightly
+      - run: npm run test:nightly -- ${{ matrix.part }}
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: report-${{ matrix.part }}
+          path: reports/
