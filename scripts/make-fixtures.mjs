@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { buildRelease } from './build-release.mjs';
 import { afterRestore } from './fixtures/after-restore.mjs';
+import { compacted } from './fixtures/compacted.mjs';
 import { everyField } from './fixtures/every-field.mjs';
 import { kafkaRun } from './fixtures/kafka-run.mjs';
 import { midDeploy } from './fixtures/mid-deploy.mjs';
@@ -132,6 +133,11 @@ async function saveRelease(tree) {
     await save('stranded', fresh, await stranded(fresh, data));
   }
   if (cluster.canTrim) await saveNewestFormats(tree);
+  if (cluster.canCompact) {
+    const fresh = await emptyCluster(tree);
+    await compacted(fresh, data);
+    await save('compacted', fresh);
+  }
   write('random-logs', await randomLogs(tree));
 }
 

@@ -20,6 +20,7 @@ export const COMMITS = {
   '0.3.0': 'b35f6dd7',
   '0.4.0': '9737ed5c',
   '0.5.0': 'd69622e9',
+  '0.6.0': 'ba65d845',
 } as const;
 export type Release = keyof typeof COMMITS;
 /** The folder `unreleased` exists only while the sources write a format that no release has. */
@@ -31,7 +32,10 @@ export const SETS_OF_NEWEST_FORMATS: readonly FixtureSet[] = [
   ...releasesFrom('0.5.0'),
   ...(existsSync(fixturePath('unreleased', '.')) ? (['unreleased'] as const) : []),
 ];
-/** The scenes that every release has. 0.2.0 adds `restored`, 0.3.0 `mid-deploy` and `kafka-run`, and 0.4.0 `stranded`. */
+/**
+ * The scenes that every release has. 0.2.0 adds `restored`, 0.3.0 `mid-deploy` and `kafka-run`, 0.4.0 `stranded`, and 0.6.0
+ * `compacted`.
+ */
 export const SCENES = ['log-only', 'snapshot', 'mid-move'] as const;
 export const NODES = ['n1', 'n2', 'n3'] as const;
 export const BROKERS = ['b1', 'b2', 'b3', 'b4'] as const;

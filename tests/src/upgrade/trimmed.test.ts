@@ -2,7 +2,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { BROKERS, NODES, readFixture, SETS_OF_NEWEST_FORMATS, unpack } from '../../support/fixtures.ts';
+import {
+  BROKERS,
+  NODES,
+  readFixture,
+  releasesFrom,
+  SETS_OF_NEWEST_FORMATS,
+  unpack,
+} from '../../support/fixtures.ts';
 import { agreed, startBrokers, worldOf } from './fixture-world.ts';
 import { runCli } from '../../support/worlds/cli.ts';
 
@@ -40,3 +47,24 @@ describe.each(SETS_OF_NEWEST_FORMATS)('the trimmed logs of %s', (set) => {
     expect((await runCli(['doctor', join(directory, 'b2')])).out).toContain('shards: 1, records: 20');
   });
 });
+
+test.each(releasesFrom('0.6.0'))(
+  'a directory that %s has compacted opens with the records that are left, and takes more',
+  async (release) => {
+    const fixture = readFixture(release, 'compacted');
+    const world = await worldOf(release, 'compacted');
+    await agreed(
+      world,
+      NODES.map((id) => world.begin(id)),
+    );
+    const [leader] = await startBrokers(world);
+    await world.advance(30_000);
+    const { start, records } = await world.outcome(leader!.read(SHARD));
+    const found = records.map(({ payload, ...rest }) => ({
+      ...rest,
+      value: Buffer.from(payload).toString(),
+    }));
+    expect([start, found]).toEqual([40, fixture.records[SHARD]]);
+    expect(await world.outcome(leader!.append(SHARD, [Buffer.from('more')]))).toMatchObject({ offset: 60 });
+  },
+);
