@@ -79,3 +79,9 @@ test.each([
     problemsOf([{ name, status, failures: message.split(', ') }], [LISTED]).map((line) => line.split(':')[0]),
   ).toEqual(expected);
 });
+
+test('a test with a race may pass, and may fail only in the listed way', () => {
+  const problems = (status: string, ...failures: string[]) =>
+    problemsOf([{ name: 'a', status, failures }], [{ ...LISTED, isRace: true }]).length;
+  expect([problems('passed'), problems('failed', 'got 2'), problems('failed', 'got 3')]).toEqual([0, 0, 1]);
+});

@@ -11,7 +11,8 @@ export function problemsOf(outcomes: readonly Outcome[], differences: readonly D
   );
   // A test that this machine skips says nothing about its entry.
   const stale = differences.filter(
-    ({ test }) => !outcomes.some(({ name, status }) => name === test && status !== 'passed'),
+    ({ test, isRace }) =>
+      isRace !== true && !outcomes.some(({ name, status }) => name === test && status !== 'passed'),
   );
   return [
     ...unexplained.map(({ name, failures }) => `${name} fails: ${failures.join('\n')}`),

@@ -45,10 +45,7 @@ export function prepareWorkspace(release: string, directory: string): Workspace 
   );
   for (const { file, text } of selection.rewritten())
     writeFileSync(join(folder, relative(release, file)), text);
-  writeFileSync(
-    join(folder, 'vitest.config.ts'),
-    `export default ${JSON.stringify(configOf(folder, files))};`,
-  );
+  writeFileSync(join(folder, 'vitest.config.ts'), configText(folder, files));
   const exampleFiles = allFiles.filter(
     (file) =>
       file.startsWith('tests/cluster/') && USES_EXAMPLES.test(readFileSync(join(release, file), 'utf8')),
@@ -64,6 +61,17 @@ function copyPackage(folder: string): void {
   writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest, null, 2));
 }
 
+/**
+ * Node must load the package, as it does for a program. That needs a regular expression, which JSON cannot hold: vitest takes
+ * a string for the name of a package, and would then transform `dist` and resolve its imports itself.
+ */
+function configText(folder: string, files: readonly string[]): string {
+  return `
+    const config = ${JSON.stringify(configOf(folder, files))};
+    for (const { test } of config.test.projects) test.server = { deps: { external: [/\\/evenkeel\\/dist\\//] } };
+    export default config;`;
+}
+
 function configOf(folder: string, files: readonly string[]): object {
   const project = (name: string, include: readonly string[], runs: string): object => ({
     cacheDir: join(folder, '.cache'),
@@ -72,8 +80,6 @@ function configOf(folder: string, files: readonly string[]): object {
       include,
       env: { TEST_RUNS: runs },
       setupFiles: ['tests/support/fixed-seed.ts'],
-      // Node loads the package, as it does for a program.
-      server: { deps: { external: [join(folder, 'dist')] } },
       testTimeout: 600_000,
       hookTimeout: 120_000,
     },
