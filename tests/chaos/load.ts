@@ -22,6 +22,7 @@ export class Load {
   readonly #shards: readonly string[];
   readonly #seed: number;
   readonly #maxPauseMs: number;
+  readonly #unservedBoundMs: number;
   readonly #fail: (text: string) => void;
   readonly #servedAt = new Map<string, number>();
   readonly #acknowledged = new Map<string, number>();
@@ -41,6 +42,8 @@ export class Load {
     readonly seed: number;
     /** The longest pause between two appends to a shard. */
     readonly maxPauseMs?: number;
+    /** A longer time without an acknowledged append is a failure. */
+    readonly unservedBoundMs?: number;
     readonly fail: (text: string) => void;
   }) {
     this.#client = options.client;
@@ -48,6 +51,7 @@ export class Load {
     this.#shards = options.shards;
     this.#seed = options.seed;
     this.#maxPauseMs = options.maxPauseMs ?? MAX_PAUSE_MS;
+    this.#unservedBoundMs = options.unservedBoundMs ?? UNSERVED_BOUND_MS;
     this.#fail = options.fail;
   }
 
@@ -149,7 +153,7 @@ export class Load {
 
   #noteGap(shard: string): void {
     const gapMs = performance.now() - (this.#servedAt.get(shard) ?? 0);
-    if (gapMs > UNSERVED_BOUND_MS && this.longestGapMs <= UNSERVED_BOUND_MS) {
+    if (gapMs > this.#unservedBoundMs && this.longestGapMs <= this.#unservedBoundMs) {
       this.#fail(`${shard}: no append was acknowledged for ${Math.round(gapMs)} ms`);
     }
     this.longestGapMs = Math.max(this.longestGapMs, gapMs);

@@ -1,6 +1,8 @@
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { decodeBackup, recoverDirectory, restoreDirectory } from '../../../src/backup/index.ts';
+import { longestSilenceUntilFreeMs } from '../../../src/control/leases/long-leases.ts';
+import { DEFAULT_BROKER_TIMINGS } from '../../../src/control/leases/timings.ts';
 import { Conditions } from '../../../src/views/index.ts';
 import { shardChecks } from '../../../src/wire/rpc/health/shards.ts';
 import { checkWatchStart } from '../../../src/wire/watch-start.ts';
@@ -49,6 +51,26 @@ function adopt(w: RestoredWorld, shard: string, from: string) {
 }
 
 describe('a restored cluster', () => {
+  it.each(['restore', 'recover'])(
+    'takes appends within seconds of the end of the old leases, after %s',
+    async (how) => {
+      const w = await RestoredWorld.start(['b1', 'b2', 'b3']);
+      await w.create('old', 4, 2);
+      await w.append();
+      const backup = await w.backup();
+      const { epoch } = w.state.assignments.get(OLD)!;
+      const lostAtMs = w.world.nowMs;
+      await (how === 'restore' ? w.restore(backup) : w.recover());
+      await w.until('new leaders', () =>
+        w.state.assignments.list().every((row) => row.state === 'active' && row.epoch > epoch),
+      );
+      await w.append();
+      const waitMs = longestSilenceUntilFreeMs(DEFAULT_BROKER_TIMINGS);
+      expect(w.world.nowMs - lostAtMs).toBeGreaterThan(waitMs);
+      expect(w.world.nowMs - lostAtMs).toBeLessThan(waitMs + 5_000);
+    },
+  );
+
   it('keeps the loads and sizes of its backup', async () => {
     const w = await RestoredWorld.start(['b1']);
     await w.create('old', 1);

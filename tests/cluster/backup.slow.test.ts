@@ -34,7 +34,16 @@ const path = (name: string) => join(rig.cluster.directory, name);
 const progress = () => Promise.all(loads.map((load) => load.progress(3)));
 
 function startLoad(shards: string[]): void {
-  const load = new Load({ client, ledger, shards, seed: 100 * loads.length, fail });
+  // The gap in a restore includes the starts of several processes, which take as long as the machine needs. So this file
+  // asserts that appends go on by themselves, and `tests/src/backup/new-group.slow.test.ts` bounds the gap in virtual time.
+  const load = new Load({
+    client,
+    ledger,
+    shards,
+    seed: 100 * loads.length,
+    unservedBoundMs: Infinity,
+    fail,
+  });
   loads.push(load);
   load.start();
 }
