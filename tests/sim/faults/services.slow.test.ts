@@ -19,14 +19,20 @@ it.each(seeds(2))(
   },
 );
 
-it.each(seeds(20))('containment does no more harm than the failure, in seed %i', async (seed) => {
-  const result = await runPlan(
-    drawPlan(seed, { brokers: true, only: ['containmentCompared'] }),
-    SERVER_TARGET,
-  );
-  expect(result.failure).toBeNull();
-  expect(result.virtualMs).toBeGreaterThan(120_000);
-});
+/** In this seed a lone worker crashes before it can hand a shard to its hotfix. */
+const HOTFIX_FOR_LONE_WORKER = 102;
+
+it.each([...seeds(20), HOTFIX_FOR_LONE_WORKER])(
+  'containment does no more harm than the failure, in seed %i',
+  async (seed) => {
+    const result = await runPlan(
+      drawPlan(seed, { brokers: true, only: ['containmentCompared'] }),
+      SERVER_TARGET,
+    );
+    expect(result.failure).toBeNull();
+    expect(result.virtualMs).toBeGreaterThan(120_000);
+  },
+);
 
 it.each(seeds(10))('a shard has one owner however its workers die, in seed %i', async (seed) => {
   const result = await runPlan(drawPlan(seed, { brokers: true, only: ['workerDeaths'] }), SERVER_TARGET);
