@@ -7,13 +7,13 @@ import { createServer } from 'node:http';
 import { Hocuspocus } from '@hocuspocus/server';
 import { joinCluster } from 'evenkeel/client';
 import { WebSocketServer } from 'ws';
-import { applyUpdate } from 'yjs';
+import { applyUpdate, encodeSnapshot, snapshot } from 'yjs';
 import { Journal } from '../journal.ts';
 
 const port = Number(process.argv[2] ?? 8001);
 const server = createServer((_, response) => response.writeHead(426).end());
 
-/** Serves the documents of one shard. It loads and unloads them by name, and stores each update before it acknowledges it. */
+/** Serves the documents of one shard. It loads and unloads them by name, and stores each update as it applies it. */
 function createDocuments(): Hocuspocus {
   return new Hocuspocus({
     async onConnect({ request, documentName }) {
@@ -24,6 +24,10 @@ function createDocuments(): Hocuspocus {
       const updates = new Journal<string>('documents', documentName);
       for (const update of updates.items) applyUpdate(document, Buffer.from(update, 'base64'));
       document.on('update', (update) => updates.append(Buffer.from(update).toString('base64')));
+    },
+    // A stateless message asks what is stored. The provider's `hasUnsyncedChanges` cannot tell: see docs/guides/http.md.
+    async onStateless({ document, connection }) {
+      connection.sendStateless(Buffer.from(encodeSnapshot(snapshot(document))).toString('base64'));
     },
   });
 }

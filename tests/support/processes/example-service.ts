@@ -7,6 +7,9 @@ import { Cluster, freePorts, Process, until } from './cluster.ts';
 
 const FLAGS = ['--heartbeat-ms', '500', '--lease-ms', '3500', '--expiry-ms', '4000', '--margin-ms', '300'];
 
+/** A busy machine can pause a process for longer than its lease. The service must lose no write then either. */
+const LEASE_LOST = /^evenkeel: .*the lease was not renewed, .*\n/gm;
+
 export const EXAMPLES = join(import.meta.dirname, '../../../examples');
 
 /** Runs an example until the test ends. */
@@ -66,7 +69,7 @@ export async function startExampleService(file: string) {
         const program = remove(port);
         program.child.kill('SIGTERM');
         const { code } = await program.exited;
-        if (code !== 0 || program.stderr !== '')
+        if (code !== 0 || program.stderr.replaceAll(LEASE_LOST, '') !== '')
           throw new Error(`${port} ended with ${code}: ${program.stderr}`);
       }
     },
