@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PGlite } from '@electric-sql/pglite';
+// The example imports the built package. Its `stateByKey` finds its worker only if the cluster comes from there too.
+import { startTestCluster, type TestCluster } from 'evenkeel/testing';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { createTables, startCounters, type Database } from '../../examples/fenced-counter.ts';
-import { startTestCluster, type TestCluster } from '../../src/testing/index.ts';
 import { Latch } from '../support/fakes/scripted-net.ts';
 
 let postgres: PGlite;
@@ -16,6 +17,9 @@ afterAll(() => postgres.close());
 beforeEach(() => postgres.exec('TRUNCATE counters'));
 afterEach(() => cluster.close());
 
+/** The node, the workers and PostgreSQL share one thread, so on a busy machine a join can outlast its default limit of 10 s. */
+const join: TestCluster['join'] = (options) => cluster.join({ ...options, timeoutMs: 60_000 });
+
 /** PostgreSQL behind a network on which the writes of counts wait for something. */
 const withSlowWrites = (wait: () => Promise<unknown>): Database => ({
   async query(sql, values) {
@@ -28,8 +32,8 @@ it('the fenced counter gives out no number twice through ten hand-overs with slo
   cluster = await startTestCluster({ leaseMs: 60_000, timeoutMs: 60_000 });
   const database = withSlowWrites(() => sleep(60));
   const services = {
-    w1: await startCounters('w1', database, cluster.join),
-    w2: await startCounters('w2', database, cluster.join),
+    w1: await startCounters('w1', database, join),
+    w2: await startCounters('w2', database, join),
   };
   const router = await cluster.router();
   const numbers: number[] = [];
@@ -58,7 +62,7 @@ it('the fenced counter refuses an old write that lands between the load and the 
   const old = await startCounters(
     'w1',
     withSlowWrites(() => network.pass()),
-    cluster.join,
+    join,
   );
   await cluster.settled();
   expect(await old.next('a')).toBe(1);
@@ -66,7 +70,7 @@ it('the fenced counter refuses an old write that lands between the load and the 
   const late = old.next('a');
   await sleep(0);
   cluster.kill('w1');
-  const successor = await startCounters('w2', postgres, cluster.join);
+  const successor = await startCounters('w2', postgres, join);
   await cluster.settled();
   await successor.worker.run('numbers', 'a', ({ state }) => state.use('a', () => {}));
   network.release();
@@ -80,7 +84,7 @@ it('the fenced counter counts on, at higher epochs, when the number of shards ch
   let highest = 0;
   for (const [round, shards] of [4, 256, 16].entries()) {
     const { worker, next } = await startCounters(`w${shards}`, postgres, (options) =>
-      cluster.join({ ...options, resources: { numbers: { shards } } as never }),
+      join({ ...options, resources: { numbers: { shards } } as never }),
     );
     await cluster.settled();
     expect(await Promise.all(keys.map(next))).toEqual(keys.map(() => round + 1));

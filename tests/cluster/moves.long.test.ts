@@ -324,31 +324,50 @@ describe('a real destination that hangs after the fence', () => {
       await started.line(/^ready /);
       return started;
     };
-    // At this speed the last 1,500 records, for which the fence waits, take longer than its time limit.
+    // The fence begins when the copy needs about 1.5 s more, which is half of its time limit.
     await run('b1', '--seed-records', '2000', '--copy-rate', '300');
-    watcher = new Watcher([0, 1, 2].map((node) => (cluster as Cluster).address(node)));
-    await rpc(cluster.address(0), 'resource.create', { kind: 'stream', name: 's', shards: 1 });
-    const row = (): WatchedAssignment | undefined => watcher?.rows.get('stream:s/0');
-    await until('its leader', async () => row()?.state === 'active');
     const b2 = await run('b2', '--copy-rate', '300');
-    await until('b2', async () => rpc((cluster as Cluster).address(0), 'broker.show', { id: 'b2' }));
-    await rpc(cluster.address(0), 'move.start', { shard: 'stream:s/0', to: 'b2' });
-    await until('the fence', async () => row()?.move?.step === 'fenced');
-    b2.child.kill('SIGSTOP');
-    const epoch = row()?.epoch ?? 0;
-    await until(
-      'the shard back',
-      async () => row()?.leader === 'b1' && row()?.move === null && row()?.state === 'active',
-    );
-    expect(row()?.epoch).toBeGreaterThan(epoch);
-    // The copy lacks only a little, so the next try may use it.
-    expect(row()?.replicas).toContain('b1');
-    const appended = await cluster.cli('broker', 'append', 'stream:s/0', 'after');
+    const node = cluster.address(0);
+    await until('b2', async () => rpc(node, 'broker.show', { id: 'b2' }));
+    const seen = (watcher = new Watcher([0, 1, 2].map((each) => (cluster as Cluster).address(each))));
+
+    /** Moves a new shard, and suspends b2 at the fence. Returns the shard, or `null` if b2 had caught up by then. */
+    async function hangAtFence(name: string): Promise<string | null> {
+      const shard = `stream:${name}/0`;
+      const row = (): WatchedAssignment | undefined => seen.rows.get(shard);
+      const fenced = () => seen.history.find((each) => each.shard === shard && each.move?.step === 'fenced');
+      await rpc(node, 'broker.drain', { id: 'b2' });
+      await rpc(node, 'resource.create', { kind: 'stream', name, shards: 1 });
+      await until('its leader', async () => row()?.state === 'active');
+      await rpc(node, 'broker.undrain', { id: 'b2' });
+      await rpc(node, 'move.start', { shard, to: 'b2' });
+      const { epoch } = await until('the fence', async () => fenced());
+      b2.child.kill('SIGSTOP');
+      await until('the end of the fence', async () => row()?.move?.step !== 'fenced');
+      if (seen.history.some((each) => each.shard === shard && each.inSync.includes('b2'))) {
+        b2.child.kill('SIGCONT');
+        await until('the end of the move', async () => row()?.move === null);
+        return null;
+      }
+      await until(
+        'the shard back',
+        async () => row()?.leader === 'b1' && row()?.move === null && row()?.state === 'active',
+      );
+      expect(row()?.epoch).toBeGreaterThan(epoch);
+      // The copy lacks only a little, so the next try may use it.
+      expect(row()?.replicas).toContain('b1');
+      return shard;
+    }
+
+    // On a busy machine the signal can come too late to make the scene. Then another shard is tried.
+    let shard: string | null = null;
+    for (let tries = 1; shard === null; tries++) shard = await hangAtFence(`s${tries}`);
+    const appended = await cluster.cli('broker', 'append', shard, 'after');
     expect(appended.code, appended.stderr).toBe(0);
-    const read = await cluster.cli('broker', 'read', 'stream:s/0', '--from', '1999', '--limit', '10');
+    const read = await cluster.cli('broker', 'read', shard, '--from', '1999', '--limit', '10');
     expect(read.stdout).toMatch(/after/);
     b2.child.kill('SIGCONT');
-    expect(watcher.leaderChanges).toEqual([]);
+    expect(watcher.leaderChanges.filter((change) => change.shard === shard)).toEqual([]);
     expect(watcher.faults).toEqual([]);
   });
 });
