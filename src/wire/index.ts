@@ -8,7 +8,7 @@ export { RPC_METHODS, findMethod, type AdminMethods } from './rpc/registry.ts';
 export { CALL_ERRORS } from './rpc/call-errors.ts';
 export type { RpcMethod } from './rpc/method.ts';
 export { createBrokerSurface, type BrokerSurface } from './broker/route.ts';
-export type { MemberRow } from './rpc/methods/cluster.ts';
+export type { MemberRow, MissingBroker } from './rpc/methods/cluster.ts';
 export type { CheckName, HealthCheck } from './rpc/health/table.ts';
 export { failingChecks, SCRAPED_CHECKS } from './rpc/health/scraped.ts';
 export type { BrokerItem } from './rpc/methods/broker.ts';

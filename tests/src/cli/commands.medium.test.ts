@@ -93,6 +93,32 @@ describe('broker remove --down', () => {
   });
 });
 
+describe('cluster status', () => {
+  const end = (id: string, lifecycle: 'down' | 'left') => {
+    const { harness } = admin.node;
+    const incarnation = harness.state.brokers.get(id)?.incarnation ?? NaN;
+    harness.ok({ type: 'setLifecycle', broker: id, incarnation, lifecycle, silentSinceMs: 0 });
+  };
+
+  it('does not say "balanced" alone while a broker is dead, or has left its copies behind', async () => {
+    const level = { paused: false, level: true, leaderMovesLeft: 0, movesInFlight: 0 };
+    admin.node.serve('placement.status', async () => level);
+    admin.node.harness.register('retired');
+    end('retired', 'left');
+    expect((await run('cluster status')).out).toContain('placement balanced  leader moves left 0');
+    end('b3', 'down');
+    expect((await run('cluster status')).out).toContain('placement balanced, but b3 is down  leader moves');
+    end('b2', 'left');
+    expect((await run('cluster status')).out).toContain(
+      'placement balanced, but b3 is down, and b2 has left',
+    );
+    expect(JSON.parse((await run('cluster status -o json')).out).missingBrokers).toEqual([
+      { id: 'b2', lifecycle: 'left' },
+      { id: 'b3', lifecycle: 'down' },
+    ]);
+  });
+});
+
 describe('tables', () => {
   it.each([
     [

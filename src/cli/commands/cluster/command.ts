@@ -1,7 +1,8 @@
 import type { PlacementStatus, WaitingMember } from '../../../node/index.ts';
+import { firstOf } from '../../../platform/text/lists.ts';
 import { VERSION } from '../../../version.ts';
 import { deployText, type DeployRow } from '../../../views/deploys.ts';
-import type { MemberRow } from '../../../wire/index.ts';
+import type { MemberRow, MissingBroker } from '../../../wire/index.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { applicantText } from './member.ts';
 import { table, type Column } from '../../framework/output/output.ts';
@@ -14,6 +15,7 @@ interface ClusterStatus {
   readonly members: readonly MemberRow[];
   readonly applicants: readonly WaitingMember[];
   readonly placement: PlacementStatus;
+  readonly missingBrokers?: readonly MissingBroker[] | undefined;
   readonly deploys?: readonly DeployRow[] | undefined;
   readonly lease?: { readonly leaseMs: number; readonly failoverMs: number } | undefined;
   readonly state: { readonly bytes: number; readonly maxBytes: number };
@@ -60,7 +62,7 @@ function statusText(
   const { clusterId, revision, term, leaderId, members, applicants, placement, state, lease } = status;
   return [
     `cluster ${clusterId}  revision ${revision}  term ${term}  leader ${leaderId ?? 'none'}  client ${VERSION}`,
-    placementText(placement),
+    placementText(placement, status.missingBrokers ?? []),
     ...(status.deploys ?? []).map(deployText),
     `state ${Math.ceil((100 * state.bytes) / state.maxBytes)} % full`,
     ...(lease
@@ -72,12 +74,26 @@ function statusText(
   ].join('\n');
 }
 
-function placementText({ paused, level, leaderMovesLeft, movesInFlight, stops }: PlacementStatus): string {
+function placementText(placement: PlacementStatus, missing: readonly MissingBroker[]): string {
+  const { paused, level, leaderMovesLeft, movesInFlight, stops } = placement;
   const balanceText = level === null ? 'balance unknown' : level ? 'balanced' : 'not balanced';
   const left = leaderMovesLeft ?? (level === true ? 0 : 'unknown');
   const pausedText =
     paused || stops !== undefined
       ? `  ${paint('warning', paused ? 'paused' : 'has pauses or cancellations')}`
       : '';
-  return `placement ${balanceText}${pausedText}  leader moves left ${left}  in flight ${movesInFlight}`;
+  const caveat =
+    missing.length === 0 ? '' : `, ${level === true ? 'but' : 'and'} ${paint('bad', missingText(missing))}`;
+  return `placement ${balanceText}${caveat}${pausedText}  leader moves left ${left}  in flight ${movesInFlight}`;
+}
+
+/** Returns `b1, b2 are down, and b3 has left`. */
+function missingText(missing: readonly MissingBroker[]): string {
+  const clause = (lifecycle: MissingBroker['lifecycle'], ofOne: string, ofMany: string): string[] => {
+    const ids = missing.filter((each) => each.lifecycle === lifecycle).map(({ id }) => id);
+    return ids.length === 0 ? [] : [`${firstOf(ids)} ${ids.length === 1 ? ofOne : ofMany}`];
+  };
+  return [...clause('down', 'is down', 'are down'), ...clause('left', 'has left', 'have left')].join(
+    ', and ',
+  );
 }

@@ -121,6 +121,7 @@ export function planText(
   const head = [
     ...(paused ? [WAITS.paused] : []),
     ...(layout === null ? [] : [layoutText(layout, pending === null ? undefined : 'preview')]),
+    ...(isFinished(plan) ? ['this layout is finished: none of its moves is left'] : []),
     ...(pending === null ? [] : [WAITS.settling]),
   ];
   const moved = { leaderMoves: 'LEADER MOVES', copies: 'COPIES', drops: 'DROPS' };
@@ -146,13 +147,20 @@ export function planText(
   return [...head, ...(moves.length === 0 ? [] : ['', tables.join('\n\n'), '']), ...tail].join('\n');
 }
 
+/** Whether the layout had moves, and none is left. Its headline still counts them all. */
+function isFinished({ layout, pending, moves, steps }: Plan): boolean {
+  if (layout === null || layout.discarded || pending !== null) return false;
+  return layout.leaderMoves + layout.copies > 0 && moves.length + steps.length === 0;
+}
+
 /**
  * Returns the line with the minimum of leader moves. It adds a remark if some have finished, since the
  * layout's count includes those and the minimum does not.
  */
-function minimumLines({ layout, minimumLeaderMoves: left }: Plan): string[] {
+function minimumLines(plan: Plan): string[] {
+  const { layout, minimumLeaderMoves: left } = plan;
   const line = `minimum leader moves: ${left ?? 'unknown'}`;
-  const isPartly = left !== null && left < (layout?.leaderMoves ?? 0);
+  const isPartly = left !== null && left < (layout?.leaderMoves ?? 0) && !isFinished(plan);
   return isPartly ? ['the minimum leaves out the moves that have finished', line] : [line];
 }
 

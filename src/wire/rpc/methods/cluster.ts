@@ -1,6 +1,9 @@
 import * as z from 'zod';
+import { compareStrings } from '../../../../placement/model/index.ts';
 import type { ControlNode, NodeStatus, PlacementStatus } from '../../../node/index.ts';
 import { EvenkeelError } from '../../../errors.ts';
+import type { StateView } from '../../../state/index.ts';
+import { isMissing } from '../../../views/broker-modes.ts';
 import { deploysNow, leaderHint } from '../leader-hint.ts';
 import { counterSchema } from '../schemas/common.ts';
 import { defineRead, type RpcContext } from '../method.ts';
@@ -58,6 +61,12 @@ const placementStatus = z.object({
     .describe('how many pauses of brokers and resources, and cancellations, there are, if any'),
 }) satisfies z.ZodType<PlacementStatus>;
 
+const missingBroker = z.object({
+  id: z.string().describe('the id of the broker'),
+  lifecycle: z.enum(['down', 'left']).describe('`left` if it has shut down in order'),
+});
+export type MissingBroker = z.output<typeof missingBroker>;
+
 /** Registers the service that other members call for their `cluster.status`. */
 export function serveNodeStatus(node: ControlNode): void {
   node.serve('node.status', async () => ownStatus(node));
@@ -98,6 +107,14 @@ async function askPlacement(context: RpcContext): Promise<PlacementStatus> {
   }
 }
 
+/** Lists the brokers that a balanced placement has to do without. One that has left no copy behind is not missed. */
+function listMissingBrokers({ brokers, copies }: StateView): MissingBroker[] {
+  return [...brokers.values()]
+    .filter((row) => isMissing(row) && (row.lifecycle === 'down' || (copies.get(row.id) ?? 0) > 0))
+    .map(({ id, lifecycle }): MissingBroker => ({ id, lifecycle: lifecycle === 'down' ? 'down' : 'left' }))
+    .sort((a, b) => compareStrings(a.id, b.id));
+}
+
 const status = defineRead({
   role: 'view',
   name: 'cluster.status',
@@ -108,6 +125,10 @@ const status = defineRead({
     members: z.array(memberRow).describe('sorted by id'),
     applicants: z.array(applicantSchema).describe('nodes that wait to become members'),
     placement: placementStatus.describe('the progress of placement'),
+    missingBrokers: z
+      .array(missingBroker)
+      .exactOptional()
+      .describe('the brokers that are down, or have left and still have copies, if there are any'),
     deploys: deploysSchema.describe('the deploys under way, if there are any'),
     lease: z
       .object({
@@ -133,11 +154,13 @@ const status = defineRead({
     ]);
     const { clusterId, state } = context.node;
     const { applicants } = context.node.raftStatus();
+    const missingBrokers = listMissingBrokers(state);
     return {
       clusterId,
       members,
       applicants,
       placement,
+      ...(missingBrokers.length > 0 && { missingBrokers }),
       ...deploys,
       ...(lease && { lease }),
       state: { bytes: state.bytes - state.history.bytes, maxBytes: context.node.maxStateBytes },

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ClusterFile, Plan, Simulation } from '../../../../../placement/index.ts';
+import { planText } from '../../../../../src/cli/commands/placement/plan-text.ts';
 import { AdminNode } from '../../../../support/fakes/admin-node.ts';
 import { runCli } from '../../../../support/worlds/cli.ts';
 
@@ -87,11 +88,26 @@ describe('plan', () => {
     expect(out).toMatch(/^layout 1: .* copies \(at least \d+\), at least 2 KiB$/m);
   });
 
-  it('says that the minimum leaves out the finished moves of the layout', async () => {
+  it('says that a layout is finished, and only then', async () => {
     const simulated = await cli(['simulate', '-f', 'c.json', '-o', 'json']);
     const { cluster, layouts } = JSON.parse(simulated.out).phases[0];
     const { out } = await cli(['plan', '-f', 'c.json'], { 'c.json': { ...cluster, layout: layouts[0] } });
-    expect(out).toMatch(/^layout 1: 4 leader moves [^]*have finished\nminimum leader moves: 0$/m);
+    expect(out).toMatch(
+      /^layout 1: 4 leader moves [^]*^this layout is finished: none of its moves is left$/m,
+    );
+    expect(out).toMatch(/nothing\nminimum leader moves: 0$/m);
+    expect((await cli(['plan', '-f', 'c.json'])).out).not.toContain('finished');
+  });
+
+  it('says that the minimum leaves out the finished moves of the layout', async () => {
+    const first = JSON.parse((await cli(['plan', '-f', 'c.json', '-o', 'json'])).out) as Plan;
+    const layout = { ...first.layout, leaderMoves: 5 };
+    const totals = { byReason: {}, byResource: {}, byBroker: {} };
+    const text = planText(
+      { ...first, layout, pending: null, totals, paused: false, later: [] } as never,
+      false,
+    );
+    expect(text).toMatch(/^layout 1: 5 leader moves [^]*have finished\nminimum leader moves: 4$/m);
   });
 
   it('reads standard input', async () => {
