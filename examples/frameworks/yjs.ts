@@ -23,7 +23,15 @@ function createDocuments(): Hocuspocus {
     async onLoadDocument({ document, documentName }) {
       const updates = new Journal<string>('documents', documentName);
       for (const update of updates.items) applyUpdate(document, Buffer.from(update, 'base64'));
-      document.on('update', (update) => updates.append(Buffer.from(update).toString('base64')));
+      document.on('update', (update) => {
+        try {
+          updates.append(Buffer.from(update).toString('base64'));
+        } catch (error) {
+          // Yjs would only log this, and the document would be ahead of the store. Its editors send the edit to the next owner.
+          console.error(error);
+          process.exit(1);
+        }
+      });
     },
     // A stateless message asks what is stored. The provider's `hasUnsyncedChanges` cannot tell: see docs/guides/http.md.
     async onStateless({ document, connection }) {

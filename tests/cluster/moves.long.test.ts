@@ -361,7 +361,8 @@ describe('a real destination that hangs after the fence', () => {
 
     // On a busy machine the signal can come too late to make the scene. Then another shard is tried.
     let shard: string | null = null;
-    for (let tries = 1; shard === null; tries++) shard = await hangAtFence(`s${tries}`);
+    for (let tries = 1; shard === null && tries <= 5; tries++) shard = await hangAtFence(`s${tries}`);
+    if (shard === null) throw new Error('b2 was in sync before it could be suspended, five times in a row');
     const appended = await cluster.cli('broker', 'append', shard, 'after');
     expect(appended.code, appended.stderr).toBe(0);
     const read = await cluster.cli('broker', 'read', shard, '--from', '1999', '--limit', '10');

@@ -28,6 +28,8 @@ const race = (
     isRace: true,
   }));
 
+const SHORT_LEASE = 'The test allows no lost lease, and its lease of 3.5 s is too short for a busy machine.';
+
 export const DIFFERENCES: readonly Difference[] = [
   {
     releases: ['0.5.0'],
@@ -59,8 +61,28 @@ export const DIFFERENCES: readonly Difference[] = [
   ...race(
     { '0.5.0': 'services/frameworks.test.ts', '0.6.0': 'services/frameworks.long.test.ts' },
     'the Yjs service keeps every acknowledged edit through a join, a deploy and kill -9',
-    /to deeply equal \[ \+?0, |the lease was not renewed/,
+    /to deeply equal \[\s*\+?0,|the lease was not renewed/,
     "The test trusts the provider's `hasUnsyncedChanges`, which is wrong after a reconnection, and allows no lost lease.",
+  ),
+  ...['express', 'fastify'].flatMap((name) =>
+    race(
+      { '0.5.0': 'services/frameworks.test.ts', '0.6.0': 'services/frameworks.long.test.ts' },
+      `the ${name} service loses and doubles no write, and fails none in a deploy`,
+      /ended with 0: .*the lease was not renewed/,
+      SHORT_LEASE,
+    ),
+  ),
+  ...race(
+    { '0.5.0': 'services/rooms.test.ts', '0.6.0': 'services/rooms.slow.test.ts' },
+    'two browsers share a room through different workers, a deploy and kill -9',
+    /ended with 0: .*the lease was not renewed/,
+    SHORT_LEASE,
+  ),
+  ...race(
+    { '0.5.0': 'fenced-counter.test.ts', '0.6.0': 'fenced-counter.slow.test.ts' },
+    'the fenced counter gives out no number twice through ten hand-overs with slow writes',
+    /could not join within 10000 ms/,
+    'The test gives a join 10 s on a thread that it shares with the node and PostgreSQL.',
   ),
   ...[
     'loses no record when all nodes are restored from a backup before moves and a new stream',
@@ -69,7 +91,7 @@ export const DIFFERENCES: readonly Difference[] = [
     race(
       { '0.5.0': 'backup.test.ts', '0.6.0': 'backup.alone.slow.test.ts' },
       title,
-      /no append was acknowledged for/,
+      /expected \[\s*('[^']*: no append was acknowledged for \d+ ms',?\s*)+\] to deeply equal \[\]/,
       'The test bounds a gap that includes the starts of several processes.',
     ),
   ),

@@ -80,6 +80,8 @@ function configOf(folder: string, files: readonly string[]): object {
       include,
       env: { TEST_RUNS: runs },
       setupFiles: ['tests/support/fixed-seed.ts'],
+      // The patterns of `differences.ts` need the whole values in a failure's message.
+      chaiConfig: { truncateThreshold: 0 },
       testTimeout: 600_000,
       hookTimeout: 120_000,
     },

@@ -41,7 +41,7 @@ export function testClientsOf(name: Release): void {
     async () => {
       const old = release.main();
       const { path, remove } = await temporaryDirectory();
-      shiftPorts(100 * RELEASES.indexOf(name));
+      shiftPorts(30 * RELEASES.indexOf(name));
       const cluster = await ReleaseCluster.load(join(import.meta.dirname, '../../..'), join(path, 'data'));
       onTestFinished(async () => {
         await cluster.stop();

@@ -93,6 +93,7 @@ function openDocument(host: string, name: string, Socket = BrowserSocket) {
 
 it('the Yjs service confirms no edit that it lacks, although the provider does after a reconnection', async () => {
   const service = await startExampleService('frameworks/yjs.ts');
+  await until('the balance', async () => (await service.admin.call('cluster.status')).placement.level);
   /** While this is set, the link holds the answer to the server's first sync step, and so the edit that was lost. */
   let held: (() => void)[] | null = null;
   let losesAll = false;
@@ -120,12 +121,14 @@ it('the Yjs service confirms no edit that it lacks, although the provider does a
   });
   websocketProvider.webSocket!.close();
   await reconnected;
-  await until('the false acknowledgement', async () => held?.length === 1 && looksSaved());
+  await until('the false acknowledgement', async () => held !== null && held.length > 0 && looksSaved());
   await isStored();
   await new Promise((resolve) => provider.on('stateless', resolve));
   expect(await isStored()).toBe(false);
 
-  held!.pop()!();
+  const sends = held!;
+  held = null;
+  sends.at(-1)!();
   await until('the stored edits', isStored);
   close();
   await service.kill();
