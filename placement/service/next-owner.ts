@@ -12,6 +12,7 @@ import {
 import { dividePortions, type Portion } from './portions.ts';
 import type { Service, ServicePass } from './service.ts';
 import { isIndependentOf } from './blame.ts';
+import { isInCrashLoop } from './crash.ts';
 import type { PassView } from './pass-view.ts';
 import { resourcesOf } from './services.ts';
 import { isSpare } from './spare.ts';
@@ -211,11 +212,10 @@ export function ownerForSuspect(
   { row, suspicion, isLast, dealt }: Suspect,
 ): Broker | undefined {
   const { crashes, independent } = suspicion;
-  // A shard on its way to a trial goes on if only damped workers could have it instead. They may crash before each
+  // A shard on its way to a trial goes on if only workers in a crash loop could have it instead. They may crash before each
   // hand-over ends, and then a hotfix would never be tried.
   const trial = able.find(({ id, untried }) => untried === true && id === row.move?.to);
-  if (trial !== undefined && able.every(({ untried, damping }) => (untried ?? damping) !== undefined))
-    return trial;
+  if (trial !== undefined && able.every((each) => each.untried === true || isInCrashLoop(each))) return trial;
   return pickBest(able, (worker) => [
     Number(worker.untried === true),
     // Prefer an empty spare. The spare counts as empty even if the suspect's own row still names it as the
