@@ -7,7 +7,9 @@ import { Stage } from '../support/processes/stage.ts';
  * The tests depend on broker silence. These times are long enough for the heartbeats of a busy machine, four
  * a second.
  */
-const FLAGS = ['--expiry-ms', '5000', '--lease-ms', '4000', '--margin-ms', '500'];
+const TIMINGS = ['--expiry-ms', '5000', '--lease-ms', '4000', '--margin-ms', '500'];
+/** Only the Raft leader counts the planner's steps, so a pause of a busy machine must not cause an election. */
+const FLAGS = [...TIMINGS, '--election-timeout-ms', '4000'];
 /** A test holds some steps back. These timeouts never pass, however slow the machine. */
 const PATIENT = { fenceTimeoutMs: 3_600_000, moveStallMs: 3_600_000, moveTimeoutMs: 7_200_000 };
 
