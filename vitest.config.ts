@@ -64,7 +64,7 @@ const SHARED_PROCESS = {
   execArgv: ['--min-semi-space-size=64', '--max-semi-space-size=64', '--single-threaded-gc'],
 };
 /** Three files run at a time, since they mostly wait. More would starve each other's elections. */
-const PROCESSES = { ...QUICK, ...ALL_RUNS, testTimeout: 180_000, maxWorkers: 3 };
+const PROCESSES = { ...PATIENT, ...ALL_RUNS, maxWorkers: 3 };
 const ONE_AT_A_TIME = { ...PATIENT, ...ALL_RUNS, maxWorkers: 1 };
 
 const ISOLATED = { name: 'isolated', ...QUICK, include: filesWhere((file) => file.isIsolated) };

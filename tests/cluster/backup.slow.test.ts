@@ -22,7 +22,7 @@ beforeAll(async () => {
   rig = await Rig.start();
   client = new ShardClient(rig.cluster);
   startLoad([...rig.shards]);
-}, 120_000);
+});
 
 afterAll(async () => {
   await Promise.all(loads.map((load) => load.stop()));
@@ -116,14 +116,14 @@ it('loses no record when all nodes are restored from a backup before moves and a
   await loseDisks(0, 1, 2);
   await succeeds('restore');
   await formQuorumAndVerify('restore');
-}, 180_000);
+});
 
 it('refuses to recover while a quorum lives', async () => {
   await rig.cluster.killNode(0);
   const before = readFileSync(path('n1/group.json'));
   expect(await guide('recover')).toMatchObject({ code: 4, stderr: expect.stringContaining('still run: n2') });
   expect(readFileSync(path('n1/group.json'))).toEqual(before);
-}, 60_000);
+});
 
 it('loses no record when a node that missed moves and a new stream is recovered', async () => {
   for (const load of loads) {
@@ -134,10 +134,10 @@ it('loses no record when a node that missed moves and a new stream is recovered'
   await loseDisks(1, 2);
   await succeeds('recover');
   await formQuorumAndVerify('recover');
-}, 180_000);
+});
 
 it('takes back a node that has lost its disk', async () => {
   await loseDisks(1);
   await letIn(1, 'member replace n2');
   expect(await rig.cluster.sameHash()).toMatch(/^[\da-f]{16}$/);
-}, 60_000);
+});
