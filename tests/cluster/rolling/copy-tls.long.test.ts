@@ -2,17 +2,16 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { buildRelease, hasRelease } from '../../../scripts/build-release.mjs';
-import { COMMITS } from '../../support/fixtures.ts';
 import { Cluster, freePorts, MAIN, until, type Process } from '../../support/processes/cluster.ts';
 import { adminOf, initSecrets, securedEnv } from '../../support/processes/secured-cluster.ts';
 import { runCli } from '../../support/worlds/cli.ts';
+import { earlier } from './upgrade.ts';
 
-const OLD = COMMITS['0.4.0'];
+const release = earlier('0.4.0');
 const BROKERS = ['b1', 'b2', 'b3'];
 const SHARDS = ['s/0', 's/1', 's/2'];
 
-it.skipIf(!hasRelease(OLD))(
+it.skipIf(release.isMissing)(
   'running brokers switch to TLS, get back in sync at each step, and lose nothing',
   { timeout: 600_000 },
   async () => {
@@ -40,7 +39,7 @@ it.skipIf(!hasRelease(OLD))(
     async function restart(id: string, mode?: string): Promise<void> {
       const keys = await issue(mode ? `broker/${id} --copy-tls` : `broker/${id}`);
       await running.get(id)?.kill('SIGTERM');
-      cluster.main = mode ? MAIN : join(buildRelease(OLD), 'dist/src/main.js');
+      cluster.main = mode ? MAIN : release.main();
       const broker = cluster.run([
         ...['broker', 'run', '--id', id, '--cluster-id', 'test', '--data-dir', join(cluster.directory, id)],
         ...['--listen', `127.0.0.1:${ports[BROKERS.indexOf(id)]}`, ...keys],

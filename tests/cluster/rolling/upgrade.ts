@@ -16,10 +16,11 @@ import { Process, until } from '../../support/processes/cluster.ts';
 export const NEWEST = CLUSTER_VERSIONS.max;
 export const NODES = [0, 1, 2];
 
-/** An earlier release, which is built from git history when it is first used. */
+/** Builds an earlier release from git history. Call it outside a test, whose time limit should not include an install and a build. */
 export function earlier(release: Release) {
   const isMissing = !hasRelease(COMMITS[release]);
-  const built = (path: string): string => join(buildRelease(COMMITS[release]), 'dist', path);
+  const folder = isMissing ? '' : buildRelease(COMMITS[release]);
+  const built = (path: string): string => join(folder, 'dist', path);
   return {
     isMissing,
     title: isMissing ? `${release} (skipped: a shallow clone lacks its commit)` : release,
