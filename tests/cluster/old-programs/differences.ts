@@ -84,15 +84,10 @@ export const DIFFERENCES: readonly Difference[] = [
     /could not join within 10000 ms/,
     'The test gives a join 10 s on a thread that it shares with the node and PostgreSQL.',
   ),
-  ...[
-    'loses no record when all nodes are restored from a backup before moves and a new stream',
-    'loses no record when a node that missed moves and a new stream is recovered',
-  ].flatMap((title) =>
-    race(
-      { '0.5.0': 'backup.test.ts', '0.6.0': 'backup.alone.slow.test.ts' },
-      title,
-      /expected \[\s*('[^']*: no append was acknowledged for \d+ ms',?\s*)+\] to deeply equal \[\]/,
-      'The test bounds a gap that includes the starts of several processes.',
-    ),
+  ...race(
+    { '0.5.0': 'metrics.test.ts', '0.6.0': 'metrics.slow.test.ts' },
+    '/metrics of a real quorum > shows a drain without enough capacity, a change of leader, a dead broker and the last copy of a shard',
+    /steps_total\{step="\w+",reason="\w+"\} is 0/,
+    'The test expects the counters of one Raft leader, but a busy machine can cause an election.',
   ),
 ];

@@ -6,6 +6,11 @@ import { Selection } from './selection.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const PACKAGE_FILES = ['dist', 'package.json'];
+/**
+ * The first folder checks the release's deployment files, and needs programs that npm does not install. The second would run
+ * the tests of still older releases, inside this run.
+ */
+const LEFT_OUT = ['tests/deploy/', 'tests/cluster/old-programs/'];
 const USES_EXAMPLES = /examples['/]|example-service/;
 
 export interface Workspace {
@@ -39,9 +44,8 @@ export function prepareWorkspace(release: string, directory: string): Workspace 
   const allFiles = readdirSync(join(release, 'tests'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.test.ts'))
     .map((name) => `tests/${name}`);
-  // The tests in `tests/deploy/` check the release's deployment files, and need programs that npm does not install.
   const files = allFiles.filter(
-    (file) => !file.startsWith('tests/deploy/') && selection.includes(join(release, file)),
+    (file) => !LEFT_OUT.some((path) => file.startsWith(path)) && selection.includes(join(release, file)),
   );
   for (const { file, text } of selection.rewritten())
     writeFileSync(join(folder, relative(release, file)), text);
