@@ -67,12 +67,14 @@ function copyPackage(folder: string): void {
 
 /**
  * Node must load the package, as it does for a program. That needs a regular expression, which JSON cannot hold: vitest takes
- * a string for the name of a package, and would then transform `dist` and resolve its imports itself.
+ * a string for the name of a package, and would then transform `dist` and resolve its imports itself. Only the tests that
+ * replace a module need that.
  */
 function configText(folder: string, files: readonly string[]): string {
   return `
     const config = ${JSON.stringify(configOf(folder, files))};
-    for (const { test } of config.test.projects) test.server = { deps: { external: [/\\/evenkeel\\/dist\\//] } };
+    for (const { test } of config.test.projects.filter(({ test }) => test.name !== 'mocking'))
+      test.server = { deps: { external: [/\\/evenkeel\\/dist\\//] } };
     export default config;`;
 }
 
@@ -91,12 +93,18 @@ function configOf(folder: string, files: readonly string[]): object {
     },
   });
   const isCluster = (file: string): boolean => file.startsWith('tests/cluster/');
+  const mocks = (file: string): boolean => readFileSync(join(folder, file), 'utf8').includes('vi.mock(');
   // The tests of real clusters need all their random runs, because they check that enough cases have occurred.
   const projects = [
     project('cluster', files.filter(isCluster), '1'),
     project(
       'unit',
-      files.filter((file) => !isCluster(file)),
+      files.filter((file) => !isCluster(file) && !mocks(file)),
+      '0.1',
+    ),
+    project(
+      'mocking',
+      files.filter((file) => !isCluster(file) && mocks(file)),
       '0.1',
     ),
   ];
