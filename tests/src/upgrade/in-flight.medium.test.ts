@@ -40,6 +40,8 @@ describe.each(releasesFrom('0.3.0'))('what %s left in flight', (release) => {
       return joinCluster({
         id,
         release: 'v2',
+        // The fixture of 0.6.0 has long leases in force, which keep the id of w3 taken for longer.
+        timeoutMs: 30_000,
         resources: { jobs: { shards: 4 }, rooms: { shards: 2, exclusive: false } },
         endpoints: NODES.map((node) => `${node}:7401`),
         net: world.network.netOf(process),
