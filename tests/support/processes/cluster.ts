@@ -12,9 +12,9 @@ export const MAIN = process.env['TEST_MAIN'] ?? join(ROOT, 'dist', 'src', 'main.
  * Below the ports that Linux, macOS and Windows use for outgoing connections. Such a connection could
  * otherwise take the port of a process while it restarts.
  */
-const PORTS = { first: 10_000, count: 22_000 };
-/** Two test files run at a time. One takes even ports and the other odd ones, so neither takes what the other has chosen. */
-const STEP = 2;
+const PORTS = { first: 10_000, count: 21_999 };
+/** Three test files run at a time. Each takes every third port, so none takes what another has chosen. */
+const STEP = 3;
 const OFFSET = Number(process.env['VITEST_POOL_ID'] ?? 0) % STEP;
 let nextPort = STEP * Math.floor((Math.random() * PORTS.count) / STEP) + OFFSET;
 
