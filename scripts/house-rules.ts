@@ -12,7 +12,7 @@ const SOURCE = /^(raft|placement|src|sim|console\/src)\/.*\.tsx?$/;
 const EXEMPT =
   /^(CHANGELOG\.md|LICENSE|package-lock\.json|docs\/glossary\.md|scripts\/words\.ts|tests\/tidy\.test\.ts)$/;
 /** These have the names of earlier releases. */
-const OLDER_NAMES = /^surface\/|\/deprecated(\.medium\.test)?\.ts$/;
+const OLDER_NAMES = /^surface\/|\/deprecated(\.medium)?(\.test)?\.ts$/;
 
 const tracked = execFileSync('git', ['ls-files', '--', ...process.argv.slice(2)], { encoding: 'utf8' });
 const files = tracked.split('\n').filter((file) => file !== '' && !EXEMPT.test(file) && existsSync(file));
