@@ -67,8 +67,8 @@ function copyPackage(folder: string): void {
 
 /**
  * Node must load the package, as it does for a program. That needs a regular expression, which JSON cannot hold: vitest takes
- * a string for the name of a package, and would then transform `dist` and resolve its imports itself. Only the tests that
- * replace a module need that.
+ * a string for the name of a package, and would then transform `dist` and resolve its imports itself. The project
+ * `mocking` is the exception, because a mock reaches only code that vitest transforms.
  */
 function configText(folder: string, files: readonly string[]): string {
   return `
