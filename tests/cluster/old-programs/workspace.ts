@@ -52,7 +52,9 @@ export function prepareWorkspace(release: string, directory: string): Workspace 
   writeFileSync(join(folder, 'vitest.config.ts'), configText(folder, files));
   const exampleFiles = allFiles.filter(
     (file) =>
-      file.startsWith('tests/cluster/') && USES_EXAMPLES.test(readFileSync(join(release, file), 'utf8')),
+      file.startsWith('tests/cluster/') &&
+      !LEFT_OUT.some((path) => file.startsWith(path)) &&
+      USES_EXAMPLES.test(readFileSync(join(release, file), 'utf8')),
   );
   return { folder, files, allFiles, exampleFiles };
 }
