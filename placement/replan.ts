@@ -41,6 +41,7 @@ export function collectCauses(pass: Pass): Cause[] {
   const { layout: standing, events } = cluster.facts;
   const noted = [...new Map(events.map(({ cause }) => [JSON.stringify(cause), cause])).values()];
   const expiresAtMs = standing?.expiresAtMs ?? Infinity;
+  if (overlooksExperiment(pass)) noted.push({ event: 'aim_missed' });
   if (nowMs < expiresAtMs && !overlooksLate(pass)) return noted;
   const lost = [...cluster.brokers.values()].flatMap((row) => {
     const atMs = lostAtMs(row, policy);
@@ -167,6 +168,11 @@ function recheckAtMs({ nowMs, policy }: Pass): number {
 export function overlooksLate(pass: Pass): boolean {
   const { facts, queue } = pass.cluster;
   return movesToLate(pass, queue) > 0 && (facts.layout?.expiresAtMs ?? Infinity) > recheckAtMs(pass);
+}
+
+/** Whether a shard has moved as an experiment that proved nothing. No event reports that the workers are uneven. */
+export function overlooksExperiment({ cluster, reports }: Pass): boolean {
+  return (cluster.facts.layout?.madeAtMs ?? Infinity) < (reports.experimentEndedAtMs ?? 0);
 }
 
 function movesToLate(pass: Pass, { lanes }: MoveQueue): number {

@@ -231,6 +231,7 @@ const OWN_FIELDS: Readonly<Record<string, readonly z.ZodObject[]>> = {
   ],
   'security issue': [z.object({ ca: path, cert: path, key: path })],
   'security token create': [answerOf('security.token.create').omit({ token: true })],
+  'shard discard-unsaved': [answerOf('shard.discardUnsaved')],
   'shard list': [answerOf('shard.list').omit({ next: true })],
   simulate: [
     z.object({

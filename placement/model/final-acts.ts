@@ -56,6 +56,13 @@ export const FINAL_ACTS = {
     needsYes: true,
     isGuarded: true,
   },
+  discardUnsaved: {
+    act: 'discard unsaved keys',
+    commands: '`shard discard-unsaved`',
+    cost: 'the changes that the worker cannot save',
+    needsYes: true,
+    isGuarded: true,
+  },
   overwrite: {
     act: 'be replaced by an import',
     commands: '`import --overwrite`',

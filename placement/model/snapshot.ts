@@ -92,6 +92,14 @@ export interface Reports {
    * Default: none.
    */
   readonly cannotLoad?: ReadonlyMap<string, readonly string[]>;
+  /** By shard key, the worker that the shard should leave, to show whether its keys load elsewhere. Default: none. */
+  readonly triedElsewhere?: ReadonlyMap<string, string>;
+  /** The workers whose latest loads have failed, while another is suspected. They are a last choice. Default: none. */
+  readonly failLoads?: ReadonlySet<string>;
+  /** When an experiment with a shard last ended, cluster time in ms. An older layout is replaced. Default: 0. */
+  readonly experimentEndedAtMs?: number;
+  /** The shards that a stopping worker serves until it has saved others. They stay for now. Default: none. */
+  readonly savedLater?: ReadonlySet<string>;
   /**
    * The shards whose worker is saving their keys, and is making progress. The fence of such a shard has no
    * time limit. Default: none.

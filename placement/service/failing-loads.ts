@@ -1,10 +1,9 @@
 // Distinguishes a worker that cannot load keys from a store that is down for all workers, and from a few bad
 // keys.
 //
-// A worker is at fault if it has failed to load several keys in a row, and another worker has loaded a key
-// between two of those failures. For example, w1 fails at 0 s, 1 s and 2 s, and w2 succeeds at 1 s. A worker
-// that has already loaded all its keys cannot give such a proof. In that case it is enough that the other
-// workers have had no failure, because keys are spread evenly.
+// A worker is suspected if it has failed to load several keys in a row, while at least half of its peers have
+// far fewer failures. Keys are spread evenly, so a class of bad keys fails on all workers alike. One of those
+// peers must also have loaded a key between two of the failures, unless no peer has had any failure.
 import { isServing, releaseOf, type Broker, type WorkerLoads } from '../model/index.ts';
 import { FAILED_KEYS } from './failed-keys.ts';
 import type { ServiceRelease } from './failing-requests.ts';
@@ -44,8 +43,8 @@ export function hasOnlyFailed(loads: WorkerLoads, worker: Broker | undefined): b
   return hasJustFailed(loads) && !hasLoaded(loads) && worker?.downsAtMs !== undefined;
 }
 
-/** Returns the loads that fail through the fault of their own worker. */
-export function loadsAtFault(
+/** Returns the loads that seem to fail through the fault of their own worker. */
+export function suspectedLoads(
   all: readonly WorkerLoads[],
   brokers: ReadonlyMap<string, Broker>,
   nowMs: number,
@@ -54,23 +53,28 @@ export function loadsAtFault(
     if (!keepsFailing(own, nowMs)) return false;
     // Only a peer that has loaded a key can be a witness. Any other peer says nothing about the store.
     const peers = all.filter((other) => other !== own && other.resource === own.resource && hasLoaded(other));
-    return isAtFault(own, peers, { nowMs, isRelapse: hasOnlyFailed(own, brokers.get(own.broker)) });
+    return isSuspected(own, peers, { nowMs, isRelapse: hasOnlyFailed(own, brokers.get(own.broker)) });
   });
 }
 
-function isAtFault(
+function isSuspected(
   own: Failing,
   peers: readonly WorkerLoads[],
   { nowMs, isRelapse }: { readonly nowMs: number; readonly isRelapse: boolean },
 ): boolean {
-  const { keys, firstAtMs, atMs } = own.failed;
+  const { keys, firstAtMs, atMs, recent } = own.failed;
   const failsForMs = nowMs - firstAtMs;
   const quietFromMs = Math.min(firstAtMs, nowMs - TIMES.recoveringMs);
-  const arePeersQuiet = peers.every(({ failed }) => failed === undefined || failed.atMs < quietFromMs);
+  const isQuiet = ({ failed }: WorkerLoads): boolean => failed === undefined || failed.atMs < quietFromMs;
+  const arePeersQuiet = peers.every(isQuiet);
   if (!arePeersQuiet && keys < FAILED_KEYS.many) return false;
+  const hasFewFailures = ({ failed }: WorkerLoads): boolean =>
+    FAILED_KEYS.ratio * Math.max(1, failed?.recent?.keys ?? Infinity) <= (recent?.keys ?? keys);
+  const sound = peers.filter((peer) => !keepsFailing(peer, nowMs) && (isQuiet(peer) || hasFewFailures(peer)));
+  if (2 * sound.length < peers.length) return false;
   // If loads are slow for all workers, an overdue load may still succeed. So the failures must have lasted
   // twice as long as the witness's last load took.
-  const witnesses = peers.filter((peer) => !keepsFailing(peer, nowMs) && failsForMs >= 2 * peer.tookMs);
+  const witnesses = sound.filter((peer) => failsForMs >= 2 * peer.tookMs);
   const hasLoadedBetween = ({ loadedAtMs, tookMs }: WorkerLoads): boolean =>
     loadedAtMs.some((ms) => ms - tookMs > firstAtMs + MARGIN_MS && ms < atMs - MARGIN_MS);
   if (witnesses.some(hasLoadedBetween)) return true;

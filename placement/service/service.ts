@@ -66,7 +66,8 @@ export class Service {
     for (let number = (cluster.resources.get(this.resource)?.shards ?? 0) - 1; number >= 0; number--) {
       const row = cluster.assignments.get(`${this.resource}/${number}`);
       if (row?.state !== 'active' || row.move !== null || written.has(row.shard)) continue;
-      if (reports.stuckSaves?.has(row.shard) === true) continue;
+      if (reports.stuckSaves?.has(row.shard) === true || reports.savedLater?.has(row.shard) === true)
+        continue;
       if (cluster.leaderServes(row) && this.#pass.isHeard(row.leader)) yield row;
     }
   }

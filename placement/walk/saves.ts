@@ -10,11 +10,12 @@ export function whyUnsaved({ reports }: Pass, { shard, leader }: Assignment): st
 }
 
 /**
- * Returns whether the shard must stay where it is, because its worker cannot save its keys. If so, the shard
+ * Returns whether the shard must stay where it is, because its worker cannot save its keys now. If so, the shard
  * is listed as waiting.
  */
 export function waitsForSaves(pass: Pass, row: Assignment): boolean {
-  const detail = whyUnsaved(pass, row);
+  const isLater = pass.reports.savedLater?.has(row.shard) === true;
+  const detail = isLater ? `${row.leader} is stopping, and saves other shards first` : whyUnsaved(pass, row);
   if (detail !== null) pass.wait(row, 'unsaved', detail);
   return detail !== null;
 }

@@ -9,6 +9,7 @@ import { ANY_OWNER } from './cluster.ts';
 import { handOver } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { Successors } from '../service/index.ts';
+import { waitsForSaves } from './saves.ts';
 
 /**
  * Starts to hand over the leaderships of stopping brokers. Those processes end soon whatever the cluster
@@ -33,7 +34,7 @@ export function handOverForShutdown(pass: Pass, aims: readonly AimRow[]): void {
             reason: 'shutdown',
           })
         : pass.slots.handovers < SHUTDOWN_HANDOVERS;
-    if (!mayStart(from)) continue;
+    if (!mayStart(from) || waitsForSaves(pass, row)) continue;
     const to = successors.choose(row, aimedAt.get(shard) ?? row.aim?.leader, mayStart);
     if (to === undefined || !mayStart(to)) continue;
     const dueAtMs = pass.service(splitShard(shard).resource).verdictDueAtMs;

@@ -1004,8 +1004,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/control/workers/rules/failing-loads.ts',
-        find: 'damps(state) ? loadsAtFault(',
-        replace: '!damps(state) ? loadsAtFault(',
+        find: 'damps(state) ? suspectedLoads(',
+        replace: '!damps(state) ? suspectedLoads(',
       },
     ],
   },
@@ -1018,8 +1018,36 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/client/worker/ownership.ts',
-        find: 'if (this.pendingSaves !== null) return this.#watchSaves(false);',
+        find: 'if (this.pendingSaves !== null) return this.#awaitSaves();',
         replace: '',
+      },
+    ],
+  },
+  {
+    name: 'value-used-while-saved',
+    fault: 'a value is used while its unload is open',
+    target: 'server',
+    seeds: 40,
+    only: 'storeTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/keys/key.ts',
+        find: "if (this.#phase !== 'loaded' || this.isStale)",
+        replace: 'if (!this.hasValue || this.isStale)',
+      },
+    ],
+  },
+  {
+    name: 'slow-call-given-up',
+    fault: 'a load or a save that is only slow is given up, and made again',
+    target: 'server',
+    seeds: 40,
+    only: 'storeTroubles',
+    edits: [
+      {
+        file: 'src/client/worker/keys/key.ts',
+        find: 'PATIENCE_MS = 45_000',
+        replace: 'PATIENCE_MS = 10_000',
       },
     ],
   },

@@ -6,7 +6,7 @@ import type { SimWorld } from '../world/world.ts';
 import { Callers, type Call } from './callers.ts';
 import { HttpNetwork } from './http.ts';
 import type { StoreScene } from './scene.ts';
-import { SHARDS, startPod, type Pod, type Site } from './service.ts';
+import { GIVEN_UP_MS, SHARDS, startPod, type Pod, type Site } from './service.ts';
 import { Store } from './store.ts';
 
 export const BAD_KEY = 'k0';
@@ -29,6 +29,8 @@ export interface StoreOutcome {
   readonly lost: readonly Call[];
   /** The pods that a rollout has stopped while the trouble lasted, each with the time that it took to close. */
   readonly stoppedInTrouble: readonly { readonly pod: Pod; readonly tookMs: number }[];
+  /** The calls of one key that have run beside each other on a worker. */
+  readonly collisions: readonly string[];
   /** Whether any shard got a new epoch while the trouble lasted. */
   readonly hasMoved: boolean;
   /** What the checks of health have said while the trouble lasted. */
@@ -45,6 +47,7 @@ export class StorePlay {
   readonly #callers: Callers;
   readonly #pods: Pod[] = [];
   readonly #stoppedInTrouble: StoreOutcome['stoppedInTrouble'][number][] = [];
+  readonly #collisions: string[] = [];
   #started = 0;
   #isTroubled = false;
 
@@ -70,8 +73,11 @@ export class StorePlay {
     await world.pause(WARM_UP_MS);
     const beganAtMs = world.nowMs;
     const [seen] = await Promise.all([this.#trouble(), this.#move(), this.#elect()]);
+    // A call that hangs is given up after at most as long as the trouble has lasted, and one more wait.
+    const hangsMs = scene.effect === 'hangs' ? scene.lastsMs + GIVEN_UP_MS.usual : 0;
+    await world.pause(hangsMs);
     await this.#untilBalanced();
-    await world.pause(CALM_MS);
+    await world.pause(['late', 'timesOut'].includes(scene.effect) ? GIVEN_UP_MS.usual : CALM_MS);
     const calmFromMs = world.nowMs;
     await world.pause(CALM_MS);
     await this.#callers.stop();
@@ -79,13 +85,15 @@ export class StorePlay {
     for (const host of [...NODES, 'operator']) machines.kill(host);
     const { calls } = this.#callers;
     const lost = calls.filter(({ id, key, isAcknowledged }) => isAcknowledged && !store.has(key, id));
-    return { ...seen, beganAtMs, calmFromMs, calls, lost, stoppedInTrouble: this.#stoppedInTrouble };
+    const [stoppedInTrouble, collisions] = [this.#stoppedInTrouble, this.#collisions];
+    return { ...seen, beganAtMs, calmFromMs, calls, lost, stoppedInTrouble, collisions };
   }
 
   readonly #isHit: Site['isHit'] = ({ id, release }, key) => {
     const { scope, workers } = this.#site.scene;
     const hits = {
       key: key === BAD_KEY,
+      tenant: Number(key.slice(1)) % 3 === 0,
       worker: id === 'w1',
       newcomer: id === `w${workers + 1}`,
       release: release === 'new',
@@ -136,7 +144,9 @@ export class StorePlay {
 
   async #stop(pod: Pod): Promise<void> {
     const [atMs, isTroubled] = [this.#world.nowMs, this.#isTroubled];
+    pod.referee.givenUpMs = GIVEN_UP_MS.stopping;
     await pod.worker.close();
+    this.#collisions.push(...pod.referee.collisions);
     if (isTroubled) this.#stoppedInTrouble.push({ pod, tookMs: this.#world.nowMs - atMs });
     // The pod still passes requests on, as under `exitOnSignal`.
     await this.#world.pause(1_000);

@@ -55,13 +55,15 @@ async function playScene(
 function check(scene: StoreScene, outcome: StoreOutcome): void {
   const { effect, scope, move, lastsMs } = scene;
   checkNothingIsLost(outcome);
+  if (outcome.collisions.length > 0) throw new Error(`unsafe: ${outcome.collisions[0]}`);
   const late = countFailed(outcome.calls.filter(({ atMs }) => atMs >= outcome.calmFromMs));
   if (late > 0) throw new Error(`unserved: ${late} calls fail long after the trouble`);
-  const hasNoCulprit = scope === 'key' || scope === 'all' || effect === 'slow';
+  const hasNoCulprit = scope === 'key' || scope === 'tenant' || scope === 'all' || effect === 'slow';
   if (hasNoCulprit && move === 'none' && outcome.hasMoved)
     throw new Error('bound: the trouble has moved shards');
   if (scope === 'key' && move === 'none') checkOtherKeys(scene, outcome);
-  if (effect === 'slow' || lastsMs < LONG_MS || scope === 'key') return;
+  if (effect === 'slow' || effect === 'late' || lastsMs < LONG_MS || scope === 'key' || scope === 'tenant')
+    return;
   checkHealth(outcome);
   if (scope === 'newcomer') checkNewcomer(scene, outcome);
   if (scope === 'release' && outcome.stoppedInTrouble.length > 1)

@@ -2,10 +2,12 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { joinCluster, stateByKey, type JoinedWorker, type KeyedState } from '../../src/client/index.ts';
 import type { EvenkeelError } from '../../src/errors.ts';
+import { within } from '../../src/platform/waits.ts';
 import type { Machines } from '../mistakes/machines.ts';
 import type { HttpNetwork } from './http.ts';
+import { Referee } from './referee.ts';
 import type { StoreScene } from './scene.ts';
-import type { Store } from './store.ts';
+import type { Claim, Fate, Store } from './store.ts';
 
 export const RESOURCE = 'carts';
 export const SHARDS = 16;
@@ -13,8 +15,13 @@ const SWITCHING = 'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nup
 /** The frames with which the service ends a WebSocket: 1000 once the change is made, and 1011 otherwise. */
 export const CLOSE_FRAMES = { done: Buffer.of(0x88, 2, 0x03, 0xe8), failed: Buffer.of(0x88, 2, 0x03, 0xf3) };
 
-interface Cart {
-  readonly epoch: number;
+const QUERY_MS = { usual: 5, slow: 60, late: 30_000 };
+/** A call may be given up once it has been open for this long, ms. A worker that must exit has less patience. */
+export const GIVEN_UP_MS = { usual: 45_000, stopping: 10_000 };
+/** The service's own limit on a write that a caller waits for, ms. */
+const WRITE_MS = 2_000;
+
+interface Cart extends Pick<Claim, 'epoch' | 'sequence'> {
   readonly changes: Set<number>;
 }
 
@@ -25,6 +32,7 @@ export interface Pod {
   readonly worker: JoinedWorker<string, KeyedState<Cart>>;
   /** What the worker has reported. */
   readonly errors: readonly EvenkeelError[];
+  readonly referee: Referee;
   /** Makes a change through `run`. */
   change(key: string, change: number): Promise<void>;
 }
@@ -47,7 +55,13 @@ export interface Site {
 export async function startPod(site: Site, id: string, release: string, statedRelease: string): Promise<Pod> {
   const { scene, machines, http, store, endpoints } = site;
   const { clock, random, net } = machines.begin(id);
-  const pool = store.connect(clock, (key) => site.isHit({ id, release }, key));
+  const fateOf = (key: string): Fate => {
+    const isHit = (): boolean => site.isHit({ id, release }, key);
+    return isHit()
+      ? troubledFate(scene, random.nextUint32() / 2 ** 32, isHit)
+      : { ms: QUERY_MS.usual, end: 'answers' };
+  };
+  const [pool, referee] = [store.connect(clock, fateOf), new Referee(clock, GIVEN_UP_MS.usual)];
   const errors: EvenkeelError[] = [];
   const onError = (error: EvenkeelError): void => void errors.push(error);
   const worker = await joinCluster({
@@ -56,25 +70,33 @@ export async function startPod(site: Site, id: string, release: string, statedRe
     resources: { [RESOURCE]: { shards: SHARDS } },
     ...stateByKey<Cart>({
       ...{ clock, onError, idleMs: scene.idleMs },
-      load: async (key, { epoch, signal }) => ({ epoch, changes: await pool.load(key, epoch, signal) }),
+      async load(key, call) {
+        const { epoch, sequence } = call;
+        return {
+          epoch,
+          sequence,
+          changes: await referee.call('load', key, epoch, () => pool.load(key, call)),
+        };
+      },
       unload: scene.savesInUnload
-        ? (key, { changes }, { epoch, signal }) => pool.save(key, epoch, changes, signal)
+        ? (key, { changes }, call) =>
+            referee.call('unload', key, call.epoch, () => pool.save(key, call, changes))
         : undefined,
     }),
   });
   const apply = (state: KeyedState<Cart>, key: string, change: number): Promise<void> =>
-    state.use(key, async ({ epoch, changes }) => {
-      if (!scene.savesInUnload) await pool.save(key, epoch, [change], clockSignal());
-      changes.add(change);
-    });
-  /**
-   * Returns a signal that limits a query to 2 s. A real service needs such a limit too, or a query that hangs
-   * would keep its connection for ever.
-   */
-  const clockSignal = (): AbortSignal => {
+    state.use(key, (cart) =>
+      referee.call('use', key, cart.epoch, async () => {
+        if (!scene.savesInUnload) await write(key, cart, change);
+        cart.changes.add(change);
+      }),
+    );
+  const write = (key: string, { epoch, sequence }: Cart, change: number): Promise<void> => {
     const limit = new AbortController();
-    clock.setTimeout(() => limit.abort(), 2_000);
-    return limit.signal;
+    return within(clock, WRITE_MS, pool.add(key, { epoch, sequence, signal: limit.signal }, change), () => {
+      limit.abort();
+      return Promise.reject(new Error('the write has not returned'));
+    });
   };
   const applyRequest = (request: IncomingMessage): Promise<void> => {
     const { key, state } = worker.shardFor(request);
@@ -99,5 +121,20 @@ export async function startPod(site: Site, id: string, release: string, statedRe
     worker.run(RESOURCE, key, ({ state }) => apply(state, key, number));
   worker.serve(server, { resource: RESOURCE, key: ({ url }) => url.split('/')[1], agent: http.agent });
   http.servers.set(id, server);
-  return { id, release, worker, errors, change };
+  return { id, release, worker, errors, referee, change };
+}
+
+/** @param luck - a number from 0 to 1 */
+function troubledFate({ effect }: StoreScene, luck: number, isHit: () => boolean): Fate {
+  // Most queries are only a little late, so that a small pool still makes progress.
+  const lateMs = QUERY_MS.usual + QUERY_MS.late * luck ** 8;
+  const fates: Record<StoreScene['effect'], Fate> = {
+    refuses: { ms: QUERY_MS.usual, end: 'refuses' },
+    pauses: { ms: QUERY_MS.usual, end: 'answers', isPaused: isHit },
+    hangs: { ms: QUERY_MS.usual, end: 'hangs' },
+    slow: { ms: QUERY_MS.slow, end: 'answers' },
+    late: { ms: lateMs, end: 'answers' },
+    timesOut: { ms: lateMs, end: 'timesOut' },
+  };
+  return fates[effect];
 }

@@ -68,7 +68,7 @@ export type {
   WorkerOptions,
 } from './worker/options.ts';
 export type { ExitOptions } from './worker/exit.ts';
-export type { KeyedState, KeyShard, StateByKeyOptions } from './worker/keys/options.ts';
+export type { KeyCall, KeyedState, KeyShard, StateByKeyOptions } from './worker/keys/options.ts';
 export { stateByKey } from './worker/keys/state-by-key.ts';
 export type {
   HandleOptions,

@@ -14,6 +14,7 @@ import type {
   ExplainAnswer,
   MoveAnswer,
   MoveParams,
+  ParamsOf,
   ShardParams,
   BrokerContacts,
 } from '../node/index.ts';
@@ -77,12 +78,27 @@ export function serveOperators(
     return { revision, ...(value as { loss: string | null }) };
   });
   node.serve('shard.abandon', async (params) => abandon(leaderTerm(), state, params));
+  node.serve('shard.discardUnsaved', async (params) => discardUnsaved(leaderTerm(), state, params));
   node.serve('shard.adopt', async (params) => {
     findShard(state, params.shard);
     findBroker(state, params.from);
     checkUnprotected(state, params.shard, 'adopt');
     return adopt(leaderTerm(), node, params);
   });
+}
+
+function discardUnsaved(
+  { reports: { unsaved } }: LeaderTerm,
+  state: StateView,
+  { shard, dryRun }: ParamsOf<'shard.discardUnsaved'>,
+): { shard: string; broker: string } {
+  findShard(state, shard);
+  checkUnprotected(state, shard, 'discardUnsaved');
+  const row = state.assignments.get(shard);
+  if (row === undefined || !unsaved.isStuck(row))
+    throw new EvenkeelError('refused', `no worker reports keys of ${shard} that it cannot save`);
+  if (!dryRun) unsaved.discard(row);
+  return { shard, broker: row.leader };
 }
 
 function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimings): Concerns {

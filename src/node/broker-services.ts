@@ -140,6 +140,8 @@ export interface HeartbeatAnswer {
   readonly leaseFromRevision?: number;
   readonly halted?: boolean;
   readonly cannotLoad?: boolean;
+  readonly cannotSave?: boolean;
+  readonly discardUnsaved?: readonly string[];
 }
 
 export interface ShardReportParams extends OffsetReport {

@@ -254,6 +254,11 @@ export interface OperatorServices {
   'broker.evict': (
     params: EvictParams,
   ) => Promise<{ readonly revision: number; readonly loss: string | null }>;
+  /** Leaders before release 0.7.0 lack this service. */
+  'shard.discardUnsaved': (params: {
+    readonly shard: string;
+    readonly dryRun: boolean;
+  }) => Promise<{ readonly shard: string; readonly broker: string }>;
   'shard.adopt': (params: AdoptParams) => Promise<AdoptAnswer>;
   'shard.abandon': (params: ShardParams) => Promise<{ readonly revision: number; readonly shard: string }>;
 }

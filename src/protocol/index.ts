@@ -3,5 +3,5 @@ export * from './messages.ts';
 export * from './admin.ts';
 export { shareAddress } from './shared-address.ts';
 export * from './request-counts.ts';
-export type * from './keys.ts';
+export * from './keys.ts';
 export { deadlineFor, DEFAULT_FAILOVER_MS } from './failover.ts';

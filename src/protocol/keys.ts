@@ -1,5 +1,8 @@
 // What a worker that keeps its state by key says in its heartbeats.
 
+/** The most shards that `recent` names. */
+export const MAX_FAILED_SHARDS = 64;
+
 /**
  * The recent successes and failures in loading one resource's keys on a worker. Times count back from the
  * heartbeat, ms.
@@ -20,6 +23,10 @@ export interface KeyLoadsMessage {
     readonly keys: number;
     /** How long ago the first of those failed loads began. */
     readonly firstAgoMs: number;
+    /** How many keys have failed in the last 30 s, and the numbers of their shards, the latest first. */
+    readonly recent?: { readonly keys: number; readonly shards: readonly number[] };
+    /** Whether a caller is known to have suffered from a load since the last success. */
+    readonly failsCallers?: boolean;
   };
 }
 
@@ -32,4 +39,10 @@ export interface UnsavedMessage {
   /** How many keys of the stuck shards are unsaved. `error` is why one of them has failed. */
   readonly stuckKeys: number;
   readonly error?: string;
+  /** The key that `error` is about, quoted for people. */
+  readonly key?: string;
+  /** Whether the worker's release is new, and has not saved any key there yet. */
+  readonly isUnproven?: boolean;
+  /** The ids of the shards that a stopping worker serves until it has saved others. Their hand-overs wait. */
+  readonly later?: readonly string[];
 }

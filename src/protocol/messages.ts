@@ -272,6 +272,10 @@ export interface BrokerAnswers {
     readonly halted?: boolean;
     /** Whether the cluster has found that this worker, or its release, cannot load keys. */
     readonly cannotLoad?: boolean;
+    /** Whether the rollout of the worker's release is halted because it cannot save keys. */
+    readonly cannotSave?: boolean;
+    /** The ids of the shards whose unsavable values an operator has given up. */
+    readonly discardUnsaved?: readonly string[];
   };
   readonly watch: { readonly watchId: number; readonly revision: number; readonly failoverMs?: number };
   readonly unwatch: Readonly<Record<string, never>>;

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '../../../tests/support/processes/cluster.ts';
-import { Postgres, postgresPrograms } from './postgres.ts';
+import { Postgres, postgresPrograms } from '../../../tests/support/processes/postgres.ts';
 import { keysOf, REQUEST_MS, spawnProgram, type Options, type System } from './system.ts';
 
 const PACKAGES = [

@@ -3,7 +3,7 @@ import { playBrokers } from './brokers.ts';
 import { startEffect, TUNED } from './effect.ts';
 import { startEvenkeel } from './evenkeel.ts';
 import { FAULT_SCENES } from './faults.ts';
-import { postgresPrograms } from './postgres.ts';
+import { postgresPrograms } from '../../../tests/support/processes/postgres.ts';
 import { nodeScene, SCENES } from './scenes.ts';
 import { Service } from './service.ts';
 import { STORE_SCENES } from './stores.ts';

@@ -5,9 +5,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { request } from 'undici';
 import type * as Client from '../../../src/client/index.ts';
-import { Cluster } from '../../../tests/support/processes/cluster.ts';
+import { Cluster, until } from '../../../tests/support/processes/cluster.ts';
 import { built } from '../built.ts';
-import { Postgres } from './postgres.ts';
+import { Postgres } from '../../../tests/support/processes/postgres.ts';
 import { Service, type WorkerProcess } from './service.ts';
 import { REQUEST_MS, spawnProgram, type Options, type Result, type System } from './system.ts';
 
@@ -15,6 +15,8 @@ const { connectRouter } = await built<typeof Client>('src/client/index.js');
 
 const STORE_KEYS = { pauses: 5_000, loadsHang: 240 };
 const PAUSE_MS = 3_000;
+/** Ten connections need 30 s for these loads. Callers ask again after `retryMs`, until `limitMs` is over. */
+const BACKLOG = { keys: 2_500, loadMs: 120, retryMs: 1_000, limitMs: 70_000 };
 /** Releases that start closer together than this need no trial, ms. */
 const WARM_UP_MS = 12_000;
 /** A rollout stops an old worker once the new one has been ready for `MIN_READY_MS`. It gives up after `PROBE_MS`. */
@@ -25,6 +27,7 @@ const PROBE_MS = 30_000;
 interface Site {
   readonly system: System;
   readonly postgres: Postgres;
+  ownerOf(key: string): string | undefined;
   /** Returns how many acknowledged requests the database lacks. */
   countLost(): Promise<number>;
 }
@@ -74,7 +77,7 @@ async function startSite(keys: number, shards: number): Promise<Site> {
     const stored = new Map(rows.map(({ key, count }) => [key, count]));
     return [...acknowledged].reduce((sum, [key, n]) => sum + Math.max(0, n - (stored.get(key) ?? 0)), 0);
   }
-  return { system, postgres, countLost };
+  return { system, postgres, countLost, ownerOf: (key) => router.route('counts', key)?.leader };
 }
 
 /** Resolves with whether the worker has stayed ready for long enough. */
@@ -133,7 +136,37 @@ async function playRollout(
   }
 }
 
+/** Kills one of two workers, and then asks for many of its keys at once, as its callers do when they reconnect. */
+async function playBacklog({ shards, limitMs }: Options): Promise<Result> {
+  const site = await startSite(0, shards);
+  const service = new Service(site.system, limitMs);
+  try {
+    await service.join(await service.prepare(2, { loadMs: BACKLOG.loadMs }));
+    await sleep(WARM_UP_MS);
+    const [killed] = service.members[0]!.ids;
+    const all = Array.from({ length: 4 * BACKLOG.keys }, (_, n) => `key-${n}`);
+    const keys = all.filter((key) => site.ownerOf(key) === killed).slice(0, BACKLOG.keys);
+    service.signalOldest('SIGKILL');
+    await until('the failover', async () => keys.every((key) => (site.ownerOf(key) ?? killed) !== killed));
+    const beganAtMs = performance.now();
+    const counts = { requests: 0, failed: 0, moves: 0, gapMs: 0 };
+    const ask = async (key: string): Promise<void> => {
+      for (; performance.now() - beganAtMs < BACKLOG.limitMs; await sleep(BACKLOG.retryMs)) {
+        counts.requests++;
+        if (await site.system.request(key).catch(() => null)) return void counts.moves++;
+        counts.failed++;
+      }
+    };
+    await Promise.race([Promise.all(keys.map(ask)), sleep(BACKLOG.limitMs)]);
+    const note = `${counts.moves} of ${keys.length} keys served`;
+    return { ...counts, gapMs: performance.now() - beganAtMs, fewestMoves: keys.length, note };
+  } finally {
+    await service.stop();
+  }
+}
+
 export const STORE_SCENES: Readonly<Record<string, (options: Options) => Promise<Result>>> = {
   pauses: (options) => playRollout('pauses', options),
   'loads-hang': (options) => playRollout('loadsHang', options),
+  backlog: playBacklog,
 };

@@ -34,17 +34,20 @@ export interface Observations {
   readonly traffic?: readonly WorkerTraffic[];
   /** How each worker's loads of keys have fared, for the resources in which some load has failed. */
   readonly keyLoads?: readonly WorkerLoads[];
-  /**
-   * The workers that keep shards because they cannot save their keys. `shard` names one such shard as an
-   * example.
-   */
-  readonly stuckSaves?: readonly {
-    readonly broker: string;
-    readonly shards: number;
-    readonly shard: string;
-    readonly keys: number;
-    readonly error: string;
-  }[];
+  /** The workers that keep shards because they cannot save their keys. */
+  readonly stuckSaves?: readonly StuckSaves[];
+}
+
+/** The shards of one resource that a worker cannot save. `shard` and `key` are examples, the key in quotes. */
+export interface StuckSaves {
+  readonly broker: string;
+  readonly shards: number;
+  readonly shard: string;
+  readonly keys: number;
+  readonly key?: string | undefined;
+  readonly error: string;
+  /** Whether the worker's release is new, and has not saved any key there yet. */
+  readonly isUnproven?: boolean | undefined;
 }
 
 /** How the loads of one resource's keys fare on a running worker. Times are cluster time, ms. */
@@ -70,6 +73,10 @@ export interface WorkerLoads {
      */
     readonly keys: number;
     readonly firstAtMs: number;
+    /** The keys that have failed lately, whatever has succeeded between them. Workers of 0.6.0 do not say. */
+    readonly recent?: { readonly keys: number; readonly shards: readonly number[] };
+    /** Whether a caller is known to have suffered since the last success. Workers of 0.6.0 do not say. */
+    readonly failsCallers?: boolean;
   };
 }
 

@@ -78,6 +78,7 @@ const WRITES: Readonly<Record<WriteMethod, true>> = {
   'security.token.revoke': true,
   'session.open': true,
   'shard.abandon': true,
+  'shard.discardUnsaved': true,
   'shard.park': true,
   'shard.resume': true,
   'shard.adopt': true,

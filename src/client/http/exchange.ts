@@ -5,6 +5,7 @@ import type { ServedShard } from '../worker/options.ts';
 import type { RunningRequest } from '../worker/scopes.ts';
 import { NO_BODY } from './body.ts';
 import { answer, ANSWERS, breakOff, callerOfUpgrade, hasLeft, onEnd, type Caller } from './caller.ts';
+import { hasReturned, watchRoute } from './fastify-routes.ts';
 import { isEventStream } from './headers.ts';
 import { ResponseHead } from './response-head.ts';
 import { PATIENT_MS } from './socket-outcome.ts';
@@ -15,14 +16,15 @@ import { PATIENT_MS } from './socket-outcome.ts';
  */
 const REVIEW_MS = 20;
 /**
- * How long an ordered route that has not begun to answer still blocks its key after its caller has left, ms.
+ * How long an ordered route still blocks its key after its caller has left, if nothing shows that it has
+ * ended, ms. Some frameworks never end such a response, and the key must not be lost for good.
  */
 const ABANDONED_TURN_MS = 60_000;
 /**
- * How long an ordered route still blocks its key after it has noticed that its caller has left, and has
- * stopped using the key, ms.
+ * The same while a `use` of the key runs that began in this turn, ms. That work is the route's own as a rule,
+ * but it may be a socket's, which can last for days.
  */
-const LAST_STEPS_MS = 1_000;
+const WORKING_TURN_MS = 600_000;
 
 export interface ExchangeOptions {
   readonly clock: Clock;
@@ -68,14 +70,16 @@ export class Exchange {
   #isWorking = true;
   readonly #beganAtMs: number;
   #leftAtMs: number | null = null;
-  /** The last time at which the route was known to be working, after it noticed that its caller had left. */
-  #noticedAtMs: number | null = null;
+  /** How many calls of `use` the key had before this request, such as those of open sockets. */
+  readonly #earlierUses: number;
 
   constructor(caller: Caller, response: ServerResponse, options: ExchangeOptions) {
     this.#caller = caller;
     this.#response = response;
     this.#options = options;
     this.#beganAtMs = options.clock.now();
+    this.#earlierUses = options.keepsTurn ? options.running.usesOfKey() : 0;
+    if (options.keepsTurn) watchRoute(response);
     this.#head = new ResponseHead(response, () => this.#beforeAnswer());
     this.#timer = new ResettableTimer(options.clock);
     // When the shard begins to leave, the route gets a moment to send a last event.
@@ -133,27 +137,16 @@ export class Exchange {
    */
   #mayStillWork(): boolean {
     const { clock, shard, handOverMs, keepsTurn, running } = this.#options;
+    const { complete, method } = this.#caller.request;
+    const { headersSent } = this.#response;
+    const goneMs = clock.now() - (this.#leftAtMs ??= clock.now());
+    if (!complete || shard.signal.aborted || hasReturned(this.#response)) return false;
+    if (keepsTurn && running.usesOfKey() > this.#earlierUses)
+      return goneMs < (headersSent ? ABANDONED_TURN_MS : WORKING_TURN_MS);
+    if (method === 'GET' && headersSent) return false;
     // A response that has begun gets the shorter wait, since a stream that is piped into it never ends it
     // once the caller has left.
-    const abandonedMs = keepsTurn && !this.#response.headersSent ? ABANDONED_TURN_MS : handOverMs;
-    if (this.#leftAtMs === null && keepsTurn) this.#watchForNotice();
-    this.#leftAtMs ??= clock.now();
-    if (this.#noticedAtMs !== null && running.isKeyInUse()) this.#noticedAtMs = clock.now();
-    if (clock.now() - (this.#noticedAtMs ?? Infinity) >= LAST_STEPS_MS) return false;
-    const { complete, method } = this.#caller.request;
-    const isUnanswered = complete && (method !== 'GET' || !this.#response.headersSent);
-    return isUnanswered && !shard.signal.aborted && clock.now() - this.#leftAtMs < abandonedMs;
-  }
-
-  /**
-   * Detects that the route has returned after its caller has left. Some frameworks, such as Koa 2, then read
-   * `socket.writable` and never end the response. That read is the only sign that the work is over.
-   */
-  #watchForNotice(): void {
-    const { socket } = this.#caller.request;
-    if (!socket.destroyed) return;
-    const noticed = (): false => ((this.#noticedAtMs = this.#options.clock.now()), false);
-    Object.defineProperty(socket, 'writable', { configurable: true, get: noticed, set: () => {} });
+    return goneMs < (keepsTurn && !headersSent ? ABANDONED_TURN_MS : handOverMs);
   }
 
   #kind(): 'events' | 'download' | 'other' {

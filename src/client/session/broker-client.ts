@@ -308,6 +308,11 @@ export class BrokerClient {
     return this.#lifecycle;
   }
 
+  /** Sends the next heartbeat at once, because the cluster should not wait for what it says. */
+  beatNow(): void {
+    this.#heartbeats?.beatNow();
+  }
+
   async #depart(type: 'shutdown' | 'leave', last: object, options: CloseOptions): Promise<Closed> {
     const shutdown = new Shutdown(this.#id, this, this.#clock, { seesOtherBrokers: this.#seesOtherBrokers });
     const send =

@@ -87,6 +87,11 @@ export class Heartbeats {
     this.#timer.clear();
   }
 
+  /** Sends the next heartbeat at once, because it has news. */
+  beatNow(): void {
+    if (this.#timer.isSet) this.#beat();
+  }
+
   /** Call this when the view has changed. */
   viewChanged(): void {
     if (this.#awaitedRevision === null || this.#options.lags(this.#awaitedRevision)) return;

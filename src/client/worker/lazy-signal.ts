@@ -1,4 +1,4 @@
-import { setMaxListeners } from 'node:events';
+import { getEventListeners, setMaxListeners } from 'node:events';
 
 /**
  * An `AbortController` that is created only when its signal is first asked for, because signals are slow to
@@ -7,6 +7,8 @@ import { setMaxListeners } from 'node:events';
 export class LazySignal {
   #controller: AbortController | null = null;
   #isAborted = false;
+  /** Whether the signal had a listener when it aborted. */
+  wasHeard = false;
 
   get isAborted(): boolean {
     return this.#isAborted;
@@ -23,7 +25,10 @@ export class LazySignal {
   }
 
   abort(): void {
+    if (this.#isAborted) return;
     this.#isAborted = true;
+    this.wasHeard =
+      this.#controller !== null && getEventListeners(this.#controller.signal, 'abort').length > 0;
     this.#controller?.abort();
   }
 }

@@ -1,7 +1,7 @@
 import { EvenkeelError } from '../../errors.ts';
 import { counted } from '../../platform/text/counted.ts';
 import { describeThrown } from '../../platform/thrown.ts';
-import type { PendingSaves } from './keys/key-scope.ts';
+import { keyText, type PendingSaves } from './keys/key-scope.ts';
 import { RequestCounts } from './request-counts.ts';
 
 /**
@@ -71,6 +71,7 @@ interface UnsavedKeys<Name> {
   readonly resource: Name;
   readonly shard: number;
   readonly keys: number;
+  readonly names: readonly string[];
 }
 
 interface MonitorOptions<Name extends string> {
@@ -101,7 +102,7 @@ export class WorkerMonitor<Name extends string> {
   #state: WorkerState = 'joining';
   #hasReportedLoss = false;
   /** The shards that have just been lost with unsaved keys. They are reported together. */
-  #lost: { readonly shards: UnsavedKeys<Name>[]; error: string | null } | null = null;
+  #lost: { readonly shards: UnsavedKeys<Name>[]; worst: PendingSaves | null } | null = null;
   #lastFailedSave: EvenkeelError | null = null;
   #reportsStuckSaves = true;
 
@@ -216,27 +217,29 @@ export class WorkerMonitor<Name extends string> {
    * Reports that a shard's saves are stuck. A failing store hits many shards at once, so only the first is
    * reported.
    */
-  savesStuck({ resource, shard }: ShardAt<Name>, { keys, error }: PendingSaves): void {
+  savesStuck({ resource, shard }: ShardAt<Name>, { keys, key, error }: PendingSaves): void {
     const message =
       `unload keeps failing for ${counted(keys, 'key')} of ${resource}/${shard}, and perhaps of other shards, ` +
-      `so the worker keeps them and goes on trying: ${error ?? 'no call has returned'}`;
+      `so the worker keeps them and goes on trying: ${error ?? 'no call has returned'} (the key is ${keyText(key)})`;
     this.#counts.hand_over_timeouts_total++;
     if (this.#reportsStuckSaves)
       this.report(
-        new EvenkeelError('deadline_exceeded', message, { resource, shard, reason: 'saves_stuck' }),
+        new EvenkeelError('deadline_exceeded', message, { resource, shard, key, reason: 'saves_stuck' }),
       );
     this.#reportsStuckSaves = false;
   }
 
-  /**
-   * Records that a shard was lost with unsaved keys.
-   * @param error Why the last call of `unload` has failed.
-   */
-  keysLost({ resource, shard }: ShardAt<Name>, keys: number, error: string | null): void {
+  /** Records that a shard was lost with these keys unsaved. */
+  keysLost({ resource, shard }: ShardAt<Name>, names: readonly string[], saves: PendingSaves | null): void {
     if (this.#lost === null) queueMicrotask(() => this.#reportLostKeys());
-    this.#lost ??= { shards: [], error };
-    this.#lost.shards.push({ resource, shard, keys });
-    this.#lost.error ??= error;
+    this.#lost ??= { shards: [], worst: null };
+    this.#lost.shards.push({ resource, shard, keys: names.length, names });
+    if (typeof saves?.error === 'string') this.#lost.worst ??= saves;
+  }
+
+  keyDiscarded({ resource, shard }: ShardAt<Name>, key: string): void {
+    const message = `an operator has discarded the unsaved changes of the key ${keyText(key)} of ${resource}/${shard}`;
+    this.report(new EvenkeelError('internal', message, { resource, shard, key, reason: 'discarded' }));
   }
 
   /**
@@ -261,13 +264,14 @@ export class WorkerMonitor<Name extends string> {
 
   #reportLostKeys(): void {
     if (this.#lost === null) return;
-    const { shards, error } = this.#lost;
+    const { shards, worst } = this.#lost;
     this.#lost = null;
     const total = shards.reduce((sum, { keys }) => sum + keys, 0);
     const list = shards.map(({ resource, shard, keys }) => `${keys} of ${resource}/${shard}`).join(', ');
     const message =
       `the worker has given its shards up before it could save ${counted(total, 'key')}, so state may be lost: ${list}` +
-      (error === null ? '' : `; unload has failed: ${error}`);
+      (worst === null ? '' : `; unload has failed: ${worst.error}`) +
+      ` (${total === 1 ? 'the key is' : 'one of them is'} ${keyText(worst?.key ?? shards[0]!.names[0]!)})`;
     const { resource, shard } = shards[0]!;
     const data = { resource, shard, reason: 'not_saved', unsaved: shards };
     this.report((this.#lastFailedSave = new EvenkeelError('deadline_exceeded', message, data)));

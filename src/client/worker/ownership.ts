@@ -6,15 +6,15 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { afterBeginning } from '../begun.ts';
 import { shardOf } from '../keys.ts';
 import { KeyQueues } from './key-queues.ts';
-import type { KeyLoadTracker } from './keys/key-loads.ts';
+import type { Answer, KeyLoadTracker } from './keys/key-loads.ts';
 import { KeyScope, type PendingSaves, type ShardValues } from './keys/key-scope.ts';
 import { LazySignal } from './lazy-signal.ts';
 import type { WorkerMonitor } from './monitor.ts';
 import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers } from './options.ts';
-import type { RequestOutcome } from './request-counts.ts';
+import type { SaveRecord } from './save-record.ts';
 import { setScope, type Outcome, type RequestScope, type ScopedWork } from './scopes.ts';
 
-/** How often an ownership polls the saves of `stateByKey` once they have outlasted its own time limit, ms. */
+/** How often an ownership looks whether the saves of `stateByKey` have ended, once they outlast its limit, ms. */
 const SAVES_POLL_MS = 250;
 
 export interface OwnershipHost<Name extends string, State> {
@@ -28,6 +28,7 @@ export interface OwnershipHost<Name extends string, State> {
   readonly monitor: WorkerMonitor<Name>;
   /** The tracker of key loads for the shard's resource. */
   readonly keyLoads: KeyLoadTracker;
+  readonly saves: SaveRecord;
   /**
    * Reads the clock, and returns whether the worker may still serve the shard. If not, the host interrupts
    * the ownership.
@@ -139,14 +140,22 @@ export class Ownership<Name extends string, State> implements RequestScope {
     return this.#keyScope?.pendingSaves ?? null;
   }
 
+  /** How many values of `stateByKey` are unsaved, and neither fail nor stall. */
+  get savableKeys(): number {
+    return this.#keyScope?.held.reduce((sum, { savableKeys }) => sum + savableKeys, 0) ?? 0;
+  }
+
   get keyScope(): KeyScope {
-    const { keyLoads: loads, handOverMs, saveMs, shards } = this.#host;
+    const { keyLoads: loads, saves, handOverMs, saveMs, shards } = this.#host;
     return (this.#keyScope ??= new KeyScope({
-      ...{ place: this.#host, loads, handOverMs, releaseMs: handOverMs + saveMs },
+      ...{ place: this.#host, loads, saves, releaseMs: handOverMs + saveMs },
       saveSignal: this.#saving.signal,
       checkLease: () => this.checkLease(),
       hasKey: (key) => shardOf(key, shards) === this.shard.shard,
-      reloadShard: () => this.end(),
+      hold: () => this.hold(),
+      reloadShardIf: (holds) => this.#reloadIf(holds),
+      onStuck: (pending) => this.#savesStuck(pending),
+      onDiscarded: (key) => this.#host.monitor.keyDiscarded(this.shard, key),
     }));
   }
 
@@ -167,20 +176,22 @@ export class Ownership<Name extends string, State> implements RequestScope {
     const release = this.hold();
     const keys = this.#keyScope;
     let isCounted = false;
-    const count = (outcome: RequestOutcome): void => {
-      if (!isCounted) monitor.requests.requestEnded(outcome);
+    const count = (answer: Answer): void => {
+      if (isCounted) return;
       isCounted = true;
+      monitor.requests.requestEnded(answer === 'thrown' ? 'failed' : answer);
+      keys?.host.loads.answered(key, answer);
     };
-    const isKeyInUse = (): boolean => keys?.values.some((values) => values.isInUse(key)) === true;
+    const usesOfKey = (): number => keys?.usesOf(key) ?? 0;
     monitor.requestBegan();
     keys?.countRequest(key, 1);
     try {
-      const value = await work(this.#forRequest(key), { scope: this, count, isKeyInUse });
+      const value = await work(this.#forRequest(key), { scope: this, count, usesOfKey });
       count('succeeded');
       this.checkLease();
       return { value, isLate: this.#serving.isAborted };
     } catch (thrown) {
-      count('failed');
+      count('thrown');
       throw afterBeginning(thrown);
     } finally {
       keys?.countRequest(key, -1);
@@ -246,7 +257,12 @@ export class Ownership<Name extends string, State> implements RequestScope {
 
   /** Fails the pending key loads of a shard that is leaving, so that the hand-over does not wait for them. */
   giveUpLoads(): void {
-    if (this.#phase === 'draining') for (const values of this.#keyScope?.values ?? []) values.failLoads();
+    if (this.#phase === 'draining') for (const keys of this.#keyScope?.held ?? []) keys.failLoads();
+  }
+
+  /** Gives up the values of `stateByKey` that fail to be saved, as an operator has asked. */
+  discardUnsaved(): void {
+    for (const keys of this.#keyScope?.held ?? []) keys.discard();
   }
 
   /**
@@ -254,7 +270,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
    * are still running.
    */
   hurry(requestsMs: number): void {
-    for (const values of this.#keyScope?.values ?? []) values.hurry();
+    for (const keys of this.#keyScope?.held ?? []) keys.hurry();
     if (this.#phase !== 'draining' || this.#hurry.isSet || this.#host.handlers.onDeactivate === undefined)
       return;
     this.#hurry.set(() => {
@@ -280,8 +296,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
 
   #reportLoss(): void {
     const [{ monitor }, keys] = [this.#host, this.#keyScope];
-    const unsaved = keys?.unsavedKeys ?? 0;
-    if (unsaved > 0) monitor.keysLost(this.shard, unsaved, this.pendingSaves?.error ?? null);
+    const names = keys?.held.flatMap(({ unsaved }) => unsaved.map(({ name }) => name)) ?? [];
+    if (names.length > 0) monitor.keysLost(this.shard, names, this.pendingSaves);
     else if (this.#wholeState === undefined) monitor.lostBeforeSave(this.shard);
   }
 
@@ -315,6 +331,18 @@ export class Ownership<Name extends string, State> implements RequestScope {
       { resource, shard, epoch, state, signal: this.#serving.signal, leaving, reload },
       this.#host.isSure,
     );
+  }
+
+  #reloadIf(holds: () => boolean): void {
+    const { clock, handOverMs } = this.#host;
+    const { signal } = this.#owning;
+    if (signal.aborted) return;
+    const cancel = (): void => clock.clearTimeout(timer);
+    const timer = clock.setTimeout(() => {
+      signal.removeEventListener('abort', cancel);
+      if (holds()) this.end();
+    }, handOverMs);
+    signal.addEventListener('abort', cancel);
   }
 
   #abort(controller: AbortController | LazySignal): void {
@@ -383,20 +411,21 @@ export class Ownership<Name extends string, State> implements RequestScope {
   }
 
   #saveTimedOut(afterMs: number): void {
-    if (this.pendingSaves !== null) return this.#watchSaves(false);
+    if (this.pendingSaves !== null) return this.#awaitSaves();
     this.#host.monitor.saveTimedOut(this.shard, Math.round(afterMs));
     this.#finish();
   }
 
-  #watchSaves(wasStuck: boolean): void {
-    const { monitor, saveMs } = this.#host;
-    const saves = this.pendingSaves;
-    // The keys are saved. A program that wraps the handler of `stateByKey` now gets `saveMs` for its own
-    // part.
-    if (saves === null) return this.#limit.set(() => this.#saveTimedOut(saveMs), saveMs);
-    this.#limit.set(() => this.#watchSaves(wasStuck || saves.isStuck), SAVES_POLL_MS);
-    if (!saves.isStuck || wasStuck) return;
-    monitor.savesStuck(this.shard, saves);
+  /** Once the keys are saved, a program that wraps the handler of `stateByKey` gets `saveMs` for its own part. */
+  #awaitSaves(): void {
+    const { saveMs } = this.#host;
+    if (this.pendingSaves === null) this.#limit.set(() => this.#saveTimedOut(saveMs), saveMs);
+    else this.#limit.set(() => this.#awaitSaves(), SAVES_POLL_MS);
+  }
+
+  #savesStuck(saves: PendingSaves): void {
+    if (!this.isSaving && !this.#host.saves.isUnproven) return;
+    this.#host.monitor.savesStuck(this.shard, saves);
     this.#events.onSavesLinger();
   }
 

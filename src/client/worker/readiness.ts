@@ -3,7 +3,11 @@ interface Shards {
   readonly hasPassed: boolean;
   readonly hasNeverWorked: boolean;
   readonly hasLoadedKeys: boolean;
+  readonly hasSavedKeys: boolean;
 }
+
+/** What the answer to a heartbeat says about the worker's release. */
+type Verdict = Partial<Readonly<Record<'halted' | 'cannotLoad' | 'cannotSave', boolean>>>;
 
 /**
  * Decides the answer of a worker's readiness probe. The phase only goes forward. A worker is `admitted` once
@@ -11,12 +15,14 @@ interface Shards {
  * is `failing` until one works or leaves.
  *
  * A release that keeps its state by key may pass its trial before it has loaded any key. So a worker without
- * a loaded key is not ready while its rollout is halted for failed loads, whatever its phase.
+ * a loaded key is not ready while its rollout is halted for failed loads, whatever its phase. The same
+ * holds for saves.
  */
 export class Readiness {
   /** Whether the rollout of the worker's release is halted, as the cluster last said. */
   #isHalted = false;
   #isHaltedByLoads = false;
+  #isHaltedBySaves = false;
   #isWithdrawn = false;
   #phase: 'waiting' | 'admitted' | 'failing' | 'ready' = 'waiting';
 
@@ -28,13 +34,15 @@ export class Readiness {
    * Records the rollout's state from a heartbeat's answer. A new Raft leader reports a halt before it knows
    * the reason, so the reason is kept for as long as the halt lasts.
    */
-  noteVerdict({ halted, cannotLoad }: { readonly halted: boolean; readonly cannotLoad: boolean }): void {
+  noteVerdict({ halted = false, cannotLoad = false, cannotSave = false }: Verdict): void {
     this.#isHalted = halted;
     this.#isHaltedByLoads = halted && (cannotLoad || this.#isHaltedByLoads);
+    this.#isHaltedBySaves = halted && (cannotSave || this.#isHaltedBySaves);
   }
 
   advance(shards: Shards): void {
-    this.#isWithdrawn = this.#isHaltedByLoads && !shards.hasLoadedKeys;
+    this.#isWithdrawn =
+      (this.#isHaltedByLoads && !shards.hasLoadedKeys) || (this.#isHaltedBySaves && !shards.hasSavedKeys);
     if (this.#phase === 'waiting' && shards.hasPassed && !this.#isHalted) this.#phase = 'admitted';
     if (this.#phase === 'admitted' && shards.hasNeverWorked) this.#phase = 'failing';
     if (this.#phase === 'failing' && !shards.hasNeverWorked) this.#phase = 'ready';

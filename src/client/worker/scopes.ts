@@ -39,8 +39,8 @@ export interface RunningRequest {
    * makes such a call itself.
    */
   readonly count: (outcome: RequestOutcome) => void;
-  /** Whether `stateByKey` is loading the request's key, or some work is using its value. */
-  readonly isKeyInUse: () => boolean;
+  /** How many calls of `use` work on the request's key, or wait for it. */
+  readonly usesOfKey: () => number;
 }
 
 export type ScopedWork<Name extends string, State, T> = (

@@ -15,7 +15,6 @@ import type { Owner } from '../owner.ts';
 import { LEASE_RESERVE } from '../session/lease.ts';
 import { LoadReporter } from '../session/load-reporter.ts';
 import { statesNonExclusive } from './exclusivity.ts';
-import { unsavedReport } from './keys/unsaved-report.ts';
 import { WorkerMonitor, type WorkerMetric, type WorkerState } from './monitor.ts';
 import {
   checkedResources,
@@ -118,7 +117,7 @@ export class WorkerSession<Name extends string, State> {
       unserved: () => this.#shards.unserved(),
       requests: () => this.monitor.requests.take(),
       keyLoads: () => this.#shards.keyLoads(),
-      unsaved: () => unsavedReport(this.#shards.pendingSaves(), this.#phase.name === 'member'),
+      unsaved: () => this.#shards.unsaved(),
       otherBrokers: false,
       handlers: {
         onRegistered: () => {
@@ -127,9 +126,10 @@ export class WorkerSession<Name extends string, State> {
         },
         onSharedAddress: (other) => this.monitor.report((this.addressConflict = sharedAddress(other))),
         onView: (update) => this.#update(update.kind === 'all' ? 'all' : update.shards),
-        onHeartbeat: ({ leaseMs, loadReportMs, halted = false, cannotLoad = false }) => {
-          this.#readiness.noteVerdict({ halted, cannotLoad });
-          this.#noteLoadVerdict(cannotLoad);
+        onHeartbeat: ({ leaseMs, loadReportMs, discardUnsaved = [], ...verdict }) => {
+          this.#readiness.noteVerdict(verdict);
+          this.#noteLoadVerdict(verdict.cannotLoad === true);
+          this.#shards.discardUnsaved(discardUnsaved);
           this.#renewed(leaseMs);
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);
         },
@@ -280,6 +280,7 @@ export class WorkerSession<Name extends string, State> {
     this.#reserveTimer.clear();
     this.#client.stop();
     this.#loads.close();
+    this.#shards.stop();
     this.#enter('stopped');
     this.#onStopped(cause);
   }
@@ -291,15 +292,21 @@ export class WorkerSession<Name extends string, State> {
     const endMs = clock.now() + timeoutMs;
     const lastSaveAtMs = clock.now() + Math.max(saveForMs, timeoutMs + releaseMs + 100);
     const earlierFailure = this.monitor.lastFailedSave;
+    let isExtended = false;
     const quiesce = (): boolean => {
-      const left =
-        this.#phase.name === 'closing' && timeoutMs > 0 && clock.now() >= endMs ? this.shards().length : 0;
+      const isOverdue = this.#phase.name === 'closing' && timeoutMs > 0 && clock.now() >= endMs;
+      // The default time is extended for shards that wait for the saves of others, since they are served meanwhile.
+      if (isOverdue && givenMs === undefined && this.#shards.isDeparting) {
+        isExtended = true;
+        return false;
+      }
+      const left = isOverdue && !isExtended ? this.shards().length : 0;
       if (left > 0) this.monitor.report(cutShort(left, timeoutMs));
       this.#enter('quiescing');
       this.#shards.quiesce();
       return this.#shards.isIdle || clock.now() >= lastSaveAtMs;
     };
-    this.#shards.close();
+    this.#shards.close({ endMs: lastSaveAtMs, mayTakeTurns: givenMs === undefined });
     this.#enter('closing');
     // If no node is reachable, the worker ends its shards early. They could not move anyway, and the saves
     // need what is left of the lease.

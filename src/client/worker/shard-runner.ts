@@ -18,6 +18,8 @@ export interface RunnerHost<Name extends string, State> extends OwnershipHost<Na
   readonly onIdle: () => void;
   /** Called when `isFailing` has changed, so that the cluster can be told. */
   readonly onVerdict: () => void;
+  /** Whether the loads or saves of `stateByKey` have yet to show that they work. A trial waits for that. */
+  readonly isInDoubt: () => boolean;
   /** Returns what `onPrepare` has returned for the next ownership, and forgets it. */
   readonly takePrepared: () => unknown;
 }
@@ -73,6 +75,14 @@ export class ShardRunner<Name extends string, State> {
     return this.#saver?.pendingSaves ?? this.#ownership?.pendingSaves ?? null;
   }
 
+  get savableKeys(): number {
+    return (this.#saver?.savableKeys ?? 0) + (this.#ownership?.savableKeys ?? 0);
+  }
+
+  get isSaving(): boolean {
+    return this.#ownership?.isSaving === true;
+  }
+
   /**
    * The verdict at this epoch: `true` if the handler keeps failing, `false` if it has proved to work, and
    * `null` if neither is known.
@@ -126,7 +136,7 @@ export class ShardRunner<Name extends string, State> {
     this.#trial.set(
       () => {
         if (watched?.isActive !== true) return this.verify(isAwaited);
-        if (isAwaited && this.#host.keyLoads.isInDoubt) return this.verify(isAwaited);
+        if (isAwaited && this.#host.isInDoubt()) return this.verify(isAwaited);
         this.#isFailing = false;
         this.#host.onVerdict();
       },
@@ -154,6 +164,10 @@ export class ShardRunner<Name extends string, State> {
 
   giveUpLoads(): void {
     this.#ownership?.giveUpLoads();
+  }
+
+  discardUnsaved(): void {
+    for (const ownership of [this.#saver, this.#ownership]) ownership?.discardUnsaved();
   }
 
   /** Stops at once, because another worker may own the shard at any moment. */

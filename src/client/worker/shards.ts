@@ -3,6 +3,7 @@ import { isFailing } from '../../../placement/model/shard/failing.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type {
   KeyLoadsMessage,
+  UnsavedMessage,
   ShardReportMessage,
   WatchedAssignment,
   WatchedBroker,
@@ -13,13 +14,16 @@ import type { Owner } from '../owner.ts';
 import type { MeasuredShard } from '../session/load-reporter.ts';
 import { SendQueue } from '../session/send-queue.ts';
 import type { UnservedShard } from '../session/unserved-report.ts';
+import { Departure } from './departure.ts';
 import { Exclusivity } from './exclusivity.ts';
 import { KeyLoadTracker } from './keys/key-loads.ts';
 import type { PendingSaves } from './keys/key-scope.ts';
+import { unsavedReport } from './keys/unsaved-report.ts';
 import type { OwnedShard, WorkerResource } from './options.ts';
 import type { Ownership, OwnershipHost } from './ownership.ts';
 import { Preparations } from './preparations.ts';
 import { ResourceRecord } from './resource-record.ts';
+import { SaveRecord } from './save-record.ts';
 import { ShardRunner } from './shard-runner.ts';
 import { StartQueue } from './start-queue.ts';
 
@@ -28,7 +32,7 @@ const REQUESTS_PART = 1 / 8;
 
 interface ShardsOptions<Name extends string, State> extends Omit<
   OwnershipHost<Name, State>,
-  'confirmRight' | 'isSure' | 'shards' | 'keyLoads'
+  'confirmRight' | 'isSure' | 'shards' | 'keyLoads' | 'saves'
 > {
   readonly id: string;
   readonly resources: readonly WorkerResource<Name>[];
@@ -73,6 +77,8 @@ export class WorkerShards<Name extends string, State> {
   readonly #prepared: SendQueue;
   readonly #preparations: Preparations<Name> | null;
   readonly #starts: StartQueue;
+  readonly #saves: SaveRecord;
+  #departure: Departure | null = null;
   #permission: Permission = 'outdated';
   #isClosing = false;
   #isQuiescing = false;
@@ -82,6 +88,7 @@ export class WorkerShards<Name extends string, State> {
     const { clock, client } = options;
     this.#options = options;
     this.#starts = new StartQueue(clock);
+    this.#saves = new SaveRecord(clock);
     for (const resource of options.resources) {
       const exclusivity = new Exclusivity(resource, (error) => options.monitor.report(error));
       const runners = new Map<number, ShardRunner<Name, State>>();
@@ -160,6 +167,15 @@ export class WorkerShards<Name extends string, State> {
     return tried.length > 0 && tried.every(({ keyLoads }) => keyLoads.hasLoaded);
   }
 
+  get hasSavedKeys(): boolean {
+    return this.#saves.hasSaved;
+  }
+
+  /** Whether a closing worker should go on serving, because its shards wait for the saves of others. */
+  get isDeparting(): boolean {
+    return this.#departure?.isUnderWay === true;
+  }
+
   /** Why the last load of a key has failed; `undefined` if none has. */
   get loadError(): string | undefined {
     return [...this.#tables.values()].flatMap(({ keyLoads }) => keyLoads.lastError ?? [])[0];
@@ -207,10 +223,12 @@ export class WorkerShards<Name extends string, State> {
     return [...new Set(this.#tables.values())].flatMap(({ key, keyLoads }) => keyLoads.report(key) ?? []);
   }
 
-  /** Yields the shards, by id, that cannot move before `stateByKey` has saved their keys. */
-  *pendingSaves(): Iterable<[string, PendingSaves]> {
-    for (const [shard, { pendingSaves }] of this.#runners)
-      if (pendingSaves !== null) yield [shard, pendingSaves];
+  unsaved(): UnsavedMessage | null {
+    return unsavedReport(this.#pendingSaves(), this.#departure?.later ?? [], this.#saves);
+  }
+
+  discardUnsaved(ids: readonly string[]): void {
+    for (const id of ids) this.#runners.get(id)?.discardUnsaved();
   }
 
   measured(): MeasuredShard[] {
@@ -232,22 +250,44 @@ export class WorkerShards<Name extends string, State> {
   /**
    * Stops loading the shards that arrive from now on, since they will soon move on. A worker with `onPrepare`
    * still loads them, because their next move may take long.
+   *
+   * @param options `endMs` is when the keys that are still unsaved will be given up.
    */
-  close(): void {
+  close({ endMs, mayTakeTurns }: { readonly endMs: number; readonly mayTakeTurns: boolean }): void {
+    const { clock, client, handOverMs, handlers } = this.#options;
     this.#isClosing = this.#preparations === null;
+    if (handlers.onDeactivate === undefined) return;
+    this.#departure = new Departure({
+      ...{ clock, handOverMs, endMs, saves: this.#saves, shards: this.#runners },
+      takesTurns: mayTakeTurns && this.#preparations === null,
+      onChange: () => client.beatNow(),
+    });
+    // The cluster must know which shards stay before it hears of the stop.
+    if (this.#departure.later.size > 0) client.beatNow();
   }
 
   /** Ends every ownership gracefully, and begins no new one. */
   quiesce(): void {
     if (this.#isQuiescing) return;
     this.#isQuiescing = true;
+    this.#departure?.letAllGo();
     this.update(this.#permission, 'all');
+  }
+
+  stop(): void {
+    this.#departure?.stop();
   }
 
   /** Sends what could not be sent while the worker had no connection. */
   reconnected(): void {
     for (const queue of [this.#confirmations, this.#drains, this.#verdicts, this.#prepared])
       queue.flushSoon();
+  }
+
+  /** Yields the shards, by id, that cannot move before `stateByKey` has saved their keys. */
+  *#pendingSaves(): Generator<[string, PendingSaves]> {
+    for (const [shard, { pendingSaves }] of this.#runners)
+      if (pendingSaves !== null) yield [shard, pendingSaves];
   }
 
   #follow(id: string): void {
@@ -268,8 +308,10 @@ export class WorkerShards<Name extends string, State> {
   /** Starts the handlers of a shard that this worker leads, or ends them gracefully if the shard is not active. */
   #serveIfActive(id: string, row: WatchedAssignment, table: Table<Name, State>): void {
     const runner = this.#runners.get(id);
-    // A closing worker takes on no new ownership, but goes on with one that it has served before.
-    const mayStart = !this.#isQuiescing && (!this.#isClosing || runner?.hasServed(row.epoch) === true);
+    // A closing worker takes on no new ownership, but goes on with one that it has served before, and with a
+    // shard whose move was called off for its saves.
+    const isKept = runner !== undefined && (runner.hasServed(row.epoch) || runner.pendingSaves !== null);
+    const mayStart = !this.#isQuiescing && (!this.#isClosing || isKept);
     if (row.state === 'active' && mayStart) this.#ensureRunner(row, table).serve(row.epoch);
     else runner?.serve(null);
   }
@@ -295,6 +337,7 @@ export class WorkerShards<Name extends string, State> {
     if (row.state === 'assigning') this.#confirmations.add(id);
     if (row.state === 'draining' && this.#isIdle(id)) this.#drains.add(id);
     const isOnTrial = this.#own?.untried === true;
+    if (isOnTrial) this.#saves.noteTrial();
     if (row.failed ?? isOnTrial) this.#runners.get(id)?.verify(isOnTrial || isFailing(row));
     if (this.#verdictOn(row) !== null) this.#verdicts.add(id);
   }
@@ -388,6 +431,9 @@ export class WorkerShards<Name extends string, State> {
         saveMs,
         shards: table.shards,
         keyLoads: table.keyLoads,
+        saves: this.#saves,
+        isInDoubt: () =>
+          table.keyLoads.isInDoubt || (this.#saves.isUnproven && this.#pendingSaves().next().done !== true),
         activateMs,
         handlers,
         monitor,

@@ -73,6 +73,7 @@ function grantLease(
   }
   const { reportMs } = leaderTerm.reports.loads;
   const { leaseMs, heartbeatMs } = leaderTerm.lease();
+  const discardUnsaved = leaderTerm.reports.unsaved.takeDiscards(broker);
   return {
     lifecycle: row.lifecycle,
     leaseMs,
@@ -81,6 +82,8 @@ function grantLease(
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
     ...(requests && { halted: leaderTerm.workers.isHalted(row) }),
     ...(requests && leaderTerm.workers.cannotLoad(row) && { cannotLoad: true }),
+    ...(requests && leaderTerm.workers.cannotSave(row) && { cannotSave: true }),
+    ...(discardUnsaved && { discardUnsaved }),
     // A worker may have been revived after losing shards. So its lease counts only once it has seen the
     // revision of its own row, which is newer than those losses.
     ...(hasWorkerLabel(row.labels) && hasFeature(state, 'revivals') && { leaseFromRevision: row.revision }),

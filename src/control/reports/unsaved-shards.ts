@@ -1,8 +1,12 @@
-import { isServing, splitShard, type Observations, type Reports } from '../../../placement/model/index.ts';
+import { isServing, splitShard, type Reports, type StuckSaves } from '../../../placement/model/index.ts';
 import { resourcesOf } from '../../../placement/service/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import type { UnsavedMessage } from '../../protocol/index.ts';
-import { assignmentWithId, type StateView } from '../../state/index.ts';
+import { assignmentWithId, shardIdOf, type AssignmentRow, type StateView } from '../../state/index.ts';
+
+/** A worker's report, with the keys of the shards in place of their ids. */
+type Current = Required<Pick<UnsavedMessage, 'error' | 'later'>> &
+  UnsavedMessage & { readonly broker: string };
 
 /** Tracks the shards that still have keys to save, according to the last heartbeat of their workers. */
 export class UnsavedShards {
@@ -10,9 +14,11 @@ export class UnsavedShards {
   readonly #onChange: () => void;
   /** The last report of each worker. */
   readonly #reports = new Map<string, UnsavedMessage & { readonly incarnation: number }>();
+  /** For each worker, the ids of the shards whose unsavable values its next heartbeat tells it to give up. */
+  readonly #discards = new Map<string, string[]>();
 
   /**
-   * @param onChange - called when the set of stuck shards changes, because a hand-over may then have to be
+   * @param onChange - called when the set of shards that must stay changes, because a hand-over may then have to be
    * called off, or may begin
    */
   constructor(state: StateView, onChange: () => void) {
@@ -24,18 +30,35 @@ export class UnsavedShards {
     const before = this.#reports.get(broker);
     if (unsaved === undefined) this.forget(broker);
     else this.#reports.set(broker, { ...unsaved, incarnation });
-    if ((before?.stuck.join() ?? '') !== (unsaved?.stuck.join() ?? '')) this.#onChange();
+    if (stayingIn(before) !== stayingIn(unsaved)) this.#onChange();
   }
 
   forget(broker: string): void {
     this.#reports.delete(broker);
+    this.#discards.delete(broker);
   }
 
-  forPlanner(): Pick<Reports, 'saving' | 'stuckSaves'> {
+  isStuck({ shard }: AssignmentRow): boolean {
+    return this.#current().some(({ stuck }) => stuck.includes(shard));
+  }
+
+  /** Notes an operator's order. It is not stored, because it concerns only what one process has in memory now. */
+  discard(row: AssignmentRow): void {
+    this.#discards.set(row.leader, [...new Set(this.#discards.get(row.leader)).add(shardIdOf(row))]);
+  }
+
+  takeDiscards(broker: string): string[] | undefined {
+    const ids = this.#discards.get(broker);
+    this.#discards.delete(broker);
+    return ids;
+  }
+
+  forPlanner(): Pick<Reports, 'saving' | 'savedLater' | 'stuckSaves'> {
     const reports = this.#current();
     if (reports.length === 0) return {};
     return {
       saving: new Set(reports.flatMap(({ saving }) => saving)),
+      savedLater: new Set(reports.flatMap(({ later }) => later)),
       stuckSaves: new Map(
         reports.flatMap(({ broker, stuck, error }) => {
           // Hide the error if the worker serves several resources. The error may concern another resource,
@@ -48,22 +71,30 @@ export class UnsavedShards {
   }
 
   /**
-   * Lists the stuck saves, with an entry for each worker and resource. An entry's `keys` and `error` are
+   * Lists the stuck saves, with an entry for each worker and resource. An entry's `keys`, `key` and `error` are
    * those of the whole worker.
    */
-  listStuck(): NonNullable<Observations['stuckSaves']> {
-    return this.#current().flatMap(({ broker, stuck, keys, error }) =>
+  listStuck(): StuckSaves[] {
+    return this.#current().flatMap(({ broker, stuck, stuckKeys: keys, key, error, isUnproven }) =>
       [...new Set(stuck.map((shard) => splitShard(shard).resource))].map((resource) => {
         const own = stuck.filter((shard) => splitShard(shard).resource === resource);
-        return { broker, shards: own.length, shard: own[0]!, keys, error };
+        return {
+          broker,
+          shards: own.length,
+          shard: own[0]!,
+          keys,
+          error,
+          ...(key && { key }),
+          ...(isUnproven && { isUnproven }),
+        };
       }),
     );
   }
 
   /** Returns the reports of the running workers, with only the shards that each worker still leads. */
-  #current(): { broker: string; saving: string[]; stuck: string[]; keys: number; error: string }[] {
+  #current(): Current[] {
     const state = this.#state;
-    return [...this.#reports].flatMap(([broker, { incarnation, saving, stuck, stuckKeys: keys, error }]) => {
+    return [...this.#reports].flatMap(([broker, { incarnation, ...report }]) => {
       const worker = state.brokers.get(broker);
       if (worker?.incarnation !== incarnation || !isServing(worker)) return [];
       const led = (ids: readonly string[]): string[] =>
@@ -71,7 +102,12 @@ export class UnsavedShards {
           const row = assignmentWithId(state, id);
           return row?.leader === broker ? row.shard : [];
         });
-      return { broker, saving: led(saving), stuck: led(stuck), keys, error: error ?? 'no save has returned' };
+      const { saving, stuck, later = [], error = 'no save has returned' } = report;
+      return { ...report, broker, saving: led(saving), stuck: led(stuck), later: led(later), error };
     });
   }
+}
+
+function stayingIn(report: UnsavedMessage | undefined): string {
+  return [report?.stuck ?? [], report?.later ?? []].join(' ');
 }

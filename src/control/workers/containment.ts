@@ -10,6 +10,7 @@ import type { Liveness } from '../leases/liveness.ts';
 import type { ControlOptions } from '../options.ts';
 import type { UnservedShards } from '../outages/unserved-shards.ts';
 import type { OwnerReports } from '../reports/owner-reports.ts';
+import type { UnsavedShards } from '../reports/unsaved-shards.ts';
 import { UpkeepProposals, type Proposer } from '../upkeep/proposals.ts';
 import { findCrashedPredecessor } from './find-predecessor.ts';
 import type { Facts } from './facts.ts';
@@ -17,6 +18,7 @@ import { ofKind, type Incident, type Suspect } from './incidents.ts';
 import { judge, findOccasion, type Judgement, type Occasion } from './judge.ts';
 import { ReportedKeyLoads } from './key-loads.ts';
 import { Traffic } from './traffic.ts';
+import type { LoadRuling } from './rules/failing-loads.ts';
 import { haltsAtElection, isHalted } from './rules/halted-rollouts.ts';
 
 /**
@@ -27,7 +29,7 @@ const PAUSE_PER_SHARD_MS = 0.05;
 
 interface Term extends Proposer {
   readonly leases: { readonly liveness: Liveness };
-  readonly reports: { readonly owners: OwnerReports };
+  readonly reports: { readonly owners: OwnerReports; readonly unsaved: UnsavedShards };
   readonly outages: { readonly unserved: UnservedShards };
   readonly passes: { wake(): void };
   nowMs(): number;
@@ -51,7 +53,12 @@ export class Containment {
    */
   #halts: readonly ServiceRelease[];
   #mayLeave: ReadonlySet<string> = new Set();
-  #loads: NonNullable<Judgement['loads']> = { cannotLoad: [], halted: [] };
+  #loads: NonNullable<Judgement['loads']> = {
+    cannotLoad: [],
+    halted: [],
+    experiments: { triedElsewhere: new Map(), failLoads: new Set(), experimentEndedAtMs: 0 },
+  };
+  #cannotSave: readonly ServiceRelease[] = [];
   #dueAtMs = 0;
 
   constructor(term: Term, { node: { state }, log }: ControlOptions) {
@@ -67,7 +74,7 @@ export class Containment {
    * Returns the planner's reports about failing workers. A shard counts as a suspect only from its second
    * crash; after one crash it fails over as usual.
    */
-  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad'> {
+  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad' | keyof LoadRuling['experiments']> {
     if (!this.#isOn) return {};
     const repeated = [...this.#suspects.values()].filter(({ crashes }) => crashes > 1);
     const cannotLoad = new Map<string, string[]>();
@@ -77,6 +84,7 @@ export class Containment {
       mayLeave: this.#mayLeave,
       suspects: new Map(repeated.map((each) => [each.shard, each])),
       cannotLoad,
+      ...this.#loads.experiments,
     };
   }
 
@@ -90,6 +98,10 @@ export class Containment {
   cannotLoad(worker: Broker): boolean {
     const { cannotLoad, halted } = this.#loads;
     return isHalted(worker, halted) || cannotLoad.some(({ broker }) => broker === worker.id);
+  }
+
+  cannotSave(worker: Broker): boolean {
+    return isHalted(worker, this.#cannotSave);
   }
 
   /**
@@ -129,6 +141,7 @@ export class Containment {
       unserved,
       traffic: this.traffic.list(nowMs),
       keyLoads: this.keyLoads.list(),
+      stuckSaves: this.#term.reports.unsaved.listStuck(),
       isProposing: this.#proposals.isBusy,
     });
   }
@@ -151,9 +164,15 @@ export class Containment {
       cleared = [],
       mayLeave = before,
       loads = this.#loads,
+      cannotSave = this.#cannotSave,
     } = judgement;
-    const hasMoreToMove = loads.cannotLoad.length > this.#loads.cannotLoad.length;
+    const [now, was] = [loads.experiments, this.#loads.experiments];
+    const hasMoreToMove =
+      loads.cannotLoad.length > this.#loads.cannotLoad.length ||
+      now.experimentEndedAtMs > was.experimentEndedAtMs ||
+      [...now.triedElsewhere.keys()].some((shard) => !was.triedElsewhere.has(shard));
     this.#loads = loads;
+    this.#cannotSave = cannotSave;
     for (const shard of [...cleared, ...suspected.map((each) => each.shard)]) this.#suspects.delete(shard);
     for (const suspect of suspected) this.#suspects.set(suspect.shard, suspect);
     this.#incidents = incidents;

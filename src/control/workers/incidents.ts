@@ -20,6 +20,14 @@ interface Kinds {
   activation: { shard: string; tookMs: number };
   /** A failing shard is moved away from `worker`, to find out whether the shard or the worker is at fault. */
   experiment: { shard: string; worker: BrokerRow; activationMs: number; worksSinceMs: number };
+  /** A shard whose keys fail to load is moved away from `worker`, for the same purpose. `sinceMs` is when the step began. */
+  loadExperiment: {
+    worker: string;
+    resource: string;
+    number: number;
+    step: 'leaving' | 'moved' | 'proven' | 'refuted' | 'over';
+    sinceMs: number;
+  };
   /** A trial that no worker can end by a report, for the given reason. */
   idleTrial: { trial: string; reason: string; sinceMs: number };
   /**

@@ -1,5 +1,10 @@
-import type { Parked, WorkerLoads, WorkerTraffic } from '../../../placement/model/index.ts';
-import { isCrash, TIMES } from '../../../placement/service/index.ts';
+import type { Parked, StuckSaves, WorkerLoads, WorkerTraffic } from '../../../placement/model/index.ts';
+import {
+  isCrash,
+  releasesThatCannotSave,
+  TIMES,
+  type ServiceRelease,
+} from '../../../placement/service/index.ts';
 import type { BrokerRow, Change } from '../../state/index.ts';
 import type { Unserved } from '../outages/unserved-shards.ts';
 import type { Facts } from './facts.ts';
@@ -16,6 +21,7 @@ interface Tick {
   readonly unserved: readonly Pick<Unserved, 'shard' | 'cause' | 'sinceMs'>[];
   readonly traffic: readonly WorkerTraffic[];
   readonly keyLoads?: readonly WorkerLoads[];
+  readonly stuckSaves?: readonly StuckSaves[];
   /** Whether an earlier command is still in flight. */
   readonly isProposing: boolean;
 }
@@ -36,7 +42,9 @@ export interface Judgement extends Ruling {
    * The workers that cannot load keys, and the releases that are halted for that. Only a tick sets this
    * field.
    */
-  readonly loads?: Pick<LoadRuling, 'cannotLoad' | 'halted'>;
+  readonly loads?: Pick<LoadRuling, 'cannotLoad' | 'halted' | 'experiments'>;
+  /** The releases that are halted because they cannot save keys. Only a tick sets this field. */
+  readonly cannotSave?: readonly ServiceRelease[];
 }
 
 /**
@@ -66,10 +74,12 @@ export function findOccasion(change: Change): Occasion | null {
 function judgeTick(
   facts: Facts,
   incidents: readonly Incident[],
-  { unserved, traffic, keyLoads = [], isProposing }: Tick,
+  { unserved, traffic, keyLoads = [], stuckSaves = [], isProposing }: Tick,
 ): Judgement {
-  const loads = judgeLoads(facts, keyLoads);
-  const rollouts = judgeRollouts(facts, ofKind(incidents, 'halt'), traffic, loads);
+  const loads = judgeLoads(facts, ofKind(incidents, 'loadExperiment'), keyLoads);
+  const cannotSave = releasesThatCannotSave(stuckSaves, facts.state.brokers);
+  const byKeys = { halted: [...loads.halted, ...cannotSave], retried: loads.retried };
+  const rollouts = judgeRollouts(facts, ofKind(incidents, 'halt'), traffic, byKeys);
   const handlers = judgeHandlers(facts, incidents, unserved);
   const trials = judgeTrials(facts, ofKind(incidents, 'idleTrial'));
   const dampings = [...rollouts.commands, ...handlers.commands, ...loads.commands];
@@ -81,8 +91,9 @@ function judgeTick(
     commands: [...dampings, ...retries, ...trials.commands],
     mayLeave: handlers.mayLeave,
     loads,
+    cannotSave,
     incidents: [
-      ...[rollouts, handlers, trials].flatMap((ruling) => ruling.incidents),
+      ...[rollouts, handlers, trials, loads].flatMap((ruling) => ruling.incidents),
       ...ofKind(incidents, 'crashes'),
       ...ofKind(incidents, 'replacement'),
       ...ofKind(incidents, 'excuse').filter(({ atMs }) => facts.nowMs - atMs < TIMES.restartMs),

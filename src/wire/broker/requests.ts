@@ -15,6 +15,7 @@ import { printable } from '../../platform/text/printable.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
 import {
   MAX_ERROR_CHARS,
+  MAX_FAILED_SHARDS,
   MAX_KEPT_SHARDS,
   MAX_UNSERVED_GROUPS,
   MAX_UNSERVED_SHARDS,
@@ -24,6 +25,7 @@ import {
   type HistoryPosition,
   type InventoryResource,
   type KeptMessage,
+  type KeyLoadsMessage,
   type LoadReportMessage,
   type UnservedMessage,
   MAX_FAILED_HOPS,
@@ -342,18 +344,26 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
     return {
       resource: string(each, 'resource'),
       ...(loaded && { loaded: { agoMs: integer(loaded, 'agoMs'), tookMs: integer(loaded, 'tookMs') } }),
-      ...(failed && {
-        failed: {
-          agoMs: integer(failed, 'agoMs'),
-          firstAgoMs: integer(failed, 'firstAgoMs'),
-          keys: integer(failed, 'keys'),
-          shard: integer(failed, 'shard'),
-          error: readError(failed) ?? '',
-        },
-      }),
+      ...(failed && { failed: readFailedLoads(failed) }),
     };
   });
   return { keyLoads };
+}
+
+function readFailedLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
+  const [recent, failsCallers] = [optional(f, 'recent', map), optional(f, 'failsCallers', boolean)];
+  const numbers = recent?.['shards'] ?? [];
+  if (!Array.isArray(numbers) || numbers.length > MAX_FAILED_SHARDS || !numbers.every(Number.isSafeInteger))
+    throw invalid('recent.shards', `a list of at most ${MAX_FAILED_SHARDS} numbers of shards`);
+  return {
+    agoMs: integer(f, 'agoMs'),
+    firstAgoMs: integer(f, 'firstAgoMs'),
+    keys: integer(f, 'keys'),
+    shard: integer(f, 'shard'),
+    error: readError(f) ?? '',
+    ...(recent && { recent: { keys: integer(recent, 'keys'), shards: numbers as number[] } }),
+    ...(failsCallers !== null && { failsCallers }),
+  };
 }
 
 function readUnsaved(f: Fields): Pick<HeartbeatParams, 'unsaved'> {
@@ -365,8 +375,16 @@ function readUnsaved(f: Fields): Pick<HeartbeatParams, 'unsaved'> {
       return ids as string[];
     throw invalid(`unsaved.${key}`, `a list of at most ${MAX_UNSERVED_SHARDS} ids of shards`);
   };
-  const [saving, stuck, error] = [idsIn('saving'), idsIn('stuck'), readError(unsaved)];
-  return { unsaved: { saving, stuck, stuckKeys: integer(unsaved, 'stuckKeys'), ...(error && { error }) } };
+  const [error, key] = [readError(unsaved), readError(unsaved, 'key')];
+  return {
+    unsaved: {
+      ...{ saving: idsIn('saving'), stuck: idsIn('stuck'), stuckKeys: integer(unsaved, 'stuckKeys') },
+      ...(error && { error }),
+      ...(key && { key }),
+      ...(optional(unsaved, 'isUnproven', boolean) === true && { isUnproven: true }),
+      ...((unsaved['later'] ?? null) !== null && { later: idsIn('later') }),
+    },
+  };
 }
 
 function isShardId(id: unknown): boolean {

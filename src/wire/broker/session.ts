@@ -258,6 +258,8 @@ export class BrokerSession {
     const params = { ...fields, ...this.#requireSession(fields.incarnation) };
     const isFirst = !this.#hasBeaten;
     this.#hasBeaten = true;
+    // An earlier heartbeat that still waits for its batch would arrive after this one, and undo its news.
+    if (fields.unsaved?.later) this.#host.heartbeats.flush();
     if (isFirst || fields.unserved || fields.unsaved || fields.requests?.failedHops)
       return this.#ask('broker.heartbeat', params);
     return this.#host.heartbeats.send({

@@ -63,6 +63,7 @@ export const METHOD_REACH: ReadonlyMap<string, ReachOf> = new Map(
     'shard.resume': ofShard,
     'shard.adopt': ofShard,
     'shard.abandon': ofShard,
+    'shard.discardUnsaved': ofShard,
     'move.list': listed,
     'move.start': ofShard,
     'move.cancel': ofShard,

@@ -1,7 +1,14 @@
 import { once } from 'node:events';
-import { createServer, request as httpRequest, type IncomingMessage, type Server } from 'node:http';
+import {
+  createServer,
+  request as httpRequest,
+  type IncomingMessage,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import Fastify, { type RouteHandlerMethod } from 'fastify';
 import Koa from 'koa';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -35,28 +42,62 @@ async function start(server: Server, { ordered = false, handOverMs = 100 } = {})
   return { worker, address, failedOf, send };
 }
 
-it('under Koa 2, a caller who leaves keeps the turn of its key until its route has returned', async () => {
-  const ends: (() => void)[] = [];
-  const app = new Koa().use(async (context: { body: string }) => {
-    await new Promise<void>((resolve) => ends.push(resolve));
-    context.body = 'done';
-  });
-  const { send } = await start(createServer(app.callback()), { ordered: true });
-  const first = send();
-  await until('the first route', async () => ends.length === 1);
-  const second = send();
-  first.destroy();
-  await sleep(2_000);
-  expect(ends).toHaveLength(1);
-  ends[0]!();
-  // The request would get 503 after 18 s, long before the minute of an abandoned turn is over.
-  const answered = once(second, 'response') as Promise<[IncomingMessage]>;
-  await Promise.race([
-    answered,
-    until('the second route', async () => ends.length === 2).then(() => ends[1]!()),
-  ]);
-  expect((await answered)[0].statusCode).toBe(200);
-});
+type Route = () => Promise<void>;
+
+/** Servers whose answer to a caller who has left is skipped or late, each around a route that the test ends. */
+const APPS: Record<string, (route: Route) => Promise<Server>> = {
+  async 'Koa 2, with the middleware of the guide'(route) {
+    const app = new Koa().use(async (context: { writable: boolean; res: ServerResponse }, next: Route) => {
+      try {
+        await next();
+      } finally {
+        if (!context.writable) context.res.end();
+      }
+    });
+    app.use((context: { body: string }) => route().then(() => (context.body = 'done')));
+    return createServer(app.callback());
+  },
+  'Fastify, whose route returns nothing': (route) => fastify(() => route()),
+  'Fastify, whose route returns its reply': (route) =>
+    fastify(async (_request, reply) => {
+      void route().then(() => reply.send());
+      return reply;
+    }),
+  'a logger that reads socket.writable': async (route) =>
+    createServer(({ socket }, response) => {
+      socket.once('close', () => setTimeout(() => socket.writable, 100));
+      void route().then(() => response.end());
+    }),
+};
+
+async function fastify(handler: RouteHandlerMethod) {
+  const app = Fastify().post('/', handler);
+  await app.ready();
+  return app.server;
+}
+
+it.each(Object.keys(APPS))(
+  'a caller who leaves keeps its turn until the route has ended: %s',
+  async (name) => {
+    const ends: (() => void)[] = [];
+    const server = await APPS[name]!(() => new Promise((resolve) => ends.push(resolve)));
+    const { send } = await start(server, { ordered: true });
+    const first = send();
+    await until('the first route', async () => ends.length === 1);
+    const second = send();
+    first.destroy();
+    await sleep(2_000);
+    expect(ends).toHaveLength(1);
+    ends[0]!();
+    // The request would get 503 after 18 s, long before the minute of an abandoned turn is over.
+    const answered = once(second, 'response') as Promise<[IncomingMessage]>;
+    await Promise.race([
+      answered,
+      until('the second route', async () => ends.length === 2).then(() => ends[1]!()),
+    ]);
+    expect((await answered)[0].statusCode).toBe(200);
+  },
+);
 
 it('a request counts as failed if its caller has waited in vain, and not if the route answers late', async () => {
   const arrived: string[] = [];

@@ -87,6 +87,7 @@ function callsAbout(name: string): Record<string, object> {
     'shard.resume': { shard },
     'shard.adopt': { shard, from: id },
     'shard.abandon': { shard },
+    'shard.discardUnsaved': { shard },
     'move.list': { kind: 'stream', resource: name },
     'move.start': { shard, to: id },
     'move.cancel': { shard },

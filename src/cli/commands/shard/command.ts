@@ -13,6 +13,7 @@ import { clusterCommand, viewCommand, type Session } from '../../framework/clust
 import type { CliCommand } from '../../framework/command.ts';
 import { knownResources } from '../../framework/known-names.ts';
 import { lacksQuorum } from '../../framework/without-quorum.ts';
+import { addDiscard } from './discard.ts';
 import { addPark } from './park.ts';
 import { explainedText, listText, shownText, type ShardList } from './text.ts';
 
@@ -79,6 +80,7 @@ export function defineShard(noun: CliCommand, environment: CliEnvironment): void
   addAdopt(noun, environment);
   addAbandon(noun, environment);
   addPark(noun, environment);
+  addDiscard(noun, environment);
 }
 
 const KEPT_ASIDE =

@@ -2,15 +2,15 @@ import { FAILED_KEYS } from '../../../../placement/service/failed-keys.ts';
 import { TIMES } from '../../../../placement/service/times.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { describeThrown } from '../../../platform/thrown.ts';
-import type { KeyLoadsMessage } from '../../../protocol/index.ts';
+import { MAX_FAILED_SHARDS, type KeyLoadsMessage } from '../../../protocol/index.ts';
 import { firstLineOf } from '../../session/unserved-report.ts';
+import type { RequestOutcome } from '../request-counts.ts';
 
 /** How many failed keys are remembered. More would not change any verdict. */
 const MOST_FAILED_KEYS = 1_000;
-/**
- * A load counts as failed once it has used this fraction of its time limit. A release's trial cannot wait for
- * the whole limit.
- */
+/** A caller who has waited this long for a load suffers, unless `loadMs` gives another time, ms. */
+const SLOW_MS = 10_000;
+/** A load counts as failed once it has used this fraction of that time. A release's trial cannot wait for all of it. */
 const LATE_PART = 0.3;
 
 /** One call of `load`. */
@@ -19,25 +19,37 @@ interface KeyLoad {
   readonly shard: number;
   readonly beganAtMs: number;
   readonly limitMs: number;
+  /** What the load has thrown. */
+  error: string | null;
 }
+
+/** What became of a request. If its work has `thrown`, the program may still give its caller a good answer. */
+export type Answer = RequestOutcome | 'thrown';
 
 /**
  * Tracks the successes and failures of loading one resource's keys on this worker. The cluster compares them
  * with those of the other workers.
+ *
+ * A load that throws looks the same for a store that is down and for a document that does not exist. Only
+ * the answer to its request tells them apart, so the failure does not count if that request succeeds.
  */
 export class KeyLoadTracker {
   readonly #clock: Clock;
-  /** The loads that are under way and not late yet, the oldest first. */
-  readonly #pending = new Set<KeyLoad>();
+  /** The loads that are not late yet, and are under way or wait for the answer to their request; the oldest first. */
+  readonly #pending = new Map<string, KeyLoad>();
   /**
    * For each key, its first failed load since the last success of any key. Keys of shards that have left are
    * forgotten.
    */
   readonly #failedKeys = new Map<string, KeyLoad>();
+  /** The keys that have failed lately, whatever has succeeded between them; the least recent first. */
+  readonly #recent = new Map<string, { readonly shard: number; readonly atMs: number }>();
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
   #firstLoadAtMs: number | null = null;
   #latePart = LATE_PART;
+  /** Whether a load has cost a caller its answer, since the last success. */
+  #hasFailedCaller = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -68,11 +80,31 @@ export class KeyLoadTracker {
   }
 
   /** Records the start of a load. Returns the functions that record how it ends. */
-  begin(attempt: Omit<KeyLoad, 'beganAtMs'>): { succeeded(): void; failed(cause: unknown): void } {
-    const load = { ...attempt, beganAtMs: this.#clock.now() };
+  begin({ key, shard, limitMs = SLOW_MS }: { key: string; shard: number; limitMs: number | undefined }): {
+    succeeded(): void;
+    failed(cause: unknown, hasRequest: boolean): void;
+  } {
+    const load: KeyLoad = { key, shard, limitMs, beganAtMs: this.#clock.now(), error: null };
     this.#firstLoadAtMs ??= load.beganAtMs;
-    this.#pending.add(load);
-    return { succeeded: () => this.#succeeded(load), failed: (cause) => this.#failed(load, cause) };
+    this.#pending.delete(key);
+    this.#pending.set(key, load);
+    return {
+      succeeded: () => this.#succeeded(load),
+      failed: (cause, hasRequest) => {
+        load.error = firstLineOf(describeThrown(cause));
+        if (!hasRequest || this.#pending.get(key) !== load) this.#failed(load, load.error);
+      },
+    };
+  }
+
+  /** Records the end of a request for a key. */
+  answered(key: string, answer: Answer): void {
+    const load = this.#pending.get(key);
+    if (answer === 'failed' && (load !== undefined || this.#failedKeys.has(key)))
+      this.#hasFailedCaller = true;
+    if (load === undefined || load.error === null) return;
+    if (answer === 'succeeded') this.#pending.delete(key);
+    else this.#failed(load, load.error);
   }
 
   /**
@@ -86,55 +118,70 @@ export class KeyLoadTracker {
   /** Forgets the pending and failed loads of a shard that has left this worker or is restarting. */
   forgetShard(shard: number): void {
     this.#noteLateLoads();
-    for (const load of this.#pending) if (load.shard === shard) this.#pending.delete(load);
-    for (const [key, load] of this.#failedKeys) if (load.shard === shard) this.#failedKeys.delete(key);
+    for (const loads of [this.#pending, this.#failedKeys])
+      for (const [key, load] of loads) if (load.shard === shard) loads.delete(key);
     if (this.#pending.size + this.#failedKeys.size === 0) this.#firstLoadAtMs = null;
   }
 
   /** Returns what a heartbeat says about the resource, or `null` if no load has ended yet. */
   report(resource: string): KeyLoadsMessage | null {
     this.#noteLateLoads();
-    const [success, failure] = [this.#lastSuccess, this.#lastFailure];
-    if (success === null && failure === null) return null;
-    const agoMs = (atMs: number): number => Math.round(this.#clock.now() - atMs);
-    const beginnings = Array.from(this.#failedKeys.values(), ({ beganAtMs }) => beganAtMs);
+    const [success, failed] = [this.#lastSuccess, this.#describeFailures()];
+    if (success === null && failed === null) return null;
+    const loaded = success && { agoMs: this.#agoMs(success.atMs), tookMs: Math.round(success.tookMs) };
+    return { resource, ...(loaded && { loaded }), ...(failed && { failed }) };
+  }
+
+  #describeFailures(): NonNullable<KeyLoadsMessage['failed']> | null {
+    if (this.#lastFailure === null) return null;
+    const [{ load, error }, inARow] = [this.#lastFailure, [...this.#failedKeys.values()]];
+    for (const [key, { atMs }] of this.#recent)
+      if (this.#agoMs(atMs) >= TIMES.lastRetryMs) this.#recent.delete(key);
+    const shards = new Set([...this.#recent.values()].reverse().map(({ shard }) => shard));
+    const hangs = (each: KeyLoad): boolean =>
+      each.error === null && this.#agoMs(each.beganAtMs) >= each.limitMs;
     return {
-      resource,
-      ...(success && { loaded: { agoMs: agoMs(success.atMs), tookMs: Math.round(success.tookMs) } }),
-      ...(failure && {
-        failed: {
-          agoMs: agoMs(failure.load.beganAtMs),
-          firstAgoMs: agoMs(Math.min(failure.load.beganAtMs, ...beginnings)),
-          keys: beginnings.length,
-          shard: failure.load.shard,
-          error: failure.error,
-        },
-      }),
+      agoMs: this.#agoMs(load.beganAtMs),
+      firstAgoMs: this.#agoMs(Math.min(load.beganAtMs, ...inARow.map(({ beganAtMs }) => beganAtMs))),
+      keys: inARow.length,
+      shard: load.shard,
+      error,
+      recent: { keys: this.#recent.size, shards: [...shards].slice(0, MAX_FAILED_SHARDS) },
+      failsCallers: this.#hasFailedCaller || inARow.some(hangs),
     };
+  }
+
+  #agoMs(atMs: number): number {
+    return Math.round(this.#clock.now() - atMs);
   }
 
   #succeeded(load: KeyLoad): void {
     const atMs = this.#clock.now();
-    this.#pending.delete(load);
+    for (const loads of [this.#pending, this.#recent]) loads.delete(load.key);
     this.#failedKeys.clear();
+    this.#hasFailedCaller = false;
     this.#lastSuccess = { atMs, tookMs: atMs - load.beganAtMs };
     if (this.#lastFailure?.load === load) this.#lastFailure = null;
   }
 
-  #failed(load: KeyLoad, cause: unknown): void {
-    this.#pending.delete(load);
-    if (load.beganAtMs >= (this.#lastFailure?.load.beganAtMs ?? -Infinity))
-      this.#lastFailure = { load, error: firstLineOf(describeThrown(cause)) };
-    const isAfterSuccess = load.beganAtMs >= (this.#lastSuccess?.atMs ?? -Infinity);
-    if (isAfterSuccess && !this.#failedKeys.has(load.key) && this.#failedKeys.size < MOST_FAILED_KEYS)
-      this.#failedKeys.set(load.key, load);
+  #failed(load: KeyLoad, error: string): void {
+    const { key, shard, beganAtMs } = load;
+    if (this.#pending.get(key) === load) this.#pending.delete(key);
+    if (beganAtMs >= (this.#lastFailure?.load.beganAtMs ?? -Infinity)) this.#lastFailure = { load, error };
+    const isAfterSuccess = beganAtMs >= (this.#lastSuccess?.atMs ?? -Infinity);
+    if (isAfterSuccess && !this.#failedKeys.has(key) && this.#failedKeys.size < MOST_FAILED_KEYS)
+      this.#failedKeys.set(key, load);
+    this.#recent.delete(key);
+    this.#recent.set(key, { shard, atMs: this.#clock.now() });
+    const [oldest] = this.#recent.keys();
+    if (this.#recent.size > MOST_FAILED_KEYS) this.#recent.delete(oldest!);
   }
 
   #noteLateLoads(): void {
-    for (const load of this.#pending) {
+    for (const load of this.#pending.values()) {
       const lateMs = Math.round(this.#latePart * load.limitMs);
       if (this.#clock.now() - load.beganAtMs < lateMs) break;
-      this.#failed(load, `load has not returned within ${lateMs} ms`);
+      this.#failed(load, load.error ?? `load has not returned within ${lateMs} ms`);
     }
   }
 }

@@ -1,21 +1,37 @@
+import { firstLineOf } from '../../session/unserved-report.ts';
+import type { SaveRecord } from '../save-record.ts';
 import type { KeyLoadTracker } from './key-loads.ts';
 
 /** The values of a shard that are still to be saved. */
 export interface PendingSaves {
   readonly keys: number;
-  /** Whether the saves have made no progress for as long as `handOverMs` and `saveMs` together. */
   readonly isStuck: boolean;
-  /** Why the last call of `unload` has failed; `null` if none has. */
+  /** One of the keys: if there is such a key, one whose save has failed or stalls. */
+  readonly key: string;
+  /** Why the last call of `unload` for that key has failed; `null` if none has. */
   readonly error: string | null;
 }
 
-/** The values that one `stateByKey` keeps for a shard, as the shard's `Ownership` sees them. */
+/** The keys of a shard, as its `Ownership` sees them. */
+interface HeldKeys {
+  readonly unsaved: readonly { readonly name: string }[];
+  /** How many of the unsaved keys neither fail nor stall. */
+  readonly savableKeys: number;
+  readonly pendingSaves: PendingSaves | null;
+  get(key: string): { readonly demand: number } | undefined;
+  /** Fails the callers who wait for a load. */
+  failLoads(): void;
+  /** Starts all saves at once, without waiting in the queue, because the lease is ending. */
+  hurry(): void;
+  discard(): void;
+}
+
+/** What one `stateByKey` keeps for an ownership. */
 export interface ShardValues {
   /** What `onActivate` has returned. */
   readonly state: unknown;
-  /** How many values would be lost if the shard were lost now. */
-  readonly unsavedKeys: number;
-  readonly pendingSaves: PendingSaves | null;
+  /** The shard's keys, or `null` while another ownership has them. */
+  readonly keys: HeldKeys | null;
   /** Called once `onActivate` has returned, which means that `onDeactivate` will be called. */
   activated(): void;
   /** Saves all values, as `onDeactivate` does. */
@@ -24,12 +40,7 @@ export interface ShardValues {
   stopWaiting(): void;
   /** Resolves once the saves of `close` have ended, or the next ownership has taken their values. */
   readonly saved: Promise<void>;
-  /** Ends the loads under way with an error. */
-  failLoads(): void;
-  /** Starts all saves at once, without waiting in the queue, because the lease is ending. */
-  hurry(): void;
   reload(key: string): void;
-  isInUse(key: string): boolean;
 }
 
 /** The shard's `Ownership`, as the values of `stateByKey` see it. */
@@ -37,7 +48,7 @@ export interface KeyScopeHost {
   /** Identifies the shard on this worker. It is the same object for all ownerships of that shard. */
   readonly place: object;
   readonly loads: KeyLoadTracker;
-  readonly handOverMs: number;
+  readonly saves: SaveRecord;
   /** The sum of `handOverMs` and `saveMs`. */
   readonly releaseMs: number;
   /** The signal that `onDeactivate` will get. */
@@ -48,7 +59,12 @@ export interface KeyScopeHost {
    */
   readonly checkLease: () => void;
   readonly hasKey: (key: string) => boolean;
-  readonly reloadShard: () => void;
+  /** Makes a hand-over wait, as for a request, until the returned function is called. */
+  readonly hold: () => () => void;
+  /** Loads the whole shard again if the condition still holds after `handOverMs`. */
+  readonly reloadShardIf: (holds: () => boolean) => void;
+  readonly onStuck: (saves: PendingSaves) => void;
+  readonly onDiscarded: (key: string) => void;
 }
 
 /**
@@ -65,14 +81,19 @@ export class KeyScope {
     this.host = host;
   }
 
-  get unsavedKeys(): number {
-    return this.values.reduce((sum, { unsavedKeys }) => sum + unsavedKeys, 0);
+  get held(): HeldKeys[] {
+    return this.values.flatMap(({ keys }) => keys ?? []);
   }
 
   get pendingSaves(): PendingSaves | null {
-    const all = this.values.flatMap(({ pendingSaves }) => pendingSaves ?? []);
+    const all = this.held.flatMap(({ pendingSaves }) => pendingSaves ?? []);
     const worst = all.find(({ isStuck }) => isStuck) ?? all[0];
     return worst === undefined ? null : { ...worst, keys: all.reduce((sum, { keys }) => sum + keys, 0) };
+  }
+
+  /** How many calls of `use` work on a key, or wait for it. */
+  usesOf(key: string): number {
+    return this.values.reduce((sum, { keys }) => sum + (keys?.get(key)?.demand ?? 0), 0);
   }
 
   /**
@@ -85,8 +106,17 @@ export class KeyScope {
     else this.#requests.set(key, count);
   }
 
+  hasRequestFor(key: string): boolean {
+    return this.#requests.has(key);
+  }
+
   /** Whether requests are under way, and none of them is for this key. */
   isUsedForOtherKey(key: string): boolean {
     return this.#requests.size > 0 && !this.#requests.has(key);
   }
+}
+
+/** Returns a key as a message shows it: quoted, on one line, and of limited length. Callers choose their keys. */
+export function keyText(key: string): string {
+  return firstLineOf(JSON.stringify(key));
 }

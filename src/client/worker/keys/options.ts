@@ -4,23 +4,35 @@ import { FUNCTION, OBJECT, required, wholeNumber, type Rules } from '../../conne
 import type { OwnedShard } from '../options.ts';
 
 /**
- * The shard of a key, as `load` and `unload` get it. The `epoch` is the one at which the value was loaded. The `signal` aborts
- * when the call has passed its time limit, when the value is unloaded, and when the shard is lost.
+ * The shard of a key. The `epoch` is the one at which the value was loaded. The `signal` aborts when the call is given up or
+ * has passed `loadMs`, when the value is unloaded, and when the shard is lost.
  */
 export type KeyShard = Pick<OwnedShard, 'resource' | 'shard' | 'epoch' | 'signal'>;
+
+/** What a call of `load` or `unload` gets beside its key. */
+export interface KeyCall extends KeyShard {
+  /**
+   * Orders the calls for a key within one epoch. A store that refuses any write below the highest `(epoch, sequence)` that it
+   * has seen for the key is safe from every late write.
+   */
+  readonly sequence: number;
+}
 
 /** The options of `stateByKey`. */
 export interface StateByKeyOptions<Value> {
   /** Loads a key at its first use. Claim it with the `epoch`, so that the store can refuse the writes of earlier owners. */
-  readonly load: (key: string, shard: KeyShard) => Value | Promise<Value>;
-  /** How long `load` may take, ms; 10,000 by default. Then its signal aborts, and `use` rejects with `deadline_exceeded`. */
+  readonly load: (key: string, shard: KeyCall) => Value | Promise<Value>;
+  /**
+   * How long `use` waits for `load`, ms. Then it rejects with `deadline_exceeded`, and the signal aborts. A value that comes
+   * later is still used. By default `use` waits until the load has stalled for 45 s.
+   */
   readonly loadMs?: number | undefined;
   /**
    * Saves or frees a value that is idle, or whose shard leaves. If it throws, the value stays loaded and it is called again. A
    * shard moves only once its values are saved. It is not called once the worker has lost the shard, because it could
    * overwrite what the next owner has saved.
    */
-  readonly unload?: ((key: string, value: NoInfer<Value>, shard: KeyShard) => unknown) | undefined;
+  readonly unload?: ((key: string, value: NoInfer<Value>, shard: KeyCall) => unknown) | undefined;
   /** How long a value stays loaded after its last use, ms; 60,000 by default. */
   readonly idleMs?: number | undefined;
   /**

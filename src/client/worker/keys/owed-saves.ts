@@ -1,87 +1,123 @@
 import { TIMES } from '../../../../placement/service/times.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import { ResettableTimer } from '../../../platform/resettable-timer.ts';
+import { describeThrown } from '../../../platform/thrown.ts';
 import type { PendingSaves } from './key-scope.ts';
-import type { SaveQueue } from './save-queue.ts';
+import { PATIENCE_MS, type Key } from './key.ts';
 
-interface Used {
-  readonly users: number;
+const REVIEW_MS = 250;
+/** A trial or a stopping worker's shard is stuck if the store has refused its last keys for this long, ms. */
+const REFUSED_MS = 2_000;
+
+interface Options {
+  readonly clock: Clock;
+  /** How long the saves may go without progress before they count as stuck, ms. */
+  readonly patienceMs: number;
+  /** Returns when any save of the worker last succeeded. */
+  readonly lastSavedAtMs: () => number;
+  readonly isStopping: () => boolean;
+  readonly onStuck: (saves: PendingSaves) => void;
 }
 
 /**
- * The values that must be saved before their shard can move. The class also judges whether those saves make
- * progress.
+ * The keys that must be saved before their shard can move, and whether those saves are stuck. That verdict
+ * stops no save. It only calls the move off, so that the shard's other keys are served meanwhile.
  */
-export class OwedSaves<Value extends Used> {
-  readonly #clock: Clock;
-  readonly #queue: SaveQueue;
-  readonly #patienceMs: number;
-  /** For each value, when its save last failed or became due, ms. */
-  readonly #triedAtMs = new Map<Value, number>();
+export class OwedSaves<Value> {
+  readonly #options: Options;
+  readonly #timer: ResettableTimer;
+  /** When each key became due, ms. */
+  readonly #dueAtMs = new Map<Key<Value>, number>();
   /** When the last of these saves succeeded, or when they became due, ms. */
   #progressAtMs = 0;
-  /** Whether some value has kept failing for all of `patienceMs`, with no progress since. */
-  #hasKeptFailing = false;
-  #error: string | null = null;
+  #awaitedBy: 'handOver' | 'trial' | null = null;
+  #isStuck = false;
+  /** How long the save that ended the last verdict had stalled. The next hand-over waits for such a save. */
+  #slowMs = 0;
 
-  /** @param patienceMs How long the saves may go without progress before they count as stuck. */
-  constructor(clock: Clock, queue: SaveQueue, patienceMs: number) {
-    this.#clock = clock;
-    this.#queue = queue;
-    this.#patienceMs = patienceMs;
+  constructor(options: Options) {
+    this.#options = options;
+    this.#timer = new ResettableTimer(options.clock);
   }
 
-  get values(): Value[] {
-    return [...this.#triedAtMs.keys()];
+  get keys(): Key<Value>[] {
+    return [...this.#dueAtMs.keys()];
   }
 
   get isEmpty(): boolean {
-    return this.#triedAtMs.size === 0;
+    return this.#dueAtMs.size === 0;
   }
 
   get pending(): PendingSaves | null {
-    const nowMs = this.#clock.now();
-    let keys = 0;
-    // A value that is in constant use stops counting after a while. Only a new hand-over can save it, so it
-    // must not block that hand-over for ever.
-    for (const [{ users }, triedAtMs] of this.#triedAtMs)
-      if (users === 0 || nowMs - triedAtMs < TIMES.lastRetryMs) keys++;
-    if (keys === 0) return null;
-    const isOverdue = (atMs: number): boolean => nowMs - atMs >= this.#patienceMs;
-    // A shard whose saves only wait in the queue is not stuck, as long as the saves of other shards succeed.
-    const isStuck =
-      isOverdue(this.#progressAtMs) && (this.#hasKeptFailing || isOverdue(this.#queue.lastSavedAtMs));
-    return { keys, isStuck, error: this.#error };
+    const keys = this.#counted;
+    const worst = keys.find(({ failure }) => failure !== null) ?? keys.find(({ stalledMs }) => stalledMs > 0);
+    if (keys[0] === undefined) return null;
+    const error = worst?.failure ? describeThrown(worst.failure.cause) : null;
+    return { keys: keys.length, isStuck: this.#isStuck, key: (worst ?? keys[0]).name, error };
   }
 
-  has(value: Value): boolean {
-    return this.#triedAtMs.has(value);
+  has(key: Key<Value>): boolean {
+    return this.#dueAtMs.has(key);
   }
 
-  /** Marks these values as due for a save, because a hand-over begins. */
-  begin(values: Iterable<Value>): void {
-    this.#noteProgress();
-    for (const value of values) this.#triedAtMs.set(value, this.#progressAtMs);
+  /** Adds keys for which a hand-over or a trial waits. */
+  await(keys: readonly Key<Value>[], by: 'handOver' | 'trial'): void {
+    for (const key of keys) this.add(key);
+    this.#awaitedBy = this.isEmpty ? null : by;
+    [this.#progressAtMs, this.#isStuck] = [this.#options.clock.now(), false];
+  }
+
+  add(key: Key<Value>): void {
+    const nowMs = this.#options.clock.now();
+    if (this.isEmpty) this.#progressAtMs = key.failure?.sinceMs ?? nowMs;
+    this.#dueAtMs.set(key, nowMs);
+    if (!this.#timer.isSet) this.#timer.set(() => this.#review(), REVIEW_MS);
+  }
+
+  delete(key: Key<Value>): void {
+    if (!this.#dueAtMs.delete(key)) return;
+    const [wasStuck, nowMs] = [this.#isStuck, this.#options.clock.now()];
+    if (wasStuck) this.#slowMs = key.failure === null ? nowMs - this.#progressAtMs : 0;
+    [this.#progressAtMs, this.#isStuck] = [nowMs, false];
+    if (this.isEmpty) {
+      this.#awaitedBy = null;
+      this.#timer.clear();
+    } else if (wasStuck) this.#isStuck = this.#judge();
   }
 
   /**
-   * Records a failed save. The value counts as owed from now on.
-   *
-   * @param forMs The time since the first try to save the value.
+   * A key that is in constant use stops counting after a while. Only a new hand-over can save it, so it must
+   * not block that hand-over for ever.
    */
-  failed(value: Value, error: string, forMs: number): void {
-    if (this.isEmpty) this.#progressAtMs = this.#clock.now() - forMs;
-    this.#triedAtMs.set(value, this.#clock.now());
-    this.#error = error;
-    this.#hasKeptFailing ||= forMs >= this.#patienceMs;
+  get #counted(): Key<Value>[] {
+    const { clock, patienceMs, isStopping } = this.#options;
+    const sinceMs = clock.now() - (isStopping() ? patienceMs : TIMES.lastRetryMs);
+    return this.keys.filter((key) => key.users === 0 || this.#dueAtMs.get(key)! > sinceMs);
   }
 
-  delete(value: Value): void {
-    if (this.#triedAtMs.delete(value)) this.#noteProgress();
-    if (this.isEmpty) this.#error = null;
+  #review(): void {
+    this.#timer.set(() => this.#review(), REVIEW_MS);
+    if (this.#isStuck || !this.#judge()) return;
+    this.#isStuck = true;
+    this.#options.onStuck(this.pending!);
   }
 
-  #noteProgress(): void {
-    this.#progressAtMs = this.#clock.now();
-    this.#hasKeptFailing = false;
+  #judge(): boolean {
+    const { clock, lastSavedAtMs, isStopping } = this.#options;
+    const keys = this.#counted;
+    const patienceMs = Math.max(this.#options.patienceMs, Math.min(2 * this.#slowMs, PATIENCE_MS));
+    const isOverdue = (atMs: number): boolean => clock.now() - atMs >= patienceMs;
+    const refusedMs = ({ failure }: Key<Value>): number => (failure ? failure.atMs - failure.sinceMs : 0);
+    if (keys.length === 0) return false;
+    const isRefused = keys.every((key) => refusedMs(key) >= REFUSED_MS);
+    // A trial delays nobody, so it waits for a slow save.
+    if (this.#awaitedBy === 'trial') return isRefused;
+    // In an outage, a stopping worker must not serve again: it would lack the time to save once more.
+    const isOwnTrouble = keys.every(({ isSingledOut }) => isSingledOut);
+    if (isStopping() && !isOwnTrouble) return false;
+    if (this.#awaitedBy === 'handOver' && isRefused && isStopping()) return true;
+    // A shard whose saves only wait in the queue is not stuck, as long as the saves of other shards succeed.
+    const isTroubled = (key: Key<Value>): boolean => Math.max(refusedMs(key), key.stalledMs) >= patienceMs;
+    return isOverdue(this.#progressAtMs) && (keys.some(isTroubled) || isOverdue(lastSavedAtMs()));
   }
 }

@@ -1,28 +1,33 @@
 import { EvenkeelError } from '../../../errors.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
-import type { KeyValue } from './key-value.ts';
+import { within } from '../../../platform/waits.ts';
 
-/** How long a request waits for one value to be unloaded before it starts to unload another as well, ms. */
+/** How long a request waits for one value to be unloaded before it unloads another as well, ms. It doubles. */
 const EVICTION_MS = 1_000;
 /** A request that needs room gives up once this many values have failed to unload. */
 const MOST_FAILED_EVICTIONS = 3;
 
-/** Begins to unload an idle value. With `isUrgent`, the unload skips the queue of saves. */
-type Evict = (isUrgent: boolean) => void;
+/** A key, as the room sees it. */
+interface Tenant {
+  readonly failure: object | null;
+  evict(when: 'queued' | 'now'): void;
+  changed(): Promise<void>;
+}
 
-/** Counts the values of all shards of a worker against `maxKeys`, and evicts the idle ones. */
-export class Room<Value> {
-  /** How many values the open shards have. */
-  count = 0;
+/** Counts the keys of all open shards of a worker against `maxKeys`, and evicts the idle ones. */
+export class Room {
   readonly #clock: Clock;
   readonly #maxKeys: number;
   readonly #idleMs: number;
   readonly #timer: ResettableTimer;
-  /** The idle values, with the one that has been idle longest first. */
-  readonly #idle = new Map<KeyValue<Value>, { readonly dueAtMs: number; readonly evict: Evict }>();
-  /** The values whose unloading has begun. */
-  readonly #evicting = new Map<KeyValue<Value>, Evict>();
+  readonly #all = new Set<Tenant>();
+  /** When each idle key is due, ms; the earliest first. */
+  readonly #idle = new Map<Tenant, number>();
+  /** The keys that have no value, and stay only until their room is needed. */
+  readonly #empty = new Set<Tenant>();
+  /** The keys whose unloading has begun. */
+  readonly #leaving = new Set<Tenant>();
 
   constructor(clock: Clock, { maxKeys, idleMs }: { readonly maxKeys: number; readonly idleMs: number }) {
     this.#clock = clock;
@@ -32,68 +37,80 @@ export class Room<Value> {
   }
 
   get isFull(): boolean {
-    return this.count >= this.#maxKeys;
+    return this.#all.size >= this.#maxKeys;
   }
 
-  markIdle(value: KeyValue<Value>, evict: Evict): void {
-    this.#evicting.delete(value);
-    this.#idle.set(value, { dueAtMs: this.#clock.now() + this.#idleMs, evict });
+  add(key: Tenant): void {
+    this.#all.add(key);
+  }
+
+  delete(key: Tenant): void {
+    this.#all.delete(key);
+    this.markBusy(key);
+    // The timer would keep the process alive.
+    if (this.#idle.size === 0) this.#timer.clear();
+  }
+
+  markBusy(key: Tenant): void {
+    this.#idle.delete(key);
+    this.#empty.delete(key);
+    this.#leaving.delete(key);
+  }
+
+  markEmpty(key: Tenant): void {
+    this.#empty.add(key);
+  }
+
+  markIdle(key: Tenant): void {
+    this.markBusy(key);
+    this.#idle.set(key, this.#clock.now() + this.#idleMs);
     if (!this.#timer.isSet) this.#timer.set(() => this.#evictDue(), this.#idleMs);
   }
 
-  /** Records that the value is being unloaded for another reason, and will free its room. */
-  markLeaving(value: KeyValue<Value>): void {
-    this.#idle.delete(value);
-    this.#evicting.set(value, () => {});
-  }
-
-  /** Takes a value off the lists, because it is in use or gone, or its shard has closed. */
-  unmarkIdle(value: KeyValue<Value>): void {
-    this.#idle.delete(value);
-    this.#evicting.delete(value);
-  }
-
-  /** Stops the idle timer if no value is idle, since the timer would keep the process alive. */
-  stopTimerIfUnneeded(): void {
-    if (this.#idle.size === 0) this.#timer.clear();
+  markLeaving(key: Tenant): void {
+    this.markBusy(key);
+    if (this.#all.has(key)) this.#leaving.add(key);
   }
 
   /**
    * Unloads idle values until there is room for another.
    *
-   * @throws {EvenkeelError} `overloaded` if no value can be unloaded by `endMs`
+   * @throws {EvenkeelError} `overloaded` if no value can be unloaded within `limitMs`
    */
-  async makeRoom(endMs: number): Promise<void> {
-    const failed = new Set<KeyValue<Value>>();
+  async makeRoom(limitMs: number): Promise<void> {
+    const endMs = this.#clock.now() + limitMs;
+    /** Each key that this call has evicted, with the failure that it had before. */
+    const victims = new Map<Tenant, object | null>();
     while (this.isFull) {
       const leftMs = endMs - this.#clock.now();
-      const [[idle] = []] = this.#idle;
-      const [[evicting] = []] = this.#evicting;
-      const victim = idle ?? evicting;
-      if (victim === undefined || failed.has(victim) || failed.size >= MOST_FAILED_EVICTIONS || leftMs <= 0) {
+      for (const key of victims.keys()) if (!this.#leaving.has(key)) victims.delete(key);
+      const waitedFor = [...victims.keys()].filter((key) => key.failure === victims.get(key));
+      const mayGoOn = leftMs > 0 && victims.size - waitedFor.length < MOST_FAILED_EVICTIONS;
+      const next = this.#nextVictim(victims);
+      if (!mayGoOn || (next === undefined && waitedFor.length === 0)) {
         const message = `${this.#maxKeys} keys are loaded (maxKeys), and they are in use or fail to unload`;
         throw new EvenkeelError('overloaded', message, { reason: 'too_many_keys' });
       }
-      this.#evict(victim, true);
-      if (victim.done.isAborted) continue;
-      const hasEnded = await victim.untilChanged(Math.min(EVICTION_MS, leftMs));
-      if (hasEnded && !victim.done.isAborted) failed.add(victim);
+      const changes = (next ? [...waitedFor, next] : waitedFor).map((key) => key.changed());
+      if (next !== undefined) victims.set(next, next.failure);
+      next?.evict('now');
+      const waitMs = Math.min(leftMs, EVICTION_MS * 2 ** waitedFor.length);
+      if (this.isFull) await within(this.#clock, waitMs, Promise.race(changes), () => {});
     }
+  }
+
+  #nextVictim(tried: ReadonlyMap<Tenant, unknown>): Tenant | undefined {
+    for (const key of this.#empty) return key;
+    for (const key of this.#idle.keys()) return key;
+    for (const key of this.#leaving) if (!tried.has(key)) return key;
+    return undefined;
   }
 
   #evictDue(): void {
     const nowMs = this.#clock.now();
-    for (const [value, { dueAtMs }] of this.#idle) {
+    for (const [key, dueAtMs] of this.#idle) {
       if (dueAtMs > nowMs) return this.#timer.set(() => this.#evictDue(), dueAtMs - nowMs);
-      this.#evict(value, false);
+      key.evict('queued');
     }
-  }
-
-  #evict(value: KeyValue<Value>, isUrgent: boolean): void {
-    const evict = this.#idle.get(value)?.evict ?? this.#evicting.get(value);
-    if (evict === undefined) return;
-    this.#idle.delete(value);
-    this.#evicting.set(value, evict);
-    evict(isUrgent);
   }
 }

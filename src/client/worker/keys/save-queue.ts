@@ -1,3 +1,4 @@
+import { FAILED_KEYS } from '../../../../placement/service/failed-keys.ts';
 import type { Clock } from '../../../platform/clock.ts';
 
 /** How many saves may run at once: at first, and at most. */
@@ -6,11 +7,10 @@ const CONCURRENCY = { first: 32, most: 1_024 };
 const ENOUGH_PER_SECOND = 1_000;
 /** The limit is doubled again only if the last doubling has raised the rate by this factor. */
 const GAIN = 1.25;
-/**
- * The limit is not raised once a round takes this long, ms. Behind a connection pool, twice as many saves
- * would come near their time limit.
- */
+/** The limit is not raised once a round takes this long, ms. Behind a pool, more saves would only queue. */
 const SLOW_ROUND_MS = 4_000;
+/** A save loses its slot once it has stalled for twice as long as the last one took, within these bounds, ms. */
+const STALL_MS = { least: 1_000, most: 10_000 };
 
 /**
  * Lets a limited number of a worker's saves run at once, in the order of their arrival.
@@ -23,6 +23,10 @@ export class SaveQueue {
   readonly #clock: Clock;
   readonly #waiting = new Set<() => void>();
   readonly #running = new Set<() => void>();
+  /** The saves that have failed or stall, each with the time since when. */
+  readonly #troubled = new Map<() => void, number>();
+  /** Those of them beside which the store has taken another save. */
+  readonly #passed = new Set<() => void>();
   #limit = CONCURRENCY.first;
   /**
    * The current round of measuring. A round ends after as many successful saves as the limit allows at once.
@@ -30,7 +34,7 @@ export class SaveQueue {
   #round = { beganAtMs: 0, saved: 0 };
   #bestPerSecond = 0;
   #isStarting = false;
-  #lastSavedAtMs = -Infinity;
+  #lastSaved = { beganAtMs: -Infinity, atMs: -Infinity };
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -38,11 +42,16 @@ export class SaveQueue {
 
   /** When any save last succeeded, ms. */
   get lastSavedAtMs(): number {
-    return this.#lastSavedAtMs;
+    return this.#lastSaved.atMs;
+  }
+
+  get running(): number {
+    return this.#running.size;
   }
 
   /** Calls `save` now, or once its turn comes. The save occupies a slot until `leave` is called. */
   enter(save: () => void): void {
+    if (this.#running.has(save)) return;
     if (this.#running.size + this.#waiting.size === 0) {
       this.#limit = CONCURRENCY.first;
       this.#round = { beganAtMs: this.#clock.now(), saved: 0 };
@@ -58,8 +67,43 @@ export class SaveQueue {
     if (this.#running.delete(save)) this.#startNext();
   }
 
-  noteSuccess(): void {
-    const nowMs = (this.#lastSavedAtMs = this.#clock.now());
+  /** Ends a save for good. */
+  forget(save: () => void): void {
+    this.#troubled.delete(save);
+    this.#passed.delete(save);
+    this.leave(save);
+  }
+
+  /**
+   * Whether a save is in trouble, and that does not look like an outage: the store takes some saves while it
+   * refuses others, or only a few have any trouble.
+   */
+  isSingledOut(save: () => void): boolean {
+    return this.#troubled.has(save) && (this.#passed.size > 0 || this.#troubled.size < FAILED_KEYS.many);
+  }
+
+  noteFailure(save: () => void, beganAtMs: number): void {
+    const isBetween =
+      this.#noteTrouble(save) <= this.#lastSaved.beganAtMs && this.#lastSaved.atMs <= beganAtMs;
+    if (isBetween) this.#passed.add(save);
+  }
+
+  /**
+   * Frees the slot of a save that may hang. Otherwise the keys of one tenant could take all slots. That is done
+   * early only if the store takes other saves, since a store that hangs for all must not get ever more.
+   */
+  noteStall(save: () => void, beganAtMs: number, stalledMs: number): void {
+    const isPassed = this.#lastSaved.beganAtMs > beganAtMs;
+    if (stalledMs < STALL_MS.least) return;
+    this.#noteTrouble(save);
+    const isLate = stalledMs >= 2 * (this.#lastSaved.atMs - this.#lastSaved.beganAtMs);
+    if (isPassed && isLate) this.#passed.add(save);
+    if (stalledMs >= STALL_MS.most || (isPassed && isLate)) this.leave(save);
+  }
+
+  noteSuccess(beganAtMs: number): void {
+    const nowMs = this.#clock.now();
+    this.#lastSaved = { beganAtMs, atMs: nowMs };
     if (++this.#round.saved < this.#limit) return;
     const roundMs = nowMs - this.#round.beganAtMs;
     const perSecond = (1_000 * this.#round.saved) / roundMs;
@@ -67,6 +111,13 @@ export class SaveQueue {
       this.#limit = Math.min(2 * this.#limit, CONCURRENCY.most);
     this.#bestPerSecond = Math.max(this.#bestPerSecond, perSecond);
     this.#round = { beganAtMs: nowMs, saved: 0 };
+  }
+
+  /** Returns since when the save has been in trouble. */
+  #noteTrouble(save: () => void): number {
+    const sinceMs = this.#troubled.get(save) ?? this.#clock.now();
+    this.#troubled.set(save, sinceMs);
+    return sinceMs;
   }
 
   /**

@@ -1,273 +1,281 @@
 import { EvenkeelError } from '../../../errors.ts';
-import type { Clock } from '../../../platform/clock.ts';
 import { describeThrown } from '../../../platform/thrown.ts';
-import type { LazySignal } from '../lazy-signal.ts';
 import type { OwnedShard } from '../options.ts';
-import type { KeyScopeHost, PendingSaves } from './key-scope.ts';
-import { KeyValue } from './key-value.ts';
-import type { KeyShard, StateByKeyOptions } from './options.ts';
+import { keyText, type KeyScope, type PendingSaves } from './key-scope.ts';
+import { Key, PATIENCE_MS, type KeyHome, type KeyTools } from './key.ts';
+import type { Call } from './open-calls.ts';
+import type { KeyCall, StateByKeyOptions } from './options.ts';
 import { OwedSaves } from './owed-saves.ts';
-import type { Room } from './room.ts';
-import type { SaveQueue } from './save-queue.ts';
-import { Unloading } from './unloading.ts';
 
-/**
- * How long a call of `unload` may take for a shard that belongs to no worker, as in a program's tests, ms.
- */
-const UNSCOPED_UNLOAD_MS = 10_000;
+/** What stands for `handOverMs` and `saveMs` if a shard belongs to no worker, as in a program's tests, ms. */
+const UNSCOPED_RELEASE_MS = 10_000;
+/** A save that has stalled this long is not part of the work that the store is getting through, ms. */
+const STALLED_MS = 1_000;
 
 /** What all shards of one `stateByKey` share. */
-export interface KeysHost<Value> extends Pick<StateByKeyOptions<Value>, 'load' | 'unload'> {
-  readonly clock: Clock;
-  readonly loadMs: number;
+export interface KeysHost<Value> extends KeyTools, Pick<StateByKeyOptions<Value>, 'load' | 'unload'> {
   readonly onError: (error: EvenkeelError) => void;
-  readonly room: Room<Value>;
-  readonly queue: SaveQueue;
 }
 
-/**
- * The ownership that currently has the values. A shard that belongs to no worker, as in a test, has no
- * `scope`.
- */
+/** The ownership that has the keys. A shard that belongs to no worker, as in a test, has no `scope`. */
 export interface Holder {
   readonly shard: OwnedShard;
-  readonly scope: KeyScopeHost | undefined;
+  readonly scope: KeyScope | undefined;
 }
 
 /**
- * Loads and unloads the values of one shard.
+ * The keys of one shard on one worker. They outlast an ownership, and so do their open calls.
  *
- * When the shard has to leave, `close` saves every value. If the store does not take them, the cluster calls the move off, and
- * the worker owns the shard again at a higher epoch. That ownership reopens the values that are left. It serves them, and the
- * saves go on between the requests. Their success is how the cluster learns that the move can begin again.
- *
- * Invariants: a key has one value at a time; a value is not used while a call of `unload` for it runs.
+ * When the shard has to leave, `close` saves every value. If the store does not take them, the cluster calls
+ * the move off, and the next ownership opens the values that are left. It serves them, and the saves go on
+ * between the requests. Their success is how the cluster learns that the move can begin again.
  */
-export class ShardKeys<Value> {
-  readonly #host: KeysHost<Value>;
-  readonly #values = new Map<string, KeyValue<Value>>();
-  readonly #owed: OwedSaves<KeyValue<Value>>;
-  readonly #unloadMs: number;
-  #holder: Holder;
-  #isOpen = true;
+export class ShardKeys<Value> implements KeyHome<Value> {
+  readonly tools: KeysHost<Value>;
+  holder: Holder;
+  readonly #keys = new Map<string, Key<Value>>();
+  readonly #owed: OwedSaves<Value>;
+  readonly #releaseMs: number;
+  /** The keys that a request for another key has used. A `reload()` of any key may mean them. */
+  readonly #shared = new WeakSet<Key<Value>>();
+  /** The keys that `reload()` has named. They are dropped even if they cannot be unloaded. */
+  readonly #distrusted = new WeakSet<Key<Value>>();
+  /** The keys that a stopping worker does not load again, since it would lack the time for another save. */
+  readonly #barred = new Set<string>();
+  /** The keys that an operator has last given up, and when. */
+  #discarded = { names: new Set<string>(), atMs: 0 };
+  #isOpen = false;
   #isHurried = false;
   /** Resolves or rejects the promise that `close` has returned. */
   #closing: { resolve(): void; reject(cause: unknown): void } | null = null;
 
   constructor(host: KeysHost<Value>, holder: Holder) {
-    this.#host = host;
-    this.#holder = holder;
-    this.#unloadMs = holder.scope?.releaseMs ?? UNSCOPED_UNLOAD_MS;
-    this.#owed = new OwedSaves(host.clock, host.queue, this.#unloadMs);
+    this.tools = host;
+    this.holder = holder;
+    this.#releaseMs = holder.scope?.host.releaseMs ?? UNSCOPED_RELEASE_MS;
+    this.#owed = new OwedSaves({
+      clock: host.clock,
+      patienceMs: this.#releaseMs,
+      lastSavedAtMs: () => host.queue?.lastSavedAtMs ?? 0,
+      isStopping: () => this.holder.scope?.host.saves.isStopping === true,
+      onStuck: (saves) => this.holder.scope?.host.onStuck(saves),
+    });
   }
 
-  get holder(): Holder {
-    return this.#holder;
+  /** The keys whose changes would be lost if the shard were lost now. */
+  get unsaved(): Key<Value>[] {
+    return this.tools.queue === null ? [] : this.#loaded;
   }
 
-  get unsavedKeys(): number {
-    return this.#host.unload === undefined ? 0 : this.#loaded.length;
+  get savableKeys(): number {
+    return this.unsaved.filter(({ failure, stalledMs }) => failure === null && stalledMs < STALLED_MS).length;
   }
 
   get pendingSaves(): PendingSaves | null {
     return this.#owed.pending;
   }
 
-  /** How long a request may wait for its key to finish unloading, or for room, ms. */
-  get waitMs(): number {
-    return Math.max(this.#host.loadMs, this.#unloadMs);
+  get lastChanceMs(): number | null {
+    return !this.#isOpen && this.holder.scope?.host.saves.isLastCall === true ? this.#releaseMs : null;
   }
 
-  get(key: string): KeyValue<Value> | undefined {
-    return this.#values.get(key);
+  get(name: string): Key<Value> | undefined {
+    return this.#keys.get(name);
   }
 
-  load(key: string): void {
-    const { clock, room, load, loadMs } = this.#host;
-    const { shard, scope } = this.#holder;
-    const value = new KeyValue<Value>(key, shard.epoch, clock);
-    const record = scope?.loads.begin({ key, shard: shard.shard, limitMs: loadMs });
-    this.#values.set(key, value);
-    room.count++;
-    value.load({
-      limitMs: loadMs,
-      call: () => load(key, this.#keyShard(value, value.done)),
-      onLoaded: () => {
-        record?.succeeded();
-        if (value.isStale) this.#unload(value, true);
-      },
-      onFailed: (cause, isOwnFault) => {
-        if (isOwnFault) record?.failed(cause);
-        this.#forget(value);
-      },
-    });
+  /** Takes one step towards the use of a key. Resolves with the key once the caller is among its users. */
+  async acquire(name: string): Promise<Key<Value> | null> {
+    const { room, loadMs } = this.tools;
+    const unloadMs = loadMs && Math.max(loadMs, this.#releaseMs);
+    if (!this.#keys.has(name) && room.isFull) {
+      await room.makeRoom(unloadMs ?? PATIENCE_MS);
+      return null;
+    }
+    const key = this.#keys.get(name) ?? this.#add(name);
+    return (await key.wait(key.hasValue ? unloadMs : loadMs)) ? key : null;
   }
 
-  /** Records that work begins on a value, which keeps it loaded. */
-  take(value: KeyValue<Value>): void {
-    value.users++;
-    this.#host.room.unmarkIdle(value);
-    if (!this.#owed.has(value)) value.stopUnloading();
-  }
-
-  /** Records that work on a value has returned. The last user makes the value idle, or starts its unload. */
-  giveBack(value: KeyValue<Value>): void {
-    if (--value.users > 0 || value.done.isAborted) return;
-    if (value.isStale || this.#owed.has(value)) this.#unload(value, value.isStale);
-    else this.#host.room.markIdle(value, (isUrgent) => this.#unload(value, isUrgent));
+  markShared(key: Key<Value>): void {
+    this.#shared.add(key);
   }
 
   /** Unloads the value of a key once its work has returned, so that the next use loads it again. */
-  reload(key: string): void {
-    const { scope } = this.#holder;
-    const own = this.#values.get(key);
-    if (own !== undefined) own.isDistrusted = true;
-    // A load under way is marked stale too, since it may have read the store before the change that prompted
-    // the reload.
-    if (own?.isLoaded === false) own.isStale = true;
-    for (const value of this.#loaded) {
-      if (value.isStale || (value.key !== key && !value.isShared)) continue;
-      value.isStale = true;
-      this.#host.room.markLeaving(value);
-      if (value.users === 0) this.#unload(value, true);
-      // Work that keeps its value, such as an open socket, ends only with its shard. So the whole shard is
-      // reloaded if the value is still in use after `handOverMs`.
-      else value.timer.set(() => value.users > 0 && scope?.reloadShard(), scope?.handOverMs ?? 0);
+  reload(name: string): void {
+    const own = this.#keys.get(name);
+    if (own !== undefined) this.#distrusted.add(own);
+    // A load under way is stale too, since it may have read the store before the change that prompted the reload.
+    const stale = [...this.#keys.values()].filter((key) => key === own || this.#shared.has(key));
+    for (const key of stale) {
+      key.isStale = true;
+      if (key.hasValue) this.tools.room.markLeaving(key);
+      key.advance();
     }
+    // Work that keeps its value, such as an open socket, ends only with its shard.
+    const isHeld = (): boolean => stale.some((key) => key.isStale && key.users > 0);
+    if (isHeld()) this.holder.scope?.host.reloadShardIf(isHeld);
   }
 
   failLoads(): void {
     const message = 'the load was given up, because this worker cannot load keys and the shard is leaving';
-    for (const value of this.#values.values())
-      value.failLoad?.(new EvenkeelError('unavailable', message, { reason: 'shard_left' }));
+    const error = new EvenkeelError('unavailable', message, { reason: 'shard_left' });
+    for (const key of this.#keys.values()) key.failLoad(error);
   }
 
   hurry(): void {
     if (this.#isHurried) return;
     this.#isHurried = true;
-    for (const { unloading } of this.#owed.values) unloading?.callNow();
+    for (const key of this.#owed.keys) key.evict('now');
   }
 
-  /** Saves all values. Resolves once all are saved, or another ownership has reopened them. */
+  /**
+   * Gives up the values that fail to be saved, as an operator has asked. The order holds for a while, because
+   * a key that is in demand is loaded again before its shard has moved.
+   */
+  discard(): void {
+    const isFailing = (key: Key<Value>): boolean => key.failure !== null || key.stalledMs >= this.#releaseMs;
+    const failing = this.#owed.keys.filter(isFailing);
+    this.#discarded = { names: new Set(failing.map(({ name }) => name)), atMs: this.tools.clock.now() };
+    // A key that is in use is dropped in the next hand-over, which it must no longer hold up.
+    for (const key of failing) {
+      if (key.users === 0) this.#discard(key);
+      else this.#owed.delete(key);
+    }
+  }
+
+  open(holder: Holder): void {
+    [this.holder, this.#isOpen, this.#isHurried] = [holder, true, false];
+    for (const key of this.#loaded) this.tools.room.add(key);
+    this.#closing?.resolve();
+  }
+
+  /** Saves all values. Resolves once all are saved, or another ownership has opened them. */
   close(): Promise<void> {
     this.#stopUse();
-    this.#owed.begin(this.#values.values());
+    this.#owed.await(this.#loaded, 'handOver');
     if (this.#owed.isEmpty) return Promise.resolve();
     return new Promise((resolve, reject) => {
       this.#closing = { resolve, reject };
-      for (const value of this.#owed.values) this.#unload(value, this.#isHurried);
+      for (const key of this.#owed.keys) key.advance();
     });
-  }
-
-  reopen(holder: Holder): void {
-    this.#holder = holder;
-    this.#isOpen = true;
-    this.#isHurried = false;
-    this.#host.room.count += this.#values.size;
-    this.#closing?.resolve();
   }
 
   /** Forgets all values without a save, because another worker may own the shard. */
   drop(): void {
     this.#stopUse();
-    for (const value of this.#values.values()) this.#forget(value);
+    for (const key of this.#keys.values()) key.drop();
   }
 
-  get #loaded(): KeyValue<Value>[] {
-    return [...this.#values.values()].filter(({ isLoaded }) => isLoaded);
-  }
-
-  /**
-   * Closes the values to further use, and stops counting their users. A value that is still loading has no
-   * changes, and is dropped.
-   */
-  #stopUse(): void {
-    const { room } = this.#host;
-    if (!this.#isOpen) return;
-    this.#isOpen = false;
-    room.count -= this.#values.size;
-    for (const value of this.#values.values()) {
-      room.unmarkIdle(value);
-      value.users = 0;
-      if (value.isLoaded) value.wakeWaiters();
-      else this.#forget(value);
+  async load(key: Key<Value>, call: Call, sequence: number): Promise<Value> {
+    const { shard, scope } = this.holder;
+    const { load, loadMs } = this.tools;
+    const record = scope?.host.loads.begin({ key: key.name, shard: shard.shard, limitMs: loadMs });
+    // This yields first, so that the program's code does not run in the middle of a step of the key.
+    await Promise.resolve();
+    try {
+      const value = await load(key.name, this.#describe(key, call, sequence));
+      record?.succeeded();
+      return value;
+    } catch (cause) {
+      if (!key.isGone) record?.failed(cause, scope?.hasRequestFor(key.name) === true);
+      throw cause;
     }
-    room.stopTimerIfUnneeded();
-    this.#holder.scope?.loads.forgetShard(this.#holder.shard.shard);
   }
 
-  /**
-   * Starts to unload a value.
-   * @param isUrgent Whether a request waits for the unload, so that it skips the queue.
-   */
-  #unload(value: KeyValue<Value>, isUrgent: boolean): void {
-    const { clock, queue, unload } = this.#host;
-    if (unload === undefined) return this.#forget(value);
-    value.unloading ??= new Unloading({
-      clock,
-      queue,
-      limitMs: this.#unloadMs,
-      mayCall: () => value.users === 0,
-      call: async (aborted) => {
-        // This yields first, so that the program's `unload` does not run inside the queue's loop.
-        await Promise.resolve();
-        this.#holder.scope?.checkLease();
-        if (!value.done.isAborted) await unload(value.key, value.value, this.#keyShard(value, aborted));
-      },
-      onSaved: () => this.#forget(value),
-      onFailed: (cause, forMs) => this.#unloadFailed(value, cause, forMs),
-    });
-    if (isUrgent) value.unloading.callNow();
-    else value.unloading.enqueue();
+  async unload(key: Key<Value>, call: Call, sequence: number): Promise<void> {
+    const { clock, queue, unload } = this.tools;
+    const saves = this.holder.scope?.host.saves;
+    // This yields first, so that the program's code does not run inside the loop of the queue.
+    await Promise.resolve();
+    this.holder.scope?.host.checkLease();
+    if (call.aborted.isAborted) return;
+    const atOnce = queue?.running ?? 0;
+    await unload?.(key.name, key.value, this.#describe(key, call, sequence));
+    const tookMs = clock.now() - call.beganAtMs;
+    queue?.noteSuccess(call.beganAtMs);
+    saves?.succeeded(tookMs / Math.max(1, atOnce, queue?.running ?? 0));
+    if (saves?.isStopping === true && this.#owed.has(key) && tookMs >= this.#releaseMs)
+      this.#barred.add(key.name);
   }
 
-  /**
-   * Decides what becomes of a value whose `unload` has failed.
-   * @param forMs The time since the first call of `unload` for the value.
-   */
-  #unloadFailed(value: KeyValue<Value>, cause: unknown, forMs: number): void {
-    const isOverdue = this.#isOpen && forMs >= this.#unloadMs;
+  dueOf(key: Key<Value>): 'queued' | 'now' | null {
+    if (key.isStale && this.#isOpen) return 'now';
+    if (this.#owed.has(key)) return this.#isHurried ? 'now' : 'queued';
+    if (this.tools.queue === null || this.holder.scope?.host.saves.takeProbe() !== true) return null;
+    this.#owed.await([key], 'trial');
+    return 'now';
+  }
+
+  onUnloadFailed(key: Key<Value>, cause: unknown): void {
+    const { names, atMs } = this.#discarded;
+    if (names.has(key.name) && this.tools.clock.now() - atMs < PATIENCE_MS) return this.#discard(key);
+    const isDistrusted = this.#distrusted.has(key);
+    const isOverdue = this.#isOpen && this.tools.clock.now() - key.failure!.sinceMs >= this.#releaseMs;
     // A value that was only reloaded as a precaution is served again, in preference to losing it.
-    if (isOverdue && !value.isDistrusted) value.isStale = false;
-    if (!this.#isOpen && this.#holder.scope === undefined) {
+    if (isOverdue && !isDistrusted) key.isStale = false;
+    if (!this.#isOpen && this.holder.scope === undefined) {
       // Without a worker nothing would ever end the retries, so `close` rejects.
       this.#closing?.reject(cause);
-      this.#forget(value);
-    } else if (isOverdue && value.isDistrusted) {
-      this.#report('which is loaded again all the same, so state may be lost', cause);
-      this.#forget(value);
-    } else if (this.#owed.has(value) || !value.isStale) {
-      // An idle value that cannot be saved would also block a move, so it is reported to the cluster now.
-      if (!this.#owed.has(value)) this.#report('which stays loaded', cause);
-      this.#owed.failed(value, describeThrown(cause), forMs);
+      key.drop();
+    } else if (isOverdue && isDistrusted) {
+      this.#report(key, 'which is loaded again all the same, so state may be lost', cause);
+      key.drop();
+    } else if (this.#owed.has(key) || !key.isStale) {
+      // An idle value that cannot be saved would also block a move, so the cluster hears of it now.
+      if (!this.#owed.has(key)) this.#report(key, 'which stays loaded', cause);
+      this.#owed.add(key);
     }
-    value.wakeWaiters();
   }
 
-  #report(consequence: string, cause: unknown): void {
-    const { resource, shard } = this.#holder.shard;
-    const message = `unload has failed for a key of ${resource}/${shard}, ${consequence}: ${describeThrown(cause)}`;
-    const error = Object.assign(new EvenkeelError('internal', message, { resource, shard }), { cause });
-    queueMicrotask(() => this.#host.onError(error));
-  }
-
-  #forget(value: KeyValue<Value>): void {
-    const { room } = this.#host;
-    if (this.#values.get(value.key) !== value) return;
-    this.#values.delete(value.key);
-    if (this.#isOpen) room.count--;
-    room.unmarkIdle(value);
-    this.#owed.delete(value);
-    value.forget();
+  onGone(key: Key<Value>): void {
+    if (key.isGone && this.#keys.get(key.name) === key) this.#keys.delete(key.name);
+    this.#owed.delete(key);
     if (this.#owed.isEmpty) this.#closing?.resolve();
   }
 
-  #keyShard({ epoch }: KeyValue<Value>, aborted: LazySignal): KeyShard {
-    const { resource, shard } = this.#holder.shard;
+  get #loaded(): Key<Value>[] {
+    return [...this.#keys.values()].filter(({ hasValue }) => hasValue);
+  }
+
+  #add(name: string): Key<Value> {
+    if (this.#barred.has(name)) {
+      const message = 'this key is saved, and is served again once its shard has left this stopping worker';
+      throw new EvenkeelError('unavailable', message, { reason: 'shard_left' });
+    }
+    const key = new Key(name, this.holder.shard.epoch, this);
+    this.#keys.set(name, key);
+    this.tools.room.add(key);
+    return key;
+  }
+
+  #discard(key: Key<Value>): void {
+    this.holder.scope?.host.onDiscarded(key.name);
+    key.drop();
+  }
+
+  #stopUse(): void {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    for (const key of this.#keys.values()) {
+      this.tools.room.delete(key);
+      key.close();
+    }
+    this.holder.scope?.host.loads.forgetShard(this.holder.shard.shard);
+  }
+
+  #report({ name: key }: Key<Value>, consequence: string, cause: unknown): void {
+    const { resource, shard } = this.holder.shard;
+    const message = `unload has failed for a key of ${resource}/${shard}, ${consequence}: ${describeThrown(cause)} (the key is ${keyText(key)})`;
+    const error = Object.assign(new EvenkeelError('internal', message, { resource, shard, key }), { cause });
+    queueMicrotask(() => this.tools.onError(error));
+  }
+
+  #describe({ epoch }: Key<Value>, { aborted }: Call, sequence: number): KeyCall {
+    const { resource, shard } = this.holder.shard;
     return {
       resource,
       shard,
       epoch,
+      sequence,
       get signal() {
         return aborted.signal;
       },

@@ -1,9 +1,11 @@
+import { AsyncResource } from 'node:async_hooks';
 import type { EvenkeelError } from '../../../errors.ts';
 import { createSystemClock } from '../../../platform/clock.ts';
 import { checkOptions } from '../../connecting/option-checks.ts';
 import type { ActiveShard, OwnedShard } from '../options.ts';
 import { keyScopeOf } from '../scopes.ts';
 import { KeyedShard, type KeyedHost } from './keyed-shard.ts';
+import { OpenCalls } from './open-calls.ts';
 import { STATE_BY_KEY_RULES, type KeyedState, type StateByKeyOptions } from './options.ts';
 import { Room } from './room.ts';
 import { SaveQueue } from './save-queue.ts';
@@ -46,17 +48,19 @@ export function stateByKey<Value>(options: StateByKeyOptions<Value>): {
 }
 
 function hostFor<Value>(options: StateByKeyOptions<Value>): KeyedHost<Value> {
-  const { clock = createSystemClock(), loadMs = 10_000, idleMs = 60_000, maxKeys = 10_000 } = options;
+  const { clock = createSystemClock(), loadMs, idleMs = 60_000, maxKeys = 10_000 } = options;
   return {
     clock,
     loadMs,
     // `load` and `unload` are bound, since a program may have written them as methods that use `this`.
     load: options.load.bind(options),
-    unload: options.unload?.bind(options),
+    // `unload` runs in the present async context. That of a request may have another tenant, or a finished transaction.
+    unload: options.unload && AsyncResource.bind(options.unload.bind(options)),
     onError: options.onError ?? print,
     room: new Room(clock, { maxKeys, idleMs }),
-    queue: new SaveQueue(clock),
-    closing: new WeakMap(),
+    calls: new OpenCalls(clock),
+    queue: options.unload ? new SaveQueue(clock) : null,
+    shards: new WeakMap(),
   };
 }
 

@@ -1,28 +1,38 @@
 import { MAX_UNSERVED_SHARDS, type UnsavedMessage } from '../../../protocol/index.ts';
 import { firstLineOf } from '../../session/unserved-report.ts';
-import type { PendingSaves } from './key-scope.ts';
+import type { SaveRecord } from '../save-record.ts';
+import { keyText, type PendingSaves } from './key-scope.ts';
 
 /**
  * Returns what a heartbeat says about the shards whose keys are still to be saved, or `null` if there are
- * none.
+ * none. From its last call on, a stopping worker reports no shard as stuck, so that all hand-overs go on.
  *
- * @param mayKeepShards `false` for a worker that must exit. It reports no shard as stuck, so that its
- * hand-overs go on until its time is over.
+ * @param later The shards that a stopping worker serves until it has saved others.
  */
 export function unsavedReport(
   shards: Iterable<readonly [id: string, saves: PendingSaves]>,
-  mayKeepShards: boolean,
+  later: Iterable<string>,
+  { isLastCall, isUnproven }: SaveRecord,
 ): UnsavedMessage | null {
   const report = { saving: [] as string[], stuck: [] as string[], stuckKeys: 0 };
-  let error: string | null = null;
+  let example: PendingSaves | null = null;
   for (const [id, saves] of shards) {
-    const isStuck = saves.isStuck && mayKeepShards;
+    const isStuck = saves.isStuck && !isLastCall;
     const ids = isStuck ? report.stuck : report.saving;
     if (ids.length < MAX_UNSERVED_SHARDS) ids.push(id);
     if (!isStuck) continue;
     report.stuckKeys += saves.keys;
-    error ??= saves.error;
+    example ??= saves;
   }
-  if (report.saving.length + report.stuck.length === 0) return null;
-  return { ...report, ...(error !== null && { error: firstLineOf(error) }) };
+  const waiting = [...later].slice(0, MAX_UNSERVED_SHARDS);
+  if (report.saving.length + report.stuck.length + waiting.length === 0) return null;
+  return {
+    ...report,
+    ...(waiting.length > 0 && { later: waiting }),
+    ...(example && {
+      key: keyText(example.key),
+      error: firstLineOf(example.error ?? 'unload has not returned'),
+    }),
+    ...(example && isUnproven && { isUnproven }),
+  };
 }

@@ -1,18 +1,20 @@
 // Judges workers that cannot load keys. Such a worker backs off like a worker whose handlers fail, and its
 // shards leave.
-import { hasFailingHandlers, type WorkerLoads } from '../../../../placement/model/index.ts';
+import { hasFailingHandlers, type Reports, type WorkerLoads } from '../../../../placement/model/index.ts';
 import {
+  FAILED_KEYS,
   hasJustFailed,
   hasLoaded,
   hasOnlyFailed,
-  loadsAtFault,
   releasesThatCannotLoad,
+  suspectedLoads,
   type ServiceRelease,
 } from '../../../../placement/service/index.ts';
 import type { BrokerRow } from '../../../state/index.ts';
 import type { Facts } from '../facts.ts';
-import type { Verdict } from '../incidents.ts';
+import type { IncidentOf, Ruling } from '../incidents.ts';
 import { backOff, damps } from './handler-failures.ts';
+import { followLoadExperiments, isProven, shardOf } from './load-experiments.ts';
 
 /**
  * The longest time that callers lose when such a worker is tried again, ms. The first back-off is twice as
@@ -20,8 +22,9 @@ import { backOff, damps } from './handler-failures.ts';
  */
 const TRY_MS = 10_000;
 
-export interface LoadRuling {
-  readonly commands: readonly Verdict[];
+export interface LoadRuling extends Ruling {
+  /** What the experiments need of the planner. */
+  readonly experiments: Required<Pick<Reports, 'triedElsewhere' | 'failLoads' | 'experimentEndedAtMs'>>;
   /** The loads of the workers that are already backing off, and whose shards should therefore leave. */
   readonly cannotLoad: readonly WorkerLoads[];
   /** The releases whose rollout halts. */
@@ -33,16 +36,33 @@ export interface LoadRuling {
   readonly retried: ReadonlySet<string>;
 }
 
-export function judgeLoads(facts: Facts, all: readonly WorkerLoads[]): LoadRuling {
+export function judgeLoads(
+  facts: Facts,
+  earlier: readonly IncidentOf<'loadExperiment'>[],
+  all: readonly WorkerLoads[],
+): LoadRuling {
   const { state, nowMs } = facts;
   const workerOf = ({ broker }: WorkerLoads): BrokerRow => state.brokers.get(broker)!;
-  const atFault = damps(state) ? loadsAtFault(all, state.brokers, nowMs) : [];
+  const suspects = damps(state) ? suspectedLoads(all, state.brokers, nowMs) : [];
+  // A worker that has never loaded a key needs no experiment. Its shards have just worked on their last owners.
+  const toTest = suspects.filter((loads) => hasLoaded(loads) && !hasFailingHandlers(workerOf(loads)));
+  const experiments = followLoadExperiments(facts, earlier, toTest, all);
+  const atFault = suspects.filter((loads) => !hasLoaded(loads) || isProven(experiments, loads));
   // Count a worker as failed even before its first back-off is applied. The halt must begin at the same time,
   // or the worker's shards would go to other workers of its release.
   const failed = all.filter(
     (loads) => hasOnlyFailed(loads, workerOf(loads)) || (!hasLoaded(loads) && atFault.includes(loads)),
   );
+  const leaving = experiments.filter(({ step }) => step === 'leaving');
+  const ended = experiments.filter(({ step, sinceMs }) => step === 'over' && sinceMs < nowMs);
+  const failing = all.filter((loads) => hasJustFailed(loads) && loads.failed.keys >= FAILED_KEYS.few);
   return {
+    incidents: experiments,
+    experiments: {
+      triedElsewhere: new Map(leaving.map((each) => [shardOf(each), each.worker])),
+      failLoads: new Set(suspects.length > 0 ? failing.map(({ broker }) => broker) : []),
+      experimentEndedAtMs: Math.max(0, ...ended.map(({ sinceMs }) => sinceMs)),
+    },
     commands: atFault
       .map(workerOf)
       .filter((worker) => !hasFailingHandlers(worker))

@@ -52,7 +52,7 @@ export function judgeRollouts(
   { state, nowMs }: Facts,
   earlier: readonly Halt[],
   traffic: readonly WorkerTraffic[],
-  { halted: haltedByLoads, retried }: Pick<LoadRuling, 'halted' | 'retried'>,
+  { halted: haltedByKeys, retried }: Pick<LoadRuling, 'halted' | 'retried'>,
 ): Ruling {
   const { brokers, copies, policy } = state;
   const proven = failingReleases(brokers.values(), traffic)
@@ -62,7 +62,7 @@ export function judgeRollouts(
   const commands: Verdict[] = [];
   for (const worker of brokers.values()) {
     const { id: broker, damping } = worker;
-    const isHeld = isHalted(worker, proven) || (isHalted(worker, haltedByLoads) && !retried.has(broker));
+    const isHeld = isHalted(worker, proven) || (isHalted(worker, haltedByKeys) && !retried.has(broker));
     if (damping?.reason === DAMPING.reason && !isHeld && !isHalted(worker, unproven))
       commands.push({ type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' });
     if (damping !== undefined || !isServing(worker) || !isHeld) continue;
@@ -71,7 +71,7 @@ export function judgeRollouts(
     if (copies.get(broker) !== 1 && policyInForce(policy).dampForMs > 0)
       commands.push({ type: 'setMode', broker, ...DAMPING });
   }
-  const incidents = [...proven, ...haltedByLoads.map((each) => createHalt(each, nowMs)), ...unproven];
+  const incidents = [...proven, ...haltedByKeys.map((each) => createHalt(each, nowMs)), ...unproven];
   return { commands, incidents };
 }
 

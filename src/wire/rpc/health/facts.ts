@@ -50,7 +50,7 @@ export const FACTS = {
   worker_requests_fail: ['broker', 'requests', 'failed'],
   loads_fail: ['resource', 'broker', 'keys', 'error'],
   key_load_failed: ['shard', 'broker', 'error'],
-  saves_stuck: ['broker', 'shards', 'shard', 'keys', 'error'],
+  saves_stuck: ['broker', 'shards', 'shard', 'keys', 'key', 'error'],
   release_crashing: ['resource', 'release', 'broker'],
   rollout_halted: ['resource', 'release'],
   deploy: ['resource', 'release', 'arrived', 'replaced', 'leftMs'],

@@ -1,6 +1,7 @@
 // Says which loads of keys fail, and where the cause probably lies.
-import { compareStrings, type WorkerLoads } from '../../../../placement/model/index.ts';
+import { compareStrings, hasFailingHandlers, type WorkerLoads } from '../../../../placement/model/index.ts';
 import {
+  failsNearlyAll,
   hasLoaded,
   hasOnlyFailed,
   keepsFailing,
@@ -22,8 +23,18 @@ export interface LoadLine {
 export function loadLines({ state, observed }: Observed): LoadLine[] {
   const all = (observed?.keyLoads ?? []).toSorted((a, b) => compareStrings(a.broker, b.broker));
   const nowMs = observed?.nowMs ?? state.timeMs;
+  const isBlamed = ({ broker }: WorkerLoads): boolean => {
+    const worker = state.brokers.get(broker);
+    return worker !== undefined && hasFailingHandlers(worker);
+  };
+  // Loads that throw may be what a program wants, so they fail the check only if callers are known to suffer.
+  const failsCallers = ({ broker, failed }: WorkerLoads): boolean => {
+    const traffic = observed?.traffic?.find((each) => each.broker === broker) ?? { requests: 0, failed: 0 };
+    return (failed?.failsCallers ?? traffic.failed > 0) || failsNearlyAll(traffic);
+  };
   const isSick = (loads: WorkerLoads): boolean =>
-    keepsFailing(loads, nowMs) || hasOnlyFailed(loads, state.brokers.get(loads.broker));
+    (keepsFailing(loads, nowMs) && (failsCallers(loads) || isBlamed(loads))) ||
+    hasOnlyFailed(loads, state.brokers.get(loads.broker));
   const halts = releasesThatCannotLoad(all, state.brokers).map((release) => ({
     text: `the rollout of ${serviceReleaseText(release)} is halted, because it cannot load keys: roll back, or deploy a fix`,
     facts: [fact('rollout_halted', release)],
@@ -33,22 +44,30 @@ export function loadLines({ state, observed }: Observed): LoadLine[] {
     const own = all.filter((loads) => loads.resource === resource);
     const sick = own.filter(isSick);
     const others = own.filter((loads) => !isSick(loads) && hasLoaded(loads));
-    return sick.length > 0 ? sickLine(resource, sick, others.length) : singleFailureNote(own, nowMs);
+    if (sick.length === 0) return singleFailureNote(own, nowMs);
+    const isOwnFault = sick.every((loads) => isBlamed(loads) || !hasLoaded(loads));
+    return sickLine(resource, sick, others.length === 0 ? 'all' : isOwnFault ? 'own' : 'unknown');
   });
   return [...failures, ...halts];
 }
 
 /**
- * Returns the line about workers that keep failing to load keys. `healthy` is the number of other workers
- * whose loads succeed: if there are none, the store is blamed, and otherwise the way to it.
+ * Returns the line about workers that keep failing to load keys.
+ *
+ * @param fault - whether `all` workers fail, or these fail by their `own` fault, or that is `unknown`
  */
-function sickLine(resource: string, sick: readonly WorkerLoads[], healthy: number): LoadLine {
+function sickLine(
+  resource: string,
+  sick: readonly WorkerLoads[],
+  fault: 'all' | 'own' | 'unknown',
+): LoadLine {
   const workers = firstOf(sick.map(({ broker }) => broker));
   const error = sick[0]?.failed?.error;
-  const text =
-    healthy === 0
-      ? `no worker can load the keys of ${resource} (${error}): check their store`
-      : `${workers} cannot load keys of ${resource} (${error}): check the way from there to the store`;
+  const text = {
+    all: `no worker can load the keys of ${resource} (${error}): check their store`,
+    own: `${workers} cannot load keys of ${resource} (${error}): check the way from there to the store`,
+    unknown: `keys of ${resource} fail to load on ${workers} (${error}): check their store`,
+  }[fault];
   const facts = sick.map(({ broker, failed }) => fact('loads_fail', { resource, broker, ...failed }));
   return { text, facts };
 }

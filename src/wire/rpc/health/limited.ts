@@ -89,7 +89,9 @@ function narrowed({ state, observed }: Conditions, scope: Scope): Observed {
         ) ?? [],
       stuckSaves: (observed.stuckSaves ?? [])
         .filter(({ shard }) => scope.hasResource(splitShard(shard).resource))
-        .map((each) => (unshared.has(each.broker) ? each : { ...each, error: 'its log has the error' })),
+        .map((each) =>
+          unshared.has(each.broker) ? each : { ...each, key: undefined, error: 'its log has the error' },
+        ),
     },
   };
 }

@@ -7,14 +7,22 @@ import {
   isServing,
   type Observations,
   type ShardCause,
+  type StuckSaves,
 } from '../../../../placement/model/index.ts';
+import { releasesThatCannotSave } from '../../../../placement/service/index.ts';
 import { counted } from '../../../platform/text/counted.ts';
 import { firstLines, firstOf } from '../../../platform/text/lists.ts';
 import type { StateView } from '../../../state/index.ts';
 import { maintenanceText } from '../../../views/broker-modes.ts';
 import { compareWaits, type CauseCount } from '../../../views/condition-counts.ts';
 import { causeText } from '../../../views/condition-text.ts';
-import { deployText, listDeploys, listTrials, trialText } from '../../../views/deploys.ts';
+import {
+  deployText,
+  listDeploys,
+  listTrials,
+  serviceReleaseText,
+  trialText,
+} from '../../../views/deploys.ts';
 import { durationText } from '../../../views/index.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
@@ -124,14 +132,15 @@ function workersCheck({ state, observed }: Observed, counts: readonly CauseCount
   const crashed = counts.filter(({ cause }) => cause === 'no_worker');
   const unused = counts.filter(({ cause }) => cause === 'scaled_to_zero');
   const stuck = observed?.stuckSaves ?? [];
+  const halted = releasesThatCannotSave(stuck, state.brokers);
   const loadErrors = new Map(observed?.keyLoads?.map(({ broker, failed }) => [broker, failed?.error]));
   for (const worker of sick) worker.error ??= loadErrors.get(worker.broker) ?? null;
   const example = sick.find(({ error }) => error !== null);
   const problems = [
-    ...stuck.map(
-      ({ broker, shards, shard, keys, error }) =>
-        `${broker} cannot save ${counted(keys, 'key')} (${error}), so ${shards === 1 ? shard : `${shards} of its shards`} cannot move: ` +
-        'mend the cause, because a stop of the worker would lose their changes',
+    ...stuck.map(stuckText),
+    ...halted.map(
+      (release) =>
+        `the rollout of ${serviceReleaseText(release)} is halted, because it cannot save keys: roll back, or deploy a fix`,
     ),
     ...failing.map((count) => failingText(count, state)),
     ...crashed.map(
@@ -153,8 +162,17 @@ function workersCheck({ state, observed }: Observed, counts: readonly CauseCount
       ...[...failing, ...crashed, ...unused].map(factOf),
       ...sick.map((row) => fact('worker_failing', row)),
       ...stuck.map((row) => fact('saves_stuck', row)),
+      ...halted.map((row) => fact('rollout_halted', row)),
     ],
   };
+}
+
+function stuckText({ broker, shards, shard, keys, key, error }: StuckSaves): string {
+  const example = key === undefined ? '' : ` (${keys === 1 ? 'the key is' : 'one of the keys is'} ${key})`;
+  return (
+    `${broker} cannot save ${counted(keys, 'key')} (${error}), so ${shards === 1 ? shard : `${shards} of its shards`} cannot move${example}: ` +
+    `mend the cause, because a stop of the worker would lose their changes, or give those up with \`evenkeel shard discard-unsaved ${shard}\``
+  );
 }
 
 function failingText({ resource, shards, shard, broker }: CauseCount, { assignments }: Rows): string {

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { MAX_MODE_REASON_BYTES } from '../../../command/index.ts';
 import { defineWrite } from '../method.ts';
-import { shardSchema } from '../schemas/common.ts';
+import { idSchema, shardSchema } from '../schemas/common.ts';
 
 const park = defineWrite({
   role: 'operate',
@@ -36,4 +36,22 @@ const resume = defineWrite({
   },
 });
 
-export const PARK_METHODS = [park, resume];
+const discardUnsaved = defineWrite({
+  role: 'admin',
+  name: 'shard.discardUnsaved',
+  summary: "Tells a shard's worker to give up the values that it cannot save, so that the shard can move",
+  params: {
+    shard: shardSchema,
+    dryRun: z.boolean().default(false).describe('return the worker, or the refusal, and tell it nothing'),
+  },
+  answer: {
+    shard: shardSchema,
+    broker: idSchema.describe('the worker, which hears of it with its next heartbeat'),
+  },
+  http: { verb: 'POST', path: '/shard-assignments/{shard}/discard-unsaved' },
+  async handler(context, { shard, dryRun }) {
+    return context.askLeader('shard.discardUnsaved', { shard, dryRun });
+  },
+});
+
+export const PARK_METHODS = [park, resume, discardUnsaved];

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { shardOf } from '../../../../src/client/index.ts';
 import { KeyedService } from '../../../support/worlds/keyed-service.ts';
 
 const epochsOf = ({ workers }: KeyedService) => workers.map((w) => w.shards().map(({ epoch }) => epoch));
@@ -38,7 +39,8 @@ describe.each(['refuses', 'hangs'] as const)('if the store %s', (effect) => {
     service.trouble = (worker) => (worker === sick.id ? effect : null);
     let next = 0;
     service.callEvery(50, () => `new-${next++}`);
-    await service.world.advance(25_000);
+    // Loads that hang also delay the experiment's hand-over, and saves that hang the verdict on them.
+    await service.world.advance(effect === 'hangs' ? 30_000 : 25_000);
     expect([sick.shards().length, sick.owns('jobs', 'k0') !== null]).toEqual([1, true]);
   });
 
@@ -144,4 +146,100 @@ it('a few bad keys of one worker move nothing', async () => {
   service.callEvery(100, () => good!.pop()!);
   await service.world.advance(30_000);
   expect(epochsOf(service)).toEqual(before);
+});
+
+it('a tenant whose keys fail on all workers moves nothing', async () => {
+  const service = await KeyedService.start({ keys: 60, workers: 3, shards: 12 });
+  const before = epochsOf(service);
+  service.trouble = (_, key) => (key.startsWith('down') ? 'refuses' : null);
+  let [bad, good] = [0, 0];
+  service.callEvery(33, () => `down-${bad++ % 90}`);
+  service.callEvery(2_000, () => `new-${good++}`);
+  await service.world.advance(90_000);
+  expect(epochsOf(service)).toEqual(before);
+});
+
+it('many bad keys of one worker cost one move, and no worker is damped', async () => {
+  const service = await KeyedService.start({ keys: 20, workers: 3, shards: 12, more: { idleMs: 600_000 } });
+  const fresh = Array.from({ length: 200 }, (_, n) => `new-${n}`);
+  const bad = fresh.filter((key) => service.workers[0]!.owns('jobs', key)).slice(0, 20);
+  const before = new Set(epochsOf(service).flat());
+  service.trouble = (_, key) => (bad.includes(key) ? 'refuses' : null);
+  for (const key of bad) service.callEvery(3_000, () => key);
+  await service.world.advance(180_000);
+  const { items } = await service.world.call('history.list', { event: 'damping_began' });
+  const moved = epochsOf(service)
+    .flat()
+    .filter((epoch) => !before.has(epoch));
+  expect([items, moved.length]).toEqual([[], 1]);
+});
+
+it('a worker that loses its store is damped once a shard of it has worked elsewhere', async () => {
+  const service = await KeyedService.start({ keys: 20, workers: 3, shards: 12, more: { unload: undefined } });
+  service.trouble = (worker) => (worker === 'w1' ? 'refuses' : null);
+  let next = 0;
+  service.callEvery(20, () => `new-${next++}`);
+  await service.world.advance(5_000);
+  expect(service.shares[0]).toBe(3);
+  await service.world.advance(5_000);
+  expect(service.shares).toEqual([0, 6, 6]);
+});
+
+it.each([
+  ['inside', true],
+  ['outside', false],
+])('loads that throw for missing keys pass health, if that is caught %s of run', async (_, isInside) => {
+  const service = await KeyedService.start({ keys: 20, workers: 2, more: { idleMs: 600_000 } });
+  const before = epochsOf(service);
+  service.trouble = (_worker, key) => (key.startsWith('typo') ? 'refuses' : null);
+  service.callEvery(100);
+  for (let n = 0; n < 200; n++) {
+    const key = `typo-${n}`;
+    const owner = service.workers.find((worker) => worker.owns('jobs', key))!;
+    const answer = owner.run('jobs', key, ({ state }) => {
+      const used = state.use(key, () => {});
+      return isInside ? used.catch(() => 404) : used;
+    });
+    void answer.catch(() => 404);
+    await service.world.advance(100);
+  }
+  const check = await service.check('requests');
+  expect([isInside ? check === undefined : check?.ok, epochsOf(service)]).toEqual([true, before]);
+});
+
+it.each([
+  ['w1', 'w2'],
+  ['w3', 'w6'],
+])('%s and %s lose their store together, and both lose their shards', async (...sick) => {
+  const service = await KeyedService.start({ keys: 60, workers: 6, shards: 24, more: { unload: undefined } });
+  service.trouble = (worker) => (sick.includes(worker) ? 'refuses' : null);
+  let next = 0;
+  service.callEvery(10, () => `new-${next++}`);
+  await service.world.advance(15_000);
+  expect(service.shares).toEqual(service.workers.map(({ id }) => (sick.includes(id) ? 0 : 6)));
+});
+
+it('a bad key in each shard does not excuse a worker that has lost its store', async () => {
+  const service = await KeyedService.start({ keys: 20, workers: 3, shards: 12, more: { unload: undefined } });
+  const fresh = Array.from({ length: 100 }, (_, n) => `bad-${n}`);
+  const bad = service.workers[0]!.shards().map(({ shard }) =>
+    fresh.find((key) => shardOf(key, 12) === shard)!,
+  );
+  service.trouble = (worker, key) => (worker === 'w1' || bad.includes(key) ? 'refuses' : null);
+  let next = 0;
+  service.callEvery(20, () => `new-${next++}`);
+  for (const key of bad) service.callEvery(1_000, () => key);
+  await service.world.advance(18_000);
+  expect(service.shares).toEqual([0, 6, 6]);
+});
+
+it('a worker whose store is back before the verdict gets its share again', async () => {
+  const service = await KeyedService.start({ keys: 20, workers: 3, shards: 12, more: { unload: undefined } });
+  service.trouble = (worker) => (worker === 'w1' ? 'refuses' : null);
+  let next = 0;
+  service.callEvery(20, () => `new-${next++}`);
+  await service.world.advance(5_000);
+  expect(service.shares[0]).toBe(3);
+  service.trouble = () => null;
+  await service.untilShares([4, 4, 4]);
 });

@@ -65,6 +65,8 @@ describe('a join', () => {
       const counts = await world.outcome(Promise.allSettled(service.keys.map((key) => service.add(key))));
       expect(counts.every(({ status }) => status === 'fulfilled')).toBe(effect === 'refuses');
       service.trouble = () => null;
+      // A call that hangs is given up after at most as long as the trouble has lasted, and 45 s.
+      if (effect === 'hangs') await world.advance(service.clock.now() + 45_000);
       await service.untilShares([4, 4]);
       expect([await service.check('workers'), await service.countLost()]).toEqual([undefined, 0]);
     },

@@ -95,6 +95,7 @@ beforeAll(async () => {
     loss: 'some',
   }));
   admin.node.serve('shard.abandon', async (params) => ({ ...(params as object), revision: 79 }));
+  admin.node.serve('shard.discardUnsaved', async ({ shard }) => ({ shard, broker: 'w1' }));
 });
 afterAll(() => admin.stop());
 
@@ -150,6 +151,7 @@ const GOOD: Record<string, Record<string, unknown>> = {
   resolve: { name: 'orders', key: 'customer-42' },
   'shard.adopt': { shard: 'cache:kv/0', from: 'b1' },
   'shard.abandon': { shard: 'cache:kv/0', expectedGeneration: 4 },
+  'shard.discardUnsaved': { shard: 'jobs/0' },
   'shard.park': { shard: 'jobs/0', reason: 'a bad record' },
   'shard.resume': { shard: 'jobs/0' },
   'move.list': {},

@@ -4,7 +4,7 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts, until } from '../../../tests/support/processes/cluster.ts';
+import { freePorts, until } from './cluster.ts';
 
 const DEBIAN = '/usr/lib/postgresql';
 
@@ -25,7 +25,7 @@ function account(): { uid: number; gid: number } | undefined {
 /** A Postgres server with default settings, on a free port and in a temporary directory. */
 export class Postgres {
   readonly port: number;
-  readonly #directory = mkdtempSync(join(tmpdir(), 'postgres-bench-'));
+  readonly #directory = mkdtempSync(join(tmpdir(), 'postgres-'));
   readonly #options = { ...account(), cwd: this.#directory, stdio: 'ignore' } as const;
   #server: ChildProcess | undefined;
 

@@ -1,0 +1,42 @@
+import type { Clock } from '../../src/platform/clock.ts';
+
+type Kind = 'load' | 'unload' | 'use';
+
+/** For each kind of call, the calls of the same key beside which it must not begin. */
+const COLLIDES: Readonly<Record<Kind, readonly Kind[]>> = {
+  load: ['load', 'unload'],
+  unload: ['unload', 'use'],
+  use: ['unload'],
+};
+
+/** Watches the calls that one worker makes for its keys, and notes those that collide. */
+export class Referee {
+  readonly collisions: string[] = [];
+  /** A call that has been open for this long may have been given up, and collides with nothing, ms. */
+  givenUpMs: number;
+  readonly #clock: Clock;
+  readonly #open = new Map<string, Set<{ kind: Kind; epoch: number; atMs: number }>>();
+
+  constructor(clock: Clock, givenUpMs: number) {
+    this.#clock = clock;
+    this.givenUpMs = givenUpMs;
+  }
+
+  /** Makes a call. A load of an earlier epoch collides with nothing, since its value is never used. */
+  async call<T>(kind: Kind, key: string, epoch: number, call: () => Promise<T>): Promise<T> {
+    const own = { kind, epoch, atMs: this.#clock.now() };
+    const open = this.#open.get(key) ?? new Set();
+    for (const other of open) {
+      const forMs = Math.round(own.atMs - other.atMs);
+      const counts = forMs < this.givenUpMs && (other.kind !== 'load' || other.epoch === epoch);
+      if (counts && COLLIDES[kind].includes(other.kind))
+        this.collisions.push(`${kind} of ${key} began ${forMs} ms after its open ${other.kind}`);
+    }
+    this.#open.set(key, open.add(own));
+    try {
+      return await call();
+    } finally {
+      open.delete(own);
+    }
+  }
+}

@@ -1,0 +1,38 @@
+// Learns that a route of Fastify has returned without an answer. Fastify skips the answer to a caller who has
+// left, so the response never ends. Its diagnostics channel is the only evidence that the work is over.
+import { subscribe } from 'node:diagnostics_channel';
+import type { ServerResponse } from 'node:http';
+
+/** What Fastify publishes for a route. */
+interface Published {
+  readonly reply: Record<'send' | 'then', (...args: unknown[]) => unknown> & { readonly raw: ServerResponse };
+}
+
+/** A route is `answering` once it has sent its reply, or waits for other code to send it. */
+const routes = new WeakMap<ServerResponse, 'running' | 'answering' | 'returned'>();
+let isSubscribed = false;
+
+/** Call this before the request reaches the framework. Fastify publishes nothing until somebody subscribes. */
+export function watchRoute(response: ServerResponse): void {
+  routes.set(response, 'running');
+  if (isSubscribed) return;
+  isSubscribed = true;
+  subscribe('tracing:fastify.request.handler:start', (message) => noteAnswers(message as Published));
+  subscribe('tracing:fastify.request.handler:asyncEnd', (message) => {
+    const { raw } = (message as Published).reply;
+    if (routes.get(raw) === 'running') routes.set(raw, 'returned');
+  });
+}
+
+export function hasReturned(response: ServerResponse): boolean {
+  return routes.get(response) === 'returned';
+}
+
+/** After `send` the hooks still run, and after `return reply` the work goes on elsewhere. Both end the response later. */
+function noteAnswers({ reply }: Published): void {
+  if (!routes.has(reply.raw)) return;
+  for (const name of ['send', 'then'] as const) {
+    const method = reply[name].bind(reply);
+    reply[name] = (...args) => (routes.set(reply.raw, 'answering'), method(...args));
+  }
+}

@@ -1,0 +1,97 @@
+import type { Clock } from '../../platform/clock.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { FIRST_MS_PER_SAVE, type SaveRecord } from './save-record.ts';
+
+const REVIEW_MS = 50;
+/** Further shards leave while the store has less than this much saving before it, ms. */
+const BACKLOG_MS = 2_000;
+/** The saves of a shard that was let go are expected within this time. Later, it no longer delays others. */
+const EXPECTED_MS = 1_000;
+/** The time that the last call leaves beyond the requests and the saves, ms. */
+const SPARE_MS = 1_000;
+
+/** A shard of the stopping worker. */
+interface Leaving {
+  readonly savableKeys: number;
+  readonly isSaving: boolean;
+  readonly pendingSaves: { readonly keys: number; readonly isStuck: boolean } | null;
+}
+
+interface Options {
+  readonly clock: Clock;
+  readonly saves: SaveRecord;
+  /** The worker's shards, by id. */
+  readonly shards: ReadonlyMap<string, Leaving>;
+  readonly handOverMs: number;
+  /** When the worker gives up the keys that are still unsaved. */
+  readonly endMs: number;
+  /** Whether the shards leave in turn. A hand-over that takes long before its saves must not wait for others. */
+  readonly takesTurns: boolean;
+  /** Called when the cluster should hear at once which shards may leave. */
+  readonly onChange: () => void;
+}
+
+/**
+ * Decides when each shard of a stopping worker leaves. A shard is not served while its keys are saved, so it
+ * stays until the store is about to reach them. A shard whose saves are stuck is served again.
+ *
+ * Neither may cost a save. So the store always has work, and at the *last call* all shards leave together:
+ * that is when the time left is just what their requests and saves need.
+ */
+export class Departure {
+  /** The ids of the shards that the cluster should not move yet. */
+  readonly later = new Set<string>();
+  readonly #options: Options;
+  readonly #timer: ResettableTimer;
+  readonly #letGoAtMs = new Map<string, number>();
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.#timer = new ResettableTimer(options.clock);
+    options.saves.noteStop();
+    for (const [id, { savableKeys }] of options.shards)
+      if (options.takesTurns && savableKeys > 0) this.later.add(id);
+    this.#review();
+  }
+
+  /** Whether shards are still leaving in turn, or are served while their saves are stuck. */
+  get isUnderWay(): boolean {
+    const { saves, shards } = this.#options;
+    if (saves.isLastCall) return false;
+    const takesTurns = this.later.size > 0 && saves.msPerSave !== null;
+    return takesTurns || [...shards.values()].some(({ pendingSaves }) => pendingSaves?.isStuck === true);
+  }
+
+  /** Ends the turns, because the worker serves no shard any more. */
+  letAllGo(): void {
+    this.later.clear();
+  }
+
+  stop(): void {
+    this.#timer.clear();
+  }
+
+  /** Lets more shards go if it is time, and returns whether the cluster must hear of that. */
+  #review(): boolean {
+    const { clock, saves, shards, handOverMs, endMs, onChange } = this.#options;
+    const [nowMs, before] = [clock.now(), this.later.size];
+    const msPerSave = saves.msPerSave ?? FIRST_MS_PER_SAVE;
+    let [neededMs, backlogMs] = [0, 0];
+    for (const [id, { savableKeys, isSaving, pendingSaves }] of shards) {
+      // The keys of a stuck shard count too, since the store may yet take them.
+      if (pendingSaves?.isStuck === true) neededMs += (savableKeys + pendingSaves.keys) * msPerSave;
+      else neededMs += savableKeys * (saves.msPerSave ?? 0);
+      const isExpected = nowMs - (this.#letGoAtMs.get(id) ?? -Infinity) < EXPECTED_MS;
+      if (isSaving || isExpected) backlogMs += savableKeys * msPerSave;
+    }
+    saves.isLastCall = endMs - nowMs <= neededMs + handOverMs + SPARE_MS;
+    for (const id of this.later) {
+      if (backlogMs >= BACKLOG_MS && !saves.isLastCall) break;
+      this.later.delete(id);
+      this.#letGoAtMs.set(id, nowMs);
+      backlogMs += shards.get(id)!.savableKeys * msPerSave;
+    }
+    if (!saves.isLastCall) this.#timer.set(() => this.#review() && onChange(), REVIEW_MS);
+    return saves.isLastCall || this.later.size < before;
+  }
+}

@@ -1,0 +1,99 @@
+// Finds out whether the loads of a suspected worker fail for the worker or for their keys. One shard with
+// failing keys moves. If keys of that shard fail on its new owner too, no other shard moves.
+import { hasFailingHandlers, type WorkerLoads } from '../../../../placement/model/index.ts';
+import { FAILED_KEYS, hasJustFailed, TIMES } from '../../../../placement/service/index.ts';
+import type { Facts } from '../facts.ts';
+import type { IncidentOf } from '../incidents.ts';
+
+type Experiment = IncidentOf<'loadExperiment'>;
+
+/** The time in which the planner acts on a report, ms. A shard that has not begun to move by then cannot. */
+const PLANNER_MS = 2_000;
+
+/**
+ * Returns the experiments to remember. Their steps are:
+ *
+ * - `leaving` and `moved`: the shard goes to another worker, and is watched there
+ * - `proven`: the shard works there, so the suspect is at fault
+ * - `refuted`: the shard fails there too. That holds for as long as its evidence, so bad keys cost one move
+ * - `over`: nothing was proven, and the worker lacks a shard. A layout is due once it is no longer suspected
+ */
+export function followLoadExperiments(
+  facts: Facts,
+  earlier: readonly Experiment[],
+  suspects: readonly WorkerLoads[],
+  all: readonly WorkerLoads[],
+): Experiment[] {
+  const { state, nowMs } = facts;
+  const begun = suspects
+    .filter((loads) => !earlier.some((each) => concerns(each, loads) && each.step !== 'over'))
+    .flatMap((loads) => begin(loads, nowMs));
+  const followed = earlier.flatMap((experiment) => {
+    const own = all.find((loads) => concerns(experiment, loads));
+    if (own === undefined || hasFailingHandlers(state.brokers.get(own.broker)!)) return [];
+    if (experiment.step === 'over') {
+      if (suspects.includes(own)) return { ...experiment, sinceMs: nowMs };
+      return nowMs - experiment.sinceMs < PLANNER_MS ? experiment : [];
+    }
+    if (experiment.step === 'leaving')
+      return followMove(facts, experiment, suspects.includes(own) ? own : null);
+    // A worker that fails the keys of several shards, and is suspected itself, says nothing about one more.
+    const isSick = (loads: WorkerLoads): boolean =>
+      suspects.includes(loads) && (loads.failed?.recent?.shards.length ?? 0) > 1;
+    const others = all.filter((loads) => loads !== own && loads.resource === own.resource && !isSick(loads));
+    const step = conclude(facts, experiment, own, others);
+    return { ...experiment, step, sinceMs: step === 'over' ? nowMs : experiment.sinceMs };
+  });
+  return [...followed, ...begun];
+}
+
+export function isProven(experiments: readonly Experiment[], loads: WorkerLoads): boolean {
+  return experiments.some((each) => concerns(each, loads) && each.step === 'proven');
+}
+
+export function shardOf({ resource, number }: Experiment): string {
+  return `${resource}/${number}`;
+}
+
+/** @param suspect - the worker's loads, or `null` if it is no longer suspected */
+function followMove(
+  { state, nowMs }: Facts,
+  experiment: Experiment,
+  suspect: WorkerLoads | null,
+): Experiment[] {
+  const row = state.assignments.get(shardOf(experiment));
+  if (row === undefined) return [];
+  if (row.leader !== experiment.worker) return [{ ...experiment, step: 'moved', sinceMs: nowMs }];
+  if (row.move !== null || nowMs - experiment.sinceMs < PLANNER_MS) return [experiment];
+  return suspect === null ? [] : begin(suspect, nowMs);
+}
+
+function conclude(
+  { state, nowMs }: Facts,
+  experiment: Experiment,
+  own: WorkerLoads,
+  others: readonly WorkerLoads[],
+): Experiment['step'] {
+  const { step, sinceMs } = experiment;
+  if (others.some((loads) => failsToo(loads, experiment, own))) return 'refuted';
+  if (step === 'refuted' || !hasJustFailed(own) || nowMs - sinceMs >= 2 * TIMES.verdictMs) return 'over';
+  const owner = state.assignments.get(shardOf(experiment))?.leader;
+  const loadedAtMs = others.find(({ broker }) => broker === owner)?.loadedAtMs.at(-1) ?? -Infinity;
+  return loadedAtMs >= sinceMs - PLANNER_MS && nowMs - sinceMs >= TIMES.verdictMs ? 'proven' : 'moved';
+}
+
+/** Whether the moved shard fails on this other worker much as it did on the suspect. A stray bad key is not enough. */
+function failsToo({ failed }: WorkerLoads, { number }: Experiment, suspect: WorkerLoads): boolean {
+  const { keys = 0, shards = [] } = suspect.failed?.recent ?? {};
+  if (failed?.recent?.shards.includes(number) !== true) return false;
+  return FAILED_KEYS.ratio * failed.recent.keys >= keys / Math.max(1, shards.length);
+}
+
+function begin({ broker: worker, resource, failed }: WorkerLoads, sinceMs: number): Experiment[] {
+  if (failed === undefined) return [];
+  return [{ kind: 'loadExperiment', worker, resource, number: failed.shard, step: 'leaving', sinceMs }];
+}
+
+function concerns({ worker, resource }: Experiment, loads: WorkerLoads): boolean {
+  return worker === loads.broker && resource === loads.resource;
+}

@@ -1,0 +1,247 @@
+// One value that cannot be saved costs only itself, and a release that cannot save does not roll out.
+import { describe, expect, it } from 'vitest';
+import { shardOf } from '../../../../src/client/index.ts';
+import { sleep } from '../../../../src/platform/waits.ts';
+import { KeyedService } from '../../../support/worlds/keyed-service.ts';
+
+const LONG_IDLE = { idleMs: 600_000 };
+
+/** Uses each key twice a second while `work` runs, and returns the longest time for which one was not served. */
+async function longestGapMs(service: KeyedService, keys: string[], work: Promise<unknown>) {
+  const { clock, world } = service;
+  const running = new AbortController();
+  let longestMs = 0;
+  void work.then(() => running.abort());
+  const callers = keys.map(async (key) => {
+    for (let lastMs = clock.now(); !running.signal.aborted; await sleep(clock, 500)) {
+      const isServed = await service.add(key).then(Boolean, () => false);
+      longestMs = Math.max(longestMs, clock.now() - lastMs);
+      if (isServed) lastMs = clock.now();
+    }
+  });
+  await world.outcome(Promise.all(callers), 120_000);
+  return longestMs;
+}
+
+const ownerOf = ({ workers }: KeyedService, key: string) => workers.find((each) => each.owns('jobs', key))!;
+const neighbourOf = ({ keys }: KeyedService, key: string) =>
+  keys.find((other) => other !== key && shardOf(other, 8) === shardOf(key, 8))!;
+
+/** Keeps a key in use whenever this worker serves it, as a socket does whose client connects again. */
+async function hold({ clock }: KeyedService, worker: KeyedService['workers'][number], key: string) {
+  for (; worker.state !== 'stopped'; await sleep(clock, 200))
+    await worker
+      .run('jobs', key, ({ state, leaving }) =>
+        state.use(
+          key,
+          () => new Promise((end) => (leaving.aborted ? end(0) : leaving.addEventListener('abort', end))),
+        ),
+      )
+      .catch(() => {});
+}
+
+describe('a worker that stops', () => {
+  it.each([6_000, 12_000])(
+    'saves its rooms after an outage of %i ms, and does not serve them again',
+    async (awayMs) => {
+      const service = await KeyedService.start({
+        keys: 600,
+        workers: 2,
+        shards: 32,
+        pool: 10,
+        more: LONG_IDLE,
+      });
+      const [{ clock }, old] = [service, service.workers[0]!];
+      for (const key of service.keys) if (old.owns('jobs', key)) void hold(service, old, key);
+      const backAtMs = clock.now() + awayMs;
+      service.trouble = () => (clock.now() < backAtMs ? 'refuses' : null);
+      service.extraMs = () => (clock.now() < backAtMs ? 0 : 400);
+      await service.world.outcome(old.close());
+      expect([await old.stopped, clock.now() - backAtMs < 15_000]).toEqual([null, true]);
+    },
+  );
+
+  it('serves the other tenants while the saves of one are refused', async () => {
+    const service = await KeyedService.start({ keys: 400, workers: 2, more: LONG_IDLE });
+    const old = service.workers[0]!;
+    const isDown = (key: string) => Number(key.slice(1)) % 3 === 0;
+    service.trouble = (worker, key) => (worker === old.id && isDown(key) ? 'refuses' : null);
+    const asked = service.keys.filter((key) => old.owns('jobs', key) && !isDown(key));
+    expect(await longestGapMs(service, asked, old.close())).toBeLessThan(9_000);
+  });
+
+  it.each([
+    ['refuses', 8_000],
+    ['hangs', 12_000],
+  ] as const)('serves the neighbours of a key whose save %s, and names that key', async (effect, mostMs) => {
+    const service = await KeyedService.start({ keys: 100, workers: 2, more: LONG_IDLE });
+    const old = ownerOf(service, 'k0');
+    service.trouble = (_, key, call) => (key === 'k0' && call === 'unload' ? effect : null);
+    expect(await longestGapMs(service, [neighbourOf(service, 'k0')], old.close())).toBeLessThan(mostMs);
+    expect(await old.stopped).toMatchObject({
+      message: expect.stringContaining('the key is "k0"'),
+      data: { unsaved: [{ names: ['k0'] }] },
+    });
+    expect(await service.countLost()).toBe(1);
+  });
+
+  it('repeats a save that hangs before its time is over', async () => {
+    const service = await KeyedService.start({ keys: 100, workers: 2, more: LONG_IDLE });
+    const old = ownerOf(service, 'k0');
+    service.trouble = (_, key) => (key === 'k0' && service.failures === 0 ? 'hangs' : null);
+    await service.world.outcome(old.close());
+    expect([await old.stopped, await service.countLost()]).toEqual([null, 0]);
+  });
+
+  it('loses no change of a key that is in demand, and whose save takes 20 s', async () => {
+    const service = await KeyedService.start({ keys: 1, workers: 2, more: LONG_IDLE });
+    const old = ownerOf(service, 'k0');
+    service.extraMs = (worker, call) => (worker === old.id && call === 'unload' ? 20_000 : 0);
+    await longestGapMs(service, ['k0'], old.close());
+    expect([await old.stopped, await service.countLost()]).toEqual([null, 0]);
+  });
+
+  it('serves each shard until its saves are about to begin', async () => {
+    const service = await KeyedService.start({
+      keys: 1_600,
+      workers: 2,
+      shards: 64,
+      pool: 10,
+      more: LONG_IDLE,
+    });
+    const old = service.workers[0]!;
+    const asked = old.shards().map(({ shard }) => service.keys.find((key) => shardOf(key, 64) === shard)!);
+    service.extraMs = (worker, call) => (worker === old.id && call === 'unload' ? 250 : 0);
+    const beganAtMs = service.clock.now();
+    expect(await longestGapMs(service, asked, old.close())).toBeLessThan(7_000);
+    // The store needs 20 s for the 800 saves.
+    expect(service.clock.now() - beganAtMs).toBeLessThan(23_000);
+    expect([service.errors, await service.countLost()]).toEqual([[], 0]);
+  });
+
+  it('lets all shards go at once if its saves need all of its time', async () => {
+    const service = await KeyedService.start({
+      keys: 2_200,
+      workers: 2,
+      shards: 64,
+      pool: 10,
+      more: LONG_IDLE,
+    });
+    const old = service.workers[0]!;
+    let next = 0;
+    service.extraMs = (worker) => (worker === old.id ? 250 : 0);
+    service.callEvery(50, () => `new-${next++}`);
+    await service.world.outcome(old.close());
+    expect(await old.stopped).toBeNull();
+  });
+});
+
+it('a drain ends although a key that is in demand takes 12 s to save', async () => {
+  const service = await KeyedService.start({ keys: 1, shards: 1, more: LONG_IDLE });
+  service.extraMs = (worker, call) => (worker === 'w1' && call === 'unload' ? 12_000 : 0);
+  service.callEvery(200);
+  await service.join('w2');
+  await service.world.call('broker.drain', { id: 'w1' });
+  await service.untilShares([0, 1]);
+  expect(await service.countLost()).toBe(0);
+});
+
+it.each(['refuses', 'hangs'] as const)(
+  'an operator ends a drain that a key holds up whose save %s',
+  async (effect) => {
+    const service = await KeyedService.start({ keys: 100, more: LONG_IDLE });
+    const [{ world }, shard] = [service, `jobs/${shardOf('k0', 8)}`];
+    service.trouble = (worker, key, call) =>
+      worker === 'w1' && key === 'k0' && call === 'unload' ? effect : null;
+    await expect(world.call('shard.discardUnsaved', { shard })).rejects.toMatchObject({ code: 'refused' });
+    await service.join('w2');
+    await world.call('broker.drain', { id: 'w1' });
+    await world.advance(30_000);
+    expect((await service.check('workers'))?.detail).toMatch(
+      /the key is "k0".*shard discard-unsaved stream:jobs/,
+    );
+    await world.call('shard.discardUnsaved', { shard, dryRun: true });
+    await world.advance(5_000);
+    expect(service.shares).toEqual([1, 7]);
+    service.callEvery(20, () => 'k0');
+    await world.call('shard.discardUnsaved', { shard });
+    await service.untilShares([0, 8]);
+    expect(service.errors).toContainEqual(
+      expect.stringContaining('discarded the unsaved changes of the key "k0"'),
+    );
+    await service.countLost();
+    expect(service.keys.filter((key) => service.stored.get(key) !== service.acknowledged.get(key))).toEqual([
+      'k0',
+    ]);
+  },
+);
+
+it('an operator ends a drain at once that a room holds up', async () => {
+  const service = await KeyedService.start({ keys: 1, shards: 1, more: LONG_IDLE });
+  service.trouble = (worker, _, call) => (worker === 'w1' && call === 'unload' ? 'refuses' : null);
+  void hold(service, service.workers[0]!, 'k0');
+  await service.join('w2');
+  await service.world.call('broker.drain', { id: 'w1' });
+  await service.world.advance(15_000);
+  await service.world.call('shard.discardUnsaved', { shard: 'jobs/0' });
+  await service.world.advance(4_000);
+  expect(service.shares).toEqual([0, 1]);
+});
+
+it('a hand-over waits for work that uses a key outside of a request', async () => {
+  const service = await KeyedService.start({ keys: 1, shards: 1 });
+  const w1 = service.workers[0]!;
+  const { state, leaving } = await w1.run('jobs', 'k0', (shard) => shard);
+  void state.use('k0', async (counter) => {
+    await new Promise((resolve) => leaving.addEventListener('abort', resolve));
+    await sleep(service.clock, 1_000);
+    counter.count = 7;
+  });
+  await service.world.outcome(w1.close());
+  expect(service.stored.get('k0')).toBe(7);
+});
+
+describe('a new release', () => {
+  async function rollout(isBroken: boolean) {
+    const service = await KeyedService.start({ keys: 100, workers: 2, shards: 12, more: LONG_IDLE });
+    await service.world.advance(15_000);
+    service.trouble = (worker, _, call) =>
+      isBroken && worker.startsWith('new') && call === 'unload' ? 'refuses' : null;
+    return service;
+  }
+
+  it.each([true, false])('passes its trial only if it can save (broken: %s)', async (isBroken) => {
+    const service = await rollout(isBroken);
+    service.callEvery(20);
+    const fresh = await service.join('new1', 'v2');
+    await service.world.advance(60_000);
+    const { detail = '' } = (await service.check('workers')) ?? {};
+    expect([fresh.ready, detail.includes('halted, because it cannot save')]).toEqual([!isBroken, isBroken]);
+    service.trouble = () => null;
+    await service.world.until('the trial', () => fresh.ready);
+    expect(await service.countLost()).toBe(0);
+  });
+
+  it('whose saves take 12 s passes its trial, and health passes meanwhile', async () => {
+    const service = await rollout(false);
+    service.extraMs = (worker, call) => (worker === 'new1' && call === 'unload' ? 12_000 : 0);
+    service.callEvery(20);
+    const fresh = await service.join('new1', 'v2');
+    for (let seconds = 0; seconds < 20; seconds++) {
+      await service.world.advance(1_000);
+      expect(await service.check('workers')).toBeUndefined();
+    }
+    expect(fresh.ready).toBe(true);
+  });
+
+  it('that has passed its trial without a request halts at its first save', async () => {
+    const service = await rollout(true);
+    const fresh = [await service.join('new1', 'v2')];
+    await service.world.until('the trial', () => fresh[0]!.ready);
+    await service.world.outcome(service.workers[0]!.close());
+    fresh.push(await service.join('new2', 'v2'));
+    service.callEvery(20);
+    await service.world.advance(5_000);
+    expect(fresh.map(({ ready }) => ready)).toEqual([false, false]);
+  });
+});
