@@ -1,17 +1,18 @@
 /**
  * What the callers of a sharded service see when workers or nodes start, stop and fail, beside Effect cluster.
- *   npm run bench -- service [--effect DIR] [--jobs 1] [--away-s 60] [--limit-s 45]
+ *   npm run bench -- service [--effect DIR] [--release DIR]... [--jobs 1] [--away-s 60] [--limit-s 45]
  *     [--systems evenkeel,non-exclusive,effect,effect-tuned,brokers]
- *     [--scenes start,join,sigterm,crash,restart,kill,sigstop,deploy,away,database,throws,hangs,poison,node,pauses,loads-hang,forward]
+ *     [--scenes start,join,sigterm,crash,restart,kill,sigstop,deploy,away,database,throws,hangs,poison,node,pauses,loads-hang,backlog,forward]
  *     [--workers 4] [--shards 24] [--crowd 200]
  * `--effect` names the folder in which Effect is installed, and `--jobs` says how many systems run side by side.
+ * Each `--release` names another built checkout, which plays the scenes of evenkeel too.
  * docs/reference/benchmarks.md explains the scenes and the columns.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, chmodSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { missingForEffect, TUNED } from '../support/service/effect.ts';
 import { measureForwarding } from '../support/service/forwarding.ts';
@@ -23,6 +24,7 @@ const { values } = parseArgs({
     systems: { type: 'string' },
     scenes: { type: 'string' },
     effect: { type: 'string' },
+    release: { type: 'string', multiple: true, default: [] },
     jobs: { type: 'string', default: '1' },
     workers: { type: 'string', default: '4' },
     shards: { type: 'string', default: '24' },
@@ -32,8 +34,10 @@ const { values } = parseArgs({
   },
 });
 
+const RELEASES = values.release.map((folder) => resolve(folder));
 const SYSTEMS: Readonly<Record<string, string>> = {
   evenkeel: 'evenkeel',
+  ...Object.fromEntries(RELEASES.map((folder) => [folder, `evenkeel in ${basename(folder)}`])),
   'non-exclusive': 'evenkeel, `exclusive: false`',
   effect: 'Effect cluster',
   'effect-tuned': 'Effect cluster, tuned',
@@ -56,6 +60,7 @@ const SCENES: Readonly<Record<string, string>> = {
   node: `kill -9 of a node, ${values.crowd} workers`,
   pauses: 'deploy with 5,000 loaded keys, while Postgres pauses for 3 s',
   'loads-hang': 'a release whose loads hang',
+  backlog: 'after kill -9, 2,500 keys load through one pool',
 };
 
 function refuse(problem: string): never {
@@ -72,7 +77,7 @@ function chosen(flag: 'systems' | 'scenes', titles: object): string[] {
     : refuse(`--${flag} has no "${unknown}": choose from ${all.join(', ')}`);
 }
 
-function count(flag: keyof typeof values, min = 1): number {
+function count(flag: Exclude<keyof typeof values, 'release'>, min = 1): number {
   const number = Number(values[flag]);
   return Number.isInteger(number) && number >= min
     ? number
@@ -115,12 +120,14 @@ async function play(system: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'evenkeel-bench-'));
   // Postgres may run as another user.
   chmodSync(directory, 0o711);
+  const isRelease = RELEASES.includes(system);
+  const build = isRelease && { BENCH_BUILD: system, TEST_MAIN: join(system, 'dist/src/main.js') };
   const child = fork(
     join(import.meta.dirname, '../support/service/play.ts'),
-    [JSON.stringify({ ...options, system })],
+    [JSON.stringify({ ...options, system: isRelease ? 'evenkeel' : system })],
     {
       detached: true,
-      env: { ...process.env, TMPDIR: directory },
+      env: { ...process.env, TMPDIR: directory, ...build },
     },
   );
   const cleanUp = (): void => {
@@ -160,14 +167,14 @@ function printTable(): void {
 Settings that are not the default:
 
 - evenkeel: \`send\` has \`idempotent: true\` and \`timeoutMs: ${REQUEST_MS}\`. Workers have \`timeoutMs: ${JOIN_MS}\` and a \`release\`, and those of the deploy have \`onPrepare\`.
-- evenkeel on Postgres: \`send\` is not idempotent, and \`stateByKey\` has \`idleMs: 600000\`.
+- evenkeel on Postgres: \`send\` is not idempotent, and \`stateByKey\` has \`idleMs: 600000\`. In the backlog, each load also sleeps in Postgres for 120 ms.
 - Effect cluster: \`shardsPerGroup: ${options.shards}\`.
 - Effect cluster, tuned: also ${tuned.join(', ')}.`);
 }
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1));
 if (options.scenes.length > 0) {
-  const waiting = chosen('systems', SYSTEMS).filter(canRun).values();
+  const waiting = new Set([...chosen('systems', SYSTEMS).filter(canRun), ...RELEASES]).values();
   await Promise.all(
     Array.from({ length: count('jobs') }, async () => {
       for (const system of waiting) await play(system);

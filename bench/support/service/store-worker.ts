@@ -10,7 +10,7 @@ import { JOIN_MS, type WorkerSettings } from './system.ts';
 const CLAIM = `
   INSERT INTO counts VALUES ($1, $2, 0)
   ON CONFLICT (key) DO UPDATE SET epoch = $2 WHERE counts.epoch <= $2
-  RETURNING count`;
+  RETURNING count, pg_sleep($3)`;
 const SAVE = 'UPDATE counts SET count = greatest(count, $3) WHERE key = $1 AND epoch = $2';
 
 const { joinCluster, stateByKey } = await built<typeof Client>('src/client/index.js');
@@ -19,10 +19,10 @@ const settings = JSON.parse(process.argv[2] ?? '') as WorkerSettings & {
   shards: number;
   port: number;
 };
-const { ids, release, endpoints, shards, port } = settings;
+const { ids, release, loadMs, endpoints, shards, port } = settings;
 const id = ids[0] ?? '';
 const pool = new pg.Pool({ host: '127.0.0.1', port, user: 'postgres', max: 10 });
-const server = createServer().listen(0, '127.0.0.1');
+const server = createServer().listen({ port: 0, host: '127.0.0.1', backlog: 4_096 });
 const told = once(process, 'SIGUSR2');
 console.log('loaded');
 await told;
@@ -34,7 +34,7 @@ const worker = await joinCluster({
   ...stateByKey({
     idleMs: 600_000,
     async load(key, { epoch }) {
-      const [row] = (await pool.query<{ count: number }>(CLAIM, [key, epoch])).rows;
+      const [row] = (await pool.query<{ count: number }>(CLAIM, [key, epoch, loadMs / 1_000])).rows;
       if (row === undefined) throw new Error('the key has a newer owner');
       return row;
     },
