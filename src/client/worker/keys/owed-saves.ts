@@ -95,8 +95,14 @@ export class OwedSaves<Value> {
     return this.keys.filter((key) => key.users === 0 || this.#dueAtMs.get(key)! > sinceMs);
   }
 
+  /** In an outage, a stopping worker must not serve the shard again. It would lack the time to save once more. */
+  get #mustOnlySave(): boolean {
+    return this.#options.isStopping() && !this.#counted.every(({ isSingledOut }) => isSingledOut);
+  }
+
   #review(): void {
     this.#timer.set(() => this.#review(), REVIEW_MS);
+    if (this.#mustOnlySave) this.#isStuck = false;
     if (this.#isStuck || !this.#judge()) return;
     this.#isStuck = true;
     this.#options.onStuck(this.pending!);
@@ -110,11 +116,9 @@ export class OwedSaves<Value> {
     const refusedMs = ({ failure }: Key<Value>): number => (failure ? failure.atMs - failure.sinceMs : 0);
     if (keys.length === 0) return false;
     const isRefused = keys.every((key) => refusedMs(key) >= REFUSED_MS);
+    if (this.#mustOnlySave) return false;
     // A trial delays nobody, so it waits for a slow save.
     if (this.#awaitedBy === 'trial') return isRefused;
-    // In an outage, a stopping worker must not serve again: it would lack the time to save once more.
-    const isOwnTrouble = keys.every(({ isSingledOut }) => isSingledOut);
-    if (isStopping() && !isOwnTrouble) return false;
     if (this.#awaitedBy === 'handOver' && isRefused && isStopping()) return true;
     // A shard whose saves only wait in the queue is not stuck, as long as the saves of other shards succeed.
     const isTroubled = (key: Key<Value>): boolean => Math.max(refusedMs(key), key.stalledMs) >= patienceMs;

@@ -11,6 +11,8 @@ const GAIN = 1.25;
 const SLOW_ROUND_MS = 4_000;
 /** A save loses its slot once it has stalled for twice as long as the last one took, within these bounds, ms. */
 const STALL_MS = { least: 1_000, most: 10_000 };
+/** Saves whose trouble begins within this time probably share its cause, ms. */
+const SAME_TROUBLE_MS = 2_000;
 
 /**
  * Lets a limited number of a worker's saves run at once, in the order of their arrival.
@@ -25,8 +27,8 @@ export class SaveQueue {
   readonly #running = new Set<() => void>();
   /** The saves that have failed or stall, each with the time since when. */
   readonly #troubled = new Map<() => void, number>();
-  /** Those of them beside which the store has taken another save. */
-  readonly #passed = new Set<() => void>();
+  /** When the trouble of the latest save began beside which the store has taken another. */
+  #selectiveSinceMs = -Infinity;
   #limit = CONCURRENCY.first;
   /**
    * The current round of measuring. A round ends after as many successful saves as the limit allows at once.
@@ -70,7 +72,6 @@ export class SaveQueue {
   /** Ends a save for good. */
   forget(save: () => void): void {
     this.#troubled.delete(save);
-    this.#passed.delete(save);
     this.leave(save);
   }
 
@@ -79,13 +80,13 @@ export class SaveQueue {
    * refuses others, or only a few have any trouble.
    */
   isSingledOut(save: () => void): boolean {
-    return this.#troubled.has(save) && (this.#passed.size > 0 || this.#troubled.size < FAILED_KEYS.many);
+    const sinceMs = this.#troubled.get(save);
+    if (sinceMs === undefined) return false;
+    return sinceMs <= this.#selectiveSinceMs + SAME_TROUBLE_MS || this.#troubled.size < FAILED_KEYS.many;
   }
 
   noteFailure(save: () => void, beganAtMs: number): void {
-    const isBetween =
-      this.#noteTrouble(save) <= this.#lastSaved.beganAtMs && this.#lastSaved.atMs <= beganAtMs;
-    if (isBetween) this.#passed.add(save);
+    this.#noteTrouble(save, beganAtMs);
   }
 
   /**
@@ -95,9 +96,8 @@ export class SaveQueue {
   noteStall(save: () => void, beganAtMs: number, stalledMs: number): void {
     const isPassed = this.#lastSaved.beganAtMs > beganAtMs;
     if (stalledMs < STALL_MS.least) return;
-    this.#noteTrouble(save);
+    this.#noteTrouble(save, this.#clock.now());
     const isLate = stalledMs >= 2 * (this.#lastSaved.atMs - this.#lastSaved.beganAtMs);
-    if (isPassed && isLate) this.#passed.add(save);
     if (stalledMs >= STALL_MS.most || (isPassed && isLate)) this.leave(save);
   }
 
@@ -113,11 +113,12 @@ export class SaveQueue {
     this.#round = { beganAtMs: nowMs, saved: 0 };
   }
 
-  /** Returns since when the save has been in trouble. */
-  #noteTrouble(save: () => void): number {
+  /** @param untilMs A time at which the trouble is known to have lasted. */
+  #noteTrouble(save: () => void, untilMs: number): void {
     const sinceMs = this.#troubled.get(save) ?? this.#clock.now();
     this.#troubled.set(save, sinceMs);
-    return sinceMs;
+    if (sinceMs <= this.#lastSaved.beganAtMs && this.#lastSaved.atMs <= untilMs)
+      this.#selectiveSinceMs = Math.max(this.#selectiveSinceMs, sinceMs);
   }
 
   /**
