@@ -4,9 +4,12 @@
  * A process writes to open files, and an open file needs no name. So after `rm`, `mv` or the restore of an older copy, every
  * write and sync still succeeds, but the next start finds none of those writes. The tracker compares what the names lead to with
  * what the process has open.
+ *
+ * Sizes alone do not show that a log was emptied: LevelDB's next write restores its size, with a hole before it. So the tracker
+ * also reads the bytes again with which each log last ended.
  */
-import { readdir, readFile, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { open as openFile, readdir, readFile, realpath, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import type { FileTracker, TrackedFiles } from './disk.ts';
 import { codeOf, diskError } from './errors.ts';
 import { TablesInUse } from './leveldb-tables.ts';
@@ -16,32 +19,50 @@ import { TablesInUse } from './leveldb-tables.ts';
  * as the last listing took.
  */
 const PAUSE_PER_LISTING = 200;
+/** How many bytes at the end of a log are remembered. */
+const TAIL_BYTES = 256;
+/** A symbolic link may be missing this long, ms. The files are safe meanwhile, but the next start needs the link. */
+const MISSING_LINK_MS = 60_000;
 
 interface Observation {
   readonly path: string;
   /** The inode number. No other file can get it while the process keeps this file open. */
   readonly inode: bigint;
   readonly bytes: bigint;
+  /** The last bytes of a file to which LevelDB only appends. */
+  readonly tail: Buffer | null;
 }
 
 /** Starts to track the files of a directory whose store is open. */
-export async function trackFiles(files: TrackedFiles): Promise<FileTracker> {
+export async function trackFiles(given: TrackedFiles): Promise<FileTracker> {
   try {
-    const manifest = (await readFile(join(files.store, 'CURRENT'), 'latin1')).trim();
-    const open = [...files.open, join(files.store, 'LOCK'), join(files.store, manifest)];
+    const real = (paths: readonly string[]): Promise<string[]> => Promise.all(paths.map(inRealFolder));
+    const [store, open, present] = await Promise.all([
+      realpath(given.store),
+      real(given.open),
+      real(given.present),
+    ]);
+    const manifest = (await readFile(join(store, 'CURRENT'), 'latin1')).trim();
     return new LevelFileTracker(
-      files,
+      { store, open, present, givenStore: given.store },
       manifest,
-      await Promise.all(open.map(observe)),
-      await observeNewestLog(files.store),
+      await Promise.all([...open, join(store, 'LOCK'), join(store, manifest)].map(observe)),
+      await observeNewestLog(store),
     );
   } catch (error) {
-    throw diskError(error, `cannot read the files of ${files.store}`);
+    throw diskError(error, `cannot read the files of ${given.store}`);
   }
 }
 
+async function inRealFolder(path: string): Promise<string> {
+  return join(await realpath(dirname(path)), basename(path));
+}
+
+/** The paths without symbolic links, and the path by which the next start will look for the store. */
+type RealFiles = TrackedFiles & { readonly givenStore: string };
+
 class LevelFileTracker implements FileTracker {
-  readonly #files: TrackedFiles;
+  readonly #files: RealFiles;
   /**
    * The name of the store's manifest. It stays the same, because LevelDB begins a new manifest only when it
    * opens the store.
@@ -53,9 +74,10 @@ class LevelFileTracker implements FileTracker {
   #log: Observation;
   readonly #tables: TablesInUse;
   #nextListingMs = 0;
+  #linkSeenAtMs = performance.now();
   #search: Promise<string | null> | null = null;
 
-  constructor(files: TrackedFiles, manifest: string, open: Observation[], log: Observation) {
+  constructor(files: RealFiles, manifest: string, open: Observation[], log: Observation) {
     this.#files = files;
     this.#manifest = manifest;
     this.#tables = new TablesInUse(join(files.store, manifest));
@@ -72,17 +94,30 @@ class LevelFileTracker implements FileTracker {
   async #findLoss(): Promise<string | null> {
     try {
       await Promise.all(this.#files.present.map((path) => stat(path)));
-      return (await this.#findReplaced()) ?? (await this.#findLostLog()) ?? (await this.#findLostTable());
+      const loss =
+        (await this.#findReplaced()) ?? (await this.#findLostLog()) ?? (await this.#findLostTable());
+      return loss ?? (await this.#findLostLink());
     } catch (error) {
       // Any other error, such as a lack of file handles, proves no loss.
       return isMissing(error) ? `${(error as NodeJS.ErrnoException).path} is gone` : null;
     }
   }
 
+  async #findLostLink(): Promise<string | null> {
+    const { store, givenStore } = this.#files;
+    try {
+      if ((await realpath(givenStore)) !== store) return `${givenStore} was replaced`;
+      this.#linkSeenAtMs = performance.now();
+    } catch (error) {
+      if (performance.now() - this.#linkSeenAtMs >= MISSING_LINK_MS) throw error;
+    }
+    return null;
+  }
+
   async #findReplaced(): Promise<string | null> {
     for (const [i, before] of this.#open.entries()) {
       const now = await observe(before.path);
-      if (isReplaced(before, now)) return `${now.path} was replaced`;
+      if (await isReplaced(before, now)) return `${now.path} was replaced`;
       this.#open[i] = now;
     }
     const current = join(this.#files.store, 'CURRENT');
@@ -95,7 +130,7 @@ class LevelFileTracker implements FileTracker {
       if (isMissing(error)) return observeNewestLog(this.#files.store, before.path);
       throw error;
     });
-    if (now.path === before.path && isReplaced(before, now)) return `${now.path} was replaced`;
+    if (now.path === before.path && (await isReplaced(before, now))) return `${now.path} was replaced`;
     this.#log = now;
     return null;
   }
@@ -120,14 +155,31 @@ const isMissing = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes(co
 
 /**
  * Whether a file was replaced between two observations. Copying over a file keeps its inode, so a file that
- * has shrunk counts as replaced too.
+ * has shrunk, or has other bytes where it ended, counts as replaced too.
  */
-const isReplaced = (before: Observation, now: Observation): boolean =>
-  now.inode !== before.inode || now.bytes < before.bytes;
+async function isReplaced(before: Observation, now: Observation): Promise<boolean> {
+  if (now.inode !== before.inode || now.bytes < before.bytes) return true;
+  // LevelDB may have deleted an old log since the second observation.
+  const tail = before.tail && (await readTail(before.path, before.bytes).catch(() => null));
+  return tail !== null && before.tail?.equals(tail) === false;
+}
 
 async function observe(path: string): Promise<Observation> {
   const { ino, size } = await stat(path, { bigint: true });
-  return { path, inode: ino, bytes: size };
+  const isAppendedTo = /^(\d+\.log|MANIFEST-\d+)$/.test(basename(path));
+  return { path, inode: ino, bytes: size, tail: isAppendedTo ? await readTail(path, size) : null };
+}
+
+/** Returns the bytes before an offset. */
+async function readTail(path: string, end: bigint): Promise<Buffer> {
+  const file = await openFile(path, 'r');
+  try {
+    const tail = Buffer.alloc(Math.min(TAIL_BYTES, Number(end)));
+    await file.read(tail, 0, tail.length, Number(end) - tail.length);
+    return tail;
+  } finally {
+    await file.close();
+  }
 }
 
 /**

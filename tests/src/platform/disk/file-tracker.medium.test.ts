@@ -1,4 +1,13 @@
-import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { FileTracker, KeyValueStore } from '../../../../src/platform/disk/disk.ts';
@@ -74,4 +83,25 @@ it('finds no loss while the store begins new logs and compacts its tables', asyn
   for (let n = 0; n < 24; n++)
     losses.add((await Promise.all([tracker.findLoss(), put(n % 8, 4 * 2 ** 20)]))[0]);
   expect(losses).toEqual(new Set([null]));
+});
+
+it('notices a log that was emptied, although the next write has restored its size', async () => {
+  expect(await tracker.findLoss()).toBeNull();
+  const log = readdirSync(at('data/store')).findLast((name) => name.endsWith('.log'))!;
+  truncateSync(at('data/store', log));
+  await put(2);
+  expect(await tracker.findLoss()).toMatch(/\d\.log was replaced/);
+});
+
+it('overlooks a symbolic link that is missing for a moment, but not one that leads elsewhere', async () => {
+  symlinkSync(at('data'), at('link'));
+  const linked = await disk.trackFiles!({
+    store: at('link/store'),
+    open: [at('link/mark')],
+    present: [at('link/identity')],
+  });
+  rmSync(at('link'));
+  expect(await linked.findLoss()).toBeNull();
+  symlinkSync(at('older'), at('link'));
+  expect(await linked.findLoss()).toMatch(/link.store was replaced/);
 });
