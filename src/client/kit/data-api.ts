@@ -78,6 +78,7 @@ export function serveData(
   readsOfBroker: Gate = new Semaphore(MAX_RUNNING_READS.broker),
 ): void {
   const reads = new ReadTurns(connection, readsOfBroker);
+  connection.onClose = () => reads.close();
   connection.onMessage = (frame) => {
     let message: Fields;
     try {

@@ -16,6 +16,7 @@ export class ReadTurns {
   readonly #connection: Pick<Connection, 'bufferedBytes'>;
   readonly #gate: Gate;
   #open = 0;
+  #isClosed = false;
 
   /** @param ofBroker The limit on reads that all connections of the broker share. */
   constructor(connection: Pick<Connection, 'bufferedBytes'>, ofBroker: Gate) {
@@ -41,7 +42,13 @@ export class ReadTurns {
     });
   }
 
+  /** Drops the reads that wait, because nobody would get their answers. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
   async #readIfWanted<T>(read: () => Promise<T>): Promise<T> {
+    if (this.#isClosed) throw new EvenkeelError('unavailable', 'the connection has closed');
     if (this.#connection.bufferedBytes > MAX_UNREAD_BYTES)
       throw overloaded('earlier answers are still unread');
     return read();

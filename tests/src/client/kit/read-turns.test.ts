@@ -32,3 +32,12 @@ it('a connection may have 10,000 reads without an answer', async () => {
   for (let n = 0; n < 10_000; n++) void reads.run(never);
   await expect(reads.run(never)).rejects.toMatchObject({ code: 'overloaded' });
 });
+
+it('the reads that wait are dropped once their connection has closed', async () => {
+  const reads = new ReadTurns({ bufferedBytes: 0 }, new Semaphore(16));
+  let begun = 0;
+  const answers = Array.from({ length: 100 }, () => reads.run(async () => ++begun));
+  reads.close();
+  await Promise.allSettled(answers);
+  expect(begun).toBe(4);
+});
