@@ -19,6 +19,7 @@ import {
   OPERATOR_MISTAKES,
   QUORUM_RESTORED,
   SERVICE_TROUBLES,
+  SICK_BROKER,
   STORE_TROUBLES,
   WRONG_CLOCKS,
 } from './faults/restore.ts';
@@ -42,6 +43,7 @@ import { Service } from './workload/service.ts';
 import { PROBE, Witness } from './workload/witness.ts';
 import type { SimRandom } from './world/random.ts';
 import { SimWorld } from './world/world.ts';
+import { playSickBroker } from './streams/sick.ts';
 import { compareContainment } from './containment/compare.ts';
 import { playDeaths } from './services/deaths.ts';
 
@@ -50,6 +52,7 @@ const STREAM_RUNS = [
   [BUSY_STREAMS, playStreams],
   [APPEND_BURSTS, playBursts],
   [DISKS_FILL, playFilling],
+  [SICK_BROKER, playSickBroker],
 ] as const;
 
 /** The shortest run. */

@@ -19,6 +19,8 @@ export const BUSY_STREAMS = 'busyStreams';
 export const APPEND_BURSTS = 'appendBursts';
 /** Brokers whose disks fill up (`sim/streams/filling.ts`). */
 export const DISKS_FILL = 'brokerDisksFill';
+/** One broker of three that is dead, full or behind a slow link (`sim/streams/sick.ts`). */
+export const SICK_BROKER = 'sickBroker';
 /** One trouble of a service, with containment and without (`sim/containment/`). */
 export const CONTAINMENT_COMPARED = 'containmentCompared';
 /** Workers that die, or only seem to (`sim/services/deaths.ts`). */
@@ -33,6 +35,7 @@ const OWN_RUNS = [
   BUSY_STREAMS,
   APPEND_BURSTS,
   DISKS_FILL,
+  SICK_BROKER,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
   STORE_TROUBLES,

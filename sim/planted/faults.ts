@@ -996,6 +996,28 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'full-broker-leads-on',
+    fault: 'a broker whose disk is full keeps its leaderships',
+    target: 'server',
+    seeds: 10,
+    only: 'sickBroker',
+    edits: [{ file: 'src/client/kit/store-upkeep.ts', find: 'ROOM_MS = 30_000', replace: 'ROOM_MS = 0' }],
+  },
+  {
+    name: 'slow-link-excused',
+    fault: 'every wait for a link is taken off the lag of a copy',
+    target: 'server',
+    seeds: 10,
+    only: 'sickBroker',
+    edits: [
+      {
+        file: 'src/client/kit/copy/follower.ts',
+        find: 'if (isTooSlow && leader.canSpare(copy)) return;',
+        replace: 'if (isTooSlow && fromMs < 0) return;',
+      },
+    ],
+  },
+  {
     name: 'failing-loads-ignored',
     fault: 'a worker that cannot load keys keeps its shards',
     target: 'server',

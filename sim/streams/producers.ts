@@ -67,6 +67,7 @@ export class Producers {
         .catch(ignoreRefusal);
       if (appended === undefined) await world.pause(RETRY_MS);
       else this.#note(appended.offset, serials);
+      if (appended !== undefined && setting.pauseMs !== undefined) await world.pause(setting.pauseMs);
     }
   }
 

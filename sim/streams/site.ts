@@ -24,6 +24,8 @@ export interface Setting {
   readonly producersPerShard: number;
   readonly recordsPerAppend: number;
   readonly recordBytes: number;
+  /** How long a producer rests after each answer. Default: not at all. */
+  readonly pauseMs?: number;
   readonly syncMs: number;
   readonly delayMs: number;
   readonly diskBytesPerMs: number;

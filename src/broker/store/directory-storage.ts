@@ -19,6 +19,7 @@ import { DiskJudge } from './disk-health.ts';
 import { watchForLoss } from './loss-watch.ts';
 import type { DroppedLog } from './record-store.ts';
 import { SpaceGauge } from './space-gauge.ts';
+import { SpaceRelief } from './space-relief.ts';
 
 const DEFAULT_KEEP_DROPPED_MS = 24 * 3_600_000;
 
@@ -48,6 +49,7 @@ export class DirectoryStorage implements BrokerStorage {
   /** The kept copies that the operator has asked to delete. */
   #released: DroppedLog[] = [];
   readonly #space: SpaceGauge;
+  readonly #relief: SpaceRelief;
   #stopWatching: () => void = () => {};
 
   constructor(options: DirectoryStorageOptions) {
@@ -55,6 +57,11 @@ export class DirectoryStorage implements BrokerStorage {
     this.#syncs = new SyncTimes(options.clock);
     this.#reads = new SyncTimes(options.clock);
     this.#space = new SpaceGauge(options);
+    this.#relief = new SpaceRelief(
+      this.#space,
+      options.clock,
+      () => this.#opened?.records.reclaimNow() ?? null,
+    );
   }
 
   /** @throws `directory_in_use`, `wrong_directory`, `newer_format` or `corrupt`. */
@@ -132,7 +139,11 @@ export class DirectoryStorage implements BrokerStorage {
   }
 
   space(): DiskSpace {
-    return this.#space.judge();
+    return this.#relief.judge();
+  }
+
+  freeing(): Promise<void> | null {
+    return this.#relief.underWay;
   }
 
   health(): DiskHealth {

@@ -215,7 +215,12 @@ export class RecordStore {
       // The description is deleted first, so that a crash cannot leave a log that lacks records and could be
       // restored.
       await this.#write([{ type: 'delete', key: metaKey(id) }]);
-      await deleteRecords((operations) => this.#write(operations), id, start, end);
+      // Space is given back along the way, since the deletions of a large log would fill a disk that is nearly full.
+      for (let at = start; at < end; at += DELETES_PER_WRITE) {
+        const until = Math.min(end, at + DELETES_PER_WRITE);
+        await deleteRecords((operations) => this.#write(operations), id, at, until);
+        this.#store.reclaim?.({ gte: recordKey(id, 0), lt: recordKey(id, until) });
+      }
       this.#store.reclaim?.({ gte: recordKey(id, 0), lt: recordKey(id + 1, 0) });
     }
   }
@@ -234,6 +239,11 @@ export class RecordStore {
       this.#store.reclaim?.({ gte, lt: recordKey(id, start) });
       firstUnusedId = id + 1;
     }
+  }
+
+  /** Gives the space of all deleted records back at once. Returns `null` if there is none. */
+  reclaimNow(): Promise<void> | null {
+    return this.#store.reclaimNow?.() ?? null;
   }
 
   async close(): Promise<void> {

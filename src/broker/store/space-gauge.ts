@@ -67,6 +67,15 @@ export class SpaceGauge {
     return free === null ? null : free - Math.max(this.#options.keepFreeBytes ?? 0, 1.5 * this.#workingBytes);
   }
 
+  get writtenBytes(): number {
+    return this.#writtenBytes;
+  }
+
+  /** How much more may be written before the store lacks its working room. */
+  get bytesUntilExhausted(): number {
+    return (this.#freeBytes ?? Infinity) - this.#workingBytes;
+  }
+
   /**
    * Returns the state of the disk's space. It also starts a new measurement if the last is old, since a
    * broker may take appends without getting heartbeats.
@@ -88,6 +97,13 @@ export class SpaceGauge {
    */
   measure(): Promise<void> {
     return (this.#measuring ??= this.#measure().finally(() => (this.#measuring = null)));
+  }
+
+  /** Like `measure`, with a new figure of the directory's size too, which a compaction has just changed. */
+  async measureAll(): Promise<void> {
+    await this.#measuring;
+    this.#used = { ...this.#used, atMs: -Infinity };
+    await this.measure();
   }
 
   async #measure(): Promise<void> {

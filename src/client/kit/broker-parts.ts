@@ -85,7 +85,7 @@ export class BrokerParts {
     this.#reporter = new Reporter(client, clock, led);
     this.#copyReporter = new CopyReporter(client, store.records);
     this.#confirmer = new Confirmer(client, clock, led);
-    this.#upkeep = new StoreUpkeep({ id, client, storage, store, led, reads, onFailure: fail });
+    this.#upkeep = new StoreUpkeep({ id, clock, client, storage, store, led, reads, onFailure: fail });
     this.loads = new LoadReporter({
       clock,
       served: () =>
@@ -171,6 +171,7 @@ export class BrokerParts {
       copyRate,
       copyBytesPerSecond: this.#options.copyBytesPerSecond,
       space: () => this.#options.storage.space?.(),
+      freeing: () => this.#options.storage.freeing?.() ?? null,
       onUnfit: (broker) => this.#warnOfUnfit(broker),
       incarnation: () => (client.isViewCurrent ? client.incarnation : null),
       onChange: (shard) => this.#reporter.changed(shard),

@@ -91,6 +91,8 @@ export type InSyncEvent =
   | { readonly type: 'forgotten'; readonly copy: string; readonly nowMs: number }
   /** The copy's log comes from another history, so the copy must leave the in-sync set at once. */
   | { readonly type: 'differs'; readonly copy: string; readonly nowMs: number }
+  /** The copy will not take the records that it lacks, so its lag counts as over the limit. */
+  | { readonly type: 'refuses'; readonly copy: string; readonly nowMs: number }
   /** The leader is about to send a report. */
   | { readonly type: 'reported'; readonly inSync: readonly string[] }
   /** A report has ended. `accepted` is false after a refusal, an error, or no result at all. */
@@ -152,6 +154,11 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
         ...UNKNOWN,
         lack: { sinceMs: -Infinity, until: state.end, hadGrace: true },
       }));
+    case 'refuses':
+      return withCopy(state, event, (copy) => ({
+        ...copy,
+        lack: copy.lack && { ...copy.lack, sinceMs: -Infinity, hadGrace: true },
+      }));
     case 'reported': {
       const added = event.inSync.filter(
         (id) => !state.row.inSync.includes(id) && !state.perhapsAdded.includes(id),
@@ -192,10 +199,14 @@ export function isWhole(state: InSyncState, copy: string): boolean {
  * proposes them again, even if they lag by now. That is safe: they were required all along, so none lacks an
  * acknowledged record. Once they count as in sync, the leader can remove one that lags.
  */
-export function setToReport(state: InSyncState, nowMs: number): readonly string[] | null {
+export function setToReport(
+  state: InSyncState,
+  nowMs: number,
+  mayJoin = (_copy: string): boolean => true,
+): readonly string[] | null {
   const { row, self, underWay, perhapsAdded } = state;
   if (underWay !== null) return null;
-  const added = row.replicas.filter((id) => !row.inSync.includes(id) && isWhole(state, id));
+  const added = row.replicas.filter((id) => !row.inSync.includes(id) && isWhole(state, id) && mayJoin(id));
   const kept = row.inSync.filter((id) => id === self || lagMs(state, id, nowMs) <= REPLICA_LAG_MS);
   if (added.length > 0 || kept.length < row.inSync.length) return [...kept, ...added];
   return perhapsAdded.length > 0 ? requiredCopies(state) : null;

@@ -32,6 +32,8 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
   readonly onUnfit?: ((broker: string) => void) | undefined;
   /** Whether the broker's disk has no room for appends. */
   readonly isDiskFull?: (() => boolean) | undefined;
+  /** Returns what writes must wait for while the storage frees space, or `null`. */
+  readonly freeing?: (() => Promise<void> | null) | undefined;
   readonly self: string;
   readonly row: WatchedAssignment;
   /** This broker's leadership of the shard in the previous epoch, if it led then. */
@@ -90,7 +92,7 @@ export class LedShard {
       row.name ?? row.shard,
       {
         requiredCopies: () => requiredCopies(this.#state),
-        turn: () => this.#turn(),
+        turn: () => options.freeing?.()?.then(() => this.#turn()) ?? this.#turn(),
         write: (records) => log.append(records, () => this.#assertOpen()),
         onWritten: (records, end) => this.#written(records, end),
         onEmpty: () => void (this.#row.state === 'draining' && this.#onChange()),
@@ -104,6 +106,9 @@ export class LedShard {
       waitsFor: (copy) =>
         requiredCopies(this.#state).includes(copy) ||
         (this.#row.state === 'draining' && this.#row.move?.to === copy),
+      canSpare: (copy) => this.#canSpare(copy),
+      hasFasterCopy: (than) =>
+        requiredCopies(this.#state).some((id) => this.#followers.get(id)?.isFasterThan(than) === true),
       recent: (from, limit) => this.#appends.recent(from, limit),
       take: (event) => this.#take(event),
     });
@@ -289,6 +294,15 @@ export class LedShard {
     this.#take({ type: 'detached', copy: broker, nowMs: this.#clock.now() });
   }
 
+  /** Takes a copy that has no room for its records out of the in-sync set, without the wait for its lag. */
+  giveUpOn(broker: string, send: SendToCopy): void {
+    if (this.#followers.get(broker)?.send !== send) return;
+    this.detach(broker, send);
+    if (!this.#canSpare(broker)) return;
+    this.#take({ type: 'refuses', copy: broker, nowMs: this.#clock.now() });
+    this.#onChange();
+  }
+
   /** Forgets the offsets of a broker's older incarnations, after the broker has registered again. */
   forget(broker: string, olderThan: number): void {
     this.#cancelComparisons((request) => request.broker === broker && request.incarnation < olderThan);
@@ -335,7 +349,9 @@ export class LedShard {
       return { ...this.offsets(), inSync: others };
     }
     if (this.#closed || this.#row.state === 'assigning' || this.#state.underWay !== null) return null;
-    const change = setToReport(this.#state, this.#clock.now());
+    const change = setToReport(this.#state, this.#clock.now(), (id) => this.#mayJoin(id));
+    for (const id of change === null ? [] : this.#state.row.inSync)
+      if (!change?.includes(id)) this.#followers.get(id)?.fellBehind();
     const inSync = change ?? this.#state.row.inSync;
     const isDrained = this.#isDrained(inSync);
     if (change === null && !isDrained) return null;
@@ -347,6 +363,20 @@ export class LedShard {
   /** Takes the result of a report that `change` returned. `accepted` is also false if no result came. */
   answered({ generation }: ShardReportMessage, accepted: boolean): void {
     this.#take({ type: 'answered', generation, accepted });
+  }
+
+  /** Whether the other required copies reach `minInSync`. Those that may leave the set themselves do not count. */
+  #canSpare(broker: string): boolean {
+    const isSound = (id: string): boolean =>
+      id === this.#state.self || this.#followers.get(id)?.isFlowing === true;
+    const others = requiredCopies(this.#state).filter((id) => id !== broker && isSound(id));
+    return others.length >= (this.#row.minInSync ?? 1);
+  }
+
+  /** A copy behind a suspect link stays out of the in-sync set, unless the shard or a move needs it. */
+  #mayJoin(broker: string): boolean {
+    const isNeeded = this.#tooFew() !== null || this.#row.move?.to === broker;
+    return isNeeded || this.#followers.get(broker)?.mayJoin !== false;
   }
 
   /** Refuses a copy that may not follow now, which makes it ask again later. Returns whether it refused. */

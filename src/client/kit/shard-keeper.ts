@@ -30,6 +30,8 @@ export interface ShardKeeperOptions {
   readonly copyBytesPerSecond?: number | undefined;
   /** Returns how much room the storage has. Without it, there is always enough. */
   readonly space?: () => DiskSpace | undefined;
+  /** Returns what appends must wait for while the storage frees space, or `null`. */
+  readonly freeing?: () => Promise<void> | null;
   /** Called when another broker cannot copy a trimmed log, because its storage or release cannot trim. */
   readonly onUnfit?: (broker: string) => void;
   /**
@@ -226,6 +228,7 @@ export class ShardKeeper {
         budget: this.#budget,
         onUnfit: this.#options.onUnfit,
         isDiskFull: () => refusesAppends(this.#options.space?.()),
+        freeing: this.#options.freeing,
         onChange: () => onChange(shard),
         onFailure,
       });
@@ -306,6 +309,7 @@ export class ShardKeeper {
     const lacksSpace = (): boolean => this.#options.space?.() === 'exhausted';
     const net = netTo(broker);
     const sink = new CopySink({
+      freeing: this.#options.freeing,
       net,
       clock,
       clusterId,

@@ -86,6 +86,8 @@ export interface KeyValueStore {
    * changes what the store returns. A store whose deletions free their space by themselves lacks this.
    */
   reclaim?(range: KeyRange): void;
+  /** Gives the space of all such ranges back at once. Returns `null` if there is none, and never rejects. */
+  reclaimNow?(): Promise<void> | null;
   close(): Promise<void>;
 }
 

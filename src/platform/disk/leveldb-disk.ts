@@ -158,6 +158,10 @@ class LevelStore implements KeyValueStore {
     this.#reclaimer.add(range);
   }
 
+  reclaimNow(): Promise<void> | null {
+    return this.#reclaimer.hurry();
+  }
+
   async close(): Promise<void> {
     try {
       await this.#reclaimer.stop();
@@ -290,8 +294,9 @@ class PlainFixedFile implements FixedFile {
 
 async function freeBytes(directory: string): Promise<number | null> {
   try {
-    const { bavail, bsize } = await statfs(directory);
-    return bavail * bsize;
+    const { blocks, bavail, bsize } = await statfs(directory);
+    // ramfs, a tmpfs without a limit and some FUSE file systems report no blocks at all.
+    return blocks === 0 ? null : bavail * bsize;
   } catch {
     return null;
   }

@@ -13,7 +13,7 @@
  *     \________ one span: 9 dead, 2 live ______/              \ waits
  *
  * What waits is less than the live data plus `WORTHWHILE_BYTES`: a span that is not due has fewer dead bytes than the live bytes
- * within it, or than the live bytes that part it from the next span.
+ * within it, or than the live bytes that part it from the next span. On a full disk nothing waits: see `hurry`.
  */
 import type { Clock } from '../clock.ts';
 import { ResettableTimer } from '../resettable-timer.ts';
@@ -53,6 +53,9 @@ interface Span {
   liveBytes: number;
 }
 
+const isWorthwhile = ({ deadBytes, liveBytes }: Span): boolean =>
+  deadBytes >= Math.max(WORTHWHILE_BYTES, liveBytes);
+
 const nameOf = ({ gte }: KeyRange): string => Buffer.from(gte).toString('latin1');
 
 /** Compacts the deleted ranges of one store, in the background. A compaction never changes what the store returns. */
@@ -66,6 +69,9 @@ export class Reclaimer {
   readonly #dead = new Map<string, KeyRange>();
   #pass: Promise<void> | null = null;
   #hasNews = false;
+  /** The pass of `hurry`, and whether a deletion has come since the last one began. */
+  #hurried: Promise<void> | null = null;
+  #hasNewsForHurry = false;
   #pauseMs = MIN_PAUSE_MS;
   #isStopped = false;
 
@@ -79,28 +85,44 @@ export class Reclaimer {
   add(range: KeyRange): void {
     if (Buffer.compare(range.gte, range.lt) >= 0) return;
     this.#dead.set(nameOf(range), range);
-    this.#hasNews = true;
+    this.#hasNews = this.#hasNewsForHurry = true;
     this.#schedule();
+  }
+
+  /**
+   * Compacts every dead range at once, whatever that costs. Returns a promise for the end of that work, or
+   * `null` if nothing has been deleted since it was last done.
+   */
+  hurry(): Promise<void> | null {
+    if (this.#hurried !== null || !this.#hasNewsForHurry || this.#isStopped) return this.#hurried;
+    const run = async (): Promise<void> => {
+      await this.#pass;
+      this.#timer.clear();
+      this.#hasNewsForHurry = false;
+      await (this.#pass = this.#runPass(() => true));
+    };
+    return (this.#hurried = run().finally(() => (this.#hurried = null)));
   }
 
   /** Stops the reclaimer. Resolves once the compaction that is under way has ended. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer.clear();
-    await this.#pass;
+    await Promise.all([this.#pass, this.#hurried]);
   }
 
   #schedule(): void {
     if (!this.#hasNews || this.#isStopped || this.#pass !== null || this.#timer.isSet) return;
-    this.#timer.set(() => unawaited((this.#pass = this.#runPass())), this.#pauseMs);
+    this.#timer.set(() => unawaited((this.#pass = this.#runPass(isWorthwhile))), this.#pauseMs);
   }
 
-  async #runPass(): Promise<void> {
+  async #runPass(isDue: (span: Span) => boolean): Promise<void> {
     const beganMs = this.#clock.now();
     this.#hasNews = false;
     try {
-      for (const span of await this.#measureSpans()) {
-        if (span.deadBytes < Math.max(WORTHWHILE_BYTES, span.liveBytes)) continue;
+      const spans = (await this.#measureSpans()).filter(isDue);
+      // The span that frees most comes first, since appends may be waiting for space.
+      for (const span of spans.sort((a, b) => b.deadBytes - a.deadBytes)) {
         await this.#compactInSlices(span);
         for (const range of span.ranges) this.#forget(range);
       }

@@ -26,3 +26,11 @@ it.each(Array.from({ length: scaled(10) }, (_, n) => n + 1))(
     expect(result.failure).toBeNull();
   },
 );
+
+it.each(Array.from({ length: scaled(30) }, (_, n) => n + 1))(
+  'one sick broker of three stops no shard for long, in seed %i',
+  async (seed) => {
+    const result = await runPlan(drawPlan(seed, { brokers: true, only: ['sickBroker'] }), SERVER_TARGET);
+    expect(result.failure).toBeNull();
+  },
+);

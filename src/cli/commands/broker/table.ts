@@ -38,9 +38,10 @@ export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null
 }
 
 function marksText(broker: BrokerItem): string {
+  const disk = broker.disk === 'slow' && broker.diskSpace === 'full' ? 'full' : broker.disk;
   return [
     ...MODES.filter((mode) => broker[mode] !== undefined),
-    ...[broker.shutdown, broker.evicted && 'evicted', broker.disk && `disk-${broker.disk}`].filter(Boolean),
+    ...[broker.shutdown, broker.evicted && 'evicted', disk && `disk-${disk}`].filter(Boolean),
     ...(broker.keptRecords === undefined ? [] : ['kept-copies']),
     ...(broker.waitsFor === undefined ? [] : ['waits-for-deploy']),
     ...(broker.registered === undefined ? [] : ['set']),

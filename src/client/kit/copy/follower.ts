@@ -1,7 +1,7 @@
 import type { SyncTimes } from '../../../platform/disk/sync-times.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
 import type { WatchedAssignment } from '../../../protocol/index.ts';
-import type { InSyncEvent } from '../in-sync.ts';
+import { REPLICA_LAG_MS, type InSyncEvent } from '../in-sync.ts';
 import type { ShardLog } from '../storage/shard-log.ts';
 import { bytesOf, fitting } from '../storage/sizes.ts';
 import type { StoredRecord } from '../storage/storage.ts';
@@ -23,6 +23,8 @@ const SHORT_PAUSE_MS = 250;
  * others, ms.
  */
 const RESERVATION_MS = 10_000;
+/** A link that is busy for longer than this without a break does not carry a burst, but is too slow, ms. */
+const BURST_MS = 20_000;
 
 /** What a `Follower` needs from the leadership of its shard. */
 export interface Leader extends ThrottleOptions {
@@ -35,6 +37,10 @@ export interface Leader extends ThrottleOptions {
   acknowledged(): number;
   /** Whether appends wait for this copy, because it is required or a fence waits for it. */
   waitsFor(broker: string): boolean;
+  /** Whether the shard would still take appends without this copy. */
+  canSpare(broker: string): boolean;
+  /** Whether another required copy has records beyond this offset, over a link that is not busy. */
+  hasFasterCopy(than: number): boolean;
   recent(from: number, limit: number): readonly StoredRecord[] | null;
   take(event: InSyncEvent): void;
 }
@@ -70,7 +76,11 @@ export class Follower {
    * Since when the copy has waited for the link, counting only time that has not been taken off its lag yet.
    */
   #queuedSinceMs: number | null = null;
+  /** The last time as of which the copy is known to have had all records. */
+  #wholeAtMs = -Infinity;
   readonly #sender: Sender = {
+    keepsUp: () =>
+      this.#end >= this.#leader.log.end || this.#leader.clock.now() - this.#wholeAtMs < REPLICA_LAG_MS / 2,
     onProgress: () => this.#excuseWait(),
     onTurn: () => {
       this.#excuseWait();
@@ -100,6 +110,21 @@ export class Follower {
     this.#end = end;
     this.#throttle = new Throttle(leader, this.sendNext);
     this.#catchUp = new CatchUp({ ofCopy: end, ofLeader: leader.log.end, atMs: leader.clock.now() });
+    link?.join(this.#sender);
+  }
+
+  /** Whether the copy may join the in-sync set once it has all records. */
+  get mayJoin(): boolean {
+    return this.#link?.isSuspect !== true;
+  }
+
+  /** Whether the copy is connected, and no shard waits for its link. */
+  get isFlowing(): boolean {
+    return this.#send !== null && (this.#link?.busyForMs ?? 0) === 0;
+  }
+
+  isFasterThan(end: number): boolean {
+    return this.isFlowing && this.#end > end;
   }
 
   /** Sends a message to the copy. It is `null` once the copy's connection is closed. */
@@ -115,7 +140,9 @@ export class Follower {
     const roundTripMs = this.#nearInMs;
     this.#nearInMs = null;
     if (this.#send === null || this.#leader.waitsFor(this.#broker)) return null;
-    if (roundTripMs !== null && this.#isWorthAPause(roundTripMs))
+    // Slower producers help only a copy that is not waiting for its link.
+    if (!this.mayJoin && this.#link?.isBusy === true) return null;
+    if (roundTripMs !== null && this.mayJoin && this.#isWorthAPause(roundTripMs))
       return { kind: 'lastGap', copy: this.#broker, roundTripMs };
     const pausePart = this.#catchUp?.pausePart(this.#leader.clock.now()) ?? 0;
     return pausePart > 0 ? { kind: 'share', pausePart } : null;
@@ -130,6 +157,7 @@ export class Follower {
   }
 
   appended(amount: Amount): void {
+    if (this.#end + amount.records >= this.#leader.log.end) this.#wholeAtMs = this.#leader.clock.now();
     if (!this.#leader.waitsFor(this.#broker)) this.#throttle.earn(amount);
     this.sendNext();
   }
@@ -139,11 +167,17 @@ export class Follower {
     const [sent, atMs] = [this.#underWay, clock.now()];
     this.#end = Math.max(this.#end, end);
     this.#nearInMs = sent !== null && end >= sent.logEnd ? atMs - sent.atMs : null;
+    if (sent !== null && end >= sent.logEnd) this.#wholeAtMs = Math.max(this.#wholeAtMs, sent.atMs);
     const ends = { ofCopy: this.#end, ofLeader: log.end, atMs };
     if (this.#leader.waitsFor(this.#broker)) this.#catchUp = null;
     else (this.#catchUp ??= new CatchUp(ends)).note(ends, this.#throttle.isBinding);
     this.#endMessage();
     this.sendNext();
+  }
+
+  /** Called when the copy is about to leave the in-sync set. A link with a queue is taken for the cause. */
+  fellBehind(): void {
+    if (this.#link?.isBusy === true) this.#link.noteTooSlow();
   }
 
   close(): void {
@@ -187,12 +221,18 @@ export class Follower {
   /**
    * Takes the wait for a busy link off the copy's lag. It is called only after the link has carried data, so
    * a follower that reads nothing still leaves the in-sync set on time.
+   *
+   * Only a burst is excused. If another copy gets the same records in time, or the link stays busy, this link
+   * is too slow. The copy then lags and leaves the in-sync set, unless the shard needs it for `minInSync`.
    */
   #excuseWait(): void {
-    const [copy, nowMs] = [this.#broker, this.#leader.clock.now()];
-    this.#leader.take({ type: 'waits', copy, nowMs: this.#queuedSinceMs ?? nowMs });
-    this.#leader.take({ type: 'sent', copy, nowMs });
+    const [leader, copy, nowMs] = [this.#leader, this.#broker, this.#leader.clock.now()];
+    const fromMs = this.#queuedSinceMs ?? nowMs;
     this.#queuedSinceMs = nowMs;
+    const isTooSlow = (this.#link?.busyForMs ?? 0) > BURST_MS || leader.hasFasterCopy(this.#end);
+    if (isTooSlow && leader.canSpare(copy)) return;
+    leader.take({ type: 'waits', copy, nowMs: fromMs });
+    leader.take({ type: 'sent', copy, nowMs });
   }
 
   #isWorthAPause(roundTripMs: number): boolean {

@@ -71,7 +71,8 @@ export type FollowMessage =
     } & Digests)
   /** The follower has every record below `end` on disk. */
   | { readonly type: 'ack'; readonly shard: string; readonly epoch: number; readonly end: number }
-  | { readonly type: 'unfollow'; readonly shard: string };
+  /** With `isFull`, the copy cannot store the records that it was sent. Leaders before 0.7.0 ignore that. */
+  | { readonly type: 'unfollow'; readonly shard: string; readonly isFull?: true };
 
 /** From the leader to the follower. */
 export type LeadMessage =

@@ -52,6 +52,8 @@ export interface CopySinkOptions {
   readonly cut: (log: ShardLog, cut: Cut, isFollowed: () => boolean) => Promise<void>;
   /** Whether the disk has no room for further records. */
   readonly lacksSpace?: () => boolean;
+  /** Returns what records must wait for while the storage frees space, or `null`. */
+  readonly freeing?: (() => Promise<void> | null) | undefined;
   /** Called when the leader has acknowledged the records of a log below `end`. */
   readonly onAcknowledged?: (log: ShardLog, end: number) => void;
 }
@@ -215,6 +217,9 @@ export class CopySink {
     const { shard } = log;
     switch (message.type) {
       case 'records': {
+        const freeing = this.#options.freeing?.() ?? null;
+        if (freeing !== null) await freeing;
+        if (this.#closed || this.#followed.get(shard) !== followed) return;
         if (this.#options.lacksSpace?.() === true) return this.#passOver(followed, message);
         const records = message.records.map(([of, payload]) => ({ epoch: of, payload }));
         const end = await log.appendAt(message.from, records);
@@ -246,8 +251,8 @@ export class CopySink {
   }
 
   /**
-   * Skips records for which the disk has no room. The leader gets no answer, and so drops the copy from the
-   * in-sync set like any that lags. The message still proves that this log is a prefix of the leader's, which
+   * Skips records for which the disk has no room. The leader is told, so that appends do not wait for this
+   * copy. The message still proves that this log is a prefix of the leader's, which
    * a trim needs in order to free space.
    */
   #passOver(followed: Followed, { from, acknowledged = 0 }: Extract<LeadMessage, { type: 'records' }>): void {
@@ -255,6 +260,7 @@ export class CopySink {
       followed.hasContinued = true;
       this.#options.onAcknowledged?.(followed.log, Math.min(from, acknowledged));
     }
+    this.#send({ type: 'unfollow', shard: followed.log.shard, isFull: true });
     if (followed.waitsForSpace !== true) this.#askOnceThereIsSpace(followed, SPACE_POLLS);
   }
 

@@ -108,7 +108,8 @@ export class CopySource {
         return;
       case 'unfollow':
         this.#following.delete(shard);
-        led?.detach(broker, this.#outbox.send);
+        if (message.isFull === true) led?.giveUpOn(broker, this.#outbox.send);
+        else led?.detach(broker, this.#outbox.send);
     }
   }
 

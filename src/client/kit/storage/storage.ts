@@ -85,7 +85,7 @@ export interface FoundLog extends LogId {
  * How much room a storage has for further records.
  *
  * - `low`: `cluster health` warns
- * - `full`: the broker also refuses appends with `no_space`, but still copies from other leaders
+ * - `full`: the broker also refuses appends with `no_space` and hands its leaderships over, but still copies from other leaders
  * - `exhausted`: the broker stores no record at all. Trims and drops still reach the storage
  */
 export type DiskSpace = 'ok' | 'low' | 'full' | 'exhausted';
@@ -145,4 +145,9 @@ export interface BrokerStorage {
    * Without it, the space is `low` while `freeBytes` is 0 or less.
    */
   space?(): DiskSpace;
+  /**
+   * While the storage frees space that appends need, returns a promise for the end of that, and `null`
+   * otherwise. Appends wait for the promise, so let it resolve within seconds and never reject.
+   */
+  freeing?(): Promise<void> | null;
 }

@@ -4,6 +4,7 @@ import type { Concerns } from '../../../node/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
 import type { StateView } from '../../../state/index.ts';
 import { fact, type Fact } from './facts.ts';
+import { fullBrokers } from './space.ts';
 import type { Finding } from './table.ts';
 
 /** The most brokers named in one line. */
@@ -13,6 +14,8 @@ const MAX_NAMED = 5;
 export function brokerStateChecks(state: StateView, concerns: Concerns | null): Finding[] {
   const brokers = [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id));
   const nowMs = concerns?.nowMs ?? state.timeMs;
+  // A full disk is reported as slow, and the check `space` names it.
+  const full = fullBrokers(concerns?.vitals);
   const found: Record<'evicted' | 'unresponsive' | 'storage' | 'stopping', [Fact, string][]> = {
     evicted: brokers
       .filter(({ evicted }) => evicted !== undefined)
@@ -25,7 +28,7 @@ export function brokerStateChecks(state: StateView, concerns: Concerns | null): 
       `${broker} does not confirm or drain its shards, and is not evicted: ${why}`,
     ]),
     storage: brokers
-      .filter(({ disk }) => disk !== undefined)
+      .filter(({ id, disk }) => disk === 'failed' || (disk === 'slow' && !full.has(id)))
       .map(({ id, disk }) => [
         fact('broker_disk', { broker: id, disk }),
         `${id} reports a ${disk} disk and gets no leaderships: check the disk`,

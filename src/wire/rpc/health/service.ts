@@ -30,6 +30,8 @@ import type { Finding } from './table.ts';
 const MAX_LINES = 5;
 
 type Rows = Pick<StateView, 'brokers' | 'assignments' | 'timeMs'>;
+/** The rows, with the brokers whose heartbeats say that their disks are full. */
+type Advised = Pick<Rows, 'brokers'> & { readonly full?: ReadonlySet<string> };
 
 /** What the checks of services read. */
 export interface Observed {
@@ -38,13 +40,13 @@ export interface Observed {
 }
 
 const readTheLog = ({ broker }: CauseCount): string => `check the log of ${broker}`;
-const startOrWait = ({ broker }: CauseCount, { brokers }: Rows): string =>
+const startOrWait = ({ broker }: CauseCount, { brokers }: Advised): string =>
   hasWorkerLabel(brokers.get(broker ?? '')?.labels)
     ? 'another worker takes over, within seconds unless the nodes lack CPU'
     : `start ${broker}, or another broker with a copy in sync`;
 
 /** The advice to the operator, by cause. */
-const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Rows) => string>> = {
+const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Advised) => string>> = {
   not_placed: () => 'evenkeel placement plan says what it waits for',
   no_worker: () => 'start a worker',
   awaits_disks: () => 'see the check restore',
@@ -62,14 +64,18 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Rows) => str
   unreported: readTheLog,
   parked: ({ shard }) => `mend the cause, then run evenkeel shard resume ${shard}`,
   too_few_in_sync: () => 'start missing brokers, or lower minInSync',
-  appends_stall: ({ broker, error }) =>
-    error === 'the disk is full'
+  appends_stall: ({ broker }, { full }) =>
+    full?.has(broker ?? '') === true
       ? `free some space, or let another copy in sync lead: evenkeel broker maintenance ${broker} on --wait`
       : `check the disks and links of ${broker} and its followers`,
 };
 
 /** Returns the checks `leaders`, `appends`, `workers` and `deploy`. All but the first are listed only while they apply. */
-export function serviceChecks(conditions: Observed, counts: readonly CauseCount[]): Finding[] {
+export function serviceChecks(
+  conditions: Observed,
+  counts: readonly CauseCount[],
+  full: ReadonlySet<string> = new Set(),
+): Finding[] {
   const { state, observed } = conditions;
   const refusing = counts.filter(({ condition }) => condition === 'refusing_appends');
   const deploys = listDeploys(state.brokers.values(), observed?.nowMs ?? state.timeMs);
@@ -77,7 +83,7 @@ export function serviceChecks(conditions: Observed, counts: readonly CauseCount[
   const appends: Finding = {
     name: 'appends',
     ok: false,
-    detail: describeCauses(refusing, state).join('; '),
+    detail: describeCauses(refusing, { brokers: state.brokers, full }).join('; '),
     shards: sum(refusing),
     facts: refusing.map(factOf),
   };
@@ -184,7 +190,7 @@ function failingText({ resource, shards, shard, broker }: CauseCount, { assignme
 }
 
 /** Returns a line for each cause, which names the shard that has waited longest. */
-function describeCauses(counts: readonly CauseCount[], state: Rows): string[] {
+function describeCauses(counts: readonly CauseCount[], state: Advised): string[] {
   const longestFirst = counts.toSorted(compareWaits);
   // Parked shards get a line for each resource, because each was parked for a reason of its own.
   const lineOf = ({ cause, resource }: CauseCount): string => (cause === 'parked' ? resource : cause);

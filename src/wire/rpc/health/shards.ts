@@ -35,7 +35,7 @@ import { fact } from './facts.ts';
 import { lagChecks } from './lag.ts';
 import { modeChecks } from './modes.ts';
 import { serviceChecks } from './service.ts';
-import { spaceChecks } from './space.ts';
+import { fullBrokers, spaceChecks } from './space.ts';
 import { stopChecks } from './stops.ts';
 import type { Finding } from './table.ts';
 import { catchUpSchema } from '../schemas/catch-up.ts';
@@ -113,7 +113,7 @@ export async function shardChecks(
   const { unbalancedResources } = await countSpreads(state, clock);
   const known = typeof concerns === 'string' ? null : concerns;
   const waiting = counts.reduce((sum, { cause, shards }) => sum + (cause === 'awaits_disks' ? shards : 0), 0);
-  const [leaders, ...ofService] = serviceChecks(conditions, counts);
+  const [leaders, ...ofService] = serviceChecks(conditions, counts, fullBrokers(known?.vitals));
   return [
     leaders!,
     copiesCheck(

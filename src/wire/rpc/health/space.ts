@@ -8,8 +8,11 @@ const MAX_NAMED = 5;
 const ADVICE = 'enlarge the disk, or delete records by a lower --max-shard-size or --keep-dropped';
 
 const fullAdvice = (broker: string): string =>
-  `A full broker keeps its leaderships, and a failover may give it more: \`evenkeel broker maintenance ${broker} on --wait\` hands them to other copies in sync. ` +
-  'As a follower, it stalls appends for 10 s once it takes no more records';
+  `A full broker hands its leaderships to copies in sync that have room. One of a release before 0.7.0 needs \`evenkeel broker maintenance ${broker} on --wait\` for that`;
+
+export function fullBrokers(vitals: readonly BrokerVitals[] = []): Set<string> {
+  return new Set(vitals.flatMap(({ broker, diskSpace }) => (diskSpace === 'full' ? broker : [])));
+}
 
 /** Returns the check of the brokers' disk space. It is listed only while a broker is short of space. */
 export function spaceChecks(vitals: readonly BrokerVitals[] = []): Finding[] {

@@ -101,3 +101,15 @@ it('leaves fewer dead bytes than the live ones plus 8 MiB, in slices of 64 MiB t
     { numRuns: scaled(300) },
   );
 });
+
+it('compacts what is not worth the work when it is hurried, and only once', async () => {
+  const { reclaimer, count, add } = storeOf([
+    [1, 2],
+    [1, 500],
+  ]);
+  await reclaimer.hurry();
+  expect([count('dead'), reclaimer.hurry()]).toEqual([0, null]);
+  add([1, 2]);
+  await reclaimer.hurry();
+  expect(count('dead')).toBe(0);
+});

@@ -1,0 +1,42 @@
+// Holds the figure of docs/reference/limits.md for the size of a volume, on a real LevelDB.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it, onTestFinished } from 'vitest';
+import { DirectoryStorage } from '../../../../src/broker/store/directory-storage.ts';
+import { createSystemClock } from '../../../../src/platform/clock.ts';
+import { createLevelDisk } from '../../../../src/platform/disk/leveldb-disk.ts';
+import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
+import { createSystemRandom } from '../../../../src/platform/random.ts';
+import { temporaryDirectory } from '../../../support/data-directories.ts';
+
+const MIB = 2 ** 20;
+const RECORD = { epoch: 1, payload: new Uint8Array(MIB / 16) };
+
+it.each([
+  [40, 80],
+  [1, 40],
+])(
+  '%i shards keep %i MiB on a volume of 2.6 times that plus 100 MiB, and no append is refused',
+  async (shards, liveMib) => {
+    const { path, remove } = await temporaryDirectory();
+    const [real, volumeBytes] = [createLevelDisk(), (2.6 * liveMib + 100) * MIB];
+    const storage = new DirectoryStorage({
+      disk: { ...real, freeBytes: async (directory) => volumeBytes - (await real.usedBytes(directory)) },
+      ...{ dataDir: path, id: 'b1', clusterId: 'c', random: createSystemRandom(), log: SILENT_LOGGER },
+      // Time stands still for the storage, so that its limit on a wait cannot pass on a slow machine.
+      clock: Object.assign(Object.create(createSystemClock()), { now: () => 0 }),
+    });
+    await storage.open((error) => expect.unreachable(error.message));
+    onTestFinished(() => storage.close().then(remove));
+    const logs = Array.from({ length: shards }, (_, n) =>
+      storage.create({ shard: `s/${n}`, resourceRevision: 1 }),
+    );
+    const [kept, batch] = [(16 * liveMib) / shards, Array.from({ length: 80 / shards }, () => RECORD)];
+    for (let end = batch.length; end <= 6 * kept; end += batch.length) {
+      await storage.upkeep();
+      do expect(['ok', 'low']).toContain(storage.space());
+      while (storage.freeing() !== null && (await sleep(20, true)));
+      await Promise.all(logs.map(async (log) => log.append(batch)));
+      if (end > kept) await Promise.all(logs.map(async (log) => log.trim!(end - kept)));
+    }
+  },
+);
