@@ -52,6 +52,13 @@ export const DIFFERENCES: readonly Difference[] = [
     reason:
       'The message said "not level", and release 0.6.0 says "not balanced". The exit status is the same.',
   },
+  {
+    releases: ['0.6.0'],
+    test: 'tests/cluster/services/leaving-callers.slow.test.ts > under Koa 2, a caller who leaves keeps the turn of its key until its route has returned',
+    failure: /expected 503 to be 200/,
+    reason:
+      'Release 0.6.0 took any read of `socket.writable` for the end of a route, so a logger let two ordered requests overlap. Koa 2 gives no other sign, and needs the middleware of the guide.',
+  },
   ...race(
     { '0.5.0': 'moves.test.ts', '0.6.0': 'moves.long.test.ts' },
     'a real destination that hangs after the fence > loses the shard within fenceTimeoutMs, with all its records',
