@@ -359,8 +359,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/client/kit/in-sync.ts',
-        find: 'const added = row.replicas.filter((id) => !row.inSync.includes(id) && isWhole(state, id));',
-        replace: 'const added = row.replicas.filter((id) => !row.inSync.includes(id));',
+        find: '!row.inSync.includes(id) && isWhole(state, id) && mayJoin(id)',
+        replace: '!row.inSync.includes(id) && mayJoin(id)',
       },
     ],
   },
