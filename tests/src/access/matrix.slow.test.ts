@@ -199,6 +199,7 @@ it('every command of the CLI is denied to the role below its own, and names the 
       .replace(/^(?:stream|cache) /, 'resource ')
       .replace(/ (un)?protect$/, ' alter')
       .replace('can-stop', 'canStop')
+      .replace('discard-unsaved', 'discardUnsaved')
       .replaceAll(' ', '.');
     const role = methods.find(([name]) => name === method)?.[1] ?? 'missing in docs/reference/api.md';
     lines.push([`${examples[0]?.split(/ >| --endpoints| --watch/)[0]}${has('--yes') ? ' --yes' : ''}`, role]);

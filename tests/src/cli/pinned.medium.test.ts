@@ -33,6 +33,7 @@ const SUCCEED_ELSEWHERE = [
   'broker dismiss',
   'broker delete-kept',
   'broker undrop',
+  'shard discard-unsaved',
   'shard park',
   'kafka run',
   'recover',

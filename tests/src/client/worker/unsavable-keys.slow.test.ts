@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { shardOf } from '../../../../src/client/index.ts';
 import { sleep } from '../../../../src/platform/waits.ts';
+import { runCli } from '../../../support/worlds/cli.ts';
 import { KeyedService } from '../../../support/worlds/keyed-service.ts';
 
 const LONG_IDLE = { idleMs: 600_000 };
@@ -183,7 +184,15 @@ it('an operator ends a drain at once that a room holds up', async () => {
   await service.join('w2');
   await service.world.call('broker.drain', { id: 'w1' });
   await service.world.advance(15_000);
-  await service.world.call('shard.discardUnsaved', { shard: 'jobs/0' });
+  const { endpoints, net, clock } = service.world.connection(service.world.process('operator'));
+  const options = { env: { EVENKEEL_ENDPOINTS: endpoints.join() }, environment: { net, clock } };
+  const cli = (...more: string[]) =>
+    service.world.outcome(runCli(['shard', 'discard-unsaved', 'jobs/0', ...more], options));
+  expect((await cli()).note).toContain('add --yes');
+  expect(await cli('--yes')).toMatchObject({
+    code: 0,
+    note: expect.stringContaining('w1 is told to give up'),
+  });
   await service.world.advance(4_000);
   expect(service.shares).toEqual([0, 1]);
 });
