@@ -76,6 +76,8 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['shard explain s/99', 3, /stream:s\/99; .*\(not_found\)/],
   ['shard explain none/0', 3, /stream:none\/0; .*\(not_found\)/],
   ['shard park s/0', 4, /stream:s\/0 is a shard of brokers.*\(refused\)/],
+  ['shard discard-unsaved s/99 --yes', 3, /s\/99.*\(not_found\)/],
+  ['shard discard-unsaved s/0 --yes', 4, /no worker reports keys of stream:s\/0.*\(refused\)/],
   ['shard resume s/99', 3, /s\/99.*\(not_found\)/],
   ['shard abandon s/99', 3, /s\/99.*\(not_found\)/],
   ['shard abandon s/0 --yes', 4, /stream:s\/0: b1.* \(refused\)/],
