@@ -34,7 +34,10 @@ export class Referee {
     }
     this.#open.set(key, open.add(own));
     try {
-      return await call();
+      const result = await call();
+      // A load that was given up may still come first. The load beside it has then lost, and its value is never used.
+      for (const other of open) if (kind === 'load' && other.kind === 'load') open.delete(other);
+      return result;
     } finally {
       open.delete(own);
     }
