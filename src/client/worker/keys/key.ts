@@ -8,6 +8,7 @@
 // 2. A time limit ends a wait, but not a call. Whenever the call returns, its result counts.
 // 3. Only a call that has stalled for `PATIENCE_MS` is given up, so that another may begin beside it. Slow
 //    looks like hung, so the next call gets twice the time. Its `sequence` lets the store refuse the late one.
+//    The time is shorter for a load under an explicit `loadMs`, and for the last save of a worker that must exit.
 import { EvenkeelError } from '../../../errors.ts';
 import { Backoff } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
