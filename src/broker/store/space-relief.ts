@@ -4,7 +4,6 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
 import type { SpaceGauge } from './space-gauge.ts';
 
-const POLL_MS = 100;
 /** Appends wait this long at most for space to be freed, ms. Then the disk counts as full, and its shards get other leaders. */
 const LONGEST_MS = 5_000;
 
@@ -50,14 +49,9 @@ export class SpaceRelief {
   }
 
   async #waitForRoom(pass: Promise<void>): Promise<void> {
-    const endMs = this.#clock.now() + LONGEST_MS;
-    const ended = pass.then(() => true);
-    for (let isOver = false; !isOver;) {
-      isOver = await within(this.#clock, POLL_MS, ended, () => this.#clock.now() >= endMs);
-      await this.#gauge.measureAll();
-      if (isOver && hasRoom(this.#gauge.judge())) return;
-    }
-    this.#hasFailed = true;
+    await within(this.#clock, LONGEST_MS, pass, () => {});
+    await this.#gauge.measureAll();
+    this.#hasFailed = !hasRoom(this.#gauge.judge());
   }
 }
 
