@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { buildRelease } from './build-release.mjs';
 import { afterRestore } from './fixtures/after-restore.mjs';
+import { checkpointed } from './fixtures/checkpointed.mjs';
 import { compacted } from './fixtures/compacted.mjs';
 import { everyField } from './fixtures/every-field.mjs';
 import { kafkaRun } from './fixtures/kafka-run.mjs';
@@ -152,6 +153,12 @@ async function saveNewestFormats(tree) {
   const trimming = await emptyCluster(tree);
   await trimmed(trimming);
   await save('trimmed', trimming);
+
+  if (full.canCheckpoint) {
+    const fresh = await emptyCluster(tree);
+    await checkpointed(fresh);
+    await save('checkpointed', fresh);
+  }
 
   write('kafka-lowered-rate', await kafkaRun(tree, HIGH_FOREIGN_RATE));
 }

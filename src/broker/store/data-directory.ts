@@ -1,17 +1,28 @@
 import type { Random } from '../../platform/random.ts';
 import type { Disk, KeyValueStore, TrackedFiles } from '../../platform/disk/disk.ts';
+import { isSystemRefusal } from '../../platform/disk/errors.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { sealOldStore } from '../../upgrade/3a7cf9e/broker-directory.ts';
-import { RecordStore } from './record-store.ts';
+import { Checkpoint } from './checkpoint.ts';
+import { RecordStore, type RecordStoreOptions } from './record-store.ts';
 import { IdentityFile } from './identity.ts';
 import { StoreMark } from './mark.ts';
+import type { LogSummary } from './stored-log.ts';
 
 /** A broker's data directory, opened and locked; its identity matches the broker. */
 export interface BrokerDirectory {
   readonly identity: IdentityFile;
   readonly records: RecordStore;
   readonly files: TrackedFiles;
+  /** Whether all files and records were checked, rather than taken from a checkpoint. */
+  readonly isChecked: boolean;
   close(): Promise<void>;
+}
+
+interface OpenOptions {
+  readonly measured?: (store: KeyValueStore) => KeyValueStore;
+  /** Whether the records that the checkpoint covers stay unread. The tools for a stopped broker read them all. */
+  readonly trustsCheckpoint?: boolean;
 }
 
 /**
@@ -23,25 +34,37 @@ export async function openBrokerDirectory(
   disk: Disk,
   path: string,
   options: { readonly random: Random; readonly clusterId: string; readonly id: string },
-  measured = (store: KeyValueStore): KeyValueStore => store,
+  { measured = (store) => store, trustsCheckpoint = false }: OpenOptions = {},
 ): Promise<BrokerDirectory> {
   await disk.makeDirectory(path);
   const unlock = await disk.lock(`${path}/lock`);
   try {
     const identity = await IdentityFile.open(disk, `${path}/broker.json`, options);
-    const store = await disk.openStore(`${path}/records`, { createIfMissing: !identity.isOld });
-    const { records, mark } = await openRecords(disk, path, identity, measured(store)).catch(
-      async (error: unknown) => {
-        await store.close();
-        throw error;
-      },
-    );
+    const files = { store: `${path}/records`, open: [`${path}/mark`], present: [`${path}/broker.json`] };
+    const checkpoint = new Checkpoint(disk, `${path}/checkpoint`);
+    const summaries = trustsCheckpoint ? await readIfTrusted(checkpoint, disk, files.store) : [];
+    const isChecked = summaries.length === 0;
+    const store = await disk.openStore(files.store, { createIfMissing: !identity.isOld, check: isChecked });
+    const { records, mark } = await openRecords(disk, path, identity, measured(store), {
+      summaries,
+      onCounted: checkpoint.count,
+    }).catch(async (error: unknown) => {
+      await store.close();
+      throw error;
+    });
+    checkpoint.follow(() => [...records.logs.values()].flatMap((log) => log.summarize() ?? []));
+    records.onBadRead = async (error) => {
+      if (!isSystemRefusal(error)) await checkpoint.discard();
+      return withAdvice(path, error);
+    };
     return {
       identity,
       records,
-      files: { store: `${path}/records`, open: [`${path}/mark`], present: [`${path}/broker.json`] },
+      files,
+      isChecked,
       async close() {
         await records.close();
+        await checkpoint.close();
         await mark.close();
         await unlock();
       },
@@ -52,8 +75,21 @@ export async function openBrokerDirectory(
   }
 }
 
+/** Returns the summaries of the checkpoint, unless the store's files give a reason to check every record. */
+async function readIfTrusted(
+  checkpoint: Checkpoint,
+  disk: Disk,
+  store: string,
+): Promise<readonly LogSummary[]> {
+  const summaries = await checkpoint.read();
+  if (summaries.length === 0 || (await disk.seemsWhole?.(store)) !== false) return summaries;
+  // Opening the store deletes a damaged write-ahead log, so a second start would see no such reason.
+  await checkpoint.discard();
+  return [];
+}
+
 /**
- * Opens the record store, checks every record, and checks against the mark file that no write was lost. Only
+ * Opens the record store, checks its records, and checks against the mark file that no write was lost. Only
  * after that is a directory of 0.0.0 migrated.
  */
 async function openRecords(
@@ -61,15 +97,15 @@ async function openRecords(
   path: string,
   identity: IdentityFile,
   store: KeyValueStore,
+  options: RecordStoreOptions,
 ): Promise<{ readonly records: RecordStore; readonly mark: StoreMark }> {
   let records: RecordStore;
   try {
     if (identity.isOld) await sealOldStore(store);
-    records = await RecordStore.open(store);
+    records = await RecordStore.open(store, options);
     if (identity.isOld) await identity.save(identity.current);
   } catch (error) {
-    if (error instanceof EvenkeelError && error.code === 'corrupt') throw damaged(path, error.message);
-    throw error;
+    throw withAdvice(path, error);
   }
   const { mark, value } = await StoreMark.open(disk, `${path}/mark`, (error) => records.fail(error));
   records.allowTrims = () => identity.allowTrims();
@@ -81,6 +117,10 @@ async function openRecords(
       ? 'its mark file cannot be read'
       : `its store has ${records.writes} writes, and its mark file counts ${value}`;
   throw damaged(path, what);
+}
+
+function withAdvice(path: string, error: unknown): unknown {
+  return error instanceof EvenkeelError && error.code === 'corrupt' ? damaged(path, error.message) : error;
 }
 
 /**

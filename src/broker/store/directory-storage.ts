@@ -14,6 +14,8 @@ import type {
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk, KeyValueStore } from '../../platform/disk/disk.ts';
 import { SyncTimes } from '../../platform/disk/sync-times.ts';
+import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { BackgroundCheck } from './background-check.ts';
 import { openBrokerDirectory, type BrokerDirectory } from './data-directory.ts';
 import { DiskJudge } from './disk-health.ts';
 import { watchForLoss } from './loss-watch.ts';
@@ -22,6 +24,8 @@ import { SpaceGauge } from './space-gauge.ts';
 import { SpaceRelief } from './space-relief.ts';
 
 const DEFAULT_KEEP_DROPPED_MS = 24 * 3_600_000;
+/** A start that takes long logs its progress at this interval, ms. */
+const PROGRESS_EVERY_MS = 5_000;
 
 export interface DirectoryStorageOptions extends StoreOwner {
   readonly disk: Disk;
@@ -51,6 +55,8 @@ export class DirectoryStorage implements BrokerStorage {
   readonly #space: SpaceGauge;
   readonly #relief: SpaceRelief;
   #stopWatching: () => void = () => {};
+  #check: BackgroundCheck | null = null;
+  #rowsRead = 0;
 
   constructor(options: DirectoryStorageOptions) {
     this.#options = options;
@@ -66,9 +72,9 @@ export class DirectoryStorage implements BrokerStorage {
 
   /** @throws `directory_in_use`, `wrong_directory`, `newer_format` or `corrupt`. */
   async open(fail: (error: Error) => void): Promise<readonly FoundLog[]> {
-    const { disk, dataDir, clock } = this.#options;
-    this.#opened = await openBrokerDirectory(disk, dataDir, this.#options, (store) => this.#measured(store));
-    const { records, files } = this.#opened;
+    const { disk, clock, log } = this.#options;
+    this.#opened = await this.#openDirectory();
+    const { records, files, isChecked } = this.#opened;
     try {
       await records.reclaimLeftovers();
       const tracker = await disk.trackFiles?.(files);
@@ -83,6 +89,8 @@ export class DirectoryStorage implements BrokerStorage {
     if (this.#options.deleteKept === true) this.#release(records.dropped.filter(({ kept }) => kept));
     records.onQueued = this.#space.noteWrite;
     await this.#space.measure();
+    const checkFiles = (rest: () => Promise<void>): Promise<void> => disk.checkStore(files.store, rest);
+    if (!isChecked) this.#check = new BackgroundCheck({ records, checkFiles, clock, log });
     return records.found;
   }
 
@@ -156,9 +164,24 @@ export class DirectoryStorage implements BrokerStorage {
     return disk;
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#stopWatching();
-    return this.#directory.close();
+    await this.#check?.stop();
+    await this.#directory.close();
+  }
+
+  #openDirectory(): Promise<BrokerDirectory> {
+    const { disk, dataDir, clock, log } = this.#options;
+    const timer = new ResettableTimer(clock);
+    const logProgress = (): void => {
+      log.info({ rowsRead: this.#rowsRead }, 'still checking the data directory before serving');
+      timer.set(logProgress, PROGRESS_EVERY_MS);
+    };
+    timer.set(logProgress, PROGRESS_EVERY_MS);
+    return openBrokerDirectory(disk, dataDir, this.#options, {
+      measured: (store) => this.#measured(store),
+      trustsCheckpoint: true,
+    }).finally(() => timer.clear());
   }
 
   /**
@@ -178,7 +201,11 @@ export class DirectoryStorage implements BrokerStorage {
   #measured(store: KeyValueStore): KeyValueStore {
     return {
       ...this.#syncs.measured(store),
-      range: (options) => this.#reads.measure(() => store.range(options)),
+      range: async (options) => {
+        const rows = await this.#reads.measure(() => store.range(options));
+        this.#rowsRead += rows.length;
+        return rows;
+      },
     };
   }
 

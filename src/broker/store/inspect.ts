@@ -29,7 +29,7 @@ export interface BrokerInspection {
 }
 
 /**
- * Prepares to read everything in a broker's data directory, as the broker does when it starts.
+ * Prepares to read everything in a broker's data directory, as a broker without a checkpoint does when it starts.
  *
  * @param disk - a disk that drops the changes of a start.
  * @returns null if the directory is not a broker's.

@@ -101,11 +101,12 @@ export function decodeRecord(offset: number, value: Uint8Array): StoredRecord {
   return { epoch: readUint64(view, EPOCH_BYTES), payload: body.subarray(2 * EPOCH_BYTES) };
 }
 
-function encodeJson(value: object): Uint8Array {
+export function encodeJson(value: object): Uint8Array {
   return withCrc(Buffer.concat([Buffer.alloc(CRC_BYTES), Buffer.from(JSON.stringify(value))]));
 }
 
-function decodeJson(value: Uint8Array, what: string): unknown {
+/** @throws `corrupt` if the checksum does not match. */
+export function decodeJson(value: Uint8Array, what: string): unknown {
   return JSON.parse(Buffer.from(checked(value, what)).toString('utf8'));
 }
 

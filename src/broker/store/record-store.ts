@@ -15,7 +15,7 @@ import {
   type ShardMeta,
 } from './record-codec.ts';
 import { SEAL, StoreSeal } from './seal.ts';
-import { deleteRecords, DELETES_PER_WRITE, StoredLog } from './stored-log.ts';
+import { deleteRecords, DELETES_PER_WRITE, StoredLog, type LogSummary } from './stored-log.ts';
 
 const METAS_PER_READ = 1_000;
 const ORPHAN_BYTES_PER_READ = 8 * 1024 * 1024;
@@ -48,6 +48,13 @@ export interface DroppedLog extends LogPosition {
 
 type DroppedMeta = ShardMeta & Required<Pick<ShardMeta, 'dropped'>>;
 
+export interface RecordStoreOptions {
+  /** What a checkpoint says about the logs. The records that it covers are not read. */
+  readonly summaries?: readonly LogSummary[];
+  /** Called for all other records, when they are read by `open` or appended. */
+  readonly onCounted?: (records: number, bytes: number) => void;
+}
+
 interface Waiting {
   readonly operations: readonly StoreOperation[];
   readonly resolve: () => void;
@@ -65,6 +72,8 @@ interface Waiting {
 export class RecordStore {
   /** Called once at the first failure, before any waiting write is rejected. The broker must then stop. */
   onFailure: (error: Error) => void = () => {};
+  /** Awaited when a read has failed, before the store fails and the process ends. Returns the error to fail with. */
+  onBadRead: (error: unknown) => Promise<unknown> = async (error) => error;
   /** Called after each synced write; `writes` counts all writes since the store was made. */
   onWritten: (writes: number) => void = () => {};
   /** Called with the approximate size of each write, when the write is queued. */
@@ -77,6 +86,7 @@ export class RecordStore {
   readonly logs = new Map<string, StoredLog>();
   readonly #seal = new StoreSeal();
   readonly #store: KeyValueStore;
+  readonly #options: RecordStoreOptions;
   readonly #found: (Required<FoundLog> & { readonly log: StoredLog })[] = [];
   /** The set-aside logs, keyed by id, in the order in which they were set aside. */
   readonly #dropped = new Map<number, DroppedMeta>();
@@ -87,17 +97,19 @@ export class RecordStore {
   #writing: Promise<void> | null = null;
   #failure: Error | null = null;
 
-  private constructor(store: KeyValueStore) {
+  private constructor(store: KeyValueStore, options: RecordStoreOptions) {
     this.#store = store;
+    this.#options = options;
   }
 
   /**
-   * Opens the store and reads every record once, a few at a time.
+   * Opens the store and reads the records that no summary covers, a few at a time.
    *
    * @throws `corrupt` if a record is missing, fails its checksum or has the wrong epoch, or if a whole write is gone.
    */
-  static async open(store: KeyValueStore): Promise<RecordStore> {
-    const opened = new RecordStore(store);
+  static async open(store: KeyValueStore, options: RecordStoreOptions = {}): Promise<RecordStore> {
+    const opened = new RecordStore(store, options);
+    const summaries = new Map(options.summaries?.map((summary) => [summary.id, summary]));
     const descriptions = await readDescriptions(store);
     const [seal] = await store.range({ ...SEAL, limit: 1 });
     opened.#seal.load(seal?.[1] ?? null, descriptions);
@@ -109,7 +121,7 @@ export class RecordStore {
       opened.#dropped.set(meta.id, meta);
     for (const meta of metas.filter((each) => !isDropped(each))) {
       const found = opened.#adopt(meta);
-      await found.log.check();
+      await found.log.open(summaries.get(meta.id));
       opened.#found.push(found);
     }
     return opened;
@@ -123,6 +135,11 @@ export class RecordStore {
   /** Fails the store, because another file in the data directory has failed. */
   fail(error: unknown): void {
     this.#fail(error);
+  }
+
+  /** Fails the store, because a part of it is damaged or cannot be read. Returns the store's first failure. */
+  async failRead(error: unknown): Promise<Error> {
+    return this.#failure ?? this.#fail(await this.onBadRead(error));
   }
 
   /** The logs that were in use when the store was opened, as they were then. */
@@ -276,7 +293,8 @@ export class RecordStore {
         write: (operations) => this.#write(operations),
         reclaim: (range) => this.#store.reclaim?.(range),
         forget: (log) => void (this.logs.get(meta.shard) === log && this.logs.delete(meta.shard)),
-        fail: (error) => this.#fail(error),
+        failRead: (error) => this.failRead(error),
+        onCounted: (records, bytes) => this.#options.onCounted?.(records, bytes),
         allowTrims: () => this.allowTrims(),
         setAside: (old, keep, isUnclaimed) => this.#setAside(old, keep, isUnclaimed),
       },
@@ -341,7 +359,7 @@ export class RecordStore {
     try {
       return await this.#store.range(options);
     } catch (error) {
-      throw this.#fail(error);
+      throw await this.failRead(error);
     }
   }
 

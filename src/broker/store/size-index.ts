@@ -9,7 +9,9 @@ interface Run {
   bytes: number;
 }
 
-/** The sizes of a log's payloads, in runs of records. It is in memory only, since a start reads every record anyway. */
+export type StoredRun = readonly [records: number, bytes: number];
+
+/** The sizes of a log's payloads, in runs of records. */
 export class SizeIndex {
   readonly #runs: Run[] = [];
   #bytes = 0;
@@ -40,6 +42,28 @@ export class SizeIndex {
       this.#bytes -= bytes;
       if (run.records === 0) this.#runs.splice(at, 1);
     }
+  }
+
+  /**
+   * Returns the runs in short. Neighbours with records of about the same size are joined, as long as that shifts no
+   * record's position by more than the bytes of the smallest run.
+   */
+  summarize(): StoredRun[] {
+    const joined: [number, number][] = [];
+    let shiftBytes = 0;
+    for (const { records, bytes } of this.#runs) {
+      const last = joined.at(-1);
+      if (last !== undefined)
+        shiftBytes += Math.abs(bytes - (records * (last[1] + bytes)) / (last[0] + records));
+      if (last === undefined || shiftBytes > RUN.bytes) {
+        joined.push([records, bytes]);
+        shiftBytes = 0;
+      } else {
+        last[0] += records;
+        last[1] += bytes;
+      }
+    }
+    return joined.map(([records, bytes]) => [records, Math.round(bytes)]);
   }
 
   /** Returns how many of the oldest records can be removed while `keptBytes` remain. */

@@ -17,15 +17,20 @@ import {
   STORED_RECORD_OVERHEAD_BYTES,
   type ShardMeta,
 } from './record-codec.ts';
-import { SizeIndex } from './size-index.ts';
+import { SizeIndex, type StoredRun } from './size-index.ts';
 
 export const DELETES_PER_WRITE = 4_000;
-/**
- * How many records the check at startup reads at a time. Most records are small, but each may have a
- * mebibyte.
- */
+/** How many records a check reads at a time. Most records are small, but each may have a mebibyte. */
 const CHECKED_PER_READ = 256;
-const CHECKED_BYTES_PER_READ = 8 * 1024 * 1024;
+const CHECKED_BYTES_PER_READ = 2 * 1024 * 1024;
+
+/** What a checkpoint says about one log. It is a stored format. */
+export interface LogSummary extends Pick<ShardMeta, 'id' | 'shard' | 'resourceRevision'> {
+  readonly start: number;
+  readonly lastEpoch: number;
+  /** The records from `start` on, and the bytes of their payloads. */
+  readonly runs: readonly StoredRun[];
+}
 
 /** What a shard's log uses of the store. */
 interface Access {
@@ -33,7 +38,9 @@ interface Access {
   readonly write: KeyValueStore['write'];
   readonly reclaim: (range: KeyRange) => void;
   /** Fails the store because the log is damaged, as a failed write would. Returns the error to throw. */
-  readonly fail: (error: unknown) => Error;
+  readonly failRead: (error: unknown) => Promise<Error>;
+  /** Called for records whose sizes the log has learnt, by an append or by reading them. */
+  readonly onCounted: (records: number, bytes: number) => void;
   /** Resolves once the directory's format allows a log that begins after offset 0. */
   readonly allowTrims: () => Promise<void>;
   /** Tells the store that the log will not be used again. */
@@ -49,6 +56,10 @@ export class StoredLog implements LogStorage {
   /** The log's first offset. It is raised before the records below it are deleted. */
   #start: number;
   #sizes = new SizeIndex();
+  /** Whether `#sizes` rests on a sample. No checkpoint keeps such a guess. */
+  #isSampled = false;
+  /** The offsets of the records that the start has taken from a checkpoint, and that no check has read since. */
+  #unchecked = { from: 0, until: 0 };
 
   constructor(store: Access, meta: ShardMeta) {
     this.#store = store;
@@ -74,20 +85,40 @@ export class StoredLog implements LogStorage {
     return this.#meta.wasKept === true;
   }
 
-  /** Reads every record once. Throws as `read` does. */
-  async check(): Promise<void> {
-    const { end } = this.#meta;
-    for (let at = this.#start; at < end;) {
-      const records = await this.readSome(at, Math.min(CHECKED_PER_READ, end - at), CHECKED_BYTES_PER_READ);
-      this.#count(records);
-      at += records.length;
-    }
+  get uncheckedRecords(): number {
+    return Math.max(0, this.#unchecked.until - Math.max(this.#unchecked.from, this.#start));
+  }
+
+  /** Reads every record that the summary does not cover. Throws as `read` does. */
+  async open(summary: LogSummary | undefined): Promise<void> {
+    const { shard, resourceRevision, end } = this.#meta;
+    if (summary?.shard !== shard || summary.resourceRevision !== resourceRevision)
+      return this.#readAndCount(this.#start, end);
+    // The summary begins later than the log if a crash has undone a trim.
+    const from = Math.max(this.#start, summary.start);
+    await this.#readAndCount(this.#start, Math.min(from, end));
+    this.#unchecked = { from, until: this.#takeSizes(summary, from) };
+    await this.#readAndCount(this.#unchecked.until, end);
+  }
+
+  /** Reads a few of the `uncheckedRecords`. Throws as `read` does. */
+  async checkNext(): Promise<void> {
+    const from = Math.max(this.#unchecked.from, this.#start);
+    this.#unchecked.from = from + (await this.#readToCheck(from, this.#unchecked.until)).length;
+  }
+
+  summarize(): LogSummary | null {
+    const { id, shard, resourceRevision, epochs, end } = this.#meta;
+    if (this.#isSampled || end <= this.#start) return null;
+    const lastEpoch = epochBefore(epochs, end);
+    return { id, shard, resourceRevision, start: this.#start, lastEpoch, runs: this.#sizes.summarize() };
   }
 
   /** Estimates the log's size from its last records, where reading all of them would take too long. */
   async sample(): Promise<void> {
     const records = this.#meta.end - this.#start;
     const count = Math.min(CHECKED_PER_READ, records);
+    this.#isSampled = true;
     const last = await this.read(this.#meta.end - count, count);
     this.#sizes.add(records, (last.reduce((sum, { payload }) => sum + payload.length, 0) * records) / count);
   }
@@ -127,7 +158,7 @@ export class StoredLog implements LogStorage {
     try {
       return this.#checked(from, maxBytes === undefined ? until : from + 1, rows);
     } catch (error) {
-      throw this.#store.fail(error);
+      throw await this.#store.failRead(error);
     }
   }
 
@@ -136,6 +167,7 @@ export class StoredLog implements LogStorage {
     if (end === 0) return this.#setAside(false, false);
     const { id, end: before, epochs } = this.#meta;
     this.#truncations++;
+    this.#unchecked.until = Math.min(this.#unchecked.until, end);
     const meta = { ...this.#meta, end, epochs: epochsBelow(epochs, end) };
     // The description changes first: after a crash no reader reaches the remaining records, and appends overwrite them.
     await this.#store.write([{ type: 'put', key: metaKey(id), value: encodeMeta(meta) }]);
@@ -178,13 +210,44 @@ export class StoredLog implements LogStorage {
 
   async #setAside(keep: boolean, isUnclaimed: boolean): Promise<void> {
     this.#truncations++;
+    this.#unchecked.until = 0;
     this.#meta = await this.#store.setAside(this.#meta, keep, isUnclaimed);
     this.#start = 0;
     this.#sizes = new SizeIndex();
+    this.#isSampled = false;
+  }
+
+  /** Takes sizes from a summary, for the records that the log still has. Returns the offset after the last of them. */
+  #takeSizes({ start, lastEpoch, runs }: LogSummary, from: number): number {
+    // Records of a later epoch have replaced the summary's, if the log was truncated since.
+    const until = this.#meta.epochs.find(([epoch]) => epoch > lastEpoch)?.[1] ?? this.#meta.end;
+    let [runEnd, at] = [start, from];
+    for (const [records, bytes] of runs) {
+      runEnd += records;
+      const taken = Math.min(runEnd, until) - at;
+      if (taken <= 0) continue;
+      this.#sizes.add(taken, (bytes * taken) / records);
+      at += taken;
+    }
+    return at;
+  }
+
+  async #readAndCount(from: number, until: number): Promise<void> {
+    for (let at = from; at < until;) {
+      const records = await this.#readToCheck(at, until);
+      this.#count(records);
+      at += records.length;
+    }
+  }
+
+  #readToCheck(from: number, until: number): Promise<StoredRecord[]> {
+    return this.readSome(from, Math.min(CHECKED_PER_READ, until - from), CHECKED_BYTES_PER_READ);
   }
 
   #count(records: readonly StoredRecord[]): void {
+    const before = this.#sizes.bytes;
     for (const { payload } of records) this.#sizes.add(1, payload.length);
+    this.#store.onCounted(records.length, this.#sizes.bytes - before);
   }
 
   /**

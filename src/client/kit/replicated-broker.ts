@@ -67,7 +67,8 @@ export class ReplicatedBroker {
   async start(): Promise<{ readonly address: string }> {
     const { storage, listen, dataApi } = this.#options;
     await this.#port.checkKeys();
-    const store = await openStore(storage, this.#options, (error) => this.#fail(error));
+    let failure: Error | undefined;
+    const store = await openStore(storage, this.#options, (error) => this.#fail((failure ??= error)));
     let listener: Listener;
     try {
       listener = await this.#port.listen(listen, {
@@ -77,6 +78,11 @@ export class ReplicatedBroker {
     } catch (error) {
       await store.close();
       throw error;
+    }
+    // A storage that has failed since it was opened must not register its copies.
+    if (failure !== undefined) {
+      await Promise.allSettled([listener.close(), store.close()]);
+      throw failure;
     }
     const parts = new BrokerParts(this.#options, {
       store,

@@ -3,15 +3,24 @@
  * crash in the simulator.
  */
 export interface Disk {
-  /** Opens an ordered key-value store (LevelDB). Keys and values are bytes; keys are ordered bytewise. */
-  openStore(directory: string, options: { createIfMissing: boolean }): Promise<KeyValueStore>;
+  /**
+   * Opens an ordered key-value store (LevelDB). Keys and values are bytes; keys are ordered bytewise.
+   * It first runs `checkStore`, unless `check` is `false`.
+   */
+  openStore(
+    directory: string,
+    options: { createIfMissing: boolean; check?: boolean },
+  ): Promise<KeyValueStore>;
   /**
    * Verifies the checksums of a store's files, whether the store is open or not. LevelDB itself does not
    * notice when a file that it uses is damaged.
    *
+   * @param rest - awaited after each file. If it rejects, so does the check.
    * @throws EvenkeelError `corrupt`, with the name of a damaged file; `disk_failed` if a file cannot be read
    */
-  checkStore(directory: string): Promise<void>;
+  checkStore(directory: string, rest?: () => Promise<void>): Promise<void>;
+  /** Whether a closed store has all its files at their sizes, and no gap in its recent writes. It reads no older data. */
+  seemsWhole?(directory: string): Promise<boolean>;
   /** Starts to track the files of a data directory whose store is open. A simulated disk cannot lose files unnoticed, and lacks this. */
   trackFiles?(files: TrackedFiles): Promise<FileTracker>;
   makeDirectory(directory: string): Promise<void>;

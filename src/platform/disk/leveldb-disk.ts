@@ -9,7 +9,7 @@ import type { Disk, FixedFile, KeyRange, KeyValueStore } from './disk.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { causeCode, codeOf, diskError, isSystemRefusal, reasonOf } from './errors.ts';
 import { trackFiles } from './file-tracker.ts';
-import { findDamagedTable } from './leveldb-tables.ts';
+import { findDamagedTable, hasGap, readTables } from './leveldb-tables.ts';
 import { Reclaimer } from './reclaimer.ts';
 
 /** In Node, `Level` is `ClassicLevel`. Its type leaves out the methods that browsers lack, such as `compactRange`. */
@@ -41,6 +41,7 @@ export function createLevelDisk(): Disk {
   return {
     openStore,
     checkStore,
+    seemsWhole,
     trackFiles,
     makeDirectory,
     list,
@@ -53,11 +54,14 @@ export function createLevelDisk(): Disk {
   };
 }
 
-async function openStore(directory: string, options: { createIfMissing: boolean }): Promise<KeyValueStore> {
+async function openStore(
+  directory: string,
+  options: Parameters<Disk['openStore']>[1],
+): Promise<KeyValueStore> {
   const path = await claim(directory);
   try {
     if (options.createIfMissing) await undoCutCreation(path);
-    await checkStore(path);
+    if (options.check !== false) await checkStore(path);
     await readLogs(path);
     return new LevelStore(await openLevel(path, options.createIfMissing), path);
   } catch (error) {
@@ -80,18 +84,35 @@ async function undoCutCreation(directory: string): Promise<void> {
   await rm(path);
 }
 
-async function checkStore(directory: string): Promise<void> {
-  const damage = await findDamagedTable(directory);
+async function checkStore(directory: string, rest?: () => Promise<void>): Promise<void> {
+  const damage = await findDamagedTable(directory, rest);
   if (damage !== null) throw new EvenkeelError('corrupt', `the store ${directory} is damaged: ${damage}`);
 }
 
+async function seemsWhole(directory: string): Promise<boolean> {
+  try {
+    const hasItsSize = await Promise.all(
+      Array.from(
+        await readTables(directory),
+        async ([name, bytes]) => (await stat(join(directory, name))).size === bytes,
+      ),
+    );
+    return hasItsSize.every(Boolean) && !hasGap(await readLogs(directory));
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return false;
+    throw storeError(error, directory);
+  }
+}
+
 /**
- * Reads each of LevelDB's write-ahead logs once, and throws if one cannot be read. LevelDB itself would skip
+ * Returns LevelDB's write-ahead logs, the oldest first, and throws if one cannot be read. LevelDB itself would skip
  * such a log and then delete it.
  */
-async function readLogs(directory: string): Promise<void> {
-  for (const name of await list(directory))
-    if (/^\d+\.log$/.test(name)) await readWhole(join(directory, name));
+async function readLogs(directory: string): Promise<Uint8Array[]> {
+  const names = (await list(directory)).filter((name) => /^\d+\.log$/.test(name));
+  names.sort((a, b) => parseInt(a, 10) - parseInt(b, 10));
+  const logs = await Promise.all(names.map((name) => readWhole(join(directory, name))));
+  return logs.filter((log) => log !== null);
 }
 
 class LevelStore implements KeyValueStore {

@@ -7,7 +7,7 @@ import { codeOf, diskError } from './errors.ts';
 
 /**
  * LevelDB, as the binding opens it, does not check the checksums of its tables: a flipped bit makes it return
- * wrong data or abort the process. So this file checks every table in use, before the store is opened and while it is
+ * wrong data or abort the process. So this file checks every table in use, before the store is opened or while it is
  * open.
  * Formats: LevelDB's doc/table_format.md and doc/log_format.md, and its version edits.
  */
@@ -27,11 +27,15 @@ const CRC_MASK_DELTA = 0xa282ead8;
  * the store.
  * @throws EvenkeelError `disk_failed` if a file exists and cannot be read
  */
-export async function findDamagedTable(directory: string): Promise<string | null> {
+export async function findDamagedTable(
+  directory: string,
+  rest?: () => Promise<void>,
+): Promise<string | null> {
   for (const [name, bytes] of await readTables(directory)) {
     const damage = await findDamage(directory, name, bytes);
     // If the store is open, LevelDB may have replaced the table meanwhile.
     if (damage !== null && (await readTables(directory)).has(name)) return damage;
+    await rest?.();
   }
   return null;
 }
@@ -114,6 +118,41 @@ function* logRecords(log: Buffer, start: number): Generator<{ edit: Buffer; end:
 }
 
 /**
+ * Whether write-ahead logs have an intact record after a damaged one. LevelDB skips the damage without a word, so the store
+ * then lacks writes from its middle. Damage at the very end is what a crash leaves.
+ */
+export function hasGap(logs: readonly Uint8Array[]): boolean {
+  let isDamaged = false;
+  for (const log of logs) {
+    // LevelDB begins another log only when the last one is full.
+    isDamaged ||= log.byteLength === 0;
+    for (let at = 0; at < log.byteLength; at += LOG_BLOCK_BYTES) {
+      const block = Buffer.from(
+        log.buffer,
+        log.byteOffset + at,
+        Math.min(LOG_BLOCK_BYTES, log.byteLength - at),
+      );
+      const intactBytes = countIntactBytes(block);
+      if (isDamaged && intactBytes > 0) return true;
+      isDamaged ||= block.byteLength - intactBytes >= LOG_HEADER_BYTES;
+    }
+  }
+  return false;
+}
+
+/** Returns the size of the records with valid checksums at the beginning of a log's block. */
+function countIntactBytes(block: Buffer): number {
+  let at = 0;
+  while (at + LOG_HEADER_BYTES <= block.byteLength) {
+    const end = at + LOG_HEADER_BYTES + block.readUInt16LE(at + 4);
+    // The checksum covers the header's last byte, which is the record's type.
+    if (maskedCrc(block.subarray(at + LOG_HEADER_BYTES - 1, end)) !== block.readUInt32LE(at)) break;
+    at = end;
+  }
+  return at;
+}
+
+/**
  * Applies one version edit. It consists of tagged fields; only added (7) and removed (6) files matter here.
  */
 function applyEdit(edit: Cursor, tables: Map<number, number>): void {
@@ -172,9 +211,8 @@ function handleAt(cursor: Cursor): Handle {
 function checkedBlock(table: Buffer, { offset, bytes }: Handle): Buffer {
   const end = offset + bytes;
   if (end + TRAILER_BYTES > table.byteLength) throw new RangeError('a block ends past the end of the table');
-  const crc = crc32c(table.subarray(offset, end + 1));
-  const masked = (((crc >>> 15) | (crc << 17)) + CRC_MASK_DELTA) >>> 0;
-  if (masked !== table.readUInt32LE(end + 1)) throw new RangeError('the checksum of a block is wrong');
+  if (maskedCrc(table.subarray(offset, end + 1)) !== table.readUInt32LE(end + 1))
+    throw new RangeError('the checksum of a block is wrong');
   return table.subarray(offset, end);
 }
 
@@ -240,6 +278,12 @@ const CRC32C_TABLE = Int32Array.from({ length: 4 * 256 }, (_, entry) => {
     crc = crc & 1 ? (crc >>> 1) ^ CRC32C_POLYNOMIAL : crc >>> 1;
   return crc;
 });
+
+/** Returns a checksum in the form in which LevelDB stores it. */
+function maskedCrc(data: Uint8Array): number {
+  const crc = crc32c(data);
+  return (((crc >>> 15) | (crc << 17)) + CRC_MASK_DELTA) >>> 0;
+}
 
 /** CRC-32 with the Castagnoli polynomial, which `node:zlib` lacks. Takes four bytes a step, since every start waits for it. */
 function crc32c(data: Uint8Array): number {
