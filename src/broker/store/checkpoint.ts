@@ -13,7 +13,7 @@ const FORMAT_VERSION = 1;
 /** The file is written again once a start would have to read this much beyond it. */
 const UNCOVERED_BYTES = 16 * 2 ** 20;
 /** Each record costs a start about as much time as this many bytes of payload. */
-const BYTES_PER_RECORD = 2_048;
+const BYTES_PER_RECORD = 4_096;
 /** With very many logs, the file waits for this many times its own size, so that it stays a small part of all writes. */
 const UNCOVERED_PER_FILE_BYTE = 50;
 

@@ -7,7 +7,6 @@ import { Checkpoint } from './checkpoint.ts';
 import { RecordStore, type RecordStoreOptions } from './record-store.ts';
 import { IdentityFile } from './identity.ts';
 import { StoreMark } from './mark.ts';
-import type { LogSummary } from './stored-log.ts';
 
 /** A broker's data directory, opened and locked; its identity matches the broker. */
 export interface BrokerDirectory {
@@ -42,9 +41,17 @@ export async function openBrokerDirectory(
     const identity = await IdentityFile.open(disk, `${path}/broker.json`, options);
     const files = { store: `${path}/records`, open: [`${path}/mark`], present: [`${path}/broker.json`] };
     const checkpoint = new Checkpoint(disk, `${path}/checkpoint`);
-    const summaries = trustsCheckpoint ? await readIfTrusted(checkpoint, disk, files.store) : [];
+    let summaries = trustsCheckpoint ? await checkpoint.read() : [];
     const isChecked = summaries.length === 0;
-    const store = await disk.openStore(files.store, { createIfMissing: !identity.isOld, check: isChecked });
+    // LevelDB deletes a damaged write-ahead log, so a second start would not see the gap.
+    const onGap = async (): Promise<void> => {
+      summaries = [];
+      await checkpoint.discard();
+    };
+    const store = await disk.openStore(files.store, {
+      createIfMissing: !identity.isOld,
+      ...(!isChecked && { onGap }),
+    });
     const { records, mark } = await openRecords(disk, path, identity, measured(store), {
       summaries,
       onCounted: checkpoint.count,
@@ -73,19 +80,6 @@ export async function openBrokerDirectory(
     await unlock();
     throw error;
   }
-}
-
-/** Returns the summaries of the checkpoint, unless the store's files give a reason to check every record. */
-async function readIfTrusted(
-  checkpoint: Checkpoint,
-  disk: Disk,
-  store: string,
-): Promise<readonly LogSummary[]> {
-  const summaries = await checkpoint.read();
-  if (summaries.length === 0 || (await disk.seemsWhole?.(store)) !== false) return summaries;
-  // Opening the store deletes a damaged write-ahead log, so a second start would see no such reason.
-  await checkpoint.discard();
-  return [];
 }
 
 /**

@@ -5,11 +5,13 @@
 export interface Disk {
   /**
    * Opens an ordered key-value store (LevelDB). Keys and values are bytes; keys are ordered bytewise.
-   * It first runs `checkStore`, unless `check` is `false`.
+   *
+   * It first runs `checkStore`. With `onGap` it reads no older data instead: it checks only the sizes of the files, and
+   * awaits `onGap` if a write is missing among the recent ones.
    */
   openStore(
     directory: string,
-    options: { createIfMissing: boolean; check?: boolean },
+    options: { createIfMissing: boolean; onGap?: () => Promise<void> },
   ): Promise<KeyValueStore>;
   /**
    * Verifies the checksums of a store's files, whether the store is open or not. LevelDB itself does not
@@ -19,8 +21,6 @@ export interface Disk {
    * @throws EvenkeelError `corrupt`, with the name of a damaged file; `disk_failed` if a file cannot be read
    */
   checkStore(directory: string, rest?: () => Promise<void>): Promise<void>;
-  /** Whether a closed store has all its files at their sizes, and no gap in its recent writes. It reads no older data. */
-  seemsWhole?(directory: string): Promise<boolean>;
   /** Starts to track the files of a data directory whose store is open. A simulated disk cannot lose files unnoticed, and lacks this. */
   trackFiles?(files: TrackedFiles): Promise<FileTracker>;
   makeDirectory(directory: string): Promise<void>;

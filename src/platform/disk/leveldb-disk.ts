@@ -41,7 +41,6 @@ export function createLevelDisk(): Disk {
   return {
     openStore,
     checkStore,
-    seemsWhole,
     trackFiles,
     makeDirectory,
     list,
@@ -61,9 +60,15 @@ async function openStore(
   const path = await claim(directory);
   try {
     if (options.createIfMissing) await undoCutCreation(path);
-    if (options.check !== false) await checkStore(path);
-    await readLogs(path);
-    return new LevelStore(await openLevel(path, options.createIfMissing), path);
+    const { onGap } = options;
+    if (onGap === undefined || !(await tablesHaveTheirSizes(path))) await checkStore(path);
+    const logs = await readLogs(path);
+    // LevelDB replays the logs in a thread of its own, so looking for a gap meanwhile costs no time.
+    const [db] = await Promise.all([
+      openLevel(path, options.createIfMissing),
+      onGap && hasGap(logs).then((found) => (found ? onGap() : undefined)),
+    ]);
+    return new LevelStore(db, path);
   } catch (error) {
     openHere.delete(path);
     throw storeError(error, directory);
@@ -89,19 +94,10 @@ async function checkStore(directory: string, rest?: () => Promise<void>): Promis
   if (damage !== null) throw new EvenkeelError('corrupt', `the store ${directory} is damaged: ${damage}`);
 }
 
-async function seemsWhole(directory: string): Promise<boolean> {
-  try {
-    const hasItsSize = await Promise.all(
-      Array.from(
-        await readTables(directory),
-        async ([name, bytes]) => (await stat(join(directory, name))).size === bytes,
-      ),
-    );
-    return hasItsSize.every(Boolean) && !hasGap(await readLogs(directory));
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return false;
-    throw storeError(error, directory);
-  }
+async function tablesHaveTheirSizes(directory: string): Promise<boolean> {
+  const tables = [...(await readTables(directory))];
+  const sizes = await Promise.all(tables.map(([name]) => measureSize(join(directory, name))));
+  return tables.every(([, bytes], i) => bytes === sizes[i]);
 }
 
 /**

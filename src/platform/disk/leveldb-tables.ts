@@ -15,7 +15,7 @@ const FOOTER_BYTES = 48;
 const MAGIC = Buffer.from('57fb808b247547db', 'hex');
 /** The compression type and checksum after every block. */
 const TRAILER_BYTES = 5;
-/** The bytes of a table that are checked in one turn of the event loop. */
+/** The bytes of a file that are checked in one turn of the event loop. */
 const SLICE_BYTES = 512 * 1024;
 const LOG_BLOCK_BYTES = 32 * 1024;
 const LOG_HEADER_BYTES = 7;
@@ -121,12 +121,13 @@ function* logRecords(log: Buffer, start: number): Generator<{ edit: Buffer; end:
  * Whether write-ahead logs have an intact record after a damaged one. LevelDB skips the damage without a word, so the store
  * then lacks writes from its middle. Damage at the very end is what a crash leaves.
  */
-export function hasGap(logs: readonly Uint8Array[]): boolean {
+export async function hasGap(logs: readonly Uint8Array[]): Promise<boolean> {
   let isDamaged = false;
   for (const log of logs) {
     // LevelDB begins another log only when the last one is full.
     isDamaged ||= log.byteLength === 0;
     for (let at = 0; at < log.byteLength; at += LOG_BLOCK_BYTES) {
+      if (at % SLICE_BYTES === 0) await setImmediate();
       const block = Buffer.from(
         log.buffer,
         log.byteOffset + at,

@@ -81,7 +81,8 @@ async function scratch() {
 async function filled() {
   const path = await scratch();
   await during(path, async ({ log }) => {
-    for (const bytes of [10, 10, 100]) await log.append(records(COVERED / 3, bytes));
+    await log.append(records(3_000, 10));
+    await log.append([...records(3_000, 10), ...records(3_000, 100)]);
     await log.append(records(TAIL, 1));
   });
   return path;
