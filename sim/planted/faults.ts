@@ -996,6 +996,20 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'dead-bytes-stay',
+    fault: 'a broker refuses appends although it could free the space of trimmed records',
+    target: 'server',
+    seeds: 10,
+    only: 'brokerDisksFill',
+    edits: [
+      {
+        file: 'src/broker/store/record-store.ts',
+        find: 'return this.#store.reclaimNow?.() ?? null;',
+        replace: 'return null;',
+      },
+    ],
+  },
+  {
     name: 'full-broker-leads-on',
     fault: 'a broker whose disk is full keeps its leaderships',
     target: 'server',

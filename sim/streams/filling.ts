@@ -43,12 +43,12 @@ export async function playFilling(world: SimWorld, seed: number): Promise<number
   return producers.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** Makes the broker's records use up its disk. A write to a full disk fails, which stops the broker and so fails the run. */
+/** Makes the broker's records, also the deleted ones, use up its disk. A write to a full disk fails, which stops the broker and so fails the run. */
 function limitDisk(site: StreamSite, id: string, sizeBytes: number): void {
   const freeBytes = (): number => {
     const records = (site.brokers.get(id)?.copies() ?? []).reduce(
       (sum, { start, end }) => sum + end - start,
-      0,
+      site.machines.disk(id).deadRows,
     );
     return Math.max(0, sizeBytes - records * site.setting.recordBytes);
   };

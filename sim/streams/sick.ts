@@ -1,4 +1,5 @@
-// One broker of three is sick for a while. No shard may be unwritable for much longer than a copy may lag.
+// One broker of three is sick for a while. A full disk may stop a shard no longer than a dead broker does, and a slow link
+// for little longer than a copy may lag.
 import { playOut } from '../world/play.ts';
 import { SimRandom } from '../world/random.ts';
 import type { SimWorld } from '../world/world.ts';
@@ -12,8 +13,10 @@ const BROKERS = ['b1', 'b2', 'b3'];
 const SICK = 'b1';
 const SICK_MS = 60_000;
 const POLL_MS = 250;
-/** How long an append may wait, with all its attempts, ms. A copy may lag for 10 s of that. */
-const MOST_WAIT_MS = 13_000;
+/** How long an append may wait, with all its attempts, ms. A dead broker is declared down after 6.5 s. */
+const MOST_WAIT_MS = 7_500;
+/** The same behind a slow link, ms. It looks like a burst at first, so the copy may lag for its 10 s. */
+const MOST_WAIT_FOR_LINK_MS = 13_000;
 /** The broker has its copies in sync and its share of leaders again within this time, ms. */
 const RECOVERY_MS = 120_000;
 const FAST_BYTES_PER_MS = 100_000;
@@ -77,7 +80,7 @@ async function play(site: StreamSite, sickness: Sickness, producers: Producers[]
 
   await setSickness(site, sickness, true);
   if (sickness === 'dead') for (const each of producers) each.start();
-  await watch(site, producers);
+  await watch(site, producers, sickness === 'slowLink' ? MOST_WAIT_FOR_LINK_MS : MOST_WAIT_MS);
   await setSickness(site, sickness, false);
   await untilWell(site);
   for (const each of producers) each.stop();
@@ -96,13 +99,13 @@ async function setSickness(site: StreamSite, sickness: Sickness, isSick: boolean
 }
 
 /** Checks, for as long as the sickness lasts, that every shard takes appends and that no copy flaps. */
-async function watch(site: StreamSite, producers: readonly Producers[]): Promise<void> {
+async function watch(site: StreamSite, producers: readonly Producers[], mostWaitMs: number): Promise<void> {
   const { world, setting } = site;
   const hasLeft = new Set<string>();
   for (const endMs = world.nowMs + SICK_MS; world.nowMs < endMs; await world.pause(POLL_MS)) {
     for (const { shard, acknowledgedAtMs } of producers) {
       const waitsMs = Math.round(world.nowMs - acknowledgedAtMs - (setting.pauseMs ?? 0));
-      if (waitsMs > MOST_WAIT_MS)
+      if (waitsMs > mostWaitMs)
         throw new Error(`no progress: ${shard} has taken no append for ${waitsMs} ms`);
     }
     for (const { shard, inSync } of site.rows) {

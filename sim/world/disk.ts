@@ -86,6 +86,8 @@ export function isSimulated(message: string): boolean {
 export class SimDisk {
   readonly world: SimWorld;
   readonly faults: DiskFaults = { ...HEALTHY_DISK };
+  /** The deleted rows that still take space. A store frees them only when it must, which is the worst that LevelDB does. */
+  deadRows = 0;
   #durable: Image = { stores: new Map(), files: new Map(), directories: new Set() };
   #buffer: PendingChange[] = [];
   readonly #locks = new Map<string, SimProcess>();
@@ -450,6 +452,12 @@ class ProcessStore implements KeyValueStore {
       image.stores.get(this.#directory)?.apply(batch),
     );
     this.#view.apply(batch);
+    this.#disk.deadRows += batch.filter(({ type }) => type === 'delete').length;
+  }
+
+  reclaimNow(): Promise<void> | null {
+    if (this.#disk.deadRows === 0) return null;
+    return this.#disk.read(this.#process, () => void (this.#disk.deadRows = 0));
   }
 
   close(): Promise<void> {

@@ -1,4 +1,4 @@
-// Holds the figure of docs/reference/limits.md for the size of a volume, on a real LevelDB.
+// Holds the figures of docs/reference/limits.md for the size of a volume, on a real LevelDB.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { DirectoryStorage } from '../../../../src/broker/store/directory-storage.ts';
@@ -12,13 +12,14 @@ const MIB = 2 ** 20;
 const RECORD = { epoch: 1, payload: new Uint8Array(MIB / 16) };
 
 it.each([
-  [40, 80],
-  [1, 40],
+  [40, 80, 2.6 * 80 + 100],
+  [1, 40, 2.6 * 40 + 100],
+  [40, 400, 400 + 350],
 ])(
-  '%i shards keep %i MiB on a volume of 2.6 times that plus 100 MiB, and no append is refused',
-  async (shards, liveMib) => {
+  '%i shards keep %i MiB on a volume of %i MiB, and no append is refused',
+  async (shards, liveMib, volumeMib) => {
     const { path, remove } = await temporaryDirectory();
-    const [real, volumeBytes] = [createLevelDisk(), (2.6 * liveMib + 100) * MIB];
+    const [real, volumeBytes] = [createLevelDisk(), volumeMib * MIB];
     const storage = new DirectoryStorage({
       disk: { ...real, freeBytes: async (directory) => volumeBytes - (await real.usedBytes(directory)) },
       ...{ dataDir: path, id: 'b1', clusterId: 'c', random: createSystemRandom(), log: SILENT_LOGGER },
