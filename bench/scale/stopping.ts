@@ -1,9 +1,18 @@
 /**
- * The longest time in which a shard takes no append while brokers restart, or while the disk of one hangs.
- *   npm run bench -- stopping [restart] [evict] [hang]
+ * The longest time in which a shard takes no append while brokers restart, or while one is dead or sick.
+ *   npm run bench -- stopping [restart] [evict] [hang] [dead] [full] [slow-link]
  * TEST_MAIN names the `dist/src/main.js` of another build.
  */
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { BROKERS, StoppingRig } from '../../tests/support/processes/stopping-rig.ts';
+import { Site } from '../support/streams/site.ts';
+import { playSlowLink } from '../support/streams/slow-link.ts';
+
+/** This scene needs more traffic than the others, and so has a cluster of its own. */
+const SLOW_LINK = 'slow-link';
+/** A broker has measured its free space again after this time, ms. */
+const MEASURED_MS = 3_000;
 
 const SCENES: Readonly<Record<string, (rig: StoppingRig) => Promise<void>>> = {
   /** Each broker stays away until every shard takes appends without it. */
@@ -24,12 +33,27 @@ const SCENES: Readonly<Record<string, (rig: StoppingRig) => Promise<void>>> = {
     rig.hangDisk('b2');
     await rig.load.progress(10);
   },
+  async dead(rig) {
+    await rig.process('b2').kill('SIGKILL');
+    await rig.load.progress(10);
+  },
+  async full(rig) {
+    rig.fillDisk('b2');
+    await sleep(MEASURED_MS);
+    await rig.load.progress(10);
+  },
 };
+const NAMES = [...Object.keys(SCENES), SLOW_LINK];
 
 const named = process.argv.slice(2);
-for (const name of named.length > 0 ? named : Object.keys(SCENES)) {
+for (const name of named.length > 0 ? named : NAMES) {
+  if (name === SLOW_LINK) {
+    const build = join(process.env['TEST_MAIN'] ?? 'dist/src/main.js', '../../..');
+    console.log(name, await Site.with(build, playSlowLink));
+    continue;
+  }
   const scene = SCENES[name];
-  if (scene === undefined) throw new Error(`no scene ${name}: choose from ${Object.keys(SCENES).join(', ')}`);
+  if (scene === undefined) throw new Error(`no scene ${name}: choose from ${NAMES.join(', ')}`);
   const rig = await StoppingRig.start(12);
   const takeGapMs = (): number => {
     const ms = Math.round(rig.load.longestGapMs);

@@ -14,8 +14,9 @@ interface Broker {
 export class Site {
   readonly cluster: Cluster;
   readonly watcher: Watcher;
-  /** Further flags for the brokers that start from now on. */
+  /** Further flags and variables for the brokers that start from now on. */
   brokerFlags: readonly string[] = [];
+  brokerEnv: Record<string, string> = {};
   readonly #brokers = new Map<string, Broker>();
 
   private constructor(cluster: Cluster) {
@@ -60,6 +61,10 @@ export class Site {
     return this.isCalm && (await this.cluster.status()).placement.level && this.isCalm;
   }
 
+  portOf(id: string): number {
+    return Number(this.#brokers.get(id)?.address.split(':')[1]);
+  }
+
   copiesOn(id: string): number {
     return [...this.watcher.rows.values()].filter(({ replicas }) => replicas.includes(id)).length;
   }
@@ -74,7 +79,7 @@ export class Site {
       const address = this.#brokers.get(id)?.address ?? `127.0.0.1:${(await freePorts(1))[0]}`;
       const place = ['--data-dir', join(cluster.directory, id), '--listen', address];
       const names = ['--id', id, '--cluster-id', cluster.clusterId];
-      const process = cluster.run(['broker', 'run', ...names, ...place, ...this.brokerFlags]);
+      const process = cluster.run(['broker', 'run', ...names, ...place, ...this.brokerFlags], this.brokerEnv);
       this.#brokers.set(id, { address, line: new DataLine(address), process });
       await process.line(/^ready /);
     }

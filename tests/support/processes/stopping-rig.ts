@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ShardClient } from '../../chaos/client.ts';
 import { Ledger } from '../../chaos/ledger.ts';
@@ -7,8 +8,9 @@ import { Cluster, rpc, until, type ClusterOptions, type Process } from './cluste
 
 export const BROKERS = ['b1', 'b2', 'b3', 'b4'];
 const HANG_DISK = new URL('hang-disk.mjs', import.meta.url).href;
+const FILL_DISK = new URL('fill-disk.mjs', import.meta.url).href;
 
-/** Four reference brokers as processes, whose disks can hang, and a verified load on the stream `s` with three copies. */
+/** Four reference brokers as processes, whose disks can hang or fill, and a verified load on the stream `s` with three copies. */
 export class StoppingRig {
   readonly cluster: Cluster;
   /** Broken guarantees that the load has seen. */
@@ -67,7 +69,11 @@ export class StoppingRig {
   spawn(id: string): void {
     const { cluster } = this;
     const directory = join(cluster.directory, id);
-    const env = { NODE_OPTIONS: `--import ${HANG_DISK}`, TEST_FIFO: `${directory}.fifo` };
+    const env = {
+      NODE_OPTIONS: `--import ${HANG_DISK} --import ${FILL_DISK}`,
+      TEST_FULL: `${directory}.full`,
+      TEST_FIFO: `${directory}.fifo`,
+    };
     this.#brokers.set(
       id,
       cluster.run(
@@ -84,6 +90,10 @@ export class StoppingRig {
 
   hangDisk(id: string): void {
     this.process(id).child.kill('SIGUSR2');
+  }
+
+  fillDisk(id: string): void {
+    writeFileSync(join(this.cluster.directory, `${id}.full`), '');
   }
 
   async rows(): Promise<readonly Row[]> {
