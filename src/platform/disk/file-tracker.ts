@@ -106,7 +106,12 @@ class LevelFileTracker implements FileTracker {
   async #findLostLink(): Promise<string | null> {
     const { store, givenStore } = this.#files;
     try {
-      if ((await realpath(givenStore)) !== store) return `${givenStore} was replaced`;
+      // Paths would differ after a move that leaves a link behind, although the files are the same.
+      const [given, open] = await Promise.all([
+        stat(givenStore, { bigint: true }),
+        stat(store, { bigint: true }),
+      ]);
+      if (given.dev !== open.dev || given.ino !== open.ino) return `${givenStore} was replaced`;
       this.#linkSeenAtMs = performance.now();
     } catch (error) {
       if (performance.now() - this.#linkSeenAtMs >= MISSING_LINK_MS) throw error;

@@ -105,3 +105,9 @@ it('overlooks a symbolic link that is missing for a moment, but not one that lea
   symlinkSync(at('older'), at('link'));
   expect(await linked.findLoss()).toMatch(/link.store was replaced/);
 });
+
+it('overlooks a move that leaves a symbolic link behind', async () => {
+  renameSync(at('data'), at('moved'));
+  symlinkSync(at('moved'), at('data'));
+  expect(await tracker.findLoss()).toBeNull();
+});
