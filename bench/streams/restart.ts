@@ -1,7 +1,8 @@
 /**
  * How long a reference broker with many records takes to start, beside one with none.
- *   npm run bench -- restart [--mib 1024] [--record-bytes 500] [--shards 12] [--rounds 5] [--release DIR]
- * Producers append before each stop, and the broker is killed while they do.
+ *   npm run bench -- restart [--mib 1024] [--record-bytes 500] [--shards 12] [--rounds 3] [--release DIR]
+ * Producers append before each stop, and the broker is killed while they do. With more rounds, every fourth start
+ * after a kill checks all records, as in a crash loop.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -16,7 +17,7 @@ const { values } = parseArgs({
     mib: { type: 'string', default: '1024' },
     'record-bytes': { type: 'string', default: '500' },
     shards: { type: 'string', default: '12' },
-    rounds: { type: 'string', default: '5' },
+    rounds: { type: 'string', default: '3' },
     release: { type: 'string', default: '.' },
   },
 });
@@ -57,7 +58,7 @@ await Site.with(values.release, async (site) => {
     const times = { empty: [] as number[], full: [] as number[] };
     for (let round = 0; round < Number(values.rounds); round++) {
       // The amounts differ, so that the stops fall at different distances from a checkpoint.
-      await produce(5 + 3 * round);
+      await produce(5 + 5 * round);
       await Promise.all([site.stop('full', signal), producers.stop()]);
       times.empty.push(await timeStart(site, 'empty'));
       await site.stop('empty', signal);

@@ -8,6 +8,8 @@ import type { RecordStore } from './record-store.ts';
 const REST_PER_STEP = 4;
 /** The longest rest, so that one pause of the machine does not put the check off for long, ms. */
 const MAX_REST_MS = 5_000;
+/** The check begins after this time, so that the broker registers and opens its shards first, ms. */
+const FIRST_REST_MS = 1_000;
 const LOG_EVERY_MS = 60_000;
 
 interface BackgroundCheckOptions {
@@ -54,6 +56,7 @@ export class BackgroundCheck {
     const { records, checkFiles, clock, log } = this.#options;
     const beganMs = clock.now();
     this.#logProgress();
+    await this.#rest(FIRST_REST_MS);
     // The files come first, because LevelDB may abort the process if it reads a damaged one.
     await checkFiles(this.#rest).catch((error: unknown) => {
       if (!isSystemRefusal(error)) throw error;
@@ -68,9 +71,9 @@ export class BackgroundCheck {
     log.info({ tookMs: Math.round(clock.now() - beganMs) }, 'checked all records');
   }
 
-  readonly #rest = async (): Promise<void> => {
+  readonly #rest = async (leastMs = 0): Promise<void> => {
     const { clock } = this.#options;
-    const restMs = Math.min(MAX_REST_MS, REST_PER_STEP * (clock.now() - this.#stepBeganMs));
+    const restMs = leastMs + Math.min(MAX_REST_MS, REST_PER_STEP * (clock.now() - this.#stepBeganMs));
     if (!this.#stopped.signal.aborted)
       await new Promise<void>((resolve) => this.#timer.set((this.#wake = resolve), restMs));
     this.#stopped.signal.throwIfAborted();

@@ -1,6 +1,6 @@
 import type { Random } from '../../platform/random.ts';
 import type { Disk, KeyValueStore, TrackedFiles } from '../../platform/disk/disk.ts';
-import { isSystemRefusal } from '../../platform/disk/errors.ts';
+import { isDamage, isSystemRefusal } from '../../platform/disk/errors.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { sealOldStore } from '../../upgrade/3a7cf9e/broker-directory.ts';
 import { Checkpoint } from './checkpoint.ts';
@@ -15,6 +15,8 @@ export interface BrokerDirectory {
   readonly files: TrackedFiles;
   /** Whether all files and records were checked, rather than taken from a checkpoint. */
   readonly isChecked: boolean;
+  /** Verifies the store's files, and awaits `rest` after each. */
+  readonly checkFiles: (rest: () => Promise<void>) => Promise<void>;
   close(): Promise<void>;
 }
 
@@ -37,11 +39,11 @@ export async function openBrokerDirectory(
 ): Promise<BrokerDirectory> {
   await disk.makeDirectory(path);
   const unlock = await disk.lock(`${path}/lock`);
+  const checkpoint = new Checkpoint(disk, `${path}/checkpoint`);
   try {
     const identity = await IdentityFile.open(disk, `${path}/broker.json`, options);
     const files = { store: `${path}/records`, open: [`${path}/mark`], present: [`${path}/broker.json`] };
-    const checkpoint = new Checkpoint(disk, `${path}/checkpoint`);
-    let summaries = trustsCheckpoint ? await checkpoint.read() : [];
+    let summaries = trustsCheckpoint ? await checkpoint.beginStart() : [];
     const isChecked = summaries.length === 0;
     // LevelDB deletes a damaged write-ahead log, so a second start would not see the gap.
     const onGap = async (): Promise<void> => {
@@ -69,14 +71,18 @@ export async function openBrokerDirectory(
       records,
       files,
       isChecked,
+      checkFiles: (rest) => disk.checkStore(files.store, rest).then(() => checkpoint.endStart()),
       async close() {
-        await records.close();
+        // The checkpoint closes first, because a late read of the closed store fails although nothing is damaged.
         await checkpoint.close();
+        if (checkpoint.isInUse && !records.hasFailed) await store.flush?.();
+        await records.close();
         await mark.close();
         await unlock();
       },
     };
   } catch (error) {
+    if (isDamage(error)) await checkpoint.discard();
     await unlock();
     throw error;
   }
@@ -114,7 +120,7 @@ async function openRecords(
 }
 
 function withAdvice(path: string, error: unknown): unknown {
-  return error instanceof EvenkeelError && error.code === 'corrupt' ? damaged(path, error.message) : error;
+  return isDamage(error) ? damaged(path, error.message) : error;
 }
 
 /**

@@ -74,7 +74,7 @@ export class DirectoryStorage implements BrokerStorage {
   async open(fail: (error: Error) => void): Promise<readonly FoundLog[]> {
     const { disk, clock, log } = this.#options;
     this.#opened = await this.#openDirectory();
-    const { records, files, isChecked } = this.#opened;
+    const { records, files, isChecked, checkFiles } = this.#opened;
     try {
       await records.reclaimLeftovers();
       const tracker = await disk.trackFiles?.(files);
@@ -89,7 +89,6 @@ export class DirectoryStorage implements BrokerStorage {
     if (this.#options.deleteKept === true) this.#release(records.dropped.filter(({ kept }) => kept));
     records.onQueued = this.#space.noteWrite;
     await this.#space.measure();
-    const checkFiles = (rest: () => Promise<void>): Promise<void> => disk.checkStore(files.store, rest);
     if (!isChecked) this.#check = new BackgroundCheck({ records, checkFiles, clock, log });
     return records.found;
   }

@@ -4,7 +4,7 @@ import { EvenkeelError } from '../../errors.ts';
 
 /** The description of one shard's log in the store. */
 export interface ShardMeta {
-  /** The log's number in this store. Numbers are never reused. */
+  /** The log's number in this store. A later log may get the number of a deleted one. */
   readonly id: number;
   readonly shard: string;
   /** The revision at which the shard's resource was created: a resource created again starts with empty logs. */

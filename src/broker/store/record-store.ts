@@ -1,5 +1,6 @@
 import type { LogPosition } from '../../../placement/model/index.ts';
 import type { KeyRange, KeyValueStore, StoreOperation } from '../../platform/disk/disk.ts';
+import { isDamage } from '../../platform/disk/errors.ts';
 import { asError } from '../../platform/thrown.ts';
 import type { FoundLog, LogId, LogStorage, StoredPosition, StoredRecord } from '../../client/kit/index.ts';
 import {
@@ -130,6 +131,10 @@ export class RecordStore {
   /** How many writes the store has taken since it was made. */
   get writes(): number {
     return this.#seal.writes;
+  }
+
+  get hasFailed(): boolean {
+    return this.#failure !== null;
   }
 
   /** Fails the store, because another file in the data directory has failed. */
@@ -346,7 +351,8 @@ export class RecordStore {
         await this.#store.write([...all, this.#seal.next(all)]);
         this.onWritten(this.#seal.writes);
       } catch (error) {
-        const failure = this.#fail(error);
+        // LevelDB reports the damage that a compaction has read at the next write.
+        const failure = isDamage(error) ? await this.failRead(error) : this.#fail(error);
         for (const { reject } of batch) reject(failure);
         break;
       }

@@ -46,12 +46,18 @@ export class SizeIndex {
 
   /**
    * Returns the runs in short. Neighbours with records of about the same size are joined, as long as that shifts no
-   * record's position by more than the bytes of the smallest run.
+   * record's position by more than `RUN.bytes`.
+   *
+   * @param skipped - how many of the oldest records to leave out
    */
-  summarize(): StoredRun[] {
+  summarize(skipped: number): StoredRun[] {
     const joined: [number, number][] = [];
     let shiftBytes = 0;
-    for (const { records, bytes } of this.#runs) {
+    let passed = 0;
+    for (const run of this.#runs) {
+      const records = Math.min(run.records, (passed += run.records) - skipped);
+      if (records <= 0) continue;
+      const bytes = (run.bytes * records) / run.records;
       const last = joined.at(-1);
       if (last !== undefined)
         shiftBytes += Math.abs(bytes - (records * (last[1] + bytes)) / (last[0] + records));

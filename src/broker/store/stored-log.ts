@@ -3,6 +3,7 @@ import {
   epochsBelow,
   epochsFrom,
   epochsWith,
+  type EpochStarts,
   type LogStorage,
   type StoredRecord,
 } from '../../client/kit/index.ts';
@@ -23,11 +24,13 @@ export const DELETES_PER_WRITE = 4_000;
 /** How many records a check reads at a time. Most records are small, but each may have a mebibyte. */
 const CHECKED_PER_READ = 256;
 const CHECKED_BYTES_PER_READ = 2 * 1024 * 1024;
+const SUMMARIZED_EPOCHS = 4;
 
 /** What a checkpoint says about one log. It is a stored format. */
 export interface LogSummary extends Pick<ShardMeta, 'id' | 'shard' | 'resourceRevision'> {
   readonly start: number;
-  readonly lastEpoch: number;
+  /** The last few epochs of the log, which show how much of it a later truncation has left. */
+  readonly epochs: EpochStarts;
   /** The records from `start` on, and the bytes of their payloads. */
   readonly runs: readonly StoredRun[];
 }
@@ -56,8 +59,8 @@ export class StoredLog implements LogStorage {
   /** The log's first offset. It is raised before the records below it are deleted. */
   #start: number;
   #sizes = new SizeIndex();
-  /** Whether `#sizes` rests on a sample. No checkpoint keeps such a guess. */
-  #isSampled = false;
+  /** The sizes of the records below this offset rest on a sample. No checkpoint keeps such a guess. */
+  #sampledEnd = 0;
   /** The offsets of the records that the start has taken from a checkpoint, and that no check has read since. */
   #unchecked = { from: 0, until: 0 };
 
@@ -94,7 +97,7 @@ export class StoredLog implements LogStorage {
     const { shard, resourceRevision, end } = this.#meta;
     if (summary?.shard !== shard || summary.resourceRevision !== resourceRevision)
       return this.#readAndCount(this.#start, end);
-    // The summary begins later than the log if a crash has undone a trim.
+    // The summary begins later than the log if a crash has undone a trim, or the log was restored.
     const from = Math.max(this.#start, summary.start);
     await this.#readAndCount(this.#start, Math.min(from, end));
     this.#unchecked = { from, until: this.#takeSizes(summary, from) };
@@ -109,16 +112,17 @@ export class StoredLog implements LogStorage {
 
   summarize(): LogSummary | null {
     const { id, shard, resourceRevision, epochs, end } = this.#meta;
-    if (this.#isSampled || end <= this.#start) return null;
-    const lastEpoch = epochBefore(epochs, end);
-    return { id, shard, resourceRevision, start: this.#start, lastEpoch, runs: this.#sizes.summarize() };
+    const start = Math.max(this.#start, this.#sampledEnd);
+    if (end <= start) return null;
+    const runs = this.#sizes.summarize(start - this.#start);
+    return { id, shard, resourceRevision, start, epochs: epochs.slice(-SUMMARIZED_EPOCHS), runs };
   }
 
   /** Estimates the log's size from its last records, where reading all of them would take too long. */
   async sample(): Promise<void> {
     const records = this.#meta.end - this.#start;
     const count = Math.min(CHECKED_PER_READ, records);
-    this.#isSampled = true;
+    this.#sampledEnd = this.#meta.end;
     const last = await this.read(this.#meta.end - count, count);
     this.#sizes.add(records, (last.reduce((sum, { payload }) => sum + payload.length, 0) * records) / count);
   }
@@ -214,13 +218,12 @@ export class StoredLog implements LogStorage {
     this.#meta = await this.#store.setAside(this.#meta, keep, isUnclaimed);
     this.#start = 0;
     this.#sizes = new SizeIndex();
-    this.#isSampled = false;
+    this.#sampledEnd = 0;
   }
 
   /** Takes sizes from a summary, for the records that the log still has. Returns the offset after the last of them. */
-  #takeSizes({ start, lastEpoch, runs }: LogSummary, from: number): number {
-    // Records of a later epoch have replaced the summary's, if the log was truncated since.
-    const until = this.#meta.epochs.find(([epoch]) => epoch > lastEpoch)?.[1] ?? this.#meta.end;
+  #takeSizes({ start, epochs, runs }: LogSummary, from: number): number {
+    const until = Math.min(endOfCommonRecords(epochs, this.#meta.epochs), this.#meta.end);
     let [runEnd, at] = [start, from];
     for (const [records, bytes] of runs) {
       runEnd += records;
@@ -267,6 +270,13 @@ export class StoredLog implements LogStorage {
       throw new EvenkeelError('corrupt', `${shard}: ${what}: the broker's store is damaged`);
     });
   }
+}
+
+/** Two logs of a shard have the same records until the last epoch that both have ends in one of them. */
+function endOfCommonRecords(a: EpochStarts, b: EpochStarts): number {
+  const [common] = a.findLast(([epoch]) => b.some(([other]) => other === epoch)) ?? [];
+  if (common === undefined) return 0;
+  return Math.min(...[a, b].map((epochs) => epochs.find(([epoch]) => epoch > common)?.[1] ?? Infinity));
 }
 
 export async function deleteRecords(

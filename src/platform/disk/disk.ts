@@ -97,6 +97,8 @@ export interface KeyValueStore {
   reclaim?(range: KeyRange): void;
   /** Gives the space of all such ranges back at once. Returns `null` if there is none, and never rejects. */
   reclaimNow?(): Promise<void> | null;
+  /** Moves the recent writes out of the write-ahead log, so that the next opening need not replay them. It never rejects. */
+  flush?(): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -39,6 +39,10 @@ export function isSystemRefusal(error: unknown): boolean {
   return refusalOf(error) !== undefined;
 }
 
+export function isDamage(error: unknown): error is EvenkeelError {
+  return error instanceof EvenkeelError && error.code === 'corrupt';
+}
+
 function refusalOf(error: unknown): (typeof REFUSALS)[number] | undefined {
   return REFUSALS.find(({ errno, text }) => causeCode(error) === errno || text.test(reasonOf(error)));
 }

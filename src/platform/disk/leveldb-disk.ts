@@ -9,7 +9,7 @@ import type { Disk, FixedFile, KeyRange, KeyValueStore } from './disk.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { causeCode, codeOf, diskError, isSystemRefusal, reasonOf } from './errors.ts';
 import { trackFiles } from './file-tracker.ts';
-import { findDamagedTable, hasGap, readTables } from './leveldb-tables.ts';
+import { findDamagedTable, hasGap, readManifest } from './leveldb-tables.ts';
 import { Reclaimer } from './reclaimer.ts';
 
 /** In Node, `Level` is `ClassicLevel`. Its type leaves out the methods that browsers lack, such as `compactRange`. */
@@ -61,8 +61,9 @@ async function openStore(
   try {
     if (options.createIfMissing) await undoCutCreation(path);
     const { onGap } = options;
-    if (onGap === undefined || !(await tablesHaveTheirSizes(path))) await checkStore(path);
-    const logs = await readLogs(path);
+    const { tables, firstLog } = await readManifest(path);
+    if (onGap === undefined || !(await haveTheirSizes(path, [...tables]))) await checkStore(path);
+    const logs = await readLogs(path, firstLog);
     // LevelDB replays the logs in a thread of its own, so looking for a gap meanwhile costs no time.
     const [db] = await Promise.all([
       openLevel(path, options.createIfMissing),
@@ -94,21 +95,24 @@ async function checkStore(directory: string, rest?: () => Promise<void>): Promis
   if (damage !== null) throw new EvenkeelError('corrupt', `the store ${directory} is damaged: ${damage}`);
 }
 
-async function tablesHaveTheirSizes(directory: string): Promise<boolean> {
-  const tables = [...(await readTables(directory))];
+async function haveTheirSizes(
+  directory: string,
+  tables: readonly [name: string, bytes: number][],
+): Promise<boolean> {
   const sizes = await Promise.all(tables.map(([name]) => measureSize(join(directory, name))));
   return tables.every(([, bytes], i) => bytes === sizes[i]);
 }
 
 /**
  * Returns LevelDB's write-ahead logs, the oldest first, and throws if one cannot be read. LevelDB itself would skip
- * such a log and then delete it.
+ * such a log and then delete it. If the first log is gone, it counts as empty.
  */
-async function readLogs(directory: string): Promise<Uint8Array[]> {
+async function readLogs(directory: string, firstLog: number): Promise<Uint8Array[]> {
   const names = (await list(directory)).filter((name) => /^\d+\.log$/.test(name));
   names.sort((a, b) => parseInt(a, 10) - parseInt(b, 10));
   const logs = await Promise.all(names.map((name) => readWhole(join(directory, name))));
-  return logs.filter((log) => log !== null);
+  if (firstLog > 0 && !names.some((name) => parseInt(name, 10) === firstLog)) logs.unshift(null);
+  return logs.map((log) => log ?? new Uint8Array());
 }
 
 class LevelStore implements KeyValueStore {
@@ -177,6 +181,11 @@ class LevelStore implements KeyValueStore {
 
   reclaimNow(): Promise<void> | null {
     return this.#reclaimer.hurry();
+  }
+
+  flush(): Promise<void> {
+    // Each compaction begins with the recent writes, and this range has no key.
+    return this.#db.compactRange(Uint8Array.of(0), Uint8Array.of(0)).catch(() => {});
   }
 
   async close(): Promise<void> {

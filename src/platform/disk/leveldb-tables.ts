@@ -52,17 +52,26 @@ async function findDamage(directory: string, name: string, bytes: number): Promi
  * itself.
  */
 export async function readTables(directory: string): Promise<ReadonlyMap<string, number>> {
+  return (await readManifest(directory)).tables;
+}
+
+/** Like `readTables`, and also returns the number of the oldest write-ahead log that the store needs, or 0. */
+export async function readManifest(
+  directory: string,
+): Promise<{ readonly tables: ReadonlyMap<string, number>; readonly firstLog: number }> {
+  let firstLog = 0;
   const current = await readOrNull(join(directory, 'CURRENT'));
   const name = current?.toString('latin1').trim() ?? '';
   const manifest = /^MANIFEST-\d{1,20}$/.test(name) ? await readOrNull(join(directory, name)) : null;
   const tables = new Map<number, number>();
   try {
-    for (const { edit } of logRecords(manifest ?? Buffer.alloc(0), 0)) applyEdit(new Cursor(edit), tables);
+    for (const { edit } of logRecords(manifest ?? Buffer.alloc(0), 0))
+      firstLog = applyEdit(new Cursor(edit), tables) ?? firstLog;
   } catch (error) {
-    if (error instanceof RangeError) return new Map();
+    if (error instanceof RangeError) return { tables: new Map(), firstLog: 0 };
     throw error;
   }
-  return new Map(Array.from(tables, ([number, bytes]) => [tableName(number), bytes]));
+  return { tables: new Map(Array.from(tables, ([number, bytes]) => [tableName(number), bytes])), firstLog };
 }
 
 /** Follows the tables of an open store. Its manifest grows for as long as the store is open, so each edit is read only once. */
@@ -154,13 +163,17 @@ function countIntactBytes(block: Buffer): number {
 }
 
 /**
- * Applies one version edit. It consists of tagged fields; only added (7) and removed (6) files matter here.
+ * Applies one version edit. It consists of tagged fields; only added (7) and removed (6) files matter here,
+ * and the number of the write-ahead log (2), which it returns.
  */
-function applyEdit(edit: Cursor, tables: Map<number, number>): void {
+function applyEdit(edit: Cursor, tables: Map<number, number>): number | undefined {
+  let log: number | undefined;
   while (!edit.atEnd) {
     const tag = edit.varint();
     if (tag === 1) {
       edit.skip(edit.varint());
+    } else if (tag === 2) {
+      log = edit.varint();
     } else if (tag === 5) {
       edit.varint();
       edit.skip(edit.varint());
@@ -176,6 +189,7 @@ function applyEdit(edit: Cursor, tables: Map<number, number>): void {
       edit.varint();
     }
   }
+  return log;
 }
 
 /** Whether all blocks of a table have valid checksums. It yields to the event loop between slices. */

@@ -1,8 +1,8 @@
 // A broker's start from its checkpoint, on a real LevelDB.
-import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { inspectBrokerDirectory } from '../../../../src/broker/index.ts';
+import { inspectBrokerDirectory, withRecords } from '../../../../src/broker/index.ts';
 import { DirectoryStorage } from '../../../../src/broker/store/directory-storage.ts';
 import { encodeJson, recordKey } from '../../../../src/broker/store/record-codec.ts';
 import { EvenkeelError } from '../../../../src/errors.ts';
@@ -19,7 +19,7 @@ const real = createLevelDisk();
 const records = (count: number, bytes: number, epoch = 1) =>
   Array.from({ length: count }, () => ({ epoch, payload: Buffer.alloc(bytes, 'x') }));
 
-/** Opens a directory. Its background check takes steps only during `check`. */
+/** Opens a directory. Its background check takes steps only during `check`, and it closes without a flush, as in a crash. */
 async function start(dataDir: string, faults = {}) {
   const clock = new VirtualClock();
   const seen = { recordsRead: 0, lines: [] as string[], failures: [] as Error[] };
@@ -29,10 +29,6 @@ async function start(dataDir: string, faults = {}) {
     log: { info: note, warn: note },
     disk: {
       ...real,
-      async checkStore(directory, rest) {
-        await rest?.();
-        await real.checkStore(directory, rest);
-      },
       async openStore(...args) {
         const store = await real.openStore(...args);
         return {
@@ -49,7 +45,7 @@ async function start(dataDir: string, faults = {}) {
   });
   const [found] = await storage.open((error) => void seen.failures.push(error));
   const isOver = async () => {
-    await clock.advance(0);
+    await clock.advance(5_000);
     return seen.failures.length > 0 || seen.lines.includes('checked all records');
   };
   return {
@@ -69,6 +65,16 @@ async function during(
   } finally {
     await broker.storage.close();
   }
+}
+
+/** Like `during`, but the checkpoint stays as it was before the stop. */
+async function untilCrash(path: string, use: Parameters<typeof during>[1]) {
+  let left = Buffer.alloc(0);
+  await during(path, async (broker) => {
+    await use(broker);
+    left = readFileSync(join(path, 'checkpoint'));
+  });
+  writeFileSync(join(path, 'checkpoint'), left);
 }
 
 async function scratch() {
@@ -125,7 +131,7 @@ describe('a broker with a checkpoint', () => {
 
   it('reads what has replaced a truncated end, and counts no trimmed record', async () => {
     const path = await filled();
-    await during(path, async ({ log }) => {
+    await untilCrash(path, async ({ log }) => {
       await log.trim!(7_000);
       await log.truncate(8_000);
       await log.append(records(2_000, 1, 2));
@@ -134,6 +140,42 @@ describe('a broker with a checkpoint', () => {
       expect(seen.recordsRead).toBe(2_000);
       expect(Math.abs(log.sizeBytes! - (102_000 + 36 * 3_000))).toBeLessThan(4_096);
     });
+  });
+
+  it('takes no size of records that those of an earlier epoch have replaced', async () => {
+    const path = await filled();
+    await during(path, ({ log }) => log.append(records(5_000, 1_000, 3)));
+    await untilCrash(path, async ({ log }) => {
+      await log.truncate(COVERED + TAIL);
+      await log.append(records(2_000, 1, 2));
+    });
+    await during(path, ({ seen, storage }) =>
+      expect([seen.recordsRead, storage.offsetOfLast('s/0', 400_000)]).toEqual([2_000, 0]),
+    );
+  });
+
+  it('reads a copy that it has taken back once, but not the records that came later', async () => {
+    const path = await filled();
+    await during(path, async ({ log, storage }) => {
+      await log.drop(false);
+      await (await storage.restore({ shard: 's/0', resourceRevision: 1 }))!.log.append(records(5_000, 1));
+    });
+    for (const count of [COVERED + TAIL, 0])
+      await during(path, ({ seen }) => expect(seen.recordsRead).toBe(count));
+  });
+
+  it('keeps the checkpoint if a read comes after the stop', async () => {
+    const path = await filled();
+    const { log, storage } = await start(path);
+    await storage.close();
+    await expect(log.read(0, 1)).rejects.toThrow('not open');
+    await during(path, ({ seen }) => expect(seen.recordsRead).toBe(0));
+  });
+
+  it('reads every record if the first write-ahead log is gone, and a later one is there', async () => {
+    const path = await filled();
+    renameSync(fileIn(path, '.log'), join(path, 'records', '000009.log'));
+    await during(path, ({ seen }) => expect(seen.recordsRead).toBe(COVERED + TAIL));
   });
 
   it('counts the records of a trim that the checkpoint has, and the store has not', async () => {
@@ -170,6 +212,26 @@ describe('a broker with a checkpoint', () => {
     change(join(path, 'checkpoint'));
     for (const count of [COVERED + TAIL, 0])
       await during(path, ({ seen }) => expect(seen.recordsRead).toBe(count));
+  });
+
+  it.each([
+    ['before', [false, false, false, true, false]],
+    ['after', [false, false, false, false, false]],
+  ])('that keeps dying %s its check reads everything at these starts: %j', async (when, expected) => {
+    const [path, readsAll] = [await filled(), [] as boolean[]];
+    while (readsAll.length < expected.length)
+      await (expected[readsAll.length] ? during : untilCrash)(path, async ({ seen, check }) => {
+        readsAll.push(seen.recordsRead > TAIL);
+        if (when === 'after') await check();
+      });
+    expect(readsAll).toEqual(expected);
+  });
+
+  it('leaves no write to replay after a clean stop', async () => {
+    const path = await scratch();
+    await during(path, ({ log }) => log.append(records(COVERED, 1)), { ...real });
+    expect(readFileSync(fileIn(path, '.log'))).toHaveLength(0);
+    await during(path, ({ seen }) => expect(seen.recordsRead).toBe(0));
   });
 
   it('starts as quickly after a crash that has torn a write', async () => {
@@ -241,6 +303,14 @@ describe('damage that a checkpoint covers', () => {
   it.each(damages)('is found by doctor: %s', async (_, damage) => {
     const inspection = await inspectBrokerDirectory(real, await damaged(damage), createSystemRandom());
     await expect(inspection?.check()).rejects.toMatchObject(corrupt);
+  });
+
+  it('refuses the start once a tool has found it', async () => {
+    const path = await damaged(deleteRecord);
+    await expect(
+      withRecords({ disk: real, path, random: createSystemRandom() }, async () => {}),
+    ).rejects.toMatchObject(corrupt);
+    await expect(start(path)).rejects.toMatchObject(corrupt);
   });
 
   it('refuses the start if a table is cut short', async () => {
