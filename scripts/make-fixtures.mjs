@@ -158,6 +158,7 @@ async function saveNewestFormats(tree) {
     const fresh = await emptyCluster(tree);
     await checkpointed(fresh);
     await save('checkpointed', fresh);
+    write('kafka-shared-rate', await kafkaRun(tree, HIGH_FOREIGN_RATE, true));
   }
 
   write('kafka-lowered-rate', await kafkaRun(tree, HIGH_FOREIGN_RATE));

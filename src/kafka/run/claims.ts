@@ -6,10 +6,10 @@ import { entriesOf, idOf, isList, RATES, valueOf, type Claim, type Setting } fro
 import type { Workspace } from './workspace.ts';
 
 /**
- * The newest format of the record. Format 2 adds `before`. A release that knows only format 1 would delete
- * the rate that it should restore, so it must refuse the file.
+ * The newest format of the record. Format 2 adds `before`, and format 3 `shared`. A release that lacks one of them
+ * would delete a rate that it should restore, so it must refuse the file.
  */
-const FORMAT = 2;
+const FORMAT = 3;
 const CLAIM = z.object({
   type: z.enum(['brokers', 'topics']),
   name: z.string(),
@@ -17,6 +17,7 @@ const CLAIM = z.object({
   values: z.array(z.string()),
   before: z.string().optional(),
 });
+const RECORD = z.object({ claims: z.array(CLAIM), shared: z.array(z.string()).default([]) });
 
 /**
  * The record of the throttle settings that runs of this plan have made. It is kept in a file, so that a later
@@ -25,6 +26,8 @@ const CLAIM = z.object({
 export class Claims {
   readonly #workspace: Workspace;
   readonly #claims = new Map<string, Omit<Claim, 'values'> & { readonly values: Set<string> }>();
+  /** The rates that this plan has first met under another reassignment. */
+  readonly #shared = new Set<string>();
 
   /**
    * Loads the record from the plan's directory.
@@ -38,7 +41,9 @@ export class Claims {
     const document = paste.documents('claims')[0]?.value ?? {};
     const { format } = paste.checked(z.object({ format: z.int().min(1) }), document, 'throttle JSON');
     if (format > FORMAT) throw newerFormat(stored.source, format, FORMAT);
-    this.#merge(paste.checked(z.object({ claims: z.array(CLAIM) }), document, 'throttle JSON').claims);
+    const { claims, shared } = paste.checked(RECORD, document, 'throttle JSON');
+    this.#shared = new Set(shared);
+    this.#merge(claims);
   }
 
   get all(): Claim[] {
@@ -66,6 +71,22 @@ export class Claims {
     return value === '' || entriesOf(setting, cluster).some((entry) => own.has(entry));
   }
 
+  /** Whether the setting would have another value without this plan. */
+  needsUndoing(claim: Claim, cluster: Cluster): boolean {
+    return this.isInForce(claim, cluster) && valueOf(claim, cluster) !== claim.before;
+  }
+
+  isShared(value: string | null | undefined): boolean {
+    return typeof value === 'string' && this.#shared.has(value);
+  }
+
+  /** Records a rate under which another reassignment copies, unless it is known as a standing limit. */
+  async noteShared(value: string): Promise<void> {
+    if (this.#shared.has(value) || [...this.#claims.values()].some(({ before }) => before === value)) return;
+    this.#shared.add(value);
+    if (!this.isEmpty) await this.#save();
+  }
+
   foreignEntries(list: Setting, cluster: Cluster): string[] {
     const own = this.#claims.get(idOf(list))?.values;
     return entriesOf(list, cluster).filter((entry) => own?.has(entry) !== true);
@@ -79,20 +100,29 @@ export class Claims {
     const value = valueOf(rate, cluster);
     if (!this.isInForce(rate, cluster)) return value;
     const { before } = this.#claims.get(idOf(rate))!;
-    // A run only lowers the rates of others. So if our rate is above `before`, the other party has finished
-    // and restored our earlier rate.
-    return value !== null && Number(value) > Number(before) ? undefined : before;
+    // A run never raises a standing limit. So if our rate is above one, that was the rate of another run, which
+    // has finished and restored our earlier rate.
+    return !this.isShared(before) && Number(value) > Number(before) ? undefined : before;
+  }
+
+  /** Like `foreignRate`, but the rate of a later reassignment does not hide what the broker had before both. */
+  rateToRestore(rate: Setting, cluster: Cluster): string | null | undefined {
+    const [found, claim] = [this.foreignRate(rate, cluster), this.#claims.get(idOf(rate))];
+    return claim !== undefined && this.isShared(found) && !this.isShared(claim.before) ? claim.before : found;
   }
 
   /**
-   * Whether another plan's run may have lowered our rate, and so may restore it later. Such a run leaves both
+   * Whether another plan's run may have replaced our rate, and so may restore it later. Such a run leaves both
    * rates of the broker at or below its own.
    */
   mayReturn(rate: Claim, cluster: Cluster): boolean {
     if (isList(rate) || this.isInForce(rate, cluster)) return false;
     const bytesOf = (key: string): number => Number(valueOf({ ...rate, key }, cluster) ?? NaN);
     const bytes = bytesOf(rate.key);
-    return rate.values.some((own) => Number(own) > bytes) && RATES.every((key) => bytesOf(key) <= bytes);
+    const isLowered = rate.values.some((own) => Number(own) > bytes);
+    // Only the run that came to the broker first knows what it had before, so only that one waits for the other.
+    const isRaised = rate.values.length > 0 && !this.isShared(rate.before) && bytes !== Number(rate.before);
+    return (isLowered || isRaised) && RATES.every((key) => bytesOf(key) <= bytes);
   }
 
   /**
@@ -113,7 +143,7 @@ export class Claims {
     for (const claim of claims) {
       const { type, name, key, before } = claim;
       const values = this.#claims.get(idOf(claim))?.values ?? new Set();
-      const added = claim.values.filter((value) => value !== before);
+      const added = claim.values.filter((value) => value !== before || this.isShared(value));
       // A claim that only repeats somebody else's rate adds nothing, and must not overwrite the recorded
       // `before`.
       if (added.length === 0 && values.size > 0) continue;
@@ -124,9 +154,10 @@ export class Claims {
 
   #save(): Promise<void> {
     const claims = this.all;
-    const format = claims.some(({ before }) => before !== undefined) ? FORMAT : 1;
+    const shared = this.#shared.size === 0 ? undefined : [...this.#shared];
+    const format = shared ? FORMAT : claims.some(({ before }) => before !== undefined) ? 2 : 1;
     return this.#workspace.writeClaims(
-      claims.length === 0 ? null : `${JSON.stringify({ format, claims })}\n`,
+      claims.length === 0 ? null : `${JSON.stringify({ format, claims, shared })}\n`,
     );
   }
 }

@@ -4,6 +4,7 @@ import { ascending, groupBy, nameOf, type Note } from '../model.ts';
 import { topicsOf, type Move, type Step, type Steps } from '../steps.ts';
 import { brokersText, listed, noteOn } from '../words.ts';
 import { Admin } from './admin.ts';
+import { BrokerRates } from './broker-rates.ts';
 import { cancelPlan, type CancelResult } from './cancel.ts';
 import { Claims } from './claims.ts';
 import { isDown, partitionIn, type Cluster } from './cluster.ts';
@@ -37,8 +38,8 @@ const RATE_LEFT =
   "a broker that is down keeps the run's rate. That matters only if it comes back, and --cancel then undoes the rate on";
 const STILL_NEEDED =
   'another reassignment needs the throttle of this plan, so it stays. Once that has ended, run this plan with --cancel to remove it from';
-const RATE_LOWERED =
-  "somebody has lowered the run's rate. The run of another plan would put it back at its end or its --cancel, so run this plan with --cancel after that, to remove it from";
+const RATE_REPLACED =
+  "somebody has lowered or raised the run's rate. The run of another plan would put it back at its end or its --cancel, so run this plan with --cancel after that, to remove it from";
 const STILL_IN_FLIGHT =
   'Kafka goes on with the batch in flight, and keeps its throttle. Run the same command again to rejoin it, or add --cancel to stop it';
 
@@ -62,7 +63,7 @@ export interface RunEnvironment {
 export class Run {
   readonly #environment: RunEnvironment;
   readonly #claims: Claims;
-  readonly #terms: Omit<Terms, 'set'>;
+  readonly #terms: Terms;
   readonly #context: Context;
   #isRightCluster = false;
 
@@ -80,7 +81,7 @@ export class Run {
     const rate = new RunRate(workspace, this.#claims, options.throttleBytes, plan.throttleBytes);
     this.#terms = {
       claims: this.#claims,
-      bytes: rate.bytes,
+      rates: new BrokerRates(rate, this.#claims),
       throttlesRepairs: options.throttleRepairs === true,
     };
     if (!tools.has('kafka-configs')) checkWithoutConfigs(this.#terms);
@@ -241,11 +242,11 @@ export class Run {
         return isNeeded ? STILL_NEEDED : THROTTLE_LEFT;
       }
       if (isDown(cluster, Number(claim.name))) return RATE_LEFT;
-      if (this.#claims.mayReturn(claim, cluster)) return RATE_LOWERED;
+      if (this.#claims.mayReturn(claim, cluster)) return RATE_REPLACED;
       return inUse.has(claim.name) ? STILL_NEEDED : THROTTLE_LEFT;
     };
     const byCause = groupBy(this.#claims.all, why);
-    return [THROTTLE_LEFT, STILL_NEEDED, RATE_LOWERED, RATE_LEFT].flatMap((text) => {
+    return [THROTTLE_LEFT, STILL_NEEDED, RATE_REPLACED, RATE_LEFT].flatMap((text) => {
       const names = (byCause.get(text) ?? []).map(({ type, name }) => `${type.slice(0, -1)} ${name}`);
       return noteOn('throttle_left', text, [...new Set(names)]);
     });
@@ -293,7 +294,7 @@ export class Run {
   }
 }
 
-function checkWithoutConfigs({ claims, throttlesRepairs }: Omit<Terms, 'set'>): void {
+function checkWithoutConfigs({ claims, throttlesRepairs }: Terms): void {
   if (!throttlesRepairs && claims.all.every(({ before }) => before === undefined)) return;
   const need = throttlesRepairs ? 'for --throttle-repairs' : 'to put back the rates that it has lowered';
   throw new EvenkeelError('not_found', `kafka-configs is not among the tools, and the run needs it ${need}`);

@@ -6,7 +6,8 @@ import type { Cluster } from './cluster.ts';
 import type { Context, RatesInForce } from './context.ts';
 import { warningsOfCancel } from './standing.ts';
 import { brokersOf, foreignRateNotes, rateText } from './rate-text.ts';
-import type { Change, Rate, ThrottlePlan } from './throttle-plan.ts';
+import type { Rate } from './broker-rates.ts';
+import type { Change, ThrottlePlan } from './throttle-plan.ts';
 
 /** The run stops after making the same call this often in a row without effect. */
 const MOST_CALLS_WITHOUT_EFFECT = 5;
@@ -71,6 +72,7 @@ export class Submitter {
     const moves = [...moving, ...pending];
     if (moves.length > 0) await rate.save();
     if (!this.#isAnnounced) await throttles.adopt(moving, cluster);
+    await throttles.observe(moves, cluster);
     const plan = throttles.compare(moves, cluster);
     if (moves.length > 0) this.#announce(pending, moving, plan);
     const { changes, leftovers, byExecute } = plan;
@@ -114,7 +116,7 @@ export class Submitter {
     const how = { isAdditional: cluster.moving.size > 0, throttleBytes: throttle?.bytes ?? null };
     // Existing rates that already fit are recorded too. Otherwise a later run would think that the batch was
     // started by hand.
-    const settings = throttle?.settings ?? plan.limits.filter(({ before }) => before !== undefined);
+    const settings = throttle?.settings ?? plan.rates.filter(({ before }) => before !== undefined);
     const execute = (): Promise<boolean> =>
       throttles.make(settings, () => admin.execute(throttle === null ? pending : moves, how));
     const isTaken = await this.#call(

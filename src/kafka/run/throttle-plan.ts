@@ -3,6 +3,7 @@
 // the lists.
 import { nameOf } from '../model.ts';
 import { topicsOf, type Move } from '../steps.ts';
+import type { BrokerRates, Rate } from './broker-rates.ts';
 import type { Claims } from './claims.ts';
 import { isDown, originIn, type Cluster } from './cluster.ts';
 import {
@@ -16,23 +17,16 @@ import {
   rateOn,
   ratesFor,
   receiversOf,
-  valueOf,
   type Claim,
-  type Setting,
 } from './settings.ts';
 import { brokersInUse, partitionOf } from './sharing.ts';
 import { isRepair } from './standing.ts';
 
 /** The throttle that the operator has asked for, and the settings that the run has made for it. */
 export interface Terms {
-  readonly bytes: number;
   readonly throttlesRepairs: boolean;
   readonly claims: Claims;
-  /**
-   * The rates that this process has set, keyed by `idOf`. If Kafka hides a rate's value, only this tells it
-   * from that of an earlier run.
-   */
-  readonly set: ReadonlyMap<string, string>;
+  readonly rates: BrokerRates;
 }
 
 /**
@@ -43,23 +37,10 @@ export interface Change extends Claim {
   readonly value: string | null;
 }
 
-/** The rate that is to be in force on a broker: the run's, unless somebody has set a lower one. */
-export interface Rate extends Claim {
-  readonly bytes: number;
-  /** The rate that somebody else has set on the broker or as a default, or `Infinity` if none is known. */
-  readonly theirs: number;
-  /**
-   * Where the rate comes from.
-   *
-   * - `hidden`: somebody else's rate, whose value Kafka does not show. It could not be restored, so it stays.
-   * - `shared`: a lower rate from an earlier run of this plan. It stays while another reassignment copies
-   *   under it.
-   */
-  readonly source: 'run' | 'broker' | 'default' | 'hidden' | 'shared';
-}
-
 export interface ThrottlePlan {
-  /** The rates of the brokers that may send or receive a throttled copy. */
+  /** The rates of the live brokers of the throttled moves. */
+  readonly rates: readonly Rate[];
+  /** Those of the rates under which a broker may send or receive a copy. */
   readonly limits: readonly Rate[];
   /** The moves that lack a replica, and so get no throttle. */
   readonly repairs: readonly Move[];
@@ -89,8 +70,7 @@ export function planThrottles(moves: readonly Move[], cluster: Cluster, terms: T
   const inUse = brokersInUse(cluster, moves);
   const rates = involved
     .filter(({ name }) => !isDown(cluster, Number(name)))
-    .map((rate) => chooseRate(rate, cluster, terms))
-    .map((rate) => (inUse.has(rate.name) ? unraised(rate, cluster) : rate));
+    .map((rate) => terms.rates.choose(rate, cluster, inUse));
   const names = new Set(throttled.map(nameOf));
   // Kafka's tool throttles every reassignment in flight with one rate, and times out on a broker that is
   // down. So it fits only if neither matters.
@@ -113,10 +93,11 @@ export function planThrottles(moves: readonly Move[], cluster: Cluster, terms: T
   const changes = [
     ...ofLists.filter(({ name }) => topics.has(name)),
     ...rates
-      .filter((rate) => lacks(rate, cluster, terms))
+      .filter((rate) => terms.rates.lacks(rate, cluster))
       .map((rate) => ({ ...rate, value: String(rate.bytes) })),
   ];
   return {
+    rates,
     limits: limitsAmong(rates, throttled, cluster),
     repairs: [...repairs],
     slowRepairs: [...repairs].filter((move) => isListedByOthers(move, cluster, claims)),
@@ -126,30 +107,6 @@ export function planThrottles(moves: readonly Move[], cluster: Cluster, terms: T
     leftovers: ofLists.filter(({ name }) => !topics.has(name)),
     byExecute: useExecute ? executeFor(moves, cluster, terms) : null,
   };
-}
-
-/**
- * Chooses a broker's rate: the run's, or a lower one that others have set. Brokers up to Kafka 3.8 ignore a
- * default rate (KAFKA-10190), so even a default is set on each broker.
- */
-function chooseRate(rate: Setting, cluster: Cluster, terms: Terms): Rate {
-  const foreign = terms.claims.foreignRate(rate, cluster);
-  const theirs = Number(foreign ?? cluster.defaults.get(rate.key) ?? Infinity);
-  const isLower = theirs < terms.bytes;
-  const bytes = isLower ? theirs : terms.bytes;
-  const source =
-    foreign === null ? 'hidden' : !isLower ? 'run' : foreign === undefined ? 'default' : 'broker';
-  return { ...rate, bytes, theirs, source, values: [String(bytes)], before: foreign ?? undefined };
-}
-
-function unraised(rate: Rate, cluster: Cluster): Rate {
-  const bytes = Number(valueOf(rate, cluster) ?? Infinity);
-  return bytes < rate.bytes ? { ...rate, bytes, values: [String(bytes)], source: 'shared' } : rate;
-}
-
-function lacks(rate: Rate, cluster: Cluster, { set }: Terms): boolean {
-  const value = cluster.brokers === null ? null : valueOf(rate, cluster);
-  return rate.source !== 'hidden' && Number(value === null ? set.get(idOf(rate)) : value) !== rate.bytes;
 }
 
 function limitsAmong(rates: readonly Rate[], moves: readonly Move[], cluster: Cluster): Rate[] {
@@ -193,7 +150,8 @@ function isListedByOthers({ topic: name, partition }: Move, cluster: Cluster, cl
 }
 
 function executeFor(moves: readonly Move[], cluster: Cluster, terms: Terms): ThrottlePlan['byExecute'] {
-  const rates = ratesFor(moves, cluster).map((rate) => chooseRate(rate, cluster, terms));
+  const inUse = brokersInUse(cluster, moves);
+  const rates = ratesFor(moves, cluster).map((rate) => terms.rates.choose(rate, cluster, inUse));
   // If a move ends just before `--execute`, Kafka's tool lists its new replicas as the senders.
   const sendersAfter = moves.map(({ topic: name, partition, to }): Claim => ({
     type: 'topics',

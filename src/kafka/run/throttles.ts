@@ -30,14 +30,13 @@ export class Throttles {
   readonly #admin: Admin;
   readonly #claims: Claims;
   readonly #terms: Terms;
-  readonly #set = new Map<string, string>();
   /** The values that the rates had before `release` last tried to remove them, keyed by `idOf`. */
   #undone = new Map<string, string | null | undefined>();
 
-  constructor(admin: Admin, terms: Omit<Terms, 'set'>) {
+  constructor(admin: Admin, terms: Terms) {
     this.#admin = admin;
     this.#claims = terms.claims;
-    this.#terms = { ...terms, set: this.#set };
+    this.#terms = terms;
   }
 
   /** Whether the cluster may still have throttle settings that this plan made. */
@@ -67,6 +66,22 @@ export class Throttles {
   }
 
   /**
+   * Learns from a poll what other reassignments have set. If one has the same wish as this run, the rate counts as ours
+   * too, so that a later `--throttle` can replace it.
+   */
+  async observe(moves: readonly Move[], cluster: Cluster): Promise<void> {
+    const { rates, claims } = this.#terms;
+    await rates.observe(cluster, brokersInUse(cluster, moves));
+    const fitting = this.compare(moves, cluster).rates.filter(
+      (rate) => rate.source === 'run' && !rates.lacks(rate, cluster),
+    );
+    await claims.add(
+      fitting.filter((rate) => claims.isShared(rate.values[0]) && !claims.isInForce(rate, cluster)),
+    );
+    for (const rate of fitting) rates.noteSet(rate);
+  }
+
+  /**
    * Compares the cluster's throttle settings with those that these moves need. The moves are in flight or
    * about to start.
    */
@@ -91,7 +106,7 @@ export class Throttles {
   async make<T>(settings: readonly Claim[], set: () => Promise<T>): Promise<T> {
     await this.#claims.add(settings);
     const result = await set();
-    for (const rate of settings) if (!isList(rate)) this.#set.set(idOf(rate), rate.values.join());
+    for (const rate of settings) if (!isList(rate)) this.#terms.rates.noteSet(rate);
     return result;
   }
 
@@ -131,7 +146,7 @@ export class Throttles {
       isList(each) ? !cluster.unseen.has(each.name) : !isDown(cluster, Number(each.name)),
     );
     if (due.length === 0) return false;
-    const left = new Set(due.filter((each) => claims.isInForce(each, cluster)));
+    const left = new Set(due.filter((each) => claims.needsUndoing(each, cluster)));
     if (cluster.brokers === null) {
       if ((mayVerify || left.size > 0) && (await this.clearAtOnce(cluster))) return true;
       // Without `kafka-configs` only the lists are visible. `--verify` removes lists and rates together, so
@@ -142,8 +157,11 @@ export class Throttles {
     if (await this.#mendUndone(due, cluster)) return true;
     await claims.remove(due.filter((each) => !left.has(each) && !claims.mayReturn(each, cluster)));
     const inUse = brokersInUse(cluster);
+    // A reassignment that goes on gets back the rate that it had. If that is not known, it keeps ours.
+    const hasLowered = (rate: Claim): boolean =>
+      claims.isShared(rate.before) && Number(rate.before) > Number(valueOf(rate, cluster));
     const changes = [...left]
-      .filter((claim) => isList(claim) || !inUse.has(claim.name))
+      .filter((claim) => isList(claim) || !inUse.has(claim.name) || hasLowered(claim))
       .map((claim) => ({ ...claim, values: [], value: this.#restOf(claim, cluster) }))
       .filter((change) => change.value === null || change.value !== valueOf(change, cluster));
     this.#undone = new Map(changes.map((change) => [idOf(change), valueOf(change, cluster)]));
@@ -198,7 +216,7 @@ export class Throttles {
       return { topic, partition: 0, to: replicas.filter((id) => !isDown(cluster, id)) };
     });
     if (rows.length === 0) return false;
-    this.#set.clear();
+    this.#terms.rates.noteAllRemoved();
     await this.#admin.clearThrottles(rows).catch(unlessToolFailure);
     return true;
   }

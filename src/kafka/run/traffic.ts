@@ -16,7 +16,7 @@ import {
   rateOn,
   receiversOf,
 } from './settings.ts';
-import type { Rate } from './throttle-plan.ts';
+import type { Rate } from './broker-rates.ts';
 import { sizeOf } from './progress.ts';
 
 /** A rate counts as used up once producers take this fraction of it. */

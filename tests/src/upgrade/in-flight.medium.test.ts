@@ -6,6 +6,7 @@ import {
   readFixture,
   releasesFrom,
   SETS_OF_NEWEST_FORMATS,
+  SETS_WITH_CHECKPOINT,
   type RestoredFixture,
 } from '../../support/fixtures.ts';
 import { FakeKafka, isMoving, type FakePartition } from '../kafka/support/fake-kafka.ts';
@@ -58,10 +59,11 @@ describe.each(releasesFrom('0.3.0'))('what %s left in flight', (release) => {
 describe.each([
   ...releasesFrom('0.3.0').map((set) => ({ set, scene: 'kafka-run' })),
   ...SETS_OF_NEWEST_FORMATS.map((set) => ({ set, scene: 'kafka-lowered-rate' })),
+  ...SETS_WITH_CHECKPOINT.map((set) => ({ set, scene: 'kafka-shared-rate' })),
 ])('the scene $scene of $set', ({ set, scene }) => {
   test("a Kafka plan in mid-run goes on to its end, and gives somebody else's throttle back", async () => {
     const { files, settings, settingsBefore, partitions } = readFixture<KafkaFixture>(set, scene);
-    const format = SETS_OF_NEWEST_FORMATS.includes(set) ? 2 : 1;
+    const format = scene === 'kafka-shared-rate' ? 3 : SETS_OF_NEWEST_FORMATS.includes(set) ? 2 : 1;
     expect(JSON.parse(files['throttles.json']!)).toMatchObject({ format });
     expect('rate.json' in files).toBe(set === 'unreleased' || releasesFrom('0.6.0').includes(set));
     const kafka = new FakeKafka([1, 2, 3, 4], partitions);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { DEFAULT_THROTTLE_BYTES } from '../../../../src/kafka/index.ts';
 import { SEED } from '../../../placement/support/seed.ts';
 import { scaled } from '../../../support/scale.ts';
 import { topic } from '../support/clusters.ts';
@@ -14,13 +15,13 @@ import {
 import { Operator } from '../support/runs.ts';
 
 /** A plan with a batch for each of these partitions, which moves from broker 2 to the given one. */
-function planFor(kafka: FakeKafka, names: readonly string[], target = 3): Operator {
+function planFor(kafka: FakeKafka, names: readonly string[], target = 3, throttleBytes = 50_000): Operator {
   const moves = names
     .map((name) => kafka.partition(name))
     .map(({ topic: name, partition }) => ({ topic: name, partition, from: [1, 2], to: [1, target] }));
   return new Operator(kafka, {
     steps: moves.map((move, at) => ({ name: String(at + 1), kind: 'copy', moves: [move] })),
-    throttleBytes: 50_000,
+    throttleBytes,
     removed: [],
     demoted: [],
     topics: new Map(moves.map((move) => [move.topic, null])),
@@ -89,11 +90,52 @@ describe('a run beside another', () => {
     expect([kafka.settings, first.claims, second.claims]).toEqual([[], null, null]);
   });
 
-  it('does not raise a rate under which the other copies', async () => {
-    const { kafka, first } = await both([3_000, 3_000]);
+  it('raises its own earlier rate with a note, and the other lowers it again if it wants less', async () => {
+    const { kafka, first, second } = await both([3_000, 3_000]);
     await leaveInFlight(first, 9_000);
+    expect([kafka.rateOn(3, FOLLOWER_RATE), first.notes]).toEqual([
+      9_000,
+      expect.stringContaining('--throttle wins'),
+    ]);
+    await leaveInFlight(second);
     expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(3_000);
-    expect(first.notes).toContain('another reassignment copies under');
+  });
+
+  it('does not raise a rate that only the other has asked for', async () => {
+    const { kafka, second } = await both([3_000, 6_000]);
+    await leaveInFlight(second, 9_000);
+    expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(3_000);
+    expect(second.notes).toContain('another reassignment copies under');
+  });
+
+  it('gives the other its rate back at its end, also if nobody runs that plan', async () => {
+    const { kafka, second } = await both([9_000, 1_000]);
+    arrive(kafka, 'b-0');
+    expect([(await second.finish()).notes, kafka.rateOn(3, FOLLOWER_RATE)]).toEqual([[], 9_000]);
+  });
+
+  it.each([
+    [9_000, 9_000, '--throttle wins'],
+    [undefined, 1_000, 'resume it with --throttle'],
+  ])('with --throttle %s, copies at %i once a slower run has ended', async (asked, bytes, note) => {
+    const kafka = cluster();
+    const [first, second] = [planFor(kafka, ['a-0']), planFor(kafka, ['b-0'], 3, DEFAULT_THROTTLE_BYTES)];
+    await leaveInFlight(first, 1_000);
+    await leaveInFlight(second, asked);
+    arrive(kafka, 'a-0');
+    await first.finish();
+    await leaveInFlight(second);
+    expect([kafka.rateOn(3, FOLLOWER_RATE), second.notes]).toEqual([bytes, expect.stringContaining(note)]);
+  });
+
+  it('keeps to a limit that stood before the other began', async () => {
+    const kafka = cluster();
+    kafka.brokers.get(3)!.configs.set(FOLLOWER_RATE, '2000');
+    const [first, second] = [planFor(kafka, ['a-0']), planFor(kafka, ['b-0'])];
+    for (const operator of [first, second, first]) await leaveInFlight(operator, 9_000);
+    await second.cancel();
+    await leaveInFlight(first, 9_000);
+    expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(2_000);
   });
 
   it('leaves its entries for a partition that the other moves now', async () => {
@@ -249,6 +291,52 @@ describe('two runs that start, die and end in any order', () => {
         due = again;
       }
       expect([kafka.settings, ...players.map(({ operator }) => operator.claims)]).toEqual([[], null, null]);
+    },
+  );
+});
+
+describe('two runs whose operators change their rates', () => {
+  it.each(Array.from({ length: scaled(60) }, (_, i) => SEED * 100_000 + i))(
+    'copy at the lowest wish in flight on each broker, and both end (seed %i)',
+    async (seed) => {
+      const dice = new Dice(seed);
+      const one = <T>(...items: T[]) => dice.drawn(items, 1)[0]!;
+      const kafka = cluster();
+      if (dice.oneIn(3))
+        for (const { configs } of kafka.brokers.values())
+          for (const key of [LEADER_RATE, FOLLOWER_RATE]) configs.set(key, '20000');
+      const before = kafka.settings;
+      const names = dice.drawn(['a-0', 'a-1', 'b-0', 'b-1'], 4);
+      const runs = [names.slice(0, 2), names.slice(2)].map((own) => ({
+        ...{ own, wish: 0, hasEnded: false },
+        player: new Player(planFor(kafka, own, one(3, 4)), () => expect(freeCopies(kafka)).toEqual([])),
+      }));
+      const resume = async (run: (typeof runs)[number]) => {
+        while (run.player.isRunning) await run.player.turn(async () => {}, 0);
+        run.wish = one(1_000, 3_000, 9_000);
+        const options = { additional: true, stallTimeoutMs: Infinity, throttleBytes: run.wish };
+        await run.player.turn(() => run.player.operator.finish(options).then(() => (run.hasEnded = true)));
+      };
+      const settleAndCheck = async () => {
+        for (let round = 0; round < 24; round++)
+          for (const { player } of dice.drawn(runs, 2)) await player.turn(async () => {});
+        const moving = kafka.partitions.filter(isMoving);
+        for (const id of new Set(moving.flatMap(({ replicas }) => replicas))) {
+          const here = moving.filter(({ replicas }) => replicas.includes(id));
+          const wishes = here.map(({ name }) => runs.find(({ own }) => own.includes(name))!.wish);
+          for (const key of [LEADER_RATE, FOLLOWER_RATE])
+            expect(kafka.rateOn(id, key)).toBe(Math.min(...wishes));
+        }
+      };
+      for (const run of runs) await resume(run).then(settleAndCheck);
+      while (kafka.partitions.some(isMoving)) {
+        if (dice.oneIn(2)) await resume(one(...runs.filter(({ hasEnded }) => !hasEnded)));
+        else arrive(kafka, one(...names));
+        await settleAndCheck();
+      }
+      expect(runs.map(({ hasEnded }) => hasEnded)).toEqual([true, true]);
+      for (const { player } of [...runs, ...runs]) await player.turn(() => player.operator.cancel());
+      expect(kafka.settings).toEqual(before);
     },
   );
 });
