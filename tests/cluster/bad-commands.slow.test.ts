@@ -162,6 +162,7 @@ const CASES: readonly (readonly [line: string, code: number, says: RegExp])[] = 
   ['cluster version lower', 2, /Allowed choices are hold, release, raise/],
   ['kafka levels --topics good.json', 3, /good\.json is not the output of kafka-topics --describe/],
   ['kafka plan --topics missing.txt --no-racks', 3, /no such file: missing\.txt/],
+  ['kafka plan --topics missing.txt --json', 2, /Did you mean -o json/],
   ['kafka run missing --bootstrap-server 127.0.0.1:1', 3, /missing has no plan/],
   ['kafka assign --partitions 1 --replication-factor 2 --racks 1=a', 3, /2 replicas do not fit on 1 live/],
   ['broker list b1', 2, /too many arguments/],

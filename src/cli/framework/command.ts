@@ -1,4 +1,4 @@
-import { Command, Help, type Argument, type Option } from 'commander';
+import { Command, Help, type Argument, type ErrorOptions, type Option } from 'commander';
 
 /** The alias of each verb, by verb. It is the name that other tools use, such as `ls` for `list`. */
 const ALIASES: Readonly<Record<string, string>> = {
@@ -47,6 +47,13 @@ export class CliCommand extends Command {
   override addOption(option: Option): this {
     if (option.parseArg === undefined && NAMES_ONE.test(option.flags)) this.#warnIfRepeated(option);
     return super.addOption(inAnyCase(option));
+  }
+
+  /** Points from `--json` and `--yaml`, which many other tools have, to `-o`. */
+  override error(message: string, options?: ErrorOptions): never {
+    const [unknown, format] = /^error: unknown option '--(json|yaml)'/.exec(message) ?? [];
+    const hasHint = unknown !== undefined && this.options.some(({ short }) => short === '-o');
+    return super.error(hasHint ? `${unknown}\n(Did you mean -o ${format}?)` : message, options);
   }
 
   /**

@@ -1,4 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
+import { withoutFence } from './fence.ts';
 import { keyProblem, parseStrictJson } from './strict-json.ts';
 import { positionOf } from '../text/text-position.ts';
 import { MAX_DEPTH, parseYaml } from './yaml.ts';
@@ -22,7 +23,8 @@ const SLICE_CHARS = 64 * 1024;
  * @param name what error messages call the file
  * @throws EvenkeelError `invalid_argument` or `limit_exceeded`, with the line
  */
-export function parseDocument(text: string, name: string): unknown {
+export function parseDocument(pasted: string, name: string): unknown {
+  const text = withoutFence(pasted);
   if (LOOKS_LIKE_JSON.test(text)) {
     try {
       return parseStrictJson(text, name, JSON_LIMITS);
