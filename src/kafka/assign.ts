@@ -133,7 +133,7 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
     ...(rackLosses && { rackLosses }),
     ...computeRackTrade(all, { levels, ...computeRackLosses(all, cluster) }, cluster, zonePolicy),
     notes: [
-      ...listing.notes.filter(({ code }) => code === 'in_flight'),
+      ...listing.notes.filter(({ code }) => code === 'in_flight' || code === 'remote_ignored'),
       ...inputNotes({ ...cluster, sizes: options.sizes }),
       // A topic without a spare replica stops when any of its brokers fails, so a note on racks would not
       // help.

@@ -66,21 +66,28 @@ export interface Placement {
   readonly to: Replicas;
 }
 
-/**
- * Refuses to crowd replicas into a rack only because a broker is down or broken at this moment. They would stay there for good.
- *
- * @throws EvenkeelError `invalid_argument`
- */
-export function checkRacksAreNotLost(placements: readonly Placement[], brokers: Brokers): void {
-  const { down, broken, targets, racks, whyNotLive } = brokers;
+/** Returns the brokers that are down or broken, and with which these placements would crowd fewer replicas into a rack. */
+export function findMissedBrokers(placements: readonly Placement[], brokers: Brokers): number[] {
+  const { down, broken, targets, racks } = brokers;
   const absent = [...down, ...broken.keys()];
-  if (absent.length === 0 || racks.size === 0) return;
+  if (absent.length === 0 || racks.size === 0) return [];
   const healthy = targets.filter((id) => !broken.has(id));
   const helps = (id: number, factor: number): boolean =>
     leastCrowding([...healthy, id], factor, racks) < leastCrowding(healthy, factor, racks);
   const narrow = placements.filter(({ from, to }) => countRackPairs(to, racks) > countRackPairs(from, racks));
   const factors = [...new Set(narrow.map(({ to }) => to.length))];
-  const missed = absent.filter((id) => factors.some((factor) => helps(id, factor)));
+  return absent.filter((id) => factors.some((factor) => helps(id, factor)));
+}
+
+/**
+ * Refuses to crowd replicas into a rack only because a broker is down or broken at this moment. They would stay there for good.
+ * It is not for repairs, since a live replica on a shared rack is safer than a dead one.
+ *
+ * @throws EvenkeelError `invalid_argument`
+ */
+export function checkRacksAreNotLost(placements: readonly Placement[], brokers: Brokers): void {
+  const { broken, racks, whyNotLive } = brokers;
+  const missed = findMissedBrokers(placements, brokers);
   const [first] = missed;
   if (first === undefined) return;
   const why = broken.has(first) ? `looks broken (${broken.get(first)})` : `is down (${whyNotLive})`;

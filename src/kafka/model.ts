@@ -77,6 +77,10 @@ export interface Note {
     | 'not_reordered'
     | 'stray_directories'
     | 'in_flight'
+    | 'repairs_only'
+    | 'not_repaired'
+    | 'racks_given_up'
+    | 'remote_ignored'
     | 'throttle_left';
   readonly detail: string;
   /** The topics, partitions or brokers that the note is about. */
@@ -115,6 +119,9 @@ export type Loads = ReadonlyMap<string, number>;
  */
 export const RACK_POLICIES = ['zone', 'broker'] as const;
 export type RackPolicy = (typeof RACK_POLICIES)[number];
+
+/** The `leftAlone` of a topic whose deletion waits for a dead broker. The live brokers have deleted their replicas. */
+export const BEING_DELETED = 'marked for deletion';
 
 export const TOPIC_NAME = /^(?!\.\.?$)[\w.-]{1,249}$/;
 /** The most partitions that one topic may have. */

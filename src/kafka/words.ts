@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../errors.ts';
-import type { Note } from './model.ts';
+import { nameOf, type Note, type Partition } from './model.ts';
 
 const MOST_LISTED = 6;
 
@@ -17,6 +17,10 @@ export function brokersText(ids: readonly number[]): string {
 /** Returns a note whose detail ends with the names, or no note if there are none. */
 export function noteOn(code: Note['code'], text: string, names: readonly (string | number)[]): Note[] {
   return names.length === 0 ? [] : [{ code, detail: `${text}: ${listed(names)}`, names: names.map(String) }];
+}
+
+export function inFlightText(partition: Partition): string {
+  return `a reassignment of ${nameOf(partition)} is in flight, so its replicas are the old and the new ones together. Wait until kafka-reassign-partitions --list shows none, and describe the topics again`;
 }
 
 /** The error for input that gives no safe plan. */

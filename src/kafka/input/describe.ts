@@ -1,5 +1,5 @@
-import { nameOf, without, type Listing, type Partition, type Topic } from '../model.ts';
-import { invalid, noteOn } from '../words.ts';
+import { BEING_DELETED, nameOf, without, type Listing, type Partition, type Topic } from '../model.ts';
+import { inFlightText, invalid, noteOn } from '../words.ts';
 import { ID_LIST, idsOf, Paste } from './paste.ts';
 import { TopicBuilder } from './topic-builder.ts';
 
@@ -16,7 +16,7 @@ const IN_FLIGHT = /\b(?:Adding|Removing) Replicas:\s*\d/;
 const ADDING = new RegExp(String.raw`\bAdding Replicas:[ \t]*(${ID_LIST})`);
 const REMOVING = new RegExp(String.raw`\bRemoving Replicas:[ \t]*(${ID_LIST})`);
 const LEFT_ALONE: readonly (readonly [RegExp, string])[] = [
-  [/\bMarkedForDeletion:\s*true/, 'marked for deletion'],
+  [/\bMarkedForDeletion:\s*true/, BEING_DELETED],
   [/\b(?:Live)?Observers:\s*\d|"observers":\s*\[\s*\{/, 'has observers'],
   [/confluent\.placement\.constraints=\{/, 'has placement constraints'],
 ];
@@ -34,12 +34,11 @@ export function isDescribe({ text }: Paste): boolean {
 /** Reads `kafka-topics --describe` of Kafka 0.10 to 4.x and of Confluent. */
 export function readDescribe(paste: Paste, mayBeMoving = false): Listing {
   const flights = new Map<string, string>();
-  const { builder, offline, eligibleLeaders } = readLines(paste, (partition, place, rest) => {
+  const builder = new TopicBuilder(paste.source);
+  const { offline, eligibleLeaders } = readLines(paste, builder, (partition, place, rest) => {
     if (mayBeMoving)
       return void flights.set(nameOf(partition), `${flights.get(nameOf(partition)) ?? ''} ${rest}`);
-    throw invalid(
-      `${place}: a reassignment of ${nameOf(partition)} is in flight, so its replicas are the old and the new ones together. Wait until kafka-reassign-partitions --list shows none, and describe the topics again`,
-    );
+    throw invalid(`${place}: ${inFlightText(partition)}`);
   });
   const topics =
     flights.size === 0 ? builder.build() : builder.build().map((topic) => atTargets(topic, flights));
@@ -88,7 +87,9 @@ export function readLiveDescribe(text: string, source: string): Topic[] {
   if (text.trim() === '') return [];
   const paste = new Paste(text, source);
   if (!isDescribe(paste)) throw paste.unrecognised('a description of topics');
-  return readLines(paste, () => {}).builder.build();
+  const builder = new TopicBuilder(source, { isLive: true });
+  readLines(paste, builder, () => {});
+  return builder.build();
 }
 
 /**
@@ -99,9 +100,9 @@ export function readLiveDescribe(text: string, source: string): Topic[] {
  */
 function readLines(
   paste: Paste,
+  builder: TopicBuilder,
   onInFlight: (partition: Partition, place: string, rest: string) => void,
-): { builder: TopicBuilder; offline: Set<number>; eligibleLeaders: Map<string, number[]> } {
-  const builder = new TopicBuilder(paste.source);
+): { offline: Set<number>; eligibleLeaders: Map<string, number[]> } {
   const offline = new Set<number>();
   const eligibleLeaders = new Map<string, number[]>();
   let topic: string | undefined;
@@ -140,7 +141,7 @@ function readLines(
     for (const [, key = '', list = ''] of rest.matchAll(THROTTLED))
       draft.throttled.set(key, list.replaceAll(' ', ''));
   }
-  return { builder, offline, eligibleLeaders };
+  return { offline, eligibleLeaders };
 }
 
 function parsePartition(topic: string, [, , partition, leader, listed, inSync]: RegExpExecArray): Partition {

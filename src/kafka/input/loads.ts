@@ -1,13 +1,17 @@
 import { CsvError, parse } from 'csv-parse/sync';
 import { MAX_LOAD } from '../../../placement/model/index.ts';
 import { quote } from '../../command/names.ts';
+import { withoutFence } from '../../platform/encoding/fence.ts';
 import { nameOf, type Loads } from '../model.ts';
 import { invalid } from '../words.ts';
+import { Paste } from './paste.ts';
+import { nameToolOutput } from './topics.ts';
 
 const DELIMITERS = [',', ';', '\t', '|'];
 /** How many rows are read to guess the delimiter. */
 const SAMPLED_ROWS = 50;
-const PARTITION = /^\d+(?:[.,]0+)?$/;
+/** A spreadsheet may write partition 12 as `12.00` or `1,20E+01`. */
+const PARTITION = /^\d+(?:[.,]0+|(?:[.,]\d+)?e\+\d+)?$/i;
 /** The pattern of a number, for each decimal mark. The other mark may group thousands. */
 const NUMBERS = {
   '.': /^\+?(?:[1-9]\d{0,2}(?:,\d{3})+|\d+|(?=\.\d))(?:\.\d*)?(?:e[+-]?\d+)?$/i,
@@ -40,7 +44,11 @@ interface Entry {
  * any order. A partition with an empty rate is left out.
  * @throws EvenkeelError `invalid_argument`, with the line
  */
-export function readLoads(text: string, source: string): Loads {
+export function readLoads(pasted: string, source: string): Loads {
+  const text = withoutFence(pasted);
+  const kind = text.trim() === '' ? null : nameToolOutput(new Paste(text, source));
+  if (kind !== null)
+    throw invalid(`${source} is a listing of ${kind}. --load takes CSV with rows such as orders,0,1500`);
   const scores = DELIMITERS.map((each) => parseLines(text, source, each, SAMPLED_ROWS).filter(isData).length);
   const delimiter = DELIMITERS[scores.indexOf(Math.max(...scores))]!;
   const entries = extractEntries(parseLines(text, source, delimiter), source);
@@ -114,13 +122,12 @@ function extractEntries(lines: readonly Line[], source: string): Entry[] {
     );
     if (filled(line).some((i) => i >= columns.width))
       throw invalid(`${place} has too many cells: put a rate with a comma in quotes`);
-    if (topic === '' || !PARTITION.test(partition))
+    const number = PARTITION.test(partition) ? Number(partition.replace(',', '.')) : NaN;
+    if (topic === '' || !Number.isInteger(number))
       throw invalid(
         `${place}: ${quote(topic)} and ${quote(partition)} are not a topic and the number of a partition: correct or remove the row`,
       );
-    return rate === ''
-      ? []
-      : { name: nameOf({ topic, partition: Number.parseInt(partition, 10) }), rate, place };
+    return rate === '' ? [] : { name: nameOf({ topic, partition: number }), rate, place };
   });
 }
 

@@ -1,12 +1,20 @@
 import { z } from 'zod';
-import type { Sizes } from '../model.ts';
+import type { Note, Sizes } from '../model.ts';
+import { noteOn } from '../words.ts';
 import { Paste } from './paste.ts';
 
 const replica = z.object({ partition: z.string(), size: z.number(), isFuture: z.boolean().optional() });
-const logDir = z.object({ error: z.string().nullish(), partitions: z.array(replica) });
+const logDir = z.object({
+  logDir: z.string().nullish(),
+  error: z.string().nullish(),
+  partitions: z.array(replica),
+});
 const DOCUMENT = z.object({
   brokers: z.array(z.object({ broker: z.int().optional(), logDirs: z.array(logDir) })),
 });
+
+/** Redpanda lists tiered storage as one more directory, such as `remote://bucket`. */
+const REMOTE = /^(?!file:)[a-z][a-z\d+.-]+:\/\//i;
 
 /** What the log directories of the brokers hold. */
 export interface LogDirs {
@@ -19,6 +27,7 @@ export interface LogDirs {
   readonly replicas: ReadonlyMap<number, Sizes>;
   /** The brokers with a directory that reports an error. */
   readonly failed: ReadonlySet<number>;
+  readonly notes: readonly Note[];
 }
 
 /**
@@ -32,8 +41,12 @@ export function readLogDirs(text: string, source: string): LogDirs {
   const sizes = new Map<string, number>();
   const replicas = new Map<number, Sizes>();
   const failed = new Set<number>();
+  const remote = new Set<string>();
   for (const { value } of documents) {
-    for (const { broker, logDirs } of paste.checked(DOCUMENT, value, 'output of kafka-log-dirs').brokers) {
+    for (const { broker, logDirs: listed } of paste.checked(DOCUMENT, value, 'output of kafka-log-dirs')
+      .brokers) {
+      for (const { logDir: path } of listed) if (path && REMOTE.test(path)) remote.add(path);
+      const logDirs = listed.filter(({ logDir: path }) => !remote.has(path ?? ''));
       const own = new Map(broker === undefined ? [] : replicas.get(broker));
       for (const { partition, size, isFuture } of logDirs.flatMap(({ partitions }) => partitions)) {
         if (isFuture === true) continue;
@@ -45,5 +58,6 @@ export function readLogDirs(text: string, source: string): LogDirs {
       if (logDirs.some(({ error }) => (error ?? '') !== '')) failed.add(broker);
     }
   }
-  return { sizes, replicas, failed };
+  const why = "the sizes leave out tiered storage, which takes no space on the brokers' disks";
+  return { sizes, replicas, failed, notes: noteOn('remote_ignored', why, [...remote].sort()) };
 }

@@ -25,9 +25,12 @@ interface Draft {
 /** Collects partition rows from a listing in any format, and checks that no topic lacks a partition. */
 export class TopicBuilder {
   readonly #source: string;
+  readonly #isLive: boolean;
   readonly #drafts = new Map<string, Draft>();
 
-  constructor(source: string) {
+  /** @param options.isLive Whether a run reads the rows, which an odd leader of any topic must not stop. */
+  constructor(source: string, { isLive = false } = {}) {
+    this.#isLive = isLive;
     this.#source = source;
   }
 
@@ -57,6 +60,11 @@ export class TopicBuilder {
     if (replicas.length === 0) throw refuse('has no replicas');
     if (replicas.some((id, i) => replicas.indexOf(id) < i)) throw refuse('has a replica twice');
     if (replicas.some((id) => id > MAX_BROKER_ID)) throw refuse(`has a broker id above ${MAX_BROKER_ID}`);
+    const leader = row.state?.leader ?? null;
+    if (leader !== null && !replicas.includes(leader) && !this.#isLive)
+      throw refuse(
+        `has the leader ${leader}, which is not among its replicas ${replicas.join()}: describe the topics again, or correct the row`,
+      );
     const earlier = partitions.get(row.partition);
     if (earlier !== undefined && !isSameOrder(earlier.replicas, replicas))
       throw refuse(

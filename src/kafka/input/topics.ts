@@ -5,7 +5,16 @@ import { isKcatJson, isKcatText, readKcatJson, readKcatText } from './kcat.ts';
 import { Paste } from './paste.ts';
 import { isReassignment, readReassignment } from './reassignment.ts';
 
+const BROKERS = /\(id: \d+ rack: .*\) ->|\bENDPOINT_TYPE\b/;
 const RPK = /^\s*(?:\S+[ \t]+){0,2}PARTITION[ \t]+LEADER\b.*\bREPLICA|"log_start_offset"/m;
+
+/** Names the kind of a text and the option that takes it, if the text is the output of one of Kafka's tools. */
+export function nameToolOutput(paste: Paste): string | null {
+  if (paste.text.includes('"logDirs"')) return 'log directories: it is for --log-dirs';
+  if (BROKERS.test(paste.text)) return 'brokers: it is for --brokers';
+  const hasTopics = [isDescribe, isKcatText, isKcatJson, isReassignment].some((matches) => matches(paste));
+  return hasTopics ? 'topics: it is for --topics' : null;
+}
 
 /**
  * Reads a listing of topics, and detects its format from the content.
@@ -23,7 +32,7 @@ export function readTopics(text: string, source: string, { mayBeMoving = false }
       `${source} is output of rpk, which sorts the replicas and so hides the preferred leader. Use kafka-topics --describe or kcat -L`,
     );
   }
-  if (/"logDirs"|\(id: \d+ rack: .*\) ->|\bENDPOINT_TYPE\b/.test(paste.text))
+  if (paste.text.includes('"logDirs"') || BROKERS.test(paste.text))
     throw invalid(
       `${source} lists brokers or log directories, not topics: it is for --brokers or --log-dirs`,
     );

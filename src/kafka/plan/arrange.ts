@@ -236,11 +236,11 @@ function withReplicas(rows: readonly Row[], { replicas }: Pick<Placed, 'replicas
 }
 
 /**
- * Implements `--only remove`: replaces each replica on a removed broker, and then chooses new leaders for the
+ * Implements `--only remove`: replaces each replica on a removed or dead broker, and then chooses new leaders for the
  * partitions that those brokers led.
  */
 function replaceRemoved(rows: readonly Row[], setting: Setting): Placed {
-  const removed = [...setting.brokers.removed];
+  const removed = [...setting.brokers.removed, ...setting.brokers.down];
   const short = rows.map((row): Row => {
     const kept = without(row.replicas, removed);
     return {

@@ -4,6 +4,7 @@ import type { Brokers } from '../brokers.ts';
 import {
   add,
   ascending,
+  BEING_DELETED,
   nameOf,
   partitionsOf,
   without,
@@ -21,6 +22,8 @@ import { lacksSize } from './change.ts';
  * today's fullest broker.
  */
 const NOTABLE_GROWTH = 1.25;
+/** The end of a refusal, which a plan of the repairs alone leaves out when it quotes one. */
+export const NOT_WRITTEN = '. No plan was written';
 
 /**
  * The most bytes of partitions that each broker may have. The key `null` gives the capacity of all brokers
@@ -128,7 +131,7 @@ function checkSizesAreKnown({ topics, isWhole }: Listing, sizes: Sizes, limited:
   const ids = limited.map(({ id }) => id);
   if (ids.length === 0) return;
   const all = partitionsOf(topics);
-  const unsized = all.filter(
+  const unsized = partitionsOf(topics.filter(({ leftAlone }) => leftAlone !== BEING_DELETED)).filter(
     (each) => !sizes.has(nameOf(each)) && each.replicas.some((id) => ids.includes(id)),
   );
   const advice = 'Run kafka-log-dirs without --topic-list and --broker-list';
@@ -186,5 +189,5 @@ function refusalText(over: readonly DiskUse[]): string {
   const advice = over.every(({ end, capacity }) => end <= capacity!)
     ? 'The end would fit: try a lower --max-moves-per-broker, or move some topics first with --include'
     : 'Add brokers or disk space, or try --size-tolerance or another --zone-policy';
-  return `${listed(lines)}. ${advice}. No plan was written`;
+  return `${listed(lines)}. ${advice}${NOT_WRITTEN}`;
 }

@@ -36,7 +36,7 @@ export function splitCopiesByCause(
       causes[cause].copies += copies;
       if (causes[cause].bytes !== null) causes[cause].bytes += copies * size;
     };
-    const staying = partition.replicas.filter((id) => !removed.has(id));
+    const staying = partition.replicas.filter((id) => live.has(id) && !removed.has(id));
     const needed = Math.max(0, to.length - staying.length);
     const drain = Math.min(needed, partition.replicas.filter((id) => removed.has(id) && live.has(id)).length);
     // A required copy can go to a new rack at no extra cost, so only racks gained beyond those count as

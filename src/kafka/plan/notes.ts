@@ -13,6 +13,7 @@ const OFFSETS_TOPIC = '__consumer_offsets';
 export function collectNotes(plan: Plan, all: readonly Partition[], after: Levels): Note[] {
   const { listing, scope } = plan;
   return [
+    ...plan.notes,
     ...listing.notes,
     ...inputNotes(plan),
     ...scope.notes,

@@ -1,5 +1,5 @@
+import { EvenkeelError } from '../../errors.ts';
 import { brokersToPlanOn, type BrokerOptions, type Brokers } from '../brokers.ts';
-import { checkRacksAreNotLost } from '../input-check.ts';
 import {
   ascending,
   groupBy,
@@ -8,6 +8,7 @@ import {
   partitionsOf,
   without,
   type Listing,
+  type Note,
   type Partition,
   type RackPolicy,
   type Replicas,
@@ -19,8 +20,15 @@ import { lacksSize, type Change } from './change.ts';
 import { orderFollowers } from './followers.ts';
 import { checkLoads, type Measured } from './load.ts';
 import { policyOf, type Spending } from './planner.ts';
-import { decideScope, type Scope, type ScopeOptions } from './scope.ts';
-import { checkCapacityOptions, checkedDiskUse, type CapacityOptions, type DiskUse } from './capacity.ts';
+import { judgeLostRacks } from './racks-lost.ts';
+import { checkScopeOptions, decideRepairScope, decideScope, type Scope, type ScopeOptions } from './scope.ts';
+import {
+  checkCapacityOptions,
+  checkedDiskUse,
+  NOT_WRITTEN,
+  type CapacityOptions,
+  type DiskUse,
+} from './capacity.ts';
 import type { RackOptions } from '../racks.ts';
 
 /** The most partitions for which a second plan is made, to show what the other zone policy would cost. */
@@ -34,6 +42,16 @@ export interface PlanOptions
   readonly reorderFollowers?: boolean | undefined;
 }
 
+/** Takes back the options that ask for more than repairs. */
+const ONLY_REPAIRS: PlanOptions = {
+  only: 'remove',
+  replicationFactor: undefined,
+  loads: undefined,
+  sizeTolerance: undefined,
+  copyBudget: undefined,
+  copyBudgetBytes: undefined,
+};
+
 /** A reassignment plan: the changes and batches that lead from a listing to a balanced cluster. */
 export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions {
   readonly listing: Listing;
@@ -41,6 +59,8 @@ export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions
   readonly scope: Scope;
   readonly policy: RackPolicy;
   readonly spending: Spending;
+  /** What the plan gives up in order to repair. */
+  readonly notes: readonly Note[];
   /** The partitions that change, sorted by topic and partition number. */
   readonly changes: readonly Change[];
   readonly batches: readonly Batch[];
@@ -59,24 +79,37 @@ export interface Plan extends Omit<Arrangement, 'places'>, Measured, RackOptions
 
 /**
  * Plans a reassignment. The same input gives the same plan, in whatever order it lists topics and brokers.
+ *
+ * A repair is refused only if doing nothing is safer. So if the whole plan is refused, its repairs are planned alone.
+ *
  * @throws EvenkeelError `invalid_argument`, with the cause, if there is no safe plan; `refused` if it would overfill a disk
  */
 export function planReassignment(listing: Listing, options: PlanOptions): Plan {
-  const { zonePolicy: policy = 'zone', only } = options;
   const brokers = brokersToPlanOn(listing, options);
-  const scope = decideScope(listing, brokers, options);
-  const all = partitionsOf(listing.topics);
-  const { sizes, loads, loadTolerance } = options;
+  checkScopeOptions(options, brokers);
   checkOptions(options);
   checkCapacityOptions(options, brokers);
-  if (loads !== undefined) checkLoads(all, loads);
+  if (options.loads !== undefined) checkLoads(partitionsOf(listing.topics), options.loads);
+  try {
+    return planScope(listing, brokers, decideScope(listing, brokers, options), options);
+  } catch (refusal) {
+    if (!(refusal instanceof EvenkeelError)) throw refusal;
+    const narrowed = { ...options, ...ONLY_REPAIRS };
+    const scope = decideRepairScope(listing, brokers, narrowed);
+    if (scope.movable.size === 0) throw refusal;
+    const plan = planScope(listing, brokers, scope, narrowed);
+    const detail = `this plan only repairs. The rest is refused: ${refusal.message.replace(NOT_WRITTEN, '')}`;
+    return { ...plan, notes: [{ code: 'repairs_only', detail, names: [] }, ...plan.notes] };
+  }
+}
+
+function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: PlanOptions): Plan {
+  const { zonePolicy: policy = 'zone', only, sizes, loads, loadTolerance } = options;
+  const all = partitionsOf(listing.topics);
   const spending = policyOf(options);
   const arrangement = arrange(all, scope, { brokers, policy, spending, only, sizes, loads, loadTolerance });
   const changes = withOrderedFollowers(all, arrangement, brokers, options.reorderFollowers === true);
-  checkRacksAreNotLost(
-    changes.map(({ partition, to }) => ({ from: partition.replicas, to })),
-    brokers,
-  );
+  const notes = judgeLostRacks(changes, listing, scope.topics, brokers);
   checkBudgetIsKnown(changes, options);
   const changed = new Set(changes.map(({ partition }) => partition));
   const batches = divideIntoBatches(changes, brokers, options);
@@ -85,6 +118,7 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   const { places: _places, ...findings } = arrangement;
   return {
     ...findings,
+    notes,
     spending,
     listing,
     brokers,

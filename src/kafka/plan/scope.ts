@@ -11,7 +11,7 @@ import {
   type Partition,
   type Topic,
 } from '../model.ts';
-import { brokersText, invalid, noteOn } from '../words.ts';
+import { brokersText, inFlightText, invalid, noteOn } from '../words.ts';
 
 /**
  * The values of `--only`. `leaders` makes no copy at all, and `remove` only replaces the replicas of removed
@@ -42,18 +42,36 @@ export interface Scope {
  *
  * - `movable`: the plan may change it.
  * - `awaitsSync`: it must change although a replica lags, so its batch may have to wait.
- * - `outOfSync`, `offline`: it stays as it is, and a note says why.
+ * - `outOfSync`, `offline`, `noRoom`, `inFlight`: it stays as it is, and a note says why.
  * - `unconcerned`: it stays as it is, because the options ask nothing of it that could be done.
  */
-const FATES = ['movable', 'awaitsSync', 'outOfSync', 'offline', 'unconcerned'] as const;
+const FATES = ['movable', 'awaitsSync', 'outOfSync', 'offline', 'noRoom', 'inFlight', 'unconcerned'] as const;
 type Fate = (typeof FATES)[number];
+
+/** Whether a removed broker has a replica of the partition that is dead or out of sync. */
+export function needsRepair({ replicas, state }: Partition, { live, removed }: Brokers): boolean {
+  return replicas.some((id) => removed.has(id) && (!live.has(id) || state?.isr.includes(id) === false));
+}
 
 /**
  * Decides which partitions may change. The others stay as they are, and count as load on their brokers.
  * @throws EvenkeelError `invalid_argument` if Kafka could not run the plan, or the plan would stop producers
  */
 export function decideScope(listing: Listing, brokers: Brokers, options: ScopeOptions): Scope {
-  checkOptions(options, brokers);
+  return collectScope(listing, brokers, options, decideFate);
+}
+
+/** Like `decideScope`, for the repairs alone. A partition that cannot be repaired keeps no other from it. */
+export function decideRepairScope(listing: Listing, brokers: Brokers, options: ScopeOptions): Scope {
+  return collectScope(listing, brokers, options, decideRepair);
+}
+
+function collectScope(
+  listing: Listing,
+  brokers: Brokers,
+  options: ScopeOptions,
+  decide: typeof decideFate,
+): Scope {
   const chosen = chosenTopics(listing.topics, options);
   const topics = chosen.filter(({ leftAlone }) => leftAlone === null);
   const movable = new Map<Partition, number>();
@@ -62,7 +80,7 @@ export function decideScope(listing: Listing, brokers: Brokers, options: ScopeOp
     checkFactor(topic, options.replicationFactor);
     for (const partition of topic.partitions) {
       const size = options.replicationFactor ?? partition.replicas.length;
-      const fate = decideFate(partition, size, brokers, options);
+      const fate = decide(partition, size, brokers, options);
       byFate.get(fate)!.push(partition);
       if (fate === 'movable' || fate === 'awaitsSync') movable.set(partition, size);
     }
@@ -91,6 +109,16 @@ export function decideScope(listing: Listing, brokers: Brokers, options: ScopeOp
       byFate.get('awaitsSync')!.map(nameOf),
     ),
     ...noteOn(
+      'not_repaired',
+      'too few brokers are left to repair these partitions. Plan them with --add, or a lower --replication-factor',
+      byFate.get('noRoom')!.map(nameOf),
+    ),
+    ...noteOn(
+      'not_repaired',
+      'these partitions keep a dead replica, because they are being reassigned. Cancel that or wait for it, and plan again',
+      byFate.get('inFlight')!.map(nameOf),
+    ),
+    ...noteOn(
       'mixed_factors',
       'the partitions of these topics differ in their number of replicas, and each keeps its own. Before Kafka 2.6 a reassignment in flight looks the same',
       options.replicationFactor === undefined ? topics.filter(hasMixedFactors).map(({ name }) => name) : [],
@@ -101,7 +129,7 @@ export function decideScope(listing: Listing, brokers: Brokers, options: ScopeOp
 
 /**
  * Decides what the plan may do with one partition, which is to have `size` replicas.
- * @throws EvenkeelError `invalid_argument` if the partition needs a broker that is down, or more brokers than are left
+ * @throws EvenkeelError `invalid_argument` if the partition is in flight, or needs a broker that is down, or more brokers than are left
  */
 function decideFate(partition: Partition, size: number, brokers: Brokers, { only }: ScopeOptions): Fate {
   const { live, removed, demoted } = brokers;
@@ -111,10 +139,11 @@ function decideFate(partition: Partition, size: number, brokers: Brokers, { only
   if (only === 'remove' && !mustChange) return 'unconcerned';
   const onlyDemotes = demoted.size > 0 && only === undefined;
   if (onlyDemotes && !replicas.some((id) => demoted.has(id))) return 'unconcerned';
+  if (partition.adding !== undefined) throw invalid(inFlightText(partition));
 
   // A listing without the state of its partitions counts every replica as in sync.
   const isr = state?.isr ?? replicas;
-  if (state?.leader === null || !isr.some((id) => live.has(id))) return 'offline';
+  if (isOffline(partition, brokers)) return 'offline';
 
   const makesCopies = only !== 'leaders' && demoted.size === 0;
   if (replicas.some((id) => !removed.has(id) && !live.has(id))) {
@@ -125,11 +154,31 @@ function decideFate(partition: Partition, size: number, brokers: Brokers, { only
   if (lags && !mustChange) return 'outOfSync';
   const hasNoOtherLeader = isr.every((id) => demoted.has(id));
   if (hasNoOtherLeader) return 'unconcerned';
-  if (makesCopies) checkRoom(partition, size, brokers);
+  const shortage = makesCopies ? describeShortage(partition, size, brokers) : null;
+  if (shortage !== null) throw invalid(shortage);
   return lags ? 'awaitsSync' : 'movable';
 }
 
-function checkOptions({ only, replicationFactor }: ScopeOptions, { removed, demoted }: Brokers): void {
+/** Kafka refuses a target that names a broker that is down, so a repair replaces all dead replicas of its partition. */
+function decideRepair(partition: Partition, size: number, brokers: Brokers): Fate {
+  const { replicas, state, adding } = partition;
+  if (!needsRepair(partition, brokers)) return 'unconcerned';
+  if (isOffline(partition, brokers)) return 'offline';
+  if (adding !== undefined) return 'inFlight';
+  if (describeShortage(partition, size, brokers) !== null) return 'noRoom';
+  const lags = replicas.some((id) => brokers.targets.includes(id) && state?.isr.includes(id) === false);
+  return lags ? 'awaitsSync' : 'movable';
+}
+
+function isOffline({ replicas, state }: Partition, { live }: Brokers): boolean {
+  return state?.leader === null || !(state?.isr ?? replicas).some((id) => live.has(id));
+}
+
+/** @throws EvenkeelError `invalid_argument` if the options contradict each other */
+export function checkScopeOptions(
+  { only, replicationFactor }: ScopeOptions,
+  { removed, demoted }: Brokers,
+): void {
   if (demoted.size > 0 && (removed.size > 0 || replicationFactor !== undefined))
     throw invalid(
       '--demote copies nothing, so it cannot remove a broker or change the replication factor: make two plans',
@@ -187,15 +236,14 @@ function brokerDown(partition: Partition, { live, removed, whyNotLive }: Brokers
   );
 }
 
-function checkRoom(partition: Partition, size: number, { targets, broken }: Brokers): void {
-  if (size <= targets.length - broken.size) return;
+/** Says why too few brokers are left for the partition, or returns `null`. */
+function describeShortage(partition: Partition, size: number, { targets, broken }: Brokers): string | null {
+  if (size <= targets.length - broken.size) return null;
   const barred = without([...broken.keys()], partition.replicas);
   const left = targets.length - barred.length;
-  if (size <= left) return;
+  if (size <= left) return null;
   const why = barred.length === 0 ? '' : `, not counting the broken ${brokersText(barred)}`;
-  throw invalid(
-    `${nameOf(partition)} needs ${size} brokers for its replicas, but only ${left} would be left${why}. Use --add, or a lower --replication-factor`,
-  );
+  return `${nameOf(partition)} needs ${size} brokers for its replicas, but only ${left} would be left${why}. Use --add, or a lower --replication-factor`;
 }
 
 function leftAloneNotes(topics: readonly Topic[]): Note[] {

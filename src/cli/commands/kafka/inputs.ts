@@ -149,7 +149,7 @@ export async function readInputs(
   const directories = await get('logDirs', readLogDirs);
   return {
     printed: new Map([...texts].map(([input, text]) => [TOOL_INPUTS[input].file, text])),
-    listing,
+    listing: { ...listing, notes: [...listing.notes, ...(directories?.notes ?? [])] },
     list,
     sizes: directories?.sizes,
     onDisk: directories?.replicas,

@@ -113,7 +113,7 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     )
     .addOption(outputOption())
     .action(async ({ out, throttle, batchFiles, ...options }: Options) => {
-      const { listing, printed, ...inputs } = await readInputs(command, environment);
+      const { listing, printed, ...inputs } = await readInputs(command, environment, { mayBeMoving: true });
       if (options.loadTolerance !== undefined && inputs.loads === undefined)
         command.error('error: --load-tolerance needs --load');
       if (options.maxBytesPerBroker !== undefined && inputs.sizes === undefined)
