@@ -54,7 +54,8 @@ export class Checkpoint {
   /** Counts a start, and returns the summaries that it may trust. */
   async beginStart(): Promise<readonly LogSummary[]> {
     const content = await this.#read();
-    if (content === null || content.uncheckedStarts >= MOST_UNCHECKED_STARTS) return [];
+    if (content === null) return [];
+    if (content.uncheckedStarts >= MOST_UNCHECKED_STARTS) return this.discard().then(() => []);
     this.#uncheckedStarts = content.uncheckedStarts + 1;
     await this.#store(content.logs);
     return content.logs;
