@@ -1,8 +1,8 @@
 /**
  * How long a reference broker with many records takes to start, beside one with none.
  *   npm run bench -- restart [--mib 1024] [--record-bytes 500] [--shards 12] [--rounds 3] [--release DIR]
- * Producers append before each stop, and the broker is killed while they do. With more rounds, every fourth start
- * after a kill checks all records, as in a crash loop.
+ * Producers append before each stop, and the broker is killed while they do. The start after the third kill
+ * in a row checks all records, as in a crash loop.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
