@@ -16,6 +16,10 @@ export interface Partition {
    * still the current state.
    */
   readonly adding?: Replicas;
+  /** The replicas that stay until that reassignment has ended. */
+  readonly removing?: Replicas;
+  /** Why the partition's row cannot be true. That stops only the work that needs this partition. */
+  readonly flaw?: string;
 }
 
 export interface Topic {

@@ -34,8 +34,7 @@ export function isDescribe({ text }: Paste): boolean {
 /** Reads `kafka-topics --describe` of Kafka 0.10 to 4.x and of Confluent. */
 export function readDescribe(paste: Paste, mayBeMoving = false): Listing {
   const flights = new Map<string, string>();
-  const builder = new TopicBuilder(paste.source);
-  const { offline, eligibleLeaders } = readLines(paste, builder, (partition, place, rest) => {
+  const { builder, offline, eligibleLeaders } = readLines(paste, (partition, place, rest) => {
     if (mayBeMoving)
       return void flights.set(nameOf(partition), `${flights.get(nameOf(partition)) ?? ''} ${rest}`);
     throw invalid(`${place}: ${inFlightText(partition)}`);
@@ -73,9 +72,11 @@ function atTargets(topic: Topic, flights: ReadonlyMap<string, string>): Topic {
   const partitions = topic.partitions.map((row): Partition => {
     const fields = flights.get(nameOf(row));
     if (fields === undefined) return row;
+    const removing = idsOf(REMOVING.exec(fields)?.[1]);
     return {
       ...row,
-      replicas: without(row.replicas, idsOf(REMOVING.exec(fields)?.[1])),
+      replicas: without(row.replicas, removing),
+      removing,
       adding: idsOf(ADDING.exec(fields)?.[1]),
     };
   });
@@ -87,9 +88,7 @@ export function readLiveDescribe(text: string, source: string): Topic[] {
   if (text.trim() === '') return [];
   const paste = new Paste(text, source);
   if (!isDescribe(paste)) throw paste.unrecognised('a description of topics');
-  const builder = new TopicBuilder(source, { isLive: true });
-  readLines(paste, builder, () => {});
-  return builder.build();
+  return readLines(paste, () => {}).builder.build();
 }
 
 /**
@@ -100,9 +99,9 @@ export function readLiveDescribe(text: string, source: string): Topic[] {
  */
 function readLines(
   paste: Paste,
-  builder: TopicBuilder,
   onInFlight: (partition: Partition, place: string, rest: string) => void,
-): { offline: Set<number>; eligibleLeaders: Map<string, number[]> } {
+): { builder: TopicBuilder; offline: Set<number>; eligibleLeaders: Map<string, number[]> } {
+  const builder = new TopicBuilder(paste.source);
   const offline = new Set<number>();
   const eligibleLeaders = new Map<string, number[]>();
   let topic: string | undefined;
@@ -141,7 +140,7 @@ function readLines(
     for (const [, key = '', list = ''] of rest.matchAll(THROTTLED))
       draft.throttled.set(key, list.replaceAll(' ', ''));
   }
-  return { offline, eligibleLeaders };
+  return { builder, offline, eligibleLeaders };
 }
 
 function parsePartition(topic: string, [, , partition, leader, listed, inSync]: RegExpExecArray): Partition {

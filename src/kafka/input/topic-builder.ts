@@ -25,12 +25,9 @@ interface Draft {
 /** Collects partition rows from a listing in any format, and checks that no topic lacks a partition. */
 export class TopicBuilder {
   readonly #source: string;
-  readonly #isLive: boolean;
   readonly #drafts = new Map<string, Draft>();
 
-  /** @param options.isLive Whether a run reads the rows, which an odd leader of any topic must not stop. */
-  constructor(source: string, { isLive = false } = {}) {
-    this.#isLive = isLive;
+  constructor(source: string) {
     this.#source = source;
   }
 
@@ -60,17 +57,12 @@ export class TopicBuilder {
     if (replicas.length === 0) throw refuse('has no replicas');
     if (replicas.some((id, i) => replicas.indexOf(id) < i)) throw refuse('has a replica twice');
     if (replicas.some((id) => id > MAX_BROKER_ID)) throw refuse(`has a broker id above ${MAX_BROKER_ID}`);
-    const leader = row.state?.leader ?? null;
-    if (leader !== null && !replicas.includes(leader) && !this.#isLive)
-      throw refuse(
-        `has the leader ${leader}, which is not among its replicas ${replicas.join()}: describe the topics again, or correct the row`,
-      );
     const earlier = partitions.get(row.partition);
     if (earlier !== undefined && !isSameOrder(earlier.replicas, replicas))
       throw refuse(
         `is listed twice, on ${earlier.replicas.join()} and on ${replicas.join()}: keep one listing`,
       );
-    partitions.set(row.partition, row);
+    partitions.set(row.partition, withFlaw(row, place));
   }
 
   /** The topics for which no header has stated a number of partitions. */
@@ -113,4 +105,11 @@ export class TopicBuilder {
       `${this.#source} is cut or filtered: it has ${partitions.length} of ${of} partitions of topic ${name}, and lacks ${listed(missing)}. Save the whole output of kafka-topics --describe`,
     );
   }
+}
+
+function withFlaw(row: Partition, place: string): Partition {
+  const leader = row.state?.leader ?? null;
+  if (leader === null || row.replicas.includes(leader)) return row;
+  const flaw = `${place}: ${nameOf(row)} has the leader ${leader}, which is not among its replicas ${row.replicas.join()}: describe the topics again, or correct the row`;
+  return { ...row, flaw };
 }

@@ -1,4 +1,4 @@
-import type { Listing } from '../model.ts';
+import { partitionsOf, type Listing } from '../model.ts';
 import { invalid } from '../words.ts';
 import { isDescribe, readDescribe } from './describe.ts';
 import { isKcatJson, isKcatText, readKcatJson, readKcatText } from './kcat.ts';
@@ -20,11 +20,23 @@ export function nameToolOutput(paste: Paste): string | null {
  * Reads a listing of topics, and detects its format from the content.
  * @param source The file's name, as messages show it.
  * @param options.mayBeMoving Whether a partition in flight is accepted, and counted at its target.
+ * @param options.mayHaveFlaws Whether a partition with a `flaw` is accepted.
  * @throws EvenkeelError `invalid_argument` if the listing is cut, shows a reassignment in flight or hides the
  * order of replicas
  */
-export function readTopics(text: string, source: string, { mayBeMoving = false } = {}): Listing {
-  const paste = new Paste(text, source);
+export function readTopics(
+  text: string,
+  source: string,
+  { mayBeMoving = false, mayHaveFlaws = false } = {},
+): Listing {
+  const listing = readAnyFormat(new Paste(text, source), mayBeMoving);
+  for (const { flaw } of mayHaveFlaws ? [] : partitionsOf(listing.topics))
+    if (flaw !== undefined) throw invalid(flaw);
+  return listing;
+}
+
+function readAnyFormat(paste: Paste, mayBeMoving: boolean): Listing {
+  const { source } = paste;
   if (isDescribe(paste)) return readDescribe(paste, mayBeMoving);
   if (isKcatText(paste)) return readKcatText(paste);
   if (RPK.test(paste.text)) {

@@ -93,14 +93,33 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   try {
     return planScope(listing, brokers, decideScope(listing, brokers, options), options);
   } catch (refusal) {
-    if (!(refusal instanceof EvenkeelError)) throw refusal;
-    const narrowed = { ...options, ...ONLY_REPAIRS };
-    const scope = decideRepairScope(listing, brokers, narrowed);
-    if (scope.movable.size === 0) throw refusal;
-    const plan = planScope(listing, brokers, scope, narrowed);
+    const isRefusal =
+      refusal instanceof EvenkeelError && ['invalid_argument', 'refused'].includes(refusal.code);
+    if (!isRefusal) throw refusal;
+    const plan = planRepairs(listing, brokers, { ...options, ...ONLY_REPAIRS });
+    if (plan === null) throw refusal;
     const detail = `this plan only repairs. The rest is refused: ${refusal.message.replace(NOT_WRITTEN, '')}`;
     return { ...plan, notes: [{ code: 'repairs_only', detail, names: [] }, ...plan.notes] };
   }
+}
+
+/** Whether the plan has only the repairs, although a live broker was to be emptied. */
+export function putsDrainOff({ notes, brokers }: Plan, { remove = [] }: PlanOptions): boolean {
+  return notes.some(({ code }) => code === 'repairs_only') && remove.some((id) => brokers.live.has(id));
+}
+
+/** Plans the repairs alone, or returns `null` if none is possible. Live brokers of `--remove` stay if repairs need them. */
+function planRepairs(listing: Listing, brokers: Brokers, options: PlanOptions): Plan | null {
+  const scope = decideRepairScope(listing, brokers, options);
+  const { removed, live, racks } = brokers;
+  const mayStay = (id: number): boolean => live.has(id) && (racks.size === 0 || racks.has(id));
+  const withLive = brokersToPlanOn(listing, {
+    ...options,
+    remove: [...removed].filter((id) => !mayStay(id)),
+  });
+  const wider = decideRepairScope(listing, withLive, options);
+  if (wider.movable.size > scope.movable.size) return planScope(listing, withLive, wider, options);
+  return scope.movable.size === 0 ? null : planScope(listing, brokers, scope, options);
 }
 
 function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: PlanOptions): Plan {

@@ -42,10 +42,19 @@ export interface Scope {
  *
  * - `movable`: the plan may change it.
  * - `awaitsSync`: it must change although a replica lags, so its batch may have to wait.
- * - `outOfSync`, `offline`, `noRoom`, `inFlight`: it stays as it is, and a note says why.
+ * - `outOfSync`, `offline`, `noRoom`, `inFlight`, `inDoubt`: it stays as it is, and a note says why.
  * - `unconcerned`: it stays as it is, because the options ask nothing of it that could be done.
  */
-const FATES = ['movable', 'awaitsSync', 'outOfSync', 'offline', 'noRoom', 'inFlight', 'unconcerned'] as const;
+const FATES = [
+  'movable',
+  'awaitsSync',
+  'outOfSync',
+  'offline',
+  'noRoom',
+  'inFlight',
+  'inDoubt',
+  'unconcerned',
+] as const;
 type Fate = (typeof FATES)[number];
 
 /** Whether a removed broker has a replica of the partition that is dead or out of sync. */
@@ -119,6 +128,11 @@ function collectScope(
       byFate.get('inFlight')!.map(nameOf),
     ),
     ...noteOn(
+      'not_repaired',
+      'these partitions keep a dead replica, because the input contradicts itself on their other brokers. List the topics and the brokers again',
+      byFate.get('inDoubt')!.map(nameOf),
+    ),
+    ...noteOn(
       'mixed_factors',
       'the partitions of these topics differ in their number of replicas, and each keeps its own. Before Kafka 2.6 a reassignment in flight looks the same',
       options.replicationFactor === undefined ? topics.filter(hasMixedFactors).map(({ name }) => name) : [],
@@ -136,10 +150,12 @@ function decideFate(partition: Partition, size: number, brokers: Brokers, { only
   const { replicas, state } = partition;
   const isLedByDemoted = demoted.has(replicas[0]!) || demoted.has(state?.leader ?? -1);
   const mustChange = isLedByDemoted || size !== replicas.length || replicas.some((id) => removed.has(id));
-  if (only === 'remove' && !mustChange) return 'unconcerned';
+  const isLeaving = partition.removing?.some((id) => removed.has(id)) === true;
+  if (only === 'remove' && !mustChange && !isLeaving) return 'unconcerned';
   const onlyDemotes = demoted.size > 0 && only === undefined;
   if (onlyDemotes && !replicas.some((id) => demoted.has(id))) return 'unconcerned';
   if (partition.adding !== undefined) throw invalid(inFlightText(partition));
+  if (partition.flaw !== undefined) throw invalid(partition.flaw);
 
   // A listing without the state of its partitions counts every replica as in sync.
   const isr = state?.isr ?? replicas;
@@ -161,10 +177,11 @@ function decideFate(partition: Partition, size: number, brokers: Brokers, { only
 
 /** Kafka refuses a target that names a broker that is down, so a repair replaces all dead replicas of its partition. */
 function decideRepair(partition: Partition, size: number, brokers: Brokers): Fate {
-  const { replicas, state, adding } = partition;
+  const { replicas, state, adding, flaw } = partition;
   if (!needsRepair(partition, brokers)) return 'unconcerned';
   if (isOffline(partition, brokers)) return 'offline';
   if (adding !== undefined) return 'inFlight';
+  if (flaw !== undefined || state?.isr.some((id) => brokers.down.includes(id))) return 'inDoubt';
   if (describeShortage(partition, size, brokers) !== null) return 'noRoom';
   const lags = replicas.some((id) => brokers.targets.includes(id) && state?.isr.includes(id) === false);
   return lags ? 'awaitsSync' : 'movable';

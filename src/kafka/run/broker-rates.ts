@@ -9,7 +9,7 @@
 // A run raises a rate only once for each cause. So if another run still wants less, that run has the last word.
 import type { Claims } from './claims.ts';
 import type { Cluster } from './cluster.ts';
-import { idOf, isList, rateOn, RATES, valueOf, type Claim, type Setting } from './settings.ts';
+import { idOf, rateOn, RATES, valueOf, type Claim, type Setting } from './settings.ts';
 
 /** The rate that is to be in force on a broker. */
 export interface Rate extends Claim {
@@ -33,37 +33,47 @@ export interface Wish {
   readonly bytes: number;
   /** Whether an operator has chosen the rate, for the run or for its plan. */
   readonly isExplicit: boolean;
+  /** Whether this very process has got a `--throttle`. */
+  readonly isNew: boolean;
 }
 
 /** Chooses the rates of brokers for one process. `inUse` always names the brokers of other throttled reassignments. */
 export class BrokerRates {
   readonly #wish: Wish;
   readonly #claims: Claims;
+  readonly #isAdditional: boolean;
   /** The rates that this process has set or found in force, by `idOf`. If Kafka hides a value, only this tells it. */
   readonly #set = new Map<string, string>();
   /** The rates under which another reassignment has copied since this process set them. */
   readonly #yielded = new Set<string>();
 
-  constructor(wish: Wish, claims: Claims) {
+  constructor(wish: Wish, claims: Claims, isAdditional: boolean) {
+    this.#isAdditional = isAdditional;
     this.#wish = wish;
     this.#claims = claims;
   }
 
   /** Learns from a poll under which rates the other reassignments copy. */
   async observe(cluster: Cluster, inUse: ReadonlySet<string>): Promise<void> {
-    for (const rate of [...inUse].flatMap((id) => RATES.map((key) => rateOn(Number(id), key)))) {
-      const [id, value] = [idOf(rate), valueOf(rate, cluster)];
-      const isOurs = this.#claims.isInForce(rate, cluster) && (this.#set.get(id) ?? value) === value;
-      if (isOurs || typeof value !== 'string') continue;
-      this.#yielded.add(id);
-      await this.#claims.noteShared(value);
-    }
-    // A run between two batches has nothing in flight. Its lists show that a rate which has replaced ours is its
-    // wish, and must not be put back as a standing limit.
-    for (const rate of this.#seesForeignList(cluster) ? this.#claims.all : []) {
-      const value = isList(rate) || this.#claims.isInForce(rate, cluster) ? null : valueOf(rate, cluster);
-      if (rate.values.length > 0 && Number(value) > this.#wish.bytes) await this.#claims.noteShared(value!);
-    }
+    const ofOthers = (ids: ReadonlySet<string>): Setting[] =>
+      [...ids]
+        .flatMap((id) => RATES.map((key) => rateOn(Number(id), key)))
+        .filter((rate) => !this.#isOurs(rate, cluster));
+    const used = ofOthers(inUse);
+    for (const rate of used) this.#yielded.add(idOf(rate));
+    // A run between two batches has nothing in flight, and only its lists show it. They count for a rate that has
+    // replaced ours, or if the operator has said that there is another run.
+    const listed = this.#listedByOthers(cluster);
+    const replaced = (listed.size === 0 ? [] : this.#claims.all).filter(
+      (rate) =>
+        rate.values.length > 0 &&
+        !this.#claims.isInForce(rate, cluster) &&
+        Number(valueOf(rate, cluster)) > this.#wish.bytes,
+    );
+    await this.#claims.noteShared(
+      [...used, ...replaced, ...(this.#isAdditional ? ofOthers(listed) : [])],
+      cluster,
+    );
   }
 
   noteSet(rate: Claim): void {
@@ -84,9 +94,9 @@ export class BrokerRates {
     const kept = { ...wanted, bytes: Number(value), values: [] };
     const raised = { ...wanted, overrules: Number(value) };
     const hasSet = this.#set.has(idOf(rate));
-    const isEarlierWish = !hasSet && this.#claims.isInForce(rate, cluster);
+    const isEarlierWish = this.#wish.isNew && !hasSet && this.#claims.isInForce(rate, cluster);
     if (inUse.has(rate.name)) return isEarlierWish ? raised : { ...kept, source: 'shared' };
-    if (!this.#claims.isShared(value)) return wanted;
+    if (!this.#claims.isShared(rate, value)) return wanted;
     // A rate that has come back without a reassignment was set by hand, or for a batch that is about to start.
     const isLeftOver = !hasSet || this.#yielded.has(idOf(rate));
     return isLeftOver && this.#wish.isExplicit ? raised : { ...kept, source: 'unclear' };
@@ -100,12 +110,20 @@ export class BrokerRates {
     );
   }
 
-  #seesForeignList(cluster: Cluster): boolean {
-    return [...cluster.topics.values()].some(({ name, throttled }) =>
-      [...throttled.keys()].some(
-        (key) => this.#claims.foreignEntries({ type: 'topics', name, key }, cluster).length > 0,
+  /** An earlier wish of ours that has come back since this process replaced it is another run's wish. */
+  #isOurs(rate: Setting, cluster: Cluster): boolean {
+    const value = valueOf(rate, cluster);
+    return this.#claims.isInForce(rate, cluster) && (this.#set.get(idOf(rate)) ?? value) === value;
+  }
+
+  /** Returns the ids of the brokers that others have put on lists of throttled replicas. */
+  #listedByOthers(cluster: Cluster): Set<string> {
+    const entries = [...cluster.topics.values()].flatMap(({ name, throttled }) =>
+      [...throttled.keys()].flatMap((key) =>
+        this.#claims.foreignEntries({ type: 'topics', name, key }, cluster),
       ),
     );
+    return new Set(entries.flatMap((entry) => entry.split(':')[1] ?? []));
   }
 
   /**
@@ -114,7 +132,7 @@ export class BrokerRates {
    */
   #chooseAlone(rate: Setting, cluster: Cluster): Rate {
     const before = this.#claims.rateToRestore(rate, cluster);
-    const standing = this.#claims.isShared(before) ? undefined : before;
+    const standing = this.#claims.isShared(rate, before) ? undefined : before;
     const theirs = Number(standing ?? cluster.defaults.get(rate.key) ?? Infinity);
     const bytes = Math.min(theirs, this.#wish.bytes);
     const limit = standing === undefined ? 'default' : 'broker';

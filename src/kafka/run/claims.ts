@@ -26,7 +26,7 @@ const RECORD = z.object({ claims: z.array(CLAIM), shared: z.array(z.string()).de
 export class Claims {
   readonly #workspace: Workspace;
   readonly #claims = new Map<string, Omit<Claim, 'values'> & { readonly values: Set<string> }>();
-  /** The rates that this plan has first met under another reassignment. */
+  /** The rates that this plan has first met under another reassignment, each as `idOf(rate)=value`. */
   readonly #shared = new Set<string>();
 
   /**
@@ -76,15 +76,21 @@ export class Claims {
     return this.isInForce(claim, cluster) && valueOf(claim, cluster) !== claim.before;
   }
 
-  isShared(value: string | null | undefined): boolean {
-    return typeof value === 'string' && this.#shared.has(value);
+  isShared(rate: Setting, value: string | null | undefined): boolean {
+    return this.#shared.has(`${idOf(rate)}=${value}`);
   }
 
-  /** Records a rate under which another reassignment copies, unless it is known as a standing limit. */
-  async noteShared(value: string): Promise<void> {
-    if (this.#shared.has(value) || [...this.#claims.values()].some(({ before }) => before === value)) return;
-    this.#shared.add(value);
-    if (!this.isEmpty) await this.#save();
+  /** Records that these rates have the values of other reassignments, unless a value is known as a standing limit. */
+  async noteShared(rates: readonly Setting[], cluster: Cluster): Promise<void> {
+    const known = this.#shared.size;
+    const standing = new Set(
+      this.all.flatMap((claim) => (this.isShared(claim, claim.before) ? [] : claim.before)),
+    );
+    for (const rate of rates) {
+      const value = valueOf(rate, cluster);
+      if (typeof value === 'string' && !standing.has(value)) this.#shared.add(`${idOf(rate)}=${value}`);
+    }
+    if (this.#shared.size > known && !this.isEmpty) await this.#save();
   }
 
   foreignEntries(list: Setting, cluster: Cluster): string[] {
@@ -102,13 +108,15 @@ export class Claims {
     const { before } = this.#claims.get(idOf(rate))!;
     // A run never raises a standing limit. So if our rate is above one, that was the rate of another run, which
     // has finished and restored our earlier rate.
-    return !this.isShared(before) && Number(value) > Number(before) ? undefined : before;
+    return !this.isShared(rate, before) && Number(value) > Number(before) ? undefined : before;
   }
 
   /** Like `foreignRate`, but the rate of a later reassignment does not hide what the broker had before both. */
   rateToRestore(rate: Setting, cluster: Cluster): string | null | undefined {
     const [found, claim] = [this.foreignRate(rate, cluster), this.#claims.get(idOf(rate))];
-    return claim !== undefined && this.isShared(found) && !this.isShared(claim.before) ? claim.before : found;
+    return claim !== undefined && this.isShared(rate, found) && !this.isShared(rate, claim.before)
+      ? claim.before
+      : found;
   }
 
   /**
@@ -121,7 +129,8 @@ export class Claims {
     const bytes = bytesOf(rate.key);
     const isLowered = rate.values.some((own) => Number(own) > bytes);
     // Only the run that came to the broker first knows what it had before, so only that one waits for the other.
-    const isRaised = rate.values.length > 0 && !this.isShared(rate.before) && bytes !== Number(rate.before);
+    const isRaised =
+      rate.values.length > 0 && !this.isShared(rate, rate.before) && bytes !== Number(rate.before);
     return (isLowered || isRaised) && RATES.every((key) => bytesOf(key) <= bytes);
   }
 
@@ -143,7 +152,7 @@ export class Claims {
     for (const claim of claims) {
       const { type, name, key, before } = claim;
       const values = this.#claims.get(idOf(claim))?.values ?? new Set();
-      const added = claim.values.filter((value) => value !== before || this.isShared(value));
+      const added = claim.values.filter((value) => value !== before || this.isShared(claim, value));
       // A claim that only repeats somebody else's rate adds nothing, and must not overwrite the recorded
       // `before`.
       if (added.length === 0 && values.size > 0) continue;

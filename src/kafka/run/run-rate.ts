@@ -18,6 +18,7 @@ const FORMAT = 1;
 export class RunRate implements Wish {
   readonly bytes: number;
   readonly isExplicit: boolean;
+  readonly isNew: boolean;
   /** A note that tells the operator which rate applies, or `null` if the rate is the expected one. */
   readonly note: string | null = null;
   readonly #workspace: Workspace;
@@ -32,7 +33,8 @@ export class RunRate implements Wish {
     this.#stored = storedRate(workspace);
     const earlier = this.#stored ?? claimedRate(claims);
     this.bytes = asked ?? earlier ?? planned;
-    this.isExplicit = asked !== undefined || this.bytes !== DEFAULT_THROTTLE_BYTES;
+    this.isNew = asked !== undefined;
+    this.isExplicit = this.isNew || this.bytes !== DEFAULT_THROTTLE_BYTES;
     if (earlier !== undefined && earlier !== this.bytes)
       this.note = `--throttle changes the throttle from ${rateText(earlier)} to ${rateText(this.bytes)}`;
     else if (asked === undefined && this.bytes !== planned)

@@ -81,7 +81,7 @@ export class Run {
     const rate = new RunRate(workspace, this.#claims, options.throttleBytes, plan.throttleBytes);
     this.#terms = {
       claims: this.#claims,
-      rates: new BrokerRates(rate, this.#claims),
+      rates: new BrokerRates(rate, this.#claims, options.additional === true),
       throttlesRepairs: options.throttleRepairs === true,
     };
     if (!tools.has('kafka-configs')) checkWithoutConfigs(this.#terms);

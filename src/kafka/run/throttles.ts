@@ -76,7 +76,7 @@ export class Throttles {
       (rate) => rate.source === 'run' && !rates.lacks(rate, cluster),
     );
     await claims.add(
-      fitting.filter((rate) => claims.isShared(rate.values[0]) && !claims.isInForce(rate, cluster)),
+      fitting.filter((rate) => claims.isShared(rate, rate.values[0]) && !claims.isInForce(rate, cluster)),
     );
     for (const rate of fitting) rates.noteSet(rate);
   }
@@ -159,7 +159,7 @@ export class Throttles {
     const inUse = brokersInUse(cluster);
     // A reassignment that goes on gets back the rate that it had. If that is not known, it keeps ours.
     const hasLowered = (rate: Claim): boolean =>
-      claims.isShared(rate.before) && Number(rate.before) > Number(valueOf(rate, cluster));
+      claims.isShared(rate, rate.before) && Number(rate.before) > Number(valueOf(rate, cluster));
     const changes = [...left]
       .filter((claim) => isList(claim) || !inUse.has(claim.name) || hasLowered(claim))
       .map((claim) => ({ ...claim, values: [], value: this.#restOf(claim, cluster) }))

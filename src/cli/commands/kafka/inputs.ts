@@ -49,6 +49,7 @@ export interface Inputs extends BrokerOptions {
 interface Leniency {
   readonly mayHaveNoTopic?: boolean;
   readonly mayBeMoving?: boolean;
+  readonly mayHaveFlaws?: boolean;
 }
 
 const NO_TOPICS: Listing = { topics: [], liveBrokers: null, notes: [] };

@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { InvalidArgumentError, Option } from 'commander';
 import { policyFields } from '../../../../placement/model/index.ts';
+import { ERRORS } from '../../../errors.ts';
 import {
   DEFAULT_BYTES_PER_BROKER,
   DEFAULT_LOAD_TOLERANCE,
@@ -10,6 +11,7 @@ import {
   MOST_STEPS_WITH_FILES,
   ONLY,
   planReassignment,
+  putsDrainOff,
   summarisePlan,
   writePlan,
   type Capacities,
@@ -20,6 +22,7 @@ import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption, shellWord } from '../../framework/output/output.ts';
 import { print } from '../../framework/output/print.ts';
+import { CliExit } from '../../framework/run.ts';
 import {
   addBrokerOptions,
   addChangeOptions,
@@ -113,13 +116,20 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     )
     .addOption(outputOption())
     .action(async ({ out, throttle, batchFiles, ...options }: Options) => {
-      const { listing, printed, ...inputs } = await readInputs(command, environment, { mayBeMoving: true });
+      const { listing, printed, ...inputs } = await readInputs(command, environment, {
+        mayBeMoving: true,
+        mayHaveFlaws: true,
+      });
       if (options.loadTolerance !== undefined && inputs.loads === undefined)
         command.error('error: --load-tolerance needs --load');
       if (options.maxBytesPerBroker !== undefined && inputs.sizes === undefined)
         command.error('error: --max-bytes-per-broker needs --log-dirs');
       const plan = planReassignment(listing, { ...options, ...inputs });
       const summary = summarisePlan(plan);
+      if (plan.notes.some(({ code }) => code === 'repairs_only'))
+        environment.note(
+          'warning: this plan only repairs, and its first note says why the rest is refused\n',
+        );
       const files =
         out === undefined
           ? new Map<string, string>()
@@ -136,6 +146,8 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
         data: { ...summary, files: [...files.keys()].sort() },
         text: () => summaryText(summary, out, connectionText(options)),
       });
+      // A script must not go on to retire a broker that still serves.
+      if (putsDrainOff(plan, inputs)) throw new CliExit(ERRORS.refused.exit);
     });
 }
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   planReassignment,
+  putsDrainOff,
   readBrokers,
   readTopics,
   summarisePlan,
@@ -60,6 +61,34 @@ describe('the repair of a dead broker', () => {
     expect(() => plan('abcA', wide, { remove: [4] })).toThrow('needs 4 brokers');
   });
 
+  it('puts the drain of a live broker off if it needs that broker', () => {
+    const { end, notes } = plan('abcA', topic('t', '1,2,4'), { remove: [3, 4] });
+    expect([end, notes['repairs_only']]).toEqual([[[1, 2, 3]], []]);
+  });
+
+  it('counts as a refused drain only if a live broker was to be emptied', () => {
+    const { rows, list } = during('abcA', [...topic('t', '4,2'), ...topic('wide', '1,2,3,4')]);
+    const isPutOff = (remove: number[]) =>
+      putsDrainOff(planReassignment(readTopics(describeText(rows), 'f'), { list, remove }), { remove });
+    expect([[4], [3, 4]].map(isPutOff)).toEqual([false, true]);
+  });
+
+  it('takes no replica that is in sync from a broker that an old list lacks', () => {
+    const { rows } = during('abcAb', topic('t', '4,2,3 4,5,3'));
+    const { end, notes } = planOf(rows, { list: during('abc', []).list, remove: [4] });
+    expect([end[0]!.includes(4), end[1], notes['not_repaired']]).toEqual([false, [4, 5, 3], ['t-1']]);
+  });
+
+  it('goes on beside a row that cannot be true, which refuses a plan that may change it', () => {
+    const { rows, list } = during('abA', topic('t', '3,2'));
+    const text = describeText(topic('junk', '1,2')).replace('Leader: 1', 'Leader: 7') + describeText(rows);
+    const listing = readTopics(text, 'f', { mayHaveFlaws: true });
+    expect(planReassignment(listing, { list, remove: [3] }).changes).toHaveLength(1);
+    expect(() => planReassignment(listing, { list, exclude: ['t'] })).toThrow(
+      'line 2: junk-0 has the leader 7',
+    );
+  });
+
   it('needs no size of a topic that is being deleted, but must fit on its disk', () => {
     const { rows, list } = during('abA', topic('t', '3,2 1,2'));
     const text = describeText(rows) + describeText(topic('old', '1,3'), '\tMarkedForDeletion: true');
@@ -78,6 +107,7 @@ it('a reassignment in flight refuses only a plan that may change its partition',
   const copies = (options: PlanOptions) =>
     summarisePlan(planReassignment(listing, { ...on('aaaa'), remove: [4], ...options })).changes.copies;
   expect(() => copies({})).toThrow('moving-0 is in flight');
+  expect(() => copies({ remove: [1], only: 'remove' })).toThrow('moving-0 is in flight');
   expect([{ only: 'remove' as const }, { exclude: ['moving'] }, on('aaa')].map(copies)).toEqual([1, 1, 1]);
 });
 

@@ -97,7 +97,7 @@ describe('a run beside another', () => {
       9_000,
       expect.stringContaining('--throttle wins'),
     ]);
-    await leaveInFlight(second);
+    for (const operator of [second, first]) await leaveInFlight(operator);
     expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(3_000);
   });
 
@@ -136,6 +136,22 @@ describe('a run beside another', () => {
     await second.cancel();
     await leaveInFlight(first, 9_000);
     expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(2_000);
+  });
+
+  it("keeps to a limit on a broker of its own, which happens to equal the other's rate", async () => {
+    const kafka = cluster();
+    kafka.brokers.get(4)!.configs.set(FOLLOWER_RATE, '2000');
+    await leaveInFlight(planFor(kafka, ['a-0']), 2_000);
+    await leaveInFlight(planFor(kafka, ['b-0'], 4), 9_000);
+    expect(kafka.rateOn(4, FOLLOWER_RATE)).toBe(2_000);
+  });
+
+  it('is not held back by a run whose copy has ended, and which has not cleaned up yet', async () => {
+    const kafka = cluster();
+    await leaveInFlight(planFor(kafka, ['a-0']), 1_000);
+    arrive(kafka, 'a-0');
+    await leaveInFlight(planFor(kafka, ['b-0']), 9_000);
+    expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(9_000);
   });
 
   it('leaves its entries for a partition that the other moves now', async () => {
