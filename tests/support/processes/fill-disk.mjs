@@ -6,6 +6,6 @@ import { syncBuiltinESMExports } from 'node:module';
 const { statfs } = promises;
 promises.statfs = async (path) => {
   const found = await statfs(path);
-  return existsSync(process.env.TEST_FULL) ? { ...found, bavail: 2 ** 20 / found.bsize } : found;
+  return existsSync(process.env.TEST_FULL) ? Object.assign(found, { bavail: 2 ** 20 / found.bsize }) : found;
 };
 syncBuiltinESMExports();

@@ -13,7 +13,7 @@ it('tiered storage counts as no disk, and a note names it', () => {
   expect(notes).toMatchObject([{ code: 'remote_ignored', names: ['remote://archive'] }]);
 });
 
-it('a leader that is no replica is refused with its line, but stops no run', () => {
+it('a leader that is not a replica is refused with its line, but stops no run', () => {
   const text = describeText(topic('t', '1,2')).replace('Leader: 1', 'Leader: 7');
   expect(() => readTopics(text, 'f')).toThrow('f, line 2: t-0 has the leader 7');
   expect(readLiveDescribe(text, 'f')).toHaveLength(1);
