@@ -72,6 +72,8 @@ export class LedShard {
   #closed = false;
   /** When an append was last acknowledged, or began on an idle shard, ms. */
   #progressAtMs = 0;
+  /** The copies that have refused records for lack of room, until they ask for records again. */
+  readonly #withoutRoom = new Set<string>();
 
   constructor(options: LedShardOptions) {
     const { self, row, log, clock, reads, copyRate, before, budget = new CopyBudget(clock) } = options;
@@ -268,6 +270,7 @@ export class LedShard {
     const { broker } = request;
     this.#stepDownIfBehind(broker, request);
     if (this.#refuses(request)) return;
+    this.#withoutRoom.delete(broker);
     const send = this.#followers.get(broker)?.send ?? null;
     if (send !== null) this.detach(broker, send);
     this.#take({ type: 'waits', copy: broker, nowMs: this.#clock.now() });
@@ -294,12 +297,11 @@ export class LedShard {
     this.#take({ type: 'detached', copy: broker, nowMs: this.#clock.now() });
   }
 
-  /** Takes a copy that has no room for its records out of the in-sync set, without the wait for its lag. */
+  /** Takes a copy that has no room for its records out of the in-sync set, as soon as it can be spared. */
   giveUpOn(broker: string, send: SendToCopy): void {
     if (this.#followers.get(broker)?.send !== send) return;
     this.detach(broker, send);
-    if (!this.#canSpare(broker)) return;
-    this.#take({ type: 'refuses', copy: broker, nowMs: this.#clock.now() });
+    this.#withoutRoom.add(broker);
     this.#onChange();
   }
 
@@ -349,6 +351,8 @@ export class LedShard {
       return { ...this.offsets(), inSync: others };
     }
     if (this.#closed || this.#row.state === 'assigning' || this.#state.underWay !== null) return null;
+    for (const copy of this.#withoutRoom)
+      if (this.#canSpare(copy)) this.#take({ type: 'refuses', copy, nowMs: this.#clock.now() });
     const change = setToReport(this.#state, this.#clock.now(), (id) => this.#mayJoin(id));
     for (const id of change === null ? [] : this.#state.row.inSync)
       if (!change?.includes(id)) this.#followers.get(id)?.fellBehind();

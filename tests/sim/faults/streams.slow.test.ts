@@ -27,7 +27,8 @@ it.each(Array.from({ length: scaled(10) }, (_, n) => n + 1))(
   },
 );
 
-it.each(Array.from({ length: scaled(30) }, (_, n) => n + 1))(
+// In seed 12, a full copy reaches a new leader before the sound copy does.
+it.each([...new Set([12, ...Array.from({ length: scaled(30) }, (_, n) => n + 1)])])(
   'one sick broker of three stops no shard for long, in seed %i',
   async (seed) => {
     const result = await runPlan(drawPlan(seed, { brokers: true, only: ['sickBroker'] }), SERVER_TARGET);
