@@ -63,6 +63,7 @@ it('health fails within a heartbeat once an append has waited 2 s, until it is a
     detail: expect.stringContaining('the disks and links of b1'),
   });
   expect(await world.outcome(appended)).toMatchObject({ type: 'append.ok' });
-  await world.advance(1_200);
+  // A heartbeat without news may wait a quarter of its interval to be gathered with others.
+  await world.advance(1_300);
   expect(await check()).toBeUndefined();
 });

@@ -10,6 +10,13 @@ import { temporaryDirectory } from '../../../support/data-directories.ts';
 
 const MIB = 2 ** 20;
 const RECORD = { epoch: 1, payload: new Uint8Array(MIB / 16) };
+const SYSTEM_CLOCK = createSystemClock();
+/** Time stands still and long timers take an hour, so that the limit on a wait for space cannot pass on a slow machine. */
+const PATIENT_CLOCK: typeof SYSTEM_CLOCK = {
+  ...SYSTEM_CLOCK,
+  now: () => 0,
+  setTimeout: (callback, ms) => SYSTEM_CLOCK.setTimeout(callback, ms < 5_000 ? ms : 3_600_000),
+};
 
 it.each([
   [40, 80, 2.6 * 80 + 100],
@@ -23,8 +30,7 @@ it.each([
     const storage = new DirectoryStorage({
       disk: { ...real, freeBytes: async (directory) => volumeBytes - (await real.usedBytes(directory)) },
       ...{ dataDir: path, id: 'b1', clusterId: 'c', random: createSystemRandom(), log: SILENT_LOGGER },
-      // Time stands still for the storage, so that its limit on a wait cannot pass on a slow machine.
-      clock: Object.assign(Object.create(createSystemClock()), { now: () => 0 }),
+      clock: PATIENT_CLOCK,
     });
     await storage.open((error) => expect.unreachable(error.message));
     onTestFinished(() => storage.close().then(remove));
