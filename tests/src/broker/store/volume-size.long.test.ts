@@ -9,6 +9,8 @@ import { createSystemRandom } from '../../../../src/platform/random.ts';
 import { temporaryDirectory } from '../../../support/data-directories.ts';
 
 const MIB = 2 ** 20;
+/** Each run trims more than its volume has free, so it ends only if that space comes back. */
+const TRIMMED_MIB = 400;
 const RECORD = { epoch: 1, payload: new Uint8Array(MIB / 16) };
 const SYSTEM_CLOCK = createSystemClock();
 /** Time stands still and long timers take an hour, so that the limit on a wait for space cannot pass on a slow machine. */
@@ -38,7 +40,8 @@ it.each([
       storage.create({ shard: `s/${n}`, resourceRevision: 1 }),
     );
     const [kept, batch] = [(16 * liveMib) / shards, Array.from({ length: 80 / shards }, () => RECORD)];
-    for (let end = batch.length; end <= 6 * kept; end += batch.length) {
+    const trimmed = (16 * TRIMMED_MIB) / shards;
+    for (let end = batch.length; end <= kept + trimmed; end += batch.length) {
       await storage.upkeep();
       do expect(['ok', 'low']).toContain(storage.space());
       while (storage.freeing() !== null && (await sleep(20, true)));
