@@ -5,6 +5,8 @@
  * With `--events` it measures what single events cost, beside another built checkout.
  *   npm run bench -- planner --events [--release DIRECTORY] [--turns 1] [--shards 100000] [--match joins] [--way pass|file]
  * The way `pass` is what a Raft leader does after the event, and `file` is what `evenkeel plan -f` does.
+ * With `--sweep` it looks for slow cases among random clusters with caps, weights, constraints and more.
+ *   npm run bench -- planner --sweep [--sizes 300,3000,30000] [--clusters 20] [--release DIRECTORY]
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,6 +14,7 @@ import { parseArgs } from 'node:util';
 import { compareEvents, measureEvent, type Way } from '../support/planner/events.ts';
 import { LAYOUTS, type Layout } from '../support/planner/layouts.ts';
 import { measurePasses } from '../support/planner/passes.ts';
+import { sweep } from '../support/planner/sweep.ts';
 import { printTables, type Measured } from '../support/planner/table.ts';
 import { measureStops } from '../support/planner/thread.ts';
 import { numbers } from '../support/load.ts';
@@ -24,6 +27,9 @@ const { values } = parseArgs({
     match: { type: 'string', default: '' },
     passes: { type: 'string' },
     stops: { type: 'string' },
+    sweep: { type: 'boolean' },
+    sizes: { type: 'string', default: '300,3000,30000' },
+    clusters: { type: 'string', default: '20' },
     events: { type: 'boolean' },
     event: { type: 'string' },
     way: { type: 'string', default: 'pass' },
@@ -34,7 +40,10 @@ const { values } = parseArgs({
 });
 
 if (values.event !== undefined) await measureEvent(values.event, values.release!, values.way as Way);
-else if (values.events === true) {
+else if (values.sweep === true) {
+  const builds = values.release === undefined ? ['.'] : ['.', values.release];
+  await sweep({ sizes: numbers(values.sizes), clusters: Number(values.clusters), builds });
+} else if (values.events === true) {
   const node = [...process.execArgv, `--max-old-space-size=${HEAP_MIB}`, import.meta.filename];
   await compareEvents(
     {
