@@ -16,3 +16,4 @@ export {
 export { NO_CAP, shares, type Shares } from './input/shares.ts';
 export type { ShardAim } from './report/aims.ts';
 export { estimateZoneTrade } from './report/zone-trade.ts';
+export { withPulses } from './pulse.ts';

@@ -1,4 +1,5 @@
 import { NONE } from '../input/sets.ts';
+import { pulse } from '../pulse.ts';
 import { Bounds, PotentialTable } from './bounds.ts';
 import type { Network } from './network.ts';
 import { Offers } from './offers.ts';
@@ -189,6 +190,7 @@ export class Potentials {
 
   /** Runs Bellman-Ford on the cells of one resource. Returns the brokers whose potential fell. */
   #relaxResource(r: number): number[] {
+    pulse();
     const network = this.#network;
     network.open(r);
     const { width } = network;

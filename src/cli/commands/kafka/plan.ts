@@ -21,6 +21,7 @@ import { parseAnySize, parseCount, parsePositive, parseSize } from '../../framew
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { outputOption, shellWord } from '../../framework/output/output.ts';
+import { withProgress } from '../../framework/output/planning.ts';
 import { print } from '../../framework/output/print.ts';
 import { CliExit } from '../../framework/run.ts';
 import {
@@ -124,7 +125,7 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
         command.error('error: --load-tolerance needs --load');
       if (options.maxBytesPerBroker !== undefined && inputs.sizes === undefined)
         command.error('error: --max-bytes-per-broker needs --log-dirs');
-      const plan = planReassignment(listing, { ...options, ...inputs });
+      const plan = withProgress(environment, () => planReassignment(listing, { ...options, ...inputs }));
       const summary = summarisePlan(plan);
       if (plan.notes.some(({ code }) => code === 'repairs_only'))
         environment.note(

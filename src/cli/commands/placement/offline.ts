@@ -25,6 +25,7 @@ import { CliExit } from '../../framework/run.ts';
 import { addConnectionOptions, resolveConnection } from '../../framework/connection.ts';
 import { exportCluster, readClusterFile } from '../cluster/import-export.ts';
 import type { CliCommand } from '../../framework/command.ts';
+import { withProgress } from '../../framework/output/planning.ts';
 import { print } from '../../framework/output/print.ts';
 import { durationText } from '../../../views/duration.ts';
 
@@ -49,7 +50,7 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
     .addOption(outputOption())
     .action(async (options: { file: string; fresh?: true }) => {
       const cluster = await readClusterFile(environment, options.file, options);
-      const found = planFile(cluster);
+      const found = withProgress(environment, () => planFile(cluster));
       const count = new MoveCount();
       for (const move of found.moves) count.add(move);
       const objectiveParts = objectivePartsOf(found.layout);
