@@ -22,7 +22,6 @@ import {
   hasBalancedLeaders,
   isLive,
   namedObjective,
-  type AimRow,
   type Cause,
   type Findings,
   type Hold,
@@ -32,9 +31,8 @@ import {
   type Reports,
 } from './model/index.ts';
 import {
-  advanceMove,
+  advanceMovesInFlight,
   handOverAll,
-  handOverForShutdown,
   mayLead,
   Pass,
   place,
@@ -42,11 +40,22 @@ import {
   decideSettling,
   spreadSuspects,
   startMoves,
+  startUrgentHandOvers,
   vacancies,
   type Cluster,
   type MoveQueue,
 } from './walk/index.ts';
-import { failingMoves, movesOffFailingLoads, reliefMoves, spareMoves, trialMoves } from './service/index.ts';
+import { reliefMoves } from './service/index.ts';
+import {
+  findServicesAlone,
+  isFinal,
+  joinWithStanding,
+  takeBasis,
+  waitsForWorker,
+  withOtherFindings,
+  type Basis,
+  type ServicesAlone,
+} from './services-alone.ts';
 
 /**
  * What a pass does with the layout that it has computed.
@@ -69,6 +78,8 @@ interface Candidate {
   readonly layout: ComputedLayout;
   /** Whether the layout only places new resources, so that the standing layout can stay. */
   readonly isBesideStanding: boolean;
+  /** Present if the layout is only that of some services. */
+  readonly alone?: ServicesAlone;
   /** The layout's `inputKey`, or `null` if the layout cannot be reused. */
   readonly key: string | null;
 }
@@ -80,6 +91,7 @@ interface Candidate {
 export class Planner {
   readonly #cluster: Cluster;
   #memo: Memo | null = null;
+  #basis: Basis | null = null;
   #reasons: Reasons | null = null;
 
   /**
@@ -158,8 +170,12 @@ export class Planner {
     const candidate = this.#findLayout(pass, vacant, promoted);
     const hasGivenLeaders = promoted + this.#giveLeaders(pass, candidate.layout, vacant) > 0;
     const because = candidate.isBesideStanding ? [] : causesToRecord(pass, hasGivenLeaders);
-    const next = replan(pass, candidate.layout, because);
+    const { layout: made, alone } = candidate;
+    const next = alone ? joinWithStanding(pass, alone, made, because) : replan(pass, made, because);
     const use = decideUse(pass, next, hasGivenLeaders);
+    if (use === 'adopt')
+      this.#basis = !alone && waitsForWorker(pass.cluster) ? null : takeBasis(pass.cluster);
+    else if (isFinal(pass.cluster)) this.#basis = takeBasis(pass.cluster);
     return {
       adopted: use === 'adopt' ? next : null,
       preview: use === 'preview' ? next : null,
@@ -170,6 +186,13 @@ export class Planner {
   /** Returns the layout for the rows after this pass's steps so far. It is computed unless a preview fits. */
   #findLayout(pass: Pass, vacant: Vacancies, promoted: number): Candidate {
     this.#reasons = null;
+    const alone = this.#basis && findServicesAlone(pass, vacant, this.#basis);
+    if (alone !== null && this.#memo !== null) {
+      const made = layout(alone.snapshot, pass.reports, { keepsLeaders: onlyRetriesPlacement(pass, vacant) });
+      const { findings } = this.#memo;
+      return { layout: withOtherFindings(made, alone, findings), isBesideStanding: false, alone, key: null };
+    }
+
     const snapshot = afterSteps(pass);
     const beside = promoted > 0 ? null : besideStanding(pass, snapshot);
     if (beside !== null) return { layout: beside, isBesideStanding: true, key: null };
@@ -205,23 +228,6 @@ export class Planner {
   #explainer({ cluster, nowMs, reports }: Pass): Reasons {
     return (this.#reasons ??= reasons(cluster.snapshotAt(nowMs), reports.late));
   }
-}
-
-function advanceMovesInFlight(pass: Pass, vacant: Vacancies): void {
-  for (const row of pass.cluster.moving) {
-    // A promotion ends or keeps the shard's move in its own write.
-    const awaitsPromotion = vacant.has(row.shard) && row.replicas.some((id) => mayLead(pass, row, id));
-    if (!awaitsPromotion) advanceMove(pass, row);
-  }
-}
-
-/** Starts the hand-overs that no pause, approval or settle time may delay, the most urgent first. */
-function startUrgentHandOvers(pass: Pass, newAims: readonly AimRow[]): void {
-  handOverAll(pass, trialMoves(pass));
-  handOverForShutdown(pass, newAims);
-  handOverAll(pass, failingMoves(pass));
-  handOverAll(pass, movesOffFailingLoads(pass));
-  handOverAll(pass, spareMoves(pass));
 }
 
 /** Whether the only reason for another layout is that new shards may fit by now. */

@@ -7,6 +7,7 @@ import {
   emptyPrice,
   EVENTS,
   hasFeature,
+  hasWorkerLabel,
   decideHome,
   LASTING_PARTS,
   lostAtMs,
@@ -44,6 +45,8 @@ export function collectCauses(pass: Pass): Cause[] {
   if (overlooksExperiment(pass)) noted.push({ event: 'aim_missed' });
   if (nowMs < expiresAtMs && !overlooksLate(pass)) return noted;
   const lost = [...cluster.brokers.values()].flatMap((row) => {
+    // A worker's shards have failed over long ago, so its loss must not replace the layout.
+    if (hasWorkerLabel(row.labels) && cluster.copiesOn(row.id) === 0) return [];
     const atMs = lostAtMs(row, policy);
     return row.lifecycle === 'down' && expiresAtMs <= atMs && atMs <= nowMs ? [row.id] : [];
   });
@@ -65,6 +68,23 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
     return { decided: { header: { ...standing, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
   const header = createHeader(pass, made, queue, { because, expiresAtMs });
   return { decided: { header, aims, answers }, queue };
+}
+
+/** Like `replan`, for a layout of only the shards that `has` accepts. It also returns their rows with the new aims. */
+export function replanSome(
+  pass: Pass,
+  made: ComputedLayout,
+  because: readonly Cause[],
+  has: (shard: string) => boolean,
+): DecidedLayout & { readonly rows: readonly Assignment[] } {
+  const rows = aimedRows(pass, made).filter(({ shard }) => has(shard));
+  const queue = new MoveQueue(pass.cluster, rows);
+  return {
+    rows,
+    header: createHeader(pass, made, queue, { because, expiresAtMs: expiryMs(pass, made) }),
+    aims: selectAimsToWrite(pass, made, rows),
+    answers: pass.cluster.facts.events.at(-1)?.serial ?? 0,
+  };
 }
 
 /** Returns the cluster time (ms) at which the layout must be computed again even without an event, or `null`. */

@@ -7,6 +7,7 @@ import {
   isFailing,
   isServing,
   resourceKey,
+  shardKey,
   splitShard,
   type Assignment,
   type Broker,
@@ -85,6 +86,32 @@ export class Cluster {
   /** The number of shards without a row. */
   get unplaced(): number {
     return this.#shards - this.#assignments.size;
+  }
+
+  /**
+   * The rows with an aim or a move, by shard key.
+   *
+   * @internal
+   */
+  get underWay(): ReadonlyMap<string, Assignment> {
+    return this.#underWay;
+  }
+
+  /**
+   * Returns the keys of the resources that have a shard without a row.
+   *
+   * @internal
+   */
+  withUnplaced(): string[] {
+    const keys: string[] = [];
+    let left = this.unplaced;
+    // The newest resources come first, so the search usually ends early.
+    for (const [key, resource] of left === 0 ? [] : [...this.#resources].reverse()) {
+      const count = shardsOf(resource).filter((shard) => !this.#assignments.has(shard)).length;
+      if (count > 0) keys.push(key);
+      if ((left -= count) === 0) break;
+    }
+    return keys;
   }
 
   /** The rows with a move in flight, in shard order. */
@@ -255,6 +282,10 @@ export class Cluster {
     if (!this.#ofStopping.has(owner)) this.#ofStopping.set(owner, new Map());
     return this.#ofStopping.get(owner);
   }
+}
+
+export function shardsOf(resource: Resource): string[] {
+  return Array.from({ length: resource.shards }, (_, number) => shardKey(resource, number));
 }
 
 /** The leader of a shard once its move in flight has finished. */

@@ -1,4 +1,4 @@
-export { Cluster, type Facts } from './cluster.ts';
+export { Cluster, shardsOf, type Facts } from './cluster.ts';
 export { isNearEnough } from './fence.ts';
 export { advanceMove } from './moves.ts';
 export * from './operator.ts';
@@ -11,3 +11,5 @@ export { handOverAll, spreadSuspects } from './service-moves.ts';
 export { stopWait } from './stopped.ts';
 export { decideSettling } from './settling.ts';
 export { cutOvers } from './cut-over.ts';
+export { interimPass, isService, type InterimResult, type InterimScope } from './interim.ts';
+export { advanceMovesInFlight, startUrgentHandOvers } from './urgent.ts';

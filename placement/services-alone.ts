@@ -1,0 +1,224 @@
+// Workers hold no shard of a stream, so a service is a problem of its own, together with the services that share its
+// workers. If all events concern such services, only those are laid out, and all other shards keep their aims.
+import type { ComputedLayout } from './layout/index.ts';
+import type { Vacancies } from './memo.ts';
+import {
+  brokerEvent,
+  compareShards,
+  copyCauseOf,
+  emptyPrice,
+  EVENTS,
+  hasWorkerLabel,
+  isOptional,
+  isServing,
+  isTemporarilyAbsent,
+  resourceEvent,
+  splitShard,
+  storedBytes,
+  type Assignment,
+  type Broker,
+  type Cause,
+  type Findings,
+  type LayoutHeader,
+  type PlacementSnapshot,
+} from './model/index.ts';
+import { collectCauses, replanSome, type Replanned } from './replan.ts';
+import { resourcesOf } from './service/index.ts';
+import { isService, MoveQueue, shardsOf, type Cluster, type Pass } from './walk/index.ts';
+
+/** Beside fewer shards than this, all at rest, a whole layout is quick and disturbs nothing. Its figures are also exact. */
+const FEW_SHARDS = 1_000;
+
+/**
+ * The brokers and resources for which the standing layout was made. The state keeps only a few events of each kind, so
+ * only a comparison with these rows shows all that has changed.
+ */
+export interface Basis extends Pick<Cluster, 'brokers' | 'resources'> {
+  /** The serial of the last event that the layout answers. */
+  readonly answers: number;
+}
+
+/**
+ * Whether a whole layout of this cluster puts the balance of streams off because a worker is away. Only another whole
+ * layout makes up for that.
+ */
+export function waitsForWorker(cluster: Cluster): boolean {
+  const isAway = (row: Broker): boolean =>
+    !isServing(row) || row.shutdown !== undefined || isTemporarilyAbsent(row);
+  return [...cluster.brokers.values()].some(
+    (row) => hasWorkerLabel(row.labels) && isAway(row) && cluster.copiesOn(row.id) > 0,
+  );
+}
+
+/** Whether the standing layout has answered every event, and has put nothing off. */
+export function isFinal({ facts: { layout, events } }: Cluster): boolean {
+  return events.length === 0 && layout?.expiresAtMs === null && layout.sparesCopies !== 'resting';
+}
+
+export function takeBasis({ brokers, resources, facts }: Cluster): Basis {
+  return {
+    brokers: new Map(brokers),
+    resources: new Map(resources),
+    answers: facts.events.at(-1)?.serial ?? 0,
+  };
+}
+
+/** Some services and their workers, as a cluster of their own. */
+export interface ServicesAlone {
+  readonly snapshot: PlacementSnapshot;
+  readonly has: (shard: string) => boolean;
+}
+
+/** Returns the services that need a layout, or `null` if the whole cluster may need one. */
+export function findServicesAlone(pass: Pass, vacant: Vacancies, basis: Basis): ServicesAlone | null {
+  const { cluster, written, nowMs } = pass;
+  const { layout: standing } = cluster.facts;
+  if (standing === null || standing.discarded || cluster.workersOf.size === 0) return null;
+  if (cluster.resources.size < 2 || nowMs >= (standing.expiresAtMs ?? Infinity)) return null;
+  const keys = findConcerned(pass, vacant, basis);
+  if (keys === null) return null;
+  const ids = new Set<string>();
+  // The loop also visits the keys that it adds.
+  for (const key of keys)
+    for (const worker of cluster.workersOf.get(key) ?? []) {
+      ids.add(worker.id);
+      for (const other of resourcesOf(worker)) keys.add(other);
+    }
+  const resources = [...keys].flatMap((key) => cluster.resources.get(key) ?? []);
+  if (resources.length === cluster.resources.size || !resources.every(isService)) return null;
+
+  const rows = resources.flatMap(shardsOf).flatMap((shard) => cluster.assignments.get(shard) ?? []);
+  const others = [...cluster.underWay.values()].filter(({ shard }) => !keys.has(splitShard(shard).resource));
+  if (others.length === 0 && cluster.assignments.size - rows.length < FEW_SHARDS) return null;
+  if (!areApart(cluster, ids, rows, others)) return null;
+  const brokers = Array.from(ids, (id) => cluster.brokers.get(id)!);
+  const assignments = rows.map((row) => written.get(row.shard) ?? row);
+  return {
+    snapshot: { nowMs, brokers, resources, assignments, ...cluster.facts },
+    has: (shard) => keys.has(splitShard(shard).resource),
+  };
+}
+
+/** Returns the keys of the resources that have an event or a shard without an owner; `null` if that is not known. */
+function findConcerned(pass: Pass, vacant: Vacancies, basis: Basis): Set<string> | null {
+  const { cluster, steps } = pass;
+  const promoted = steps.flatMap(({ step, shard }) => (step === 'promote' ? [shard] : []));
+  const keys = new Set([...vacant.keys(), ...promoted].map((shard) => splitShard(shard).resource));
+  const causes = listAllCauses(pass, basis);
+  if (causes === null) return null;
+  for (const { broker = '', resource } of causes) {
+    const own = resource === undefined ? resourcesOf(cluster.brokers.get(broker)) : [resource];
+    if (own.length === 0) return null;
+    for (const key of own) keys.add(key);
+  }
+  for (const key of cluster.withUnplaced()) keys.add(key);
+  return keys.size === 0 ? null : keys;
+}
+
+/**
+ * Returns the events that wait, with those that the state has dropped, or `null` if these are not known. The state keeps
+ * the last event of each kind, so it has dropped none about a shard unless one about a shard waits.
+ */
+function listAllCauses(pass: Pass, basis: Basis): Cause[] | null {
+  const { brokers, resources, facts } = pass.cluster;
+  const noted = collectCauses(pass);
+  const isBasisWritten = facts.events.every(({ serial }) => serial > basis.answers);
+  if (!isBasisWritten || noted.some(({ event, shard }) => shard !== undefined || !EVENTS[event].replaces))
+    return null;
+  const isAnyGone =
+    [...basis.brokers.keys()].some((id) => !brokers.has(id)) ||
+    [...basis.resources.keys()].some((key) => !resources.has(key));
+  if (isAnyGone) return null;
+  return [
+    ...noted,
+    ...[...brokers].flatMap(([id, row]) => brokerEvent(basis.brokers.get(id), row) ?? []),
+    ...[...resources].flatMap(([key, row]) => resourceEvent(basis.resources.get(key), row) ?? []),
+  ];
+}
+
+/** Whether these workers and rows are apart from the others. They can overlap if a broker has restarted as a worker, or the reverse. */
+function areApart(
+  cluster: Cluster,
+  ids: ReadonlySet<string>,
+  rows: readonly Assignment[],
+  others: readonly Assignment[],
+): boolean {
+  const holders = rows.flatMap(({ replicas }) => replicas);
+  return (
+    holders.every((id) => ids.has(id)) &&
+    holders.length === [...ids].reduce((sum, id) => sum + cluster.copiesOn(id), 0) &&
+    !others.some(({ aim }) => aim?.replicas.some((id) => ids.has(id)))
+  );
+}
+
+/**
+ * Joins the new aims of the services with the standing aims of all other shards.
+ * The header keeps the objective of the last whole layout.
+ */
+export function joinWithStanding(
+  pass: Pass,
+  { has }: ServicesAlone,
+  made: ComputedLayout,
+  because: readonly Cause[],
+): Replanned {
+  const { cluster, written } = pass;
+  const own = replanSome(pass, made, because, has);
+  const standing = cluster.facts.layout!;
+  const kept = [...cluster.underWay.values()].flatMap((row) =>
+    has(row.shard) ? [] : (written.get(row.shard) ?? row),
+  );
+  const queue = new MoveQueue(cluster, [...kept, ...own.rows]);
+  const keptAims = kept.flatMap(({ shard, aim, home }) =>
+    aim ? { shard, ...aim, ...(home && { home }) } : [],
+  );
+  const aims = [...keptAims, ...own.aims].sort((a, b) => compareShards(a.shard, b.shard));
+  const moves = Object.values(queue.lanes).flat();
+  const hasOptionalLeft = moves.some(
+    ({ row, index, reason }) => index >= 0 && isOptional(reason) && !has(row.shard),
+  );
+  const price = emptyPrice();
+  for (const { reason, row } of moves.filter(({ copied }) => copied)) {
+    const { copies, bytes } = price[copyCauseOf(reason)];
+    price[copyCauseOf(reason)] = { copies: copies + 1, bytes: storedBytes(bytes + (row.sizeBytes ?? 0)) };
+  }
+  const { id, revision, madeAtMs } = own.header;
+  const { objective, sparesCopies, load, gain, deferred } = standing;
+  const { leaderMoves, copies } = queue.left;
+  const expiresAtMs = Math.min(standing.expiresAtMs ?? Infinity, own.header.expiresAtMs ?? Infinity);
+  const header: LayoutHeader = {
+    ...{ id, revision, madeAtMs, because, objective, leaderMoves, copies, discarded: false },
+    expiresAtMs: expiresAtMs === Infinity ? null : expiresAtMs,
+    approved: own.header.approved || (standing.approved && hasOptionalLeft),
+    minimumLeaderMoves:
+      standing.minimumLeaderMoves === null || own.header.minimumLeaderMoves === null ? null : leaderMoves,
+    copiesLowerBound: Math.max(0, Math.min(copies, copies - (standing.copies - standing.copiesLowerBound))),
+    minimumCopies: standing.minimumCopies === null ? null : copies,
+    ...(sparesCopies && { sparesCopies }),
+    ...(queue.bytesLeft > 0 && { copyBytes: queue.bytesLeft }),
+    ...(queue.bytesLeft > 0 && queue.unsizedLeft > 0 && { unsizedCopies: queue.unsizedLeft }),
+    ...(load && { load }),
+    ...(standing.price && copies > 0 && { price }),
+    ...(gain && hasOptionalLeft && { gain }),
+    ...(deferred && { deferred }),
+  };
+  return { decided: { header, aims, answers: own.answers }, queue };
+}
+
+/** Returns the services' layout, with the findings that the last layout had for everything else. */
+export function withOtherFindings(
+  made: ComputedLayout,
+  { has, snapshot }: ServicesAlone,
+  last: Findings,
+): ComputedLayout {
+  const isOther = ({ shard }: { readonly shard: string }): boolean => !has(shard);
+  const ids = new Set(snapshot.brokers.map(({ id }) => id));
+  const isOwn = (row: Findings['conflicts'][number]): boolean =>
+    'rule' in row && (ids.has(row.broker ?? '') || has(row.shard ?? `${row.resource}/0`));
+  return {
+    ...made,
+    waiting: [...last.waiting.filter(isOther), ...made.waiting],
+    unplaceable: [...last.unplaceable.filter(isOther), ...made.unplaceable],
+    unspread: [...last.unspread.filter(isOther), ...made.unspread],
+    conflicts: [...last.conflicts.filter((row) => !isOwn(row)), ...made.conflicts.filter(isOwn)],
+  };
+}

@@ -1,0 +1,25 @@
+// The parts of a pass that need no layout.
+import type { AimRow, Assignment } from '../model/index.ts';
+import { failingMoves, movesOffFailingLoads, spareMoves, trialMoves } from '../service/index.ts';
+import { advanceMove } from './moves.ts';
+import type { Pass } from './pass.ts';
+import { mayLead } from './promote.ts';
+import { handOverAll } from './service-moves.ts';
+import { handOverForShutdown } from './shutdown.ts';
+
+export function advanceMovesInFlight(pass: Pass, vacant: ReadonlyMap<string, Assignment>): void {
+  for (const row of pass.cluster.moving) {
+    // A promotion ends or keeps the shard's move in its own write.
+    const awaitsPromotion = vacant.has(row.shard) && row.replicas.some((id) => mayLead(pass, row, id));
+    if (!awaitsPromotion) advanceMove(pass, row);
+  }
+}
+
+/** Starts the hand-overs that no pause, approval or settle time may delay, the most urgent first. */
+export function startUrgentHandOvers(pass: Pass, newAims: readonly AimRow[]): void {
+  handOverAll(pass, trialMoves(pass));
+  handOverForShutdown(pass, newAims);
+  handOverAll(pass, failingMoves(pass));
+  handOverAll(pass, movesOffFailingLoads(pass));
+  handOverAll(pass, spareMoves(pass));
+}

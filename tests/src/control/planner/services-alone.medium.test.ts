@@ -1,0 +1,137 @@
+import { describe, expect, it } from 'vitest';
+import { withPulses } from '../../../../placement/layout/index.ts';
+import { workerLabel } from '../../../../placement/model/broker/workers.ts';
+import { parseClusterFile } from '../../../../src/cluster-file/index.ts';
+import { resource } from '../../../support/rows.ts';
+import { Live } from './live.ts';
+
+const labels = workerLabel('stream:jobs', 12);
+
+/** Two workers serve `jobs`, beside a lopsided stream whose layout waits for approval. */
+async function besideLopsidedStream() {
+  const file = {
+    version: 1,
+    policy: { approval: 'rebalance', settleMs: 0, maxConcurrentMoves: 1 },
+    brokers: ['b1', 'b2', 'b3', 'b4'].map((id) => ({ id })),
+    resources: [{ name: 's', shards: 400, replicationFactor: 1 }],
+    assignments: Array.from({ length: 400 }, (_, n) => ({
+      shard: `stream:s/${n}`,
+      leader: 'b1',
+      replicas: ['b1'],
+    })),
+  };
+  const live = new Live(parseClusterFile(JSON.stringify(file)));
+  const { h } = live;
+  const passes = async () => {
+    h.timeMs += 10_000;
+    for (let n = 0; n < 8; n++) await live.pass();
+  };
+  for (const id of ['w1', 'w2']) h.register(id, { labels });
+  h.ok({
+    type: 'createResource',
+    resource: resource('jobs', 12, {
+      durable: false,
+      replicationFactor: 1,
+      constraints: { brokers: labels },
+    }),
+  });
+  await passes();
+  const rows = (prefix: string) => h.state.assignments.list().filter(({ shard }) => shard.startsWith(prefix));
+  return {
+    ...{ live, h, passes },
+    crash(broker: string) {
+      const { incarnation } = h.broker(broker);
+      h.ok({ type: 'setLifecycle', broker, incarnation, lifecycle: 'down', silentSinceMs: h.timeMs - 3_000 });
+    },
+    approve: () => h.ok({ type: 'approveLayout', id: h.state.layout!.id }),
+    goals: () =>
+      Object.fromEntries(rows('stream:s/').map(({ shard, aim, leader }) => [shard, aim?.leader ?? leader])),
+    ownedBy: (id: string) => rows('stream:jobs/').filter(({ leader }) => leader === id).length,
+  };
+}
+
+describe('workers that join beside a stream', () => {
+  it.each([1, 4])('leave it its aims and its approval, also under a new Raft leader: %i', async (count) => {
+    const { live, h, passes, approve, goals, ownedBy } = await besideLopsidedStream();
+    approve();
+    const before = goals();
+    live.changeLeader();
+    await live.pass();
+    for (let n = 0; n < count; n++) h.register(`new${n}`, { labels });
+    await passes();
+    expect([goals(), h.state.layout?.approved, ownedBy('new0')]).toEqual([before, true, 12 / (2 + count)]);
+  });
+
+  it('cost no search among its shards, and approve nothing', async () => {
+    const { live, h, passes, ownedBy } = await besideLopsidedStream();
+    const countSteps = async () => {
+      let steps = 0;
+      h.timeMs += 10_000;
+      await withPulses(
+        () => steps++,
+        () => live.pass(),
+      );
+      return steps;
+    };
+    h.register('w3', { labels });
+    const ofWorker = await countSteps();
+    await passes();
+    expect([h.state.layout?.approved, ownedBy('w3')]).toEqual([false, 0]);
+    h.register('b5');
+    expect(ofWorker).toBeLessThan((await countSteps()) / 10);
+  });
+
+  it('do not hide a broker whose event theirs have displaced', async () => {
+    const { h, passes, approve, goals } = await besideLopsidedStream();
+    approve();
+    for (const id of ['w3', 'w4', 'b5', 'w5']) h.register(id, id === 'b5' ? {} : { labels });
+    expect(JSON.stringify(h.state.events)).not.toContain('b5');
+    await passes();
+    expect([Object.values(goals()).includes('b5'), h.state.layout?.approved]).toEqual([true, false]);
+  });
+});
+
+it('a broker whose event is displaced while a pass runs still gets its share', async () => {
+  const { live, h, passes, goals } = await besideLopsidedStream();
+  for (const id of ['w3', 'w4']) h.register(id, { labels });
+  h.timeMs += 10_000;
+  const running = live.pass();
+  h.register('b5');
+  h.register('w5', { labels });
+  await running;
+  await passes();
+  expect(Object.values(goals())).toContain('b5');
+});
+
+describe('workers that crash beside a stream', () => {
+  it('leave it its approval, also when they count as lost, and the layout then stands', async () => {
+    const { h, crash, passes, approve, ownedBy } = await besideLopsidedStream();
+    approve();
+    crash('w1');
+    await passes();
+    const { id } = h.state.layout!;
+    h.timeMs += h.state.policy.restoreAfterMs;
+    await passes();
+    expect([ownedBy('w2'), h.state.layout]).toMatchObject([12, { id, approved: true }]);
+  });
+
+  it('do not hide a broker that dies with them', async () => {
+    const { h, crash, passes, goals } = await besideLopsidedStream();
+    for (const id of ['w3', 'w4']) h.register(id, { labels });
+    await passes();
+    for (const id of ['w1', 'w2', 'b4', 'w3']) crash(id);
+    await passes();
+    expect(Object.values(goals())).not.toContain('b4');
+  });
+});
+
+it('a broker that joins while a worker stops gets its share once the worker has left', async () => {
+  const { h, passes, goals } = await besideLopsidedStream();
+  const worker = { broker: 'w1', incarnation: h.broker('w1').incarnation };
+  h.register('b5');
+  h.ok({ type: 'setCondition', ...worker, stopping: true });
+  await passes();
+  h.ok({ type: 'setLifecycle', ...worker, lifecycle: 'left', silentSinceMs: h.timeMs, leaseEnded: true });
+  await passes();
+  expect(Object.values(goals()).filter((id) => id === 'b5')).toHaveLength(80);
+});
