@@ -14,6 +14,7 @@ import {
   BUSY_STREAMS,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
+  SLOW_LAYOUTS,
   DISKS_FILL,
   NODES_OVERLOADED,
   OPERATOR_MISTAKES,
@@ -46,6 +47,7 @@ import { SimWorld } from './world/world.ts';
 import { playSickBroker } from './streams/sick.ts';
 import { compareContainment } from './containment/compare.ts';
 import { playDeaths } from './services/deaths.ts';
+import { playSlowLayouts } from './services/slow-layouts.ts';
 
 /** The runs of brokers under load. Each returns how many records were acknowledged. */
 const STREAM_RUNS = [
@@ -141,6 +143,7 @@ class Run {
     if (this.#plan.faults.includes(CONTAINMENT_COMPARED)) return compareContainment(world, this.#plan.seed);
     if (this.#plan.faults.includes(STORE_TROUBLES)) return playStoreTrouble(world, this.#plan.seed);
     if (this.#plan.faults.includes(WORKER_DEATHS)) return playDeaths(world, this.#plan.seed);
+    if (this.#plan.faults.includes(SLOW_LAYOUTS)) return playSlowLayouts(world, this.#plan.seed);
     if (this.#plan.faults.includes(NODES_OVERLOADED)) return playOverload(world, this.#plan.seed);
     if (this.#plan.faults.includes(WRONG_CLOCKS)) return playWrongClocks(world, this.#plan.seed);
     for (const [name, play] of STREAM_RUNS) {

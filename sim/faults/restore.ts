@@ -25,6 +25,8 @@ export const SICK_BROKER = 'sickBroker';
 export const CONTAINMENT_COMPARED = 'containmentCompared';
 /** Workers that die, or only seem to (`sim/services/deaths.ts`). */
 export const WORKER_DEATHS = 'workerDeaths';
+/** Layouts that take minutes (`sim/services/slow-layouts.ts`). */
+export const SLOW_LAYOUTS = 'slowLayouts';
 /** A service on `stateByKey` whose store refuses, hangs or is slow (`sim/stores/`). */
 export const STORE_TROUBLES = 'storeTroubles';
 const OWN_RUNS = [
@@ -38,6 +40,7 @@ const OWN_RUNS = [
   SICK_BROKER,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
+  SLOW_LAYOUTS,
   STORE_TROUBLES,
 ];
 /** How long the nodes stay down for a restore, in ms. By then the founder's directory is written. */

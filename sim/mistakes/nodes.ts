@@ -4,7 +4,7 @@ import { DEFAULT_BROKER_TIMINGS } from '../../src/control/index.ts';
 import { EvenkeelError } from '../../src/errors.ts';
 import type { ControlNode } from '../../src/node/index.ts';
 import { SILENT_LOGGER } from '../../src/platform/logging/logger.ts';
-import { startNode } from '../../src/server.ts';
+import { startNode, type NodeOptions } from '../../src/server.ts';
 import type { SimDiskCopy } from '../world/disk.ts';
 import type { Machines } from './machines.ts';
 import { ignoreRefusal } from './refusal.ts';
@@ -22,6 +22,8 @@ export interface NodeSnapshots {
 /** The control-plane nodes of a site, with each way in which an operator can take them back in time. */
 export class Nodes {
   readonly ids: readonly string[];
+  /** Makes the planner of the nodes that start from now on. */
+  planner: NodeOptions['planner'];
   readonly #machines: Machines;
   readonly #admin: AdminClient;
   /** The nodes that have a process. The value is `null` while a node does not serve yet. */
@@ -170,10 +172,14 @@ export class Nodes {
       else this.#machines.world.fail(error);
     };
     this.#running.set(nodeId, null);
-    startNode({ config, ...this.#machines.begin(nodeId), logger: SILENT_LOGGER, onFatal }).then((started) => {
-      this.#running.set(nodeId, started.node);
-      this.#metrics.set(started.node, started.metricsText?.bind(started));
-    }, onFatal);
+    const planner = this.planner && { planner: this.planner };
+    startNode({ config, ...planner, ...this.#machines.begin(nodeId), logger: SILENT_LOGGER, onFatal }).then(
+      (started) => {
+        this.#running.set(nodeId, started.node);
+        this.#metrics.set(started.node, started.metricsText?.bind(started));
+      },
+      onFatal,
+    );
   }
 
   #kill(id: string): ReturnType<Machines['kill']> {

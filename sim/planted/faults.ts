@@ -1032,6 +1032,14 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     ],
   },
   {
+    name: 'workers-wait-for-layout',
+    fault: 'a stopping worker keeps its shards until a long layout has ended',
+    target: 'server',
+    seeds: 10,
+    only: 'slowLayouts',
+    edits: [{ file: 'placement/walk/interim.ts', find: 'startUrgentHandOvers(pass, []);', replace: '' }],
+  },
+  {
     name: 'failing-loads-ignored',
     fault: 'a worker that cannot load keys keeps its shards',
     target: 'server',

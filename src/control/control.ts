@@ -65,6 +65,10 @@ export class Control {
     return this.#leaderTerm?.passes.timeLeftMs ?? null;
   }
 
+  get planningForMs(): number | null {
+    return this.#leaderTerm?.passes.planningForMs ?? null;
+  }
+
   /**
    * Whether this node leads, and answers heartbeats so slowly that leases are at risk. `lateMs` is how late
    * one of the caller's timers has just fired.

@@ -111,7 +111,7 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const { spared } = leaderTerm.outages.unresponsive;
   const { plan, layout } = leaderTerm.passes.last ?? {};
   const moves = plan?.hold === 'awaits_approval' ? plan.left.optional : 0;
-  const { trouble } = leaderTerm.passes;
+  const { trouble, planningForMs } = leaderTerm.passes;
   const admitsInMs = restoreWaitMs(leaderTerm.nowMs(), timings, state);
   const losing = leaderTerm.reports.shards.catchUps.losing(state, leaderTerm.nowMs());
   const vitals = leaderTerm.reports.vitals.list(state.brokers);
@@ -119,6 +119,7 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     ...(vitals.length > 0 && { vitals }),
     ...(losing && { losing }),
     ...(trouble && { planner: trouble }),
+    ...(planningForMs !== null && { planningForMs }),
     ...(admitsInMs > 0 && { admitsInMs }),
     ...(layout && moves > 0 && { unapproved: { layout: layout.id, moves } }),
     nowMs: leaderTerm.nowMs(),

@@ -7,7 +7,7 @@ import type { PlanSummary } from './planner/plan-summary.ts';
 
 /** Returns the status of placement, including whether the last pass found the cluster balanced. */
 export function reportStatus(leaderTerm: LeaderTerm, state: StateView): PlacementStatus {
-  const { last, isCurrent } = leaderTerm.passes;
+  const { last, isCurrent, planningForMs } = leaderTerm.passes;
   const movesInFlight = state.moving.size;
   const isQuiet = last !== null && isCurrent && wantsNothing(last.plan);
   let shards = 0;
@@ -21,6 +21,7 @@ export function reportStatus(leaderTerm: LeaderTerm, state: StateView): Placemen
     level,
     leaderMovesLeft: last?.plan.minimumLeaderMoves ?? null,
     movesInFlight,
+    ...(planningForMs !== null && { planningForMs }),
     ...(state.stops.length > 0 && { stops: state.stops.length }),
   };
 }

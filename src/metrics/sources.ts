@@ -48,6 +48,7 @@ export interface Sources {
     /** Null if this node is not the leader or has not planned yet. */
     readonly lastPlan: LastPlan | null;
     readonly timeLeftMs: number | null;
+    readonly planningForMs: number | null;
   };
   readonly guard: Guard;
   readonly storage: StorageFigures;

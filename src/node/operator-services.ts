@@ -140,6 +140,8 @@ export interface PlacementStatus {
   readonly movesInFlight: number;
   /** How many pauses and cancellations are in force. It is absent if there are none. */
   readonly stops?: number;
+  /** Present while a slow layout is computed, ms. */
+  readonly planningForMs?: number;
 }
 
 /** How far the walk to the layout has come. `placement.status` of the admin RPC describes the fields. */
@@ -176,6 +178,8 @@ export interface Concerns {
   readonly stops?: readonly StoppedMoves[];
   /** Present while the planner's passes fail, with their error. The error is `null` if the planner hangs. */
   readonly planner?: { readonly forMs: number; readonly error: string | null };
+  /** Present while a slow layout is computed, ms. */
+  readonly planningForMs?: number;
   /** Present while moves wait for the approval of their layout. */
   readonly unapproved?: { readonly layout: number; readonly moves: number };
   /** Present while copies fall further behind. */

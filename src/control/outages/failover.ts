@@ -4,15 +4,11 @@ import type { RowResult } from '../../command/index.ts';
 import type { AssignmentRow } from '../../state/index.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import { isVacant, type UnservedShards } from './unserved-shards.ts';
+import { LAYOUT_PATIENCE_MS } from '../passes/interim-passes.ts';
 import type { PassesOptions } from '../passes/passes.ts';
 import { countRows } from '../passes/stats.ts';
 import { ROWS_PER_ENTRY, generateStepEntries } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
-
-/**
- * How long a shard that could serve again waits for the planner before it fails over without a layout, ms.
- */
-export const LAYOUT_PATIENCE_MS = 2_000;
 
 /**
  * Ends the outages that the planner leaves for too long, because it is slow, busy or failing. A layout

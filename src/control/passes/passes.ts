@@ -4,11 +4,12 @@ import { EvenkeelError } from '../../errors.ts';
 import type { Concerns } from '../../node/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { messageOf } from '../../platform/thrown.ts';
-import type { PlannerHost } from '../planner/host.ts';
+import type { OpenPlan, PlannerHost } from '../planner/host.ts';
 import type { PlanInput } from '../planner/messages.ts';
 import type { PlannerAnswers, PlannerSubjects } from '../planner/questions.ts';
 import type { PlanSummary } from '../planner/plan-summary.ts';
 import { placesNewShards, type PlanEntry } from '../placement-rows.ts';
+import { InterimPasses, LAYOUT_PATIENCE_MS, patienceMs } from './interim-passes.ts';
 import { countLayout } from './stats.ts';
 import { TimeLeft } from './time-left.ts';
 import { writePlan, type WriteOptions } from './write.ts';
@@ -63,6 +64,7 @@ export class Passes {
    */
   #failing: { readonly sinceMs: number; readonly error: string } | null = null;
   #askedAtMs = Infinity;
+  #interim: InterimPasses | null = null;
   readonly #timeLeft = new TimeLeft();
   /** Callers of `current` that wait for the next plan. */
   readonly #waiters: (() => void)[] = [];
@@ -92,6 +94,12 @@ export class Passes {
     if (this.#failing !== null) return { forMs: nowMs - this.#failing.sinceMs, error: this.#failing.error };
     const forMs = nowMs - this.#askedAtMs;
     return forMs > STUCK_AFTER_MS ? { forMs, error: null } : undefined;
+  }
+
+  /** For how long the present pass has been computing its plan, ms; `null` unless that is unusually long. */
+  get planningForMs(): number | null {
+    const forMs = Math.round(this.#options.clock.now() - this.#askedAtMs);
+    return this.#interim !== null && forMs >= LAYOUT_PATIENCE_MS ? forMs : null;
   }
 
   /** The time until the layout is reached at the pace of the last moves, ms; `null` if that is not known. */
@@ -130,6 +138,7 @@ export class Passes {
   /** Asks for another pass. Call it when something has changed that a step may be waiting for. */
   wake(): void {
     this.#wokenAtRevision = this.#options.state.revision;
+    this.#interim?.wake();
     if (this.#changed || this.#closed) return;
     this.#changed = true;
     if (!this.#running) this.#arm(this.#notBeforeMs - this.#options.clock.now());
@@ -167,6 +176,7 @@ export class Passes {
 
   close(): void {
     this.#closed = true;
+    if (this.#interim !== null) unawaited(this.#interim.end());
     for (const resolve of this.#waiters.splice(0)) resolve();
     if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
     this.#timer = null;
@@ -204,7 +214,9 @@ export class Passes {
         // gone. If there was nothing to write, rest for as long as the pass took.
         const isStuck = planned > 0 && accepted === 0 && idsOfBrokersUp(state).length === brokersUp;
         const restMs = isStuck ? state.policy.passIntervalMs : stats.lastPassMs;
-        this.#notBeforeMs = accepted > 0 ? 0 : clock.now() + restMs;
+        // Nothing does the urgent work during a rest, so a long layout does not earn a long one.
+        const shortened = (mostMs: number): number => (stats.lastPassMs > mostMs ? mostMs : restMs);
+        this.#notBeforeMs = accepted > 0 ? 0 : clock.now() + shortened(patienceMs(state));
       } catch (error) {
         this.#changed = true;
         stats.failedPasses++;
@@ -230,11 +242,11 @@ export class Passes {
   }
 
   async #pass(): Promise<{ planned: number; accepted: number }> {
-    const { state, host, log, clock } = this.#options;
+    const { state, log, clock } = this.#options;
     let { revision, layout } = state;
     let brokers: ReadonlySet<string> = new Set();
     this.#askedAtMs = clock.now();
-    const open = await host.plan(() => {
+    const open = await this.#plan(() => {
       ({ revision, layout } = state);
       brokers = new Set(idsOfBrokersUp(state));
       return this.#input();
@@ -271,6 +283,21 @@ export class Passes {
     }
     if (planned > 0) log.info({ planned, accepted, refused }, 'placement pass written');
     return { planned, accepted };
+  }
+
+  /** Waits for the plan of a pass. If that takes long, interim passes do the urgent work meanwhile. */
+  async #plan(input: () => PlanInput): Promise<OpenPlan> {
+    const { host } = this.#options;
+    if (this.#isDryRun) return host.plan(input);
+    const interim = (this.#interim = new InterimPasses(this.#options, this.#input));
+    let open: OpenPlan;
+    try {
+      open = await host.plan(input);
+    } finally {
+      this.#interim = null;
+      await interim.end();
+    }
+    return interim.withoutOvertaken(open);
   }
 
   #note(last: LastPlan): void {

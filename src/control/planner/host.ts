@@ -1,4 +1,10 @@
-import { Cluster, type Facts } from '../../../placement/walk/index.ts';
+import {
+  Cluster,
+  interimPass,
+  type Facts,
+  type InterimResult,
+  type InterimScope,
+} from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
 import type { AimRow, Plan, PlacementSnapshot, Step } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
@@ -31,6 +37,8 @@ export interface PlannerHost {
    * a time. Rejects if the host stops first.
    */
   plan(input: () => PlanInput): Promise<OpenPlan>;
+  /** Decides an interim pass while `plan` is under way, from the present state. `null`: that plan is finished. */
+  interim?(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null>;
   /** Makes a plan with all its lists and levels, to show to an operator. */
   fullPlan(input: () => PlanInput): Promise<Plan>;
   /** Returns the answer to an operator's question, from the state and the input, both read at the same moment. */
@@ -84,6 +92,11 @@ export class InlinePlanner implements PlannerHost {
       slices: sliceRows(inWriteOrder(result.steps)),
       aims: sliceRows(result.decided?.aims ?? []),
     };
+  }
+
+  async interim(scope: InterimScope, input: () => PlanInput): Promise<InterimResult> {
+    const { nowMs, reports } = input();
+    return interimPass(new Cluster(takeSnapshot(this.#state, nowMs)), nowMs, reports, scope);
   }
 
   async fullPlan(input: () => PlanInput): Promise<Plan> {

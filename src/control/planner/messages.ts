@@ -1,5 +1,5 @@
 import type { AimRow, Assignment, Broker, Plan, Reports, Resource } from '../../../placement/model/index.ts';
-import type { Facts } from '../../../placement/walk/index.ts';
+import type { Facts, InterimResult, InterimScope } from '../../../placement/walk/index.ts';
 import type { PlannerQuestion } from './questions.ts';
 import type { PlanSummary } from './plan-summary.ts';
 
@@ -68,6 +68,8 @@ export interface PlannerFacts {
  */
 export interface PlannerCalls {
   plan: { params: PlannerFacts; answer: { readonly plan: number; readonly summary: PlanSummary } };
+  /** The only call that the thread serves in the middle of `plan`. At any other time it returns `null`. */
+  interim: { params: PlannerFacts & { readonly scope: InterimScope }; answer: InterimResult | null };
   fullPlan: { params: PlannerFacts; answer: { readonly plan: number; readonly rest: PlanRest } };
   question: { params: PlannerFacts & { readonly question: PlannerQuestion }; answer: unknown };
   /**

@@ -1,3 +1,4 @@
+import type { InterimResult, InterimScope } from '../../../placement/walk/index.ts';
 import type { Plan } from '../../../placement/model/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { StateView } from '../../state/index.ts';
@@ -42,6 +43,10 @@ export class SplitPlanner implements PlannerHost {
 
   plan(input: () => PlanInput): Promise<OpenPlan> {
     return this.#writes.plan(input);
+  }
+
+  interim(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null> {
+    return this.#writes.interim(scope, input);
   }
 
   fullPlan(input: () => PlanInput): Promise<Plan> {

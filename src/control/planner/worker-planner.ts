@@ -1,5 +1,6 @@
 import type { Worker } from 'node:worker_threads';
 import type { Clock } from '../../platform/clock.ts';
+import type { InterimResult, InterimScope } from '../../../placement/walk/index.ts';
 import type { Plan } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { StateView } from '../../state/index.ts';
@@ -54,6 +55,8 @@ export class WorkerPlanner implements PlannerHost {
   #successor: PlannerHost | null = null;
   #pumping = false;
   readonly #jobs: Job[] = [];
+  /** The jobs that do not wait for the end of the one that runs. */
+  readonly #interruptions: Job[] = [];
   #isBusy = false;
   #ended: Promise<void> = Promise.resolve();
 
@@ -88,7 +91,12 @@ export class WorkerPlanner implements PlannerHost {
     };
     // A pass goes ahead of the waiting questions, because a failover may need the pass, and each question may
     // visit every shard.
-    return this.#queue(input, work, { isFirst: true });
+    return this.#queue(input, work, 'first');
+  }
+
+  async interim(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null> {
+    if (this.#link === null) return null;
+    return this.#queue(input, (link, facts) => link.ask('interim', { ...facts, scope }), 'now');
   }
 
   async fullPlan(input: () => PlanInput): Promise<Plan> {
@@ -131,7 +139,7 @@ export class WorkerPlanner implements PlannerHost {
   #queue<T>(
     input: () => PlanInput,
     work: (link: PlannerLink, facts: PlannerFacts) => Promise<T>,
-    { isFirst } = { isFirst: false },
+    turn: 'now' | 'first' | 'last' = 'last',
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#link === null) {
@@ -147,7 +155,8 @@ export class WorkerPlanner implements PlannerHost {
           reject(error);
         }
       };
-      if (isFirst) this.#jobs.unshift({ run, reject });
+      if (turn === 'now') this.#interruptions.push({ run, reject });
+      else if (turn === 'first') this.#jobs.unshift({ run, reject });
       else this.#jobs.push({ run, reject });
       this.#pump();
     });
@@ -168,8 +177,9 @@ export class WorkerPlanner implements PlannerHost {
       if (part !== null) {
         link.feed(part);
         this.#pump();
-      } else if (!this.#isBusy) {
-        unawaited(this.#runNext(link));
+      } else {
+        if (!this.#isBusy) unawaited(this.#runNext(link));
+        for (const { run } of this.#interruptions.splice(0)) unawaited(run(link));
       }
     });
   }
@@ -257,6 +267,6 @@ export class WorkerPlanner implements PlannerHost {
   }
 
   #rejectJobs(error: Error): void {
-    for (const { reject } of this.#jobs.splice(0)) reject(error);
+    for (const { reject } of [...this.#jobs.splice(0), ...this.#interruptions.splice(0)]) reject(error);
   }
 }

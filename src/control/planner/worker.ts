@@ -1,6 +1,7 @@
-import { parentPort } from 'node:worker_threads';
-import { Cluster } from '../../../placement/walk/index.ts';
+import { parentPort, receiveMessageOnPort, type MessagePort } from 'node:worker_threads';
+import { Cluster, interimPass } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
+import { withPulses } from '../../../placement/layout/index.ts';
 import { resourceKey, type PlacementSnapshot, type Step } from '../../../placement/model/index.ts';
 import { answerQuestion } from './questions.ts';
 import {
@@ -24,6 +25,10 @@ import { inWriteOrder } from './write-order.ts';
  * reads the steps.
  */
 const COLLECT_FROM_STEPS = 100_000;
+/** During a pass, the thread reads its messages at this interval, ms. */
+const LISTEN_EVERY_MS = 10;
+/** The most steps in the answer of an interim pass, which is one message. The next interim pass takes the others. */
+const MAX_INTERIM_STEPS = 1_000;
 
 /** The lists of a plan that are not read yet. */
 interface OpenPlan {
@@ -50,23 +55,68 @@ class PlannerThread {
    */
   #pass: OpenPlan | null = null;
   #full: OpenPlan | null = null;
+  readonly #port: MessagePort;
+  /** The messages that have come during a pass, whose rows must not change under it. */
+  readonly #putOff: ToPlanner[] = [];
+  /** The rows of that pass with those messages applied, once an interim pass has needed them. */
+  #present: Cluster | null = null;
+  #listenAtMs = 0;
 
-  take(message: ToPlanner): FromPlanner | null {
+  constructor(port: MessagePort) {
+    this.#port = port;
+  }
+
+  receive(first: ToPlanner): void {
+    for (let message: ToPlanner | undefined = first; message !== undefined; message = this.#putOff.shift()) {
+      const answer = this.#take(message);
+      this.#present = null;
+      if (answer !== null) this.#port.postMessage(answer, []);
+    }
+  }
+
+  /** Serves interim passes in the middle of a layout. That needs neither a further thread nor a copy of the rows. */
+  readonly #listen = (): void => {
+    if (performance.now() < this.#listenAtMs) return;
+    for (let next; (next = receiveMessageOnPort(this.#port)) !== undefined;) {
+      const message = next.message as ToPlanner;
+      if (message.type === 'call' && message.call.call === 'interim') {
+        if (this.#present === null) this.#beginPresent();
+        const answer = withPulses(null, () => this.#answer(message.id, message.call));
+        this.#port.postMessage(answer, []);
+      } else {
+        this.#putOff.push(message);
+        this.#updatePresent(message);
+      }
+    }
+    this.#listenAtMs = performance.now() + LISTEN_EVERY_MS;
+  };
+
+  #beginPresent(): void {
+    this.#present = new Cluster(this.#cluster.snapshotAt(0));
+    for (const message of this.#putOff) this.#updatePresent(message);
+  }
+
+  #updatePresent(message: ToPlanner): void {
+    if (this.#present === null) return;
+    if (message.type === 'reset') this.#present = new Cluster();
+    if (message.type === 'part') this.#write(this.#present, message.part);
+  }
+
+  #take(message: ToPlanner): FromPlanner | null {
     switch (message.type) {
       case 'reset':
         this.#cluster = new Cluster();
         this.#planner = new Planner(this.#cluster);
         return null;
       case 'part':
-        this.#write(message.part);
+        this.#write(this.#cluster, message.part);
         return null;
       case 'call':
         return this.#answer(message.id, message.call);
     }
   }
 
-  #write({ brokers, resources, assignments, gone }: PackedPart): void {
-    const cluster = this.#cluster;
+  #write(cluster: Cluster, { brokers, resources, assignments, gone }: PackedPart): void {
     for (const row of brokers) cluster.setBroker(row.id, row);
     for (const row of resources) cluster.setResource(resourceKey(row), row);
     for (const row of unpackAssignments(assignments, this.#share)) cluster.setAssignment(row.shard, row);
@@ -94,6 +144,8 @@ class PlannerThread {
     switch (call) {
       case 'plan':
         return this.#planPass(params);
+      case 'interim':
+        return this.#planInterim(params);
       case 'fullPlan':
         return this.#planInFull(params);
       case 'question':
@@ -106,12 +158,23 @@ class PlannerThread {
   #planPass({ input, facts }: PlannerFacts): PlannerCalls['plan']['answer'] {
     this.#pass = null;
     this.#cluster.facts = facts;
-    const result = this.#planner.pass(input.nowMs, input.reports);
+    const result = withPulses(this.#listen, () => this.#planner.pass(input.nowMs, input.reports));
     const { steps, decided } = result;
     const id = ++this.#lastId;
     this.#pass = { id, lists: { steps: openList(inWriteOrder(steps)), aims: openList(decided?.aims ?? []) } };
     if (steps.length >= COLLECT_FROM_STEPS) collectGarbage();
     return { plan: id, summary: summarizePass(result) };
+  }
+
+  #planInterim({
+    input,
+    facts,
+    scope,
+  }: PlannerCalls['interim']['params']): PlannerCalls['interim']['answer'] {
+    if (this.#present === null) return null;
+    this.#present.facts = facts;
+    const { steps, nextDeadlineMs } = interimPass(this.#present, input.nowMs, input.reports, scope);
+    return { steps: steps.slice(0, MAX_INTERIM_STEPS), nextDeadlineMs };
   }
 
   #planInFull(facts: PlannerFacts): PlannerCalls['fullPlan']['answer'] {
@@ -155,8 +218,5 @@ function openList(rows: readonly unknown[], rowsPerMessage = STEPS_PER_MESSAGE):
 
 const port = parentPort;
 if (port === null) throw new Error('the planner runs in a worker thread');
-const thread = new PlannerThread();
-port.on('message', (message: ToPlanner) => {
-  const answer = thread.take(message);
-  if (answer !== null) port.postMessage(answer);
-});
+const thread = new PlannerThread(port);
+port.on('message', (message: ToPlanner) => thread.receive(message));

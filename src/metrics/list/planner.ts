@@ -38,6 +38,11 @@ export const PLANNER_METRICS = [
     'Duration of the last pass',
     ({ control }) => control.stats.lastPassMs / MS_PER_SECOND,
   ),
+  gauge(
+    'placement_planning_seconds',
+    'For how long a slow layout has been computed so far; 0 below two seconds',
+    ({ control }) => (control.planningForMs ?? 0) / MS_PER_SECOND,
+  ),
   total(
     'placement_steps_total',
     'Steps this node wrote as the leader',

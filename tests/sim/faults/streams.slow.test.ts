@@ -35,3 +35,11 @@ it.each([...new Set([12, ...Array.from({ length: scaled(30) }, (_, n) => n + 1)]
     expect(result.failure).toBeNull();
   },
 );
+
+it.each(Array.from({ length: scaled(30) }, (_, n) => n + 1))(
+  'nothing urgent waits for layouts that take minutes, in seed %i',
+  async (seed) => {
+    const result = await runPlan(drawPlan(seed, { brokers: true, only: ['slowLayouts'] }), SERVER_TARGET);
+    expect(result.failure).toBeNull();
+  },
+);

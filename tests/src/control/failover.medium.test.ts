@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LAYOUT_PATIENCE_MS } from '../../../src/control/outages/failover.ts';
+import { LAYOUT_PATIENCE_MS } from '../../../src/control/passes/interim-passes.ts';
 import { DEFAULT_BROKER_TIMINGS, InlinePlanner, type PlannerHost } from '../../../src/control/index.ts';
 import { Conditions } from '../../../src/views/index.ts';
 import { shardChecks } from '../../../src/wire/rpc/health/shards.ts';
@@ -125,7 +125,9 @@ describe.each(['throws', 'is slow'])('while the planner %s', (kind) => {
     fault.kind = kind;
     await kill();
     expect(await health()).toMatchObject({ ok: kind === 'is slow' });
-    await w.advance(60_000);
+    await w.advance(10_000);
+    expect((await health())?.detail.includes('a layout has been computed for')).toBe(kind === 'is slow');
+    await w.advance(50_000);
     const says =
       kind === 'throws' ? /have failed for .* \(the flow has a negative cycle\)/ : /has not answered for/;
     expect(await health()).toMatchObject({ ok: false, detail: expect.stringMatching(says) as string });

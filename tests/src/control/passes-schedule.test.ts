@@ -71,6 +71,14 @@ describe('the next pass', () => {
     expect(l.plannedAtMs).toEqual([0, 1, 2]);
   });
 
+  it('waits only briefly after a long layout', async () => {
+    l.planningMs = 30_000;
+    await run(30_100);
+    passes.wake();
+    await l.advance(5_000);
+    expect(l.plannedAtMs).toEqual([0, 32_000]);
+  });
+
   it('waits as long as a pass without steps took', async () => {
     l.planningMs = 300;
     await run(400);

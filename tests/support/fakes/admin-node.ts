@@ -176,6 +176,7 @@ export class AdminNode {
     const control = {
       stats,
       timeLeftMs: null,
+      planningForMs: null,
       get lastPlan() {
         return lastPlan();
       },

@@ -63,6 +63,9 @@ function statusText(
   return [
     `cluster ${clusterId}  revision ${revision}  term ${term}  leader ${leaderId ?? 'none'}  client ${VERSION}`,
     placementText(placement, status.missingBrokers ?? []),
+    ...(placement.planningForMs === undefined
+      ? []
+      : [`planning a layout for ${Math.round(placement.planningForMs / 1_000)} s`]),
     ...(status.deploys ?? []).map(deployText),
     `state ${Math.ceil((100 * state.bytes) / state.maxBytes)} % full`,
     ...(lease

@@ -309,15 +309,20 @@ function placementCheck(concerns: Concerns | string, waiting: number): Finding {
       error === null
         ? `the planner has not answered for ${durationText(forMs)}`
         : `placement passes have failed for ${durationText(forMs)} (${error})`;
+    const waits = error === null ? 'no move of a layout starts' : 'nothing is placed or moved';
     const advice = "see the Raft leader's log, and keep the output of evenkeel export for a bug report";
     return {
       name,
       ok: false,
-      detail: `${what}: lost leaders are replaced, but nothing is placed or moved; ${advice}`,
+      detail: `${what}: lost leaders are replaced, but ${waits}; ${advice}`,
       facts: [fact('planner_in_trouble', { error })],
     };
   }
   const { reasons, example } = concerns.blocked;
+  if (example === null && concerns.planningForMs !== undefined) {
+    const detail = `a layout has been computed for ${durationText(concerns.planningForMs)}: urgent work goes on, and moves for balance wait`;
+    return { name, ok: true, detail };
+  }
   if (example === null && concerns.unapproved !== undefined) {
     const { layout, moves } = concerns.unapproved;
     return {

@@ -59,6 +59,9 @@ const placementStatus = z.object({
   stops: counterSchema
     .exactOptional()
     .describe('how many pauses of brokers and resources, and cancellations, there are, if any'),
+  planningForMs: counterSchema
+    .exactOptional()
+    .describe('for how long a layout has been computed, if that is two seconds or more'),
 }) satisfies z.ZodType<PlacementStatus>;
 
 const missingBroker = z.object({

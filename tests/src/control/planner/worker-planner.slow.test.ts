@@ -6,7 +6,7 @@ import { InlinePlanner, type WorkerPlanner } from '../../../../src/control/index
 import { StateFeeder } from '../../../../src/control/planner/state-feeder.ts';
 import { spawnPlanner } from '../../../../src/control/planner/thread.ts';
 import { SILENT_LOGGER } from '../../../../src/platform/logging/logger.ts';
-import { brokersOf, Fixture, input, plain, wholePlan, workerFor, type Whole } from './fixture.ts';
+import { brokersOf, Fixture, input, plain, readAll, wholePlan, workerFor, type Whole } from './fixture.ts';
 import { registration, resource } from '../../../support/rows.ts';
 
 describe('WorkerPlanner', () => {
@@ -33,6 +33,37 @@ describe('WorkerPlanner', () => {
     f.write({ type: 'setDrain', broker: 'b01', drain: true });
     f.write({ type: 'deleteResource', kind: 'stream', name: 'more', expectedRevision: null });
     expect(await wholePlan(worker)).toEqual(await wholePlan(inline));
+  });
+
+  it('serves an interim pass from the present rows in the middle of a layout, which stays the same', async () => {
+    const f = new Fixture();
+    const ids = brokersOf(6);
+    f.importAll(ids, 1_100, (i) => [ids[i % 2]?.id ?? '', ids[2 + (i % 4)]?.id ?? '']);
+    // The thread starts only once all messages wait for it, so the layout cannot end before them.
+    const gate = new Int32Array(new SharedArrayBuffer(4));
+    const spawn = () => {
+      const path = JSON.stringify(new URL('../../../../src/control/planner/worker.ts', import.meta.url).href);
+      const code = `Atomics.wait(require('node:worker_threads').workerData, 0, 0);
+        import('tsx/esm/api').then(({ register }) => (register(), import(${path})));`;
+      return new Worker(code, { eval: true, workerData: gate });
+    };
+    const host = (worker = workerFor(f, { spawn }));
+    const inline = new InlinePlanner(f.state);
+    const sent = <T>(call: (read: typeof input) => Promise<T>) =>
+      new Promise<{ answer: Promise<T> }>((resolve) => {
+        const answer: Promise<T> = call(() => (resolve({ answer }), input()));
+      });
+    host.start();
+    const before = await wholePlan(inline);
+    const late = await sent((read) => host.plan(read));
+    f.write({ type: 'createResource', resource: resource('more', 6, { replicationFactor: 3 }) });
+    const interim = await sent((read) => host.interim('all', read));
+    Atomics.store(gate, 0, 1);
+    Atomics.notify(gate, 0);
+    expect((await interim.answer)?.steps.map(({ step }) => step)).toEqual(Array(6).fill('place'));
+    expect(await readAll(await late.answer)).toEqual(before);
+    expect(await host.interim('all', input)).toBeNull();
+    expect(await wholePlan(host)).toEqual(await wholePlan(inline));
   });
 
   it('makes the same plans as the inline planner when the rows of a balanced cluster change', async () => {
