@@ -369,11 +369,11 @@ export class LedShard {
     this.#take({ type: 'answered', generation, accepted });
   }
 
-  /** Whether the other required copies reach `minInSync`. Those that may leave the set themselves do not count. */
+  /** Whether the other in-sync copies reach `minInSync`. Those that may leave the set themselves do not count. */
   #canSpare(broker: string): boolean {
     const isSound = (id: string): boolean =>
       id === this.#state.self || this.#followers.get(id)?.isFlowing === true;
-    const others = requiredCopies(this.#state).filter((id) => id !== broker && isSound(id));
+    const others = this.#state.row.inSync.filter((id) => id !== broker && isSound(id));
     return others.length >= (this.#row.minInSync ?? 1);
   }
 
