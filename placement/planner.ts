@@ -173,14 +173,19 @@ export class Planner {
     const { layout: made, alone } = candidate;
     const next = alone ? joinWithStanding(pass, alone, made, because) : replan(pass, made, because);
     const use = decideUse(pass, next, hasGivenLeaders);
-    if (use === 'adopt')
-      this.#basis = !alone && waitsForWorker(pass.cluster) ? null : takeBasis(pass.cluster);
-    else if (isFinal(pass.cluster)) this.#basis = takeBasis(pass.cluster);
+    if (use === 'adopt' || isFinal(pass.cluster)) this.#renewBasis(candidate);
     return {
       adopted: use === 'adopt' ? next : null,
       preview: use === 'preview' ? next : null,
       memo: remember(pass, vacant, { candidate, next, use, hasGivenLeaders }),
     };
+  }
+
+  /** Leaves the planner without a basis while the streams are owed a whole layout. */
+  #renewBasis({ alone, layout: made }: Candidate): void {
+    const isStillOwed = this.#basis === null && made.skipBalancingCopies === 'resting';
+    const isOwed = alone === undefined && (isStillOwed || waitsForWorker(this.#cluster));
+    this.#basis = isOwed ? null : takeBasis(this.#cluster);
   }
 
   /** Returns the layout for the rows after this pass's steps so far. It is computed unless a preview fits. */
