@@ -39,7 +39,7 @@ async function besideLopsidedStream() {
   const rows = (prefix: string) => h.state.assignments.list().filter(({ shard }) => shard.startsWith(prefix));
   return {
     ...{ live, h, passes },
-    crash(broker: string) {
+    crash: (broker: string) => {
       const { incarnation } = h.broker(broker);
       h.ok({ type: 'setLifecycle', broker, incarnation, lifecycle: 'down', silentSinceMs: h.timeMs - 3_000 });
     },
