@@ -12,6 +12,8 @@ const BROKERS = ['b1', 'b2', 'b3'];
 const STOPPED_MS = 15_000;
 /** A broker takes appends again within this time after a trim, ms. */
 const RESUME_MS = 20_000;
+/** A run ends once this many times the records that filled the disks are acknowledged. */
+const REFILLED = 1.5;
 
 function drawSetting(random: SimRandom): Setting {
   return {
@@ -40,6 +42,10 @@ export async function playFilling(world: SimWorld, seed: number): Promise<number
     if (error instanceof Error) error.message += `\n  ${JSON.stringify(site.setting)}`;
     throw error;
   }
+  return countOf(producers);
+}
+
+function countOf(producers: readonly Producers[]): number {
   return producers.reduce((sum, { count }) => sum + count, 0);
 }
 
@@ -84,10 +90,15 @@ async function play(site: StreamSite, producers: readonly Producers[]): Promise<
 
   for (const broker of site.brokers.values())
     for (const { shard, end } of broker.copies()) await broker.trim(shard, end);
-  const trimmedAtMs = world.nowMs;
+  const [trimmedAtMs, countWhenFull] = [world.nowMs, countOf(producers)];
   while (producers.some(({ acknowledgedAtMs }) => acknowledgedAtMs < trimmedAtMs)) {
     if (world.nowMs > trimmedAtMs + RESUME_MS)
       throw new Error('no progress: a shard takes no appends after the trim');
+    await world.pause(200);
+  }
+  // A few appends may fit without any freed space, so the disks must take much more than that.
+  while (countOf(producers) < REFILLED * countWhenFull) {
+    if (quietForMs() > RESUME_MS) throw new Error('no progress: the trim has freed too little space');
     await world.pause(200);
   }
   for (const each of producers) each.stop();
