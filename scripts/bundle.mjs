@@ -1,10 +1,11 @@
 // Builds the binary. Node takes longer to find, link and compile hundreds of modules than to run them, so this joins
 // the program and its packages into a few files. The library keeps the files that tsc has written, apart from one.
-import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, rmSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { join, relative, sep } from 'node:path';
 import { build } from 'rolldown';
 import { esmExternalRequirePlugin } from 'rolldown/plugins';
+import { licencesText, WITHOUT_NATIVE_WS } from './bundling.mjs';
 
 const SOURCES = join(import.meta.dirname, '..', 'src');
 const BUILT = join(import.meta.dirname, '..', 'dist', 'src');
@@ -32,20 +33,6 @@ const keepPlaces = {
   },
 };
 
-/** The licences of the packages that these chunks contain. */
-function licences(chunks) {
-  const ids = chunks.flatMap(({ moduleIds = [] }) => moduleIds.map((id) => id.replaceAll(sep, '/')));
-  const folders = new Set(ids.flatMap((id) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []));
-  return [...folders]
-    .sort((a, b) => (a < b ? -1 : 1))
-    .map((folder) => {
-      const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-      const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice)/i.test(file));
-      const texts = files.map((file) => readFileSync(join(folder, file), 'utf8').trim());
-      return [`${name} ${version} (${license})`, ...texts].join('\n\n');
-    });
-}
-
 rmSync(BUNDLE, { recursive: true, force: true });
 const [{ output }] = await build([
   {
@@ -64,13 +51,11 @@ const [{ output }] = await build([
       comments: false,
     },
   },
-  // `ws` as an ES module, so that a program can bundle the client as one. Its optional native code is left out.
+  // `ws` as an ES module, so that a program can bundle the client as one.
   {
     input: join(SOURCES, 'platform', 'net', 'ws.ts'),
     platform: 'neutral',
-    transform: {
-      define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
-    },
+    transform: WITHOUT_NATIVE_WS,
     plugins: [esmExternalRequirePlugin({ external: builtinModules })],
     output: {
       file: join(BUILT, 'platform', 'net', 'ws.js'),
@@ -85,6 +70,6 @@ const [{ output }] = await build([
     output: { file: join(BUILT, `${entry}.js`), comments: false },
   })),
 ]);
-writeFileSync(join(BUNDLE, 'LICENSES.txt'), `${licences(output).join(`\n\n${'-'.repeat(80)}\n\n`)}\n`);
+writeFileSync(join(BUNDLE, 'LICENSES.txt'), licencesText(output));
 // npm links the binary only where the file may be executed.
 chmodSync(join(BUILT, 'main.js'), 0o755);

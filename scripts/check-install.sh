@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs the package into a scratch project, from the tarball and from the git URL of the last commit, and balances the
-# example there. Needs a build and the npm registry. `--tarball` leaves out the git URL, which takes a build of its own.
+# example there. Then it installs the client alone, and runs its README's counter.
+# Needs a build and the npm registry. `--tarball` leaves out the git URL, which takes a build of its own.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 scratch=$(mktemp -d)
@@ -9,13 +10,13 @@ trap 'kill $(jobs -p) 2>/dev/null || true; rm -rf "$scratch"' EXIT
 
 # npm has no limit for a whole install, and can hang without a word. Only a hang gets another attempt.
 install() {
-  local source=$1 limit=3m attempt status
+  local source=$1 ignore_scripts=${2:-false} limit=3m attempt status
   [[ $source != git+* ]] || limit=10m
   for attempt in 1 2 3; do
     cd "$(mktemp -d "$scratch/project-XXXXXX")"
     echo '{ "private": true }' >package.json
     status=0
-    timeout --signal KILL "$limit" npm install --ignore-scripts=false --prefer-offline --fetch-timeout 30000 \
+    timeout --signal KILL "$limit" npm install --ignore-scripts="$ignore_scripts" --prefer-offline --fetch-timeout 30000 \
       --no-audit --no-fund --loglevel error --logs-dir logs "$source" &
     wait $! || status=$?
     [ "$status" = 137 ] || return "$status"
@@ -34,3 +35,19 @@ for source in "${sources[@]}"; do
   node --input-type=module -e "await import('evenkeel/client')"
   node_modules/.bin/evenkeel dev --until-level --timeout 60s --port 0 | grep 'moves done 13, proven minimum 13'
 done
+
+client=$(npm pack "$root/dist/client" --silent --pack-destination "$scratch" | tail -n 1)
+echo "installing $scratch/$client"
+install "$scratch/$client" true
+kib=$(du -sk node_modules | cut -f 1)
+echo "the client takes $kib KiB with its dependencies"
+if ((kib * 1024 > 5000000)); then
+  echo 'that is more than 5 MB' >&2
+  exit 1
+fi
+if grep hasInstallScript package-lock.json || find node_modules -name '*.node' | grep .; then
+  echo 'the client must need no install script and no native code' >&2
+  exit 1
+fi
+timeout 2m node "$root/scripts/client-package/run-counter.mjs" &
+wait $!

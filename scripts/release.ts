@@ -70,7 +70,7 @@ function release(version: string): void {
     rmSync('dist', { recursive: true, force: true });
     npm('run', 'build');
     npm('run', 'check:package');
-    npm('pack', '--ignore-scripts');
+    npm('pack', '--ignore-scripts', '.', './dist/client');
   } catch (error) {
     git('checkout', '--', ...CHANGED);
     throw error;

@@ -56,6 +56,9 @@ interface ErrorKind {
 
 export type ErrorCode = keyof typeof ERRORS;
 
+/** Marks the errors of every copy of this library. A process has two copies if it loads both packages. */
+const BRAND = Symbol.for('evenkeel.error');
+
 /** An error for users. The message says what is wrong and what to do. */
 export class EvenkeelError extends Error {
   readonly code: ErrorCode;
@@ -71,6 +74,17 @@ export class EvenkeelError extends Error {
 
   get retriable(): boolean {
     return ERRORS[this.code].retriable;
+  }
+
+  // `instanceof` also recognises the errors of another copy. Subclasses inherit this test, and get the usual one.
+  static {
+    Object.defineProperty(this.prototype, BRAND, { value: true });
+    Object.defineProperty(this, Symbol.hasInstance, {
+      value(this: unknown, value: unknown): boolean {
+        if (this !== EvenkeelError) return Function.prototype[Symbol.hasInstance].call(this, value);
+        return typeof value === 'object' && value !== null && BRAND in value;
+      },
+    });
   }
 }
 

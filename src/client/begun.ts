@@ -1,8 +1,9 @@
 import { EvenkeelError } from '../errors.ts';
 import { describeThrown, fieldOf } from '../platform/thrown.ts';
+import { processWide } from './process-wide.ts';
 
 /** The errors that the work of `run` has thrown in this process. */
-const thrownByWork = new WeakSet<object>();
+const thrownByWork = processWide('thrownByWork', new WeakSet<object>());
 
 /**
  * Converts what the work of `run` has thrown to the error with which `run` rejects. The result is marked, so

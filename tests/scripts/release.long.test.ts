@@ -12,7 +12,8 @@ let project: string;
 
 beforeEach(() => {
   project = mkdtempSync(join(tmpdir(), 'evenkeel-release-'));
-  const scripts = { build: 'node -e 0', 'check:package': 'node -e 0' };
+  const build = 'mkdir -p dist/client && sed s/small/small-client/ package.json >dist/client/package.json';
+  const scripts = { build, 'check:package': 'node -e 0' };
   write('package.json', JSON.stringify({ name: 'small', version: '0.1.0', scripts }));
   write('package-lock.json', JSON.stringify({ name: 'small', version: '0.1.0', lockfileVersion: 3 }));
   mkdirSync(join(project, 'src'));
@@ -20,7 +21,7 @@ beforeEach(() => {
   write('CHANGELOG.md', '# Changelog\n\n## Unreleased\n\n- Brokers have names.\n\n## 0.1.0 (2020-01-01)\n');
   mkdirSync(join(project, CHART, '..'), { recursive: true });
   write(CHART, 'apiVersion: v2\nversion: 0.1.0\nappVersion: 0.1.0\n');
-  write('.gitignore', '*.tgz\n');
+  write('.gitignore', '*.tgz\ndist\n');
   git('init', '--quiet');
   git('config', 'user.name', 'Somebody');
   git('config', 'user.email', 'somebody@example.org');
@@ -64,6 +65,7 @@ it('a release sets the version everywhere, dates the changelog, packs, commits a
   expect(git('status', '--porcelain')).toBe('');
   expect(git('describe')).toBe('v0.2.0');
   expect(existsSync(join(project, 'small-0.2.0.tgz'))).toBe(true);
+  expect(existsSync(join(project, 'small-client-0.2.0.tgz'))).toBe(true);
   for (const path of ['package.json', 'package-lock.json', 'src/version.ts']) {
     expect(readFileSync(join(project, path), 'utf8')).toContain('0.2.0');
   }

@@ -7,6 +7,7 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { sleep, within } from '../../platform/waits.ts';
 import { checkOptions, FUNCTION, wholeNumber, type Rules } from '../connecting/option-checks.ts';
 import type { Servers } from '../http/servers.ts';
+import { processWide } from '../process-wide.ts';
 import type { WorkerSession } from './session.ts';
 import { timesOf } from './handler-times.ts';
 
@@ -53,7 +54,7 @@ const RULES: Rules<ExitOptions> = {
 };
 
 /** The workers of this process that must finish before it exits. */
-const awaited = new Set<object>();
+const awaited = processWide('awaitedWorkers', new Set<object>());
 
 interface ExitHost<Name extends string, State> {
   readonly session: WorkerSession<Name, State>;

@@ -1,4 +1,7 @@
 // The parts of an ownership that the library uses internally, and that a program's handlers do not see.
+import { EvenkeelError } from '../../errors.ts';
+import { VERSION } from '../../version.ts';
+import { processWide } from '../process-wide.ts';
 import type { KeyScope } from './keys/key-scope.ts';
 import type { OwnedShard, ServedShard } from './options.ts';
 import type { RequestOutcome } from './request-counts.ts';
@@ -57,16 +60,23 @@ interface ShardScope {
  * The scope of each shard. The key is the shard's signal, which stays the same if a program copies the shard
  * object.
  */
-const scopes = new WeakMap<AbortSignal, ShardScope>();
+const scopes = processWide('shardScopes', new WeakMap<AbortSignal, { version: string; scope: ShardScope }>());
 
 export function setScope({ signal }: OwnedShard, scope: ShardScope): void {
-  scopes.set(signal, scope);
+  scopes.set(signal, { version: VERSION, scope });
 }
 
 /**
  * Returns the key scope of a shard, or `undefined` for a shard that belongs to no worker, as in a program's
  * tests.
+ *
+ * @throws EvenkeelError `invalid_argument` if the worker is of another release, whose scopes may work differently.
  */
 export function keyScopeOf({ signal }: OwnedShard): KeyScope | undefined {
-  return scopes.get(signal)?.keyScope;
+  const found = scopes.get(signal);
+  if (found === undefined || found.version === VERSION) return found?.scope.keyScope;
+  throw new EvenkeelError(
+    'invalid_argument',
+    `stateByKey is of version ${VERSION}, but its worker of ${found.version}: install the same version of evenkeel and @evenkeel/client`,
+  );
 }

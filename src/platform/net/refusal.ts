@@ -37,6 +37,10 @@ export function refuseSocket(socket: Duplex, refusal: ListenerRefusal): void {
 
 /** Returns why a server refused an upgrade, safe to print. */
 export function reasonOf({ statusCode, headers }: IncomingMessage): string {
+  const { bun } = process.versions;
+  // Status 101 accepts an upgrade, but `node:http` of Bun 1.3 reports it as an ordinary response.
+  if (statusCode === 101 && bun !== undefined)
+    return `Bun ${bun} cannot open a WebSocket through node:http. Use Bun 1.5 or later, or Node`;
   const reason = headers[REASON_HEADER];
   return `${typeof reason === 'string' ? plain(reason) : 'it refused the upgrade'} (status ${statusCode})`;
 }

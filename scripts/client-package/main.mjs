@@ -1,0 +1,73 @@
+// Makes the package `@evenkeel/client` in dist/client. It needs the declarations that tsc has written.
+// `ws` and `msgpackr` are bundled: as dependencies, the first cannot be bundled as an ES module, and the second
+// installs native code.
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { builtinModules } from 'node:module';
+import { join } from 'node:path';
+import { build } from 'rolldown';
+import { esmExternalRequirePlugin } from 'rolldown/plugins';
+import { licencesText, WITHOUT_NATIVE_WS } from '../bundling.mjs';
+import { writeTypes } from './types.mjs';
+
+const ROOT = join(import.meta.dirname, '..', '..');
+const PACKAGE = join(ROOT, 'dist', 'client');
+const TYPES = './types/src/client/index';
+
+function manifest() {
+  const { version, license, author, keywords, engines, repository, bugs, homepage, dependencies } =
+    JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  return {
+    name: '@evenkeel/client',
+    description: 'Joins a service to an evenkeel cluster, which gives each key one owner at a time.',
+    ...{ version, license, author, keywords, engines, repository, bugs, homepage },
+    // Declarations of CommonJS can be imported from both kinds of module, so one set serves both.
+    type: 'commonjs',
+    main: './index.cjs',
+    types: `${TYPES}.d.ts`,
+    exports: {
+      '.': {
+        import: { types: './index.d.mts', default: './index.mjs' },
+        require: { types: `${TYPES}.d.ts`, default: './index.cjs' },
+      },
+      './package.json': './package.json',
+    },
+    // The client loads yaml only to read a profile.
+    dependencies: { yaml: dependencies.yaml },
+    publishConfig: { access: 'public' },
+  };
+}
+
+function readme() {
+  const [counter] = /(?<=<!-- file: counter\.mjs -->\s+)```js[^]*?\n```/.exec(
+    readFileSync(join(ROOT, 'README.md'), 'utf8'),
+  );
+  return readFileSync(join(import.meta.dirname, 'README.template'), 'utf8').replace('{counter}', () =>
+    counter.replace("'evenkeel/client'", "'@evenkeel/client'"),
+  );
+}
+
+const source = { input: join(ROOT, 'src', 'client', 'index.ts'), transform: WITHOUT_NATIVE_WS };
+const outputTo = (file, format) => ({
+  file: join(PACKAGE, file),
+  format,
+  codeSplitting: false,
+  comments: false,
+});
+
+rmSync(PACKAGE, { recursive: true, force: true });
+const [{ output }] = await build([
+  {
+    ...source,
+    platform: 'neutral',
+    external: [/^node:/],
+    plugins: [esmExternalRequirePlugin({ external: builtinModules })],
+    output: outputTo('index.mjs', 'esm'),
+  },
+  { ...source, platform: 'node', output: { ...outputTo('index.cjs', 'cjs'), strict: true } },
+]);
+writeTypes(ROOT, join(PACKAGE, 'types'));
+writeFileSync(join(PACKAGE, 'index.d.mts'), `export * from '${TYPES}.js';\n`);
+writeFileSync(join(PACKAGE, 'package.json'), `${JSON.stringify(manifest(), null, 2)}\n`);
+writeFileSync(join(PACKAGE, 'README.md'), readme());
+writeFileSync(join(PACKAGE, 'BUNDLED.txt'), licencesText(output));
+copyFileSync(join(ROOT, 'LICENSE'), join(PACKAGE, 'LICENSE'));
