@@ -26,13 +26,18 @@ function manifest() {
     types: `${TYPES}.d.ts`,
     exports: {
       '.': {
+        // Bundlers take this even for `require`, because they cannot turn the other file into an ES module.
+        module: { types: './index.d.mts', default: './index.mjs' },
         import: { types: './index.d.mts', default: './index.mjs' },
         require: { types: `${TYPES}.d.ts`, default: './index.cjs' },
       },
       './package.json': './package.json',
     },
-    // The client loads yaml only to read a profile.
+    // The client loads yaml only for a file of profiles that is not plain JSON.
     dependencies: { yaml: dependencies.yaml },
+    // A test cluster of another release may not know this release's `stateByKey`.
+    peerDependencies: { evenkeel: version },
+    peerDependenciesMeta: { evenkeel: { optional: true } },
     publishConfig: { access: 'public' },
   };
 }

@@ -29,7 +29,12 @@ async function freePort() {
 async function startWorker() {
   const port = await freePort();
   const child = spawn(runtime, [...flags, 'counter.mjs', String(port)], {
-    env: { PATH: process.env.PATH, EVENKEEL_ENDPOINTS: cluster.endpoints },
+    env: {
+      PATH: process.env.PATH,
+      EVENKEEL_ENDPOINTS: cluster.endpoints,
+      DENO_NO_UPDATE_CHECK: '1',
+      DO_NOT_TRACK: '1',
+    },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   children.push(child);

@@ -99,6 +99,7 @@ it.each([
   ['import', 'mjs', 'esm'],
   ['import', 'cjs', 'cjs'],
   ['require', 'cjs', 'cjs'],
+  ['require', 'mjs', 'esm'],
 ] as const)('a worker joins with %s in a .%s file, bundled as %s', (how, extension, format) => {
   const contents = `
     ${how === 'import' ? `import { joinCluster } from '@evenkeel/client'` : `const { joinCluster } = require('@evenkeel/client')`};

@@ -22,6 +22,8 @@ export class Shell {
     mkdirSync(bin, { recursive: true });
     symlinkSync(MAIN, join(bin, 'evenkeel'));
     symlinkSync(ROOT, join(bin, '..', 'evenkeel'));
+    mkdirSync(join(bin, '..', '@evenkeel'));
+    symlinkSync(join(ROOT, 'dist', 'client'), join(bin, '..', '@evenkeel', 'client'));
     symlinkSync(join(ROOT, 'examples'), join(this.directory, 'examples'));
     // With `failglob` an unquoted `?` fails, as it does in zsh.
     this.#bash = spawn('bash', ['--norc', '-o', 'pipefail', '-O', 'failglob'], {
