@@ -80,6 +80,8 @@ interface Candidate {
   readonly isBesideStanding: boolean;
   /** Present if the layout is only that of some services. */
   readonly alone?: ServicesAlone;
+  /** Whether the layout only tries again to place new shards. It then skips the copies that the standing layout skips. */
+  readonly keepsLeaders?: boolean;
   /** The layout's `inputKey`, or `null` if the layout cannot be reused. */
   readonly key: string | null;
 }
@@ -182,8 +184,8 @@ export class Planner {
   }
 
   /** Leaves the planner without a basis while the streams are owed a whole layout. */
-  #renewBasis({ alone, layout: made }: Candidate): void {
-    const isStillOwed = this.#basis === null && made.skipBalancingCopies === 'resting';
+  #renewBasis({ alone, keepsLeaders = false, layout: made }: Candidate): void {
+    const isStillOwed = this.#basis === null && keepsLeaders && made.skipBalancingCopies === 'resting';
     const isOwed = alone === undefined && (isStillOwed || waitsForWorker(this.#cluster));
     this.#basis = isOwed ? null : takeBasis(this.#cluster);
   }
@@ -208,7 +210,7 @@ export class Planner {
     const found =
       reusablePreview(this.#memo, key, pass.nowMs) ?? layout(snapshot, pass.reports, { keepsLeaders });
     this.#reasons = found.reasons;
-    return { layout: found, isBesideStanding: false, key };
+    return { layout: found, isBesideStanding: false, keepsLeaders, key };
   }
 
   /**

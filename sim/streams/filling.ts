@@ -102,4 +102,12 @@ async function play(site: StreamSite, producers: readonly Producers[]): Promise<
     await world.pause(200);
   }
   for (const each of producers) each.stop();
+  // The other two copies can take all those appends, so only this shows a follower that has stayed full.
+  for (
+    const endMs = world.nowMs + RESUME_MS;
+    site.rows.some(({ inSync }) => inSync.length < BROKERS.length);
+  ) {
+    if (world.nowMs > endMs) throw new Error('no progress: a copy stays out of sync after the trim');
+    await world.pause(200);
+  }
 }

@@ -65,7 +65,7 @@ export class LeaderTerm {
       stats,
       pace: this.pace,
       nowMs: () => this.nowMs(),
-      reports: (nowMs) => this.#reportsAt(nowMs),
+      reports: (nowMs, shards) => this.#reportsAt(nowMs, shards),
       propose: async (command) => (await this.propose(command)).value,
     };
     this.passes = new Passes(writing);
@@ -256,10 +256,10 @@ export class LeaderTerm {
   }
 
   /** Gathers what the planner needs to know beyond the replicated state. */
-  #reportsAt(nowMs: number): Reports {
+  #reportsAt(nowMs: number, shards?: readonly string[]): Reports {
     const { brokers, moving } = this.#options.node.state;
     return this.reports.shards.view(moving.values(), brokers, {
-      ...this.leases.forPlanner(nowMs),
+      ...this.leases.forPlanner(nowMs, shards),
       ...this.outages.forPlanner(nowMs),
       ...this.workers.forPlanner(),
       ...this.reports.unsaved.forPlanner(),

@@ -51,6 +51,7 @@ export class Leases {
 
   forPlanner(
     nowMs: number,
+    shards?: readonly string[],
   ): Pick<Reports, 'leasedUntilMs' | 'leaderLeasedUntilMs' | 'nonExclusive' | 'unheard' | 'patience'> {
     const {
       node: { state },
@@ -59,7 +60,7 @@ export class Leases {
     const leasedUntilMs = leasedUntil(state, nowMs, timings);
     return {
       leasedUntilMs,
-      leaderLeasedUntilMs: this.restartLoops.leases(state),
+      leaderLeasedUntilMs: this.restartLoops.leases(state, shards),
       nonExclusive: new Set(
         [...leasedUntilMs.keys()].filter((id) => this.liveness.understandsNonExclusive(id)),
       ),

@@ -48,10 +48,15 @@ export class RestartLoops {
   }
 
   /** Returns `Reports.leaderLeasedUntilMs`. */
-  leases({ assignments }: Pick<StateView, 'assignments'>): Map<string, number> {
+  leases(
+    { assignments }: Pick<StateView, 'assignments'>,
+    shards: Iterable<string> = this.#shards.keys(),
+  ): Map<string, number> {
     const leases = new Map<string, number>();
-    for (const [shard, { generation, leasedUntilMs }] of this.#shards) {
-      if (assignments.get(shard)?.generation === generation) leases.set(shard, leasedUntilMs);
+    for (const shard of shards) {
+      const known = this.#shards.get(shard);
+      if (known && assignments.get(shard)?.generation === known.generation)
+        leases.set(shard, known.leasedUntilMs);
     }
     return leases;
   }

@@ -74,10 +74,11 @@ export class Failover {
   #decide(assignments: readonly AssignmentRow[]): readonly Step[] {
     const { state, reports } = this.#options;
     const nowMs = this.#options.nowMs();
-    const keys = new Set(assignments.map(({ shard }) => splitShard(shard).resource));
+    const shards = assignments.map(({ shard }) => shard);
+    const keys = new Set(shards.map((shard) => splitShard(shard).resource));
     const resources = [...keys].flatMap((key) => state.resources.get(key) ?? []);
     const brokers = [...state.brokers.values()];
-    return failover({ ...factsOf(state), nowMs, brokers, resources, assignments }, reports(nowMs));
+    return failover({ ...factsOf(state), nowMs, brokers, resources, assignments }, reports(nowMs, shards));
   }
 
   async #write(steps: readonly Step[]): Promise<void> {

@@ -30,7 +30,8 @@ const REPLAN_AFTER_MS = 3_000;
 
 export interface PassesOptions extends WriteOptions {
   readonly host: PlannerHost;
-  readonly reports: (nowMs: number) => Reports;
+  /** With `shards`, the reports may leave other shards out. A failover asks again for each hundred. */
+  readonly reports: (nowMs: number, shards?: readonly string[]) => Reports;
 }
 
 /** The summary of a plan, and the revision of the state that the plan was made from. */
@@ -270,13 +271,16 @@ export class Passes {
       const now = idsOfBrokersUp(state);
       return now.length !== brokers.size || now.some((id) => !brokers.has(id));
     };
+    // A layout of services takes over the aims of the streams, so it would undo a discard that it has not seen.
+    const wasDiscarded = (): boolean =>
+      layout?.discarded === false && state.layout?.id === layout.id && state.layout.discarded;
     const { accepted, refused } = await writePlan(
       open,
       this.#options,
-      (entry) => this.#closed || isOutdated(entry),
+      (entry) => this.#closed || isOutdated(entry) || wasDiscarded(),
     );
     this.#changed = true;
-    if (header !== undefined && header.id !== layout?.id) {
+    if (header !== undefined && header.id !== layout?.id && !wasDiscarded()) {
       const { id, because, leaderMoves, copies } = header;
       countLayout(this.#options.stats, header);
       log.info({ id, because, leaderMoves, copies }, 'layout written');

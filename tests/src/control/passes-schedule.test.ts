@@ -269,6 +269,15 @@ describe('a pass', () => {
     expect(l.logged.map(({ message }) => message)).toEqual(['layout written']);
   });
 
+  it('writes no layout that was decided before a discard, and plans again', async () => {
+    l.state.write((state) => state.setLayout(layoutHeader({ id: 4 })));
+    l.planningMs = 100;
+    await run(50, layout({ id: 5, approved: true }));
+    l.state.write((state) => state.setLayout(layoutHeader({ id: 4, discarded: true })));
+    await l.advance(1_000);
+    expect([l.commands('layout'), l.logged, l.plannedAtMs.length]).toEqual([[], [], 2]);
+  });
+
   it('counts a new layout by its first cause, and not one that only stays', async () => {
     l.state.write((state) => state.setLayout(layoutHeader({ id: 4 })));
     const because = [{ event: 'broker_drained' }, { event: 'broker_down' }] as const;

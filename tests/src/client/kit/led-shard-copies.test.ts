@@ -37,7 +37,7 @@ async function leading({ records = 0, copyRate = 1_000, ...fields }: Options = {
     const send = (m: LeadMessage): void =>
       void got.push(m.type === 'records' ? `${m.from}+${m.records.length}` : m.type);
     led.follow({ broker: copy, incarnation, end, lastEpoch, send });
-    return { got, detach: () => led.detach(copy, send) };
+    return { got, detach: () => led.detach(copy, send), fill: () => led.giveUpOn(copy, send) };
   };
   const append = async (count = 1) => {
     const outcome = outcomeOf(led.append(someRecords(count, 0).map(({ payload }) => payload)));
@@ -309,6 +309,15 @@ describe('a leader with too few copies in sync', () => {
       { code: 'too_few_in_sync' },
     ]);
     expect([led.readableEnd, log.end]).toEqual([0, 1]);
+  });
+
+  it('keeps a full copy in the set while only a lost report has proposed another', async () => {
+    const { led, follow } = await leading({ minInSync: 2 });
+    const { fill } = follow('b2');
+    follow('b3');
+    led.answered(led.change()!, false);
+    fill();
+    expect(led.change()?.inSync).toEqual(['b1', 'b2', 'b3']);
   });
 
   it('knows so from its accepted report, before the row arrives', async () => {

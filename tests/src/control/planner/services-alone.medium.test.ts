@@ -135,3 +135,16 @@ it('a broker that joins while a worker stops gets its share once the worker has 
   await passes();
   expect(Object.values(goals()).filter((id) => id === 'b5')).toHaveLength(80);
 });
+
+it('a worker that joins while a broker rests lays out only its service', async () => {
+  const { live, h, passes } = await besideLopsidedStream();
+  h.ok({ type: 'createResource', resource: resource('large', 1_000, { replicationFactor: 2 }) });
+  await passes();
+  live.changeLeader();
+  h.ok({ type: 'setCondition', broker: 'b2', incarnation: h.broker('b2').incarnation, stopping: true });
+  await passes();
+  const { id, objective } = h.state.layout!;
+  h.register('w3', { labels });
+  await passes();
+  expect(h.state.layout).toMatchObject({ id: id + 1, objective, sparesCopies: 'resting' });
+});
