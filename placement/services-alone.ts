@@ -214,11 +214,13 @@ export function withOtherFindings(
   const ids = new Set(snapshot.brokers.map(({ id }) => id));
   const isOwn = (row: Findings['conflicts'][number]): boolean =>
     'rule' in row && (ids.has(row.broker ?? '') || has(row.shard ?? `${row.resource}/0`));
+  const isCut = (row: Findings['conflicts'][number]): boolean => 'rule' in row && row.rule === 'search';
+  const isNew: typeof isOwn = (row) => isOwn(row) || (isCut(row) && !last.conflicts.some(isCut));
   return {
     ...made,
     waiting: [...last.waiting.filter(isOther), ...made.waiting],
     unplaceable: [...last.unplaceable.filter(isOther), ...made.unplaceable],
     unspread: [...last.unspread.filter(isOther), ...made.unspread],
-    conflicts: [...last.conflicts.filter((row) => !isOwn(row)), ...made.conflicts.filter(isOwn)],
+    conflicts: [...last.conflicts.filter((row) => !isOwn(row)), ...made.conflicts.filter(isNew)],
   };
 }

@@ -27,7 +27,7 @@ import { balanceLoad } from './load/stage.ts';
 import { computePrices, type Prices } from './price/price.ts';
 import { keepToBudget } from './price/stage.ts';
 import { listAims, firstLeaders, type ShardAim } from './report/aims.ts';
-import { findZoneConflicts, findRuleConflicts } from './report/conflicts.ts';
+import { cutOffConflict, findZoneConflicts, findRuleConflicts } from './report/conflicts.ts';
 import { computeFigures, type FinalPlaces, type LayoutFigures } from './report/figures.ts';
 import { Reasons } from './report/reasons.ts';
 import { listUnmet } from './report/unmet.ts';
@@ -108,8 +108,12 @@ function computeLayout(
   const allPresent = snapshotWithoutAbsence(start, before);
   if (allPresent !== null && makesCopies(start, layout(allPresent).aims))
     start = start.with({ skipBalancingCopies: undefined });
+  start.effort.renew();
   const found = search(start, targets);
-  if (shouldRegain(found, targets)) return computeLayout({ admitted, waits }, regaining(admitted, targets));
+  const regained = shouldRegain(found, targets) ? regaining(admitted, targets) : null;
+  // If no shard lacks a zone today, a second search would solve the same problem.
+  if (regained?.mayDouble.some((most, s) => most !== targets.mayDouble[s]))
+    return computeLayout({ admitted, waits }, regained);
   const { cluster, places, proofs } = found;
   if (cluster.reserved.size > 0 && !fitsInTheEnd(cluster, targets, places)) return null;
   spreadNewShards(cluster, targets, places);
@@ -137,8 +141,9 @@ function computeLayout(
     touched: touchedShards(cluster, targets, chosen),
     objective: measured(chosen),
   };
+  const aims = listAims(cluster, targets, end, load?.handedOver);
   return {
-    aims: listAims(cluster, targets, end, load?.handedOver),
+    aims,
     awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),
     absent: cluster.absent.map((b) => cluster.brokers.id(b)),
     reasons: new Reasons(cluster, targets),
@@ -155,6 +160,7 @@ function computeLayout(
       ...findRuleConflicts(cluster, targets, end, waits),
       ...(load?.conflicts ?? []),
       ...sizeConflicts(cluster, targets, end),
+      ...(cluster.effort.isCutOff ? [cutOffConflict(aims.length > 0)] : []),
     ],
     skipBalancingCopies: cluster.skipBalancingCopies,
     expiresAtMs: cluster.expiresAtMs === Infinity ? null : cluster.expiresAtMs,

@@ -26,7 +26,8 @@ export class Offers extends CostTable {
    * @param major - with `minor`, a cost to add to every entry, such as the potential at which the arcs begin
    */
   read(from: number, major: number, minor: number): void {
-    const { costs, groupOf } = this.#problem;
+    const { costs, groupOf, effort } = this.#problem;
+    effort.steps++;
     const own = groupOf[from]!;
     const withoutPosition = minor - costs.at(from);
     for (let i = 0; i < this.#groups.length; i++) {

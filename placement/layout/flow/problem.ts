@@ -1,3 +1,4 @@
+import type { Effort } from '../effort.ts';
 import type { Lists, Sets } from '../input/sets.ts';
 import { leaderStep, squaredStep, type Shares } from '../input/shares.ts';
 
@@ -65,6 +66,7 @@ export class FlowProblem {
   readonly caps: Caps | null;
   /** For each group, a minor cost that each position in the group adds. */
   readonly groupPrices: Float64Array;
+  readonly effort: Effort;
 
   constructor(terms: FlowTerms) {
     this.positions = terms.positions;
@@ -85,6 +87,7 @@ export class FlowProblem {
     this.score = terms.score;
     this.cellCost = terms.cellCost;
     this.caps = terms.caps;
+    this.effort = terms.effort;
     this.groupPrices = new Float64Array(terms.groups.length);
     this.groupPrices.set(terms.groupPrices ?? []);
   }

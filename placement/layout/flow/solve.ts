@@ -8,6 +8,13 @@ import { FlowProblem, type FlowTerms } from './problem.ts';
 import { Ranking } from './ranking.ts';
 
 /**
+ * If rules keep the totals far from their shares, the guessed potentials are wrong, and each phase moves only a few
+ * positions. So after some phases a large flow makes every move that pays, even if it must undo some. The optimum costs
+ * the same. A small flow gains little, since its scores leave few tight paths.
+ */
+const GUESSES = { phases: 8, fromPositions: 1_024 };
+
+/**
  * Moves the positions of a problem to where they cost least.
  *
  * Moving one position at a time from the fullest to the emptiest broker can get stuck. Suppose that b1 has
@@ -21,6 +28,7 @@ import { Ranking } from './ranking.ts';
  */
 export function solve(terms: FlowTerms): void {
   const problem = new FlowProblem(terms);
+  problem.effort.steps += problem.positions.broker.length;
   const { unbalanced, total } = deal(problem);
   const isBalanced = (count: number, b: number): boolean =>
     problem.capStep(b, count - 1) === 0 &&
@@ -44,6 +52,8 @@ class Balancer {
    */
   readonly #give: Ranking;
   readonly #take: Ranking;
+  /** How many further phases of the totals keep to their guessed potentials. */
+  #guessesLeft: number;
 
   constructor(network: Network, unbalanced: readonly number[]) {
     this.#network = network;
@@ -52,6 +62,7 @@ class Balancer {
     this.#brokers = [...network.total.keys()];
     this.#give = new Ranking(network, 'give');
     this.#take = new Ranking(network, 'take');
+    this.#guessesLeft = network.cellOf.length > GUESSES.fromPositions ? GUESSES.phases : Infinity;
   }
 
   /** Balances the resource `r` alone. With NONE, balances the totals of all resources together. */
@@ -137,6 +148,7 @@ class Balancer {
    * number of paths.
    */
   #augment(): number {
+    if (this.#network.alone === NONE) this.#guessesLeft--;
     this.#potentials.compute();
     this.#updateAllCosts();
     const take = this.#take;
@@ -239,6 +251,7 @@ class Balancer {
     const major = alone === NONE ? 0 : problem.cellUnit / 2;
     const minor = problem.totalUnit / 2;
     if (!this.#pays(giver, taker)) return false;
+    if (this.#guessesLeft < 0) return true;
     if (this.#give.compare(giver, major, minor) > 0 || this.#take.compare(taker, major, minor) > 0)
       return false;
     const { queue } = this.#take;

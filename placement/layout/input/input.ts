@@ -8,6 +8,7 @@ import {
   type PlacementSnapshot,
   type Reports,
 } from '../../model/index.ts';
+import { Effort } from '../effort.ts';
 import { BrokerTable, RANK } from './brokers.ts';
 import { Failures } from './failures.ts';
 import { NONE, Sets } from './sets.ts';
@@ -51,6 +52,8 @@ export interface LayoutLocks {
    * check the code that large clusters run.
    */
   readonly asLarge?: boolean;
+  /** The steps after which the search for leaders and copies is cut off. By default they grow with the cluster. */
+  readonly mostSteps?: number;
 }
 
 /**
@@ -124,12 +127,14 @@ export class LayoutInput {
    */
   readonly absent: readonly number[] = [];
   readonly skipBalancingCopies: LayoutHeader['sparesCopies'];
+  /** The steps that this layout has taken. All inputs that are made from this one share it. */
+  readonly effort: Effort;
   private readonly shardHash: Int32Array;
 
   constructor(
     snapshot: PlacementSnapshot,
     { unheard, unconfirmed, late }: LateReports = { unheard: new Set(), unconfirmed: new Map() },
-    { keepsLeaders = false, pins, asLarge = false, evenZones = false }: LayoutLocks = {},
+    { keepsLeaders = false, pins, asLarge = false, evenZones = false, mostSteps }: LayoutLocks = {},
   ) {
     this.snapshot = snapshot;
     this.keepsLeaders = keepsLeaders;
@@ -140,6 +145,7 @@ export class LayoutInput {
     this.pins = pins?.size ? shards.rows.map((row) => row && pins.get(row.shard)) : [];
     this.pools = Array.from(shards.resources, (resource) => brokers.poolOf(resource, snapshot.policy));
     this.copies = spaceFor(shards);
+    this.effort = new Effort(this.copies.broker.length, mostSteps);
     this.marked = new Uint8Array(shards.count);
     this.behind = new Uint8Array(this.copies.broker.length);
     this.state = new Uint8Array(shards.count);

@@ -209,3 +209,11 @@ function range({ floor, ceiling }: Shares, among: readonly number[]): string {
     ...new Set([Math.min(...among.map((b) => floor[b]!)), Math.max(...among.map((b) => ceiling[b]!))]),
   ].join(' to ');
 }
+
+/** Returns the conflict of a layout whose search has used up its steps. */
+export function cutOffConflict(hasMoves: boolean): RuleConflict {
+  const outlook = hasMoves
+    ? 'a better balance or fewer moves may be possible. Once the moves are done, `evenkeel placement rebalance` searches on'
+    : 'a better balance may be possible';
+  return { rule: 'search', detail: `the search has used up its steps, so ${outlook}` };
+}

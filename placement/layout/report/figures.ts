@@ -47,6 +47,8 @@ export function computeFigures(
   const leaderMoves = moved + [...cluster.moves.values()].filter(({ role }) => role === 'leader').length;
   const copies = copiesMade(cluster, targets, outcome);
   const copiesLowerBound = copies === 0 ? 0 : proofs.fewestCopies || fewestCopies(cluster, targets, outcome);
+  if (cluster.effort.isCutOff)
+    return { leaderMoves, minimumLeaderMoves: null, copies, copiesLowerBound, minimumCopies: null };
   const isFewest =
     proofs.fewestMoves !== null &&
     isMinimal(cluster, targets, outcome, { moved, fewest: proofs.fewestMoves });

@@ -31,7 +31,7 @@ export function chooseWithinCaps(
     rations.get(b)?.has(s) === false && !cluster.copies.has(s, b) && !cluster.isNew(s)
       ? Infinity
       : penalty(s, b);
-  for (;;) {
+  for (let haste = 1; ;) {
     const leader = chooseLeaders(
       cluster,
       changeTargets(targets, { cap }),
@@ -48,11 +48,22 @@ export function chooseWithinCaps(
     const arriving = arrivals(cluster, places);
     if (over.every((b) => arriving[b]!.length === 0 && cap[b]! >= Math.min(total[b]!, targets.hardCap[b]!)))
       return places;
+    // Without steps left, the rounds must end soon. So rations shrink ever faster, and all brokers that are above
+    // their caps today are closed at once. They would otherwise pass their surplus to each other, round by round.
+    if (!cluster.effort.allowsMore('large')) {
+      haste *= 2;
+      for (const b of brokers.liveList.filter((each) => targets.hardCap[each]! > targets.cap[each]!)) {
+        cap[b] = targets.hardCap[b]!;
+        rations.set(b, new Set());
+        closed.add(b);
+      }
+    }
     for (const b of over) {
       // If the broker must keep copies above its cap anyway, it may as well lead those shards.
       cap[b] = Math.max(cap[b]!, Math.min(total[b]!, targets.hardCap[b]!));
+      if (closed.has(b)) continue;
       const newcomers = arriving[b]!.filter((s) => leader[s] === b);
-      rations.set(b, new Set(newcomers.slice(total[b]! - targets.cap[b]!)));
+      rations.set(b, new Set(newcomers.slice(haste * (total[b]! - targets.cap[b]!))));
       if (newcomers.length === 0) closed.add(b);
     }
   }

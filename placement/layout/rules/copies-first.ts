@@ -51,6 +51,8 @@ export function replaceCopiesByHandOvers(attempts: Attempts): void {
   if (copiesMade(cluster, targets, best) === 0 && hasBalancedCopies(attempts)) return;
   let { leader } = best;
   for (let rounds = 0, misses = 0; rounds < ROUNDS.most && misses < ROUNDS.misses; rounds++) {
+    // The first round often saves a tenth of the copies, and later rounds only a few.
+    if (!cluster.effort.allowsMore(rounds === 0 ? 'large' : 'small')) return;
     const copies = (attempts.fewestCopies = fewestCopies(attempts, leader));
     if (!attempts.isBetter({ ...attempts.best, copies })) return;
     const next = attempts.attempt({ planned: copies });
@@ -61,7 +63,7 @@ export function replaceCopiesByHandOvers(attempts: Attempts): void {
   }
   // The fewest copies allow no balanced leaders. The current copies may still be as good as any copies that
   // do, so try them too.
-  attempts.attempt({ planned: today });
+  if (cluster.effort.allowsMore()) attempts.attempt({ planned: today });
 }
 
 /**

@@ -164,6 +164,7 @@ export function commonProblem(
     cellUnit: MAJOR.resourceShare,
     totalUnit: totalShare,
     score: (s, b) => cluster.score(s, b),
+    effort: cluster.effort,
     caps: { cap, overCap, hardCap, overHardCap: MAJOR.overHardCap },
   };
 }

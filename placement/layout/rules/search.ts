@@ -64,7 +64,9 @@ function searchOnce(input: LayoutInput, targets: Targets): Found {
   const cluster = fitsToday(input, first.best) ? input : placeToday(input, targets, first.best);
   const attempts = cluster === input ? first : begin(cluster, targets);
   if (!cluster.keepsLeaders) replaceCopiesByHandOvers(attempts);
-  if (!cluster.keepsLeaders && hasCaps(cluster, targets) && isSmall(cluster)) {
+  // No other leaders allow better copies than the fewest.
+  const mayImprove = attempts.best.copies !== attempts.fewestCopies;
+  if (mayImprove && !cluster.keepsLeaders && hasCaps(cluster, targets) && isSmall(cluster)) {
     saveCopies(attempts);
     steerToBalance(attempts);
   }

@@ -35,7 +35,7 @@ export function steerToBalance(attempts: Attempts): void {
   steer(attempts, targets, (leader) => insisting(cluster, leader), TRIES.toBalance);
   // If the leaders end unbalanced anyway, the layout claims no minimum of hand-overs, so more leaderships may
   // move.
-  if (hasBalancedLeaders(objective)) return;
+  if (hasBalancedLeaders(objective) || !cluster.effort.allowsMore()) return;
   const ideal = chooseIdealCopies(attempts, targets, insisting(cluster, attempts.best.leader));
   if (attempts.isBetter(ideal))
     attempts.attempt({ penalty: (s, b) => (ideal.copies.has(s, b) ? 0 : Infinity) });
@@ -71,14 +71,14 @@ function steer(
   termsOf: (leader: Int32Array) => CopyTerms,
   tries: number,
 ): void {
-  const { shards, brokers, leader: today } = attempts.cluster;
+  const { shards, brokers, effort, leader: today } = attempts.cluster;
   const mostTries = Math.min(tries, Math.floor(MOST_SHARDS / shards.count));
   if (mostTries === 0 || placesNothing(attempts.cluster)) return;
   const width = brokers.nowhere;
   const penalties = new Uint8Array(shards.count * width);
   const firm = new Set<number>();
   for (let tried = 0, { leader } = attempts.best; tried < mostTries; tried++) {
-    if (leader.every((b, s) => b === today[s])) return;
+    if (leader.every((b, s) => b === today[s]) || !effort.allowsMore()) return;
     const terms = termsOf(leader);
     const isLoose = (s: number): boolean => !firm.has(s * width + terms.leader[s]!) && terms.isLoose!(s);
     const { copies } = chooseIdealCopies(attempts, targets, { ...terms, isLoose });

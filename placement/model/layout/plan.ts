@@ -67,6 +67,7 @@ export const CONFLICT_RULES = [
   'load',
   'hot_shard',
   'size',
+  'search',
 ] as const;
 
 /** What a rule of one resource, broker or shard costs in balance or copies. */

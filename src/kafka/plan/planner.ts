@@ -67,6 +67,8 @@ export function place(
   const made = layout({ ...snapshot, policy: { ...snapshot.policy, ...policyOf(spending) } }, undefined, {
     pins,
     evenZones: true,
+    // No later layout improves a plan. Its brokers have no caps, so the search ends after a few flows anyway.
+    mostSteps: Infinity,
   });
   const replicas = rows.map((row) => row.replicas);
   for (const aim of made.aims) replicas[indexOf(aim.shard)] = aim.replicas.map(Number);

@@ -48,16 +48,19 @@ export function withRows(from: PlacementSnapshot, assignments: readonly Assignme
 }
 
 /** Makes a layout. Returns it, the cluster once every shard has arrived, and the aims of another layout then. */
-export function place(from: PlacementSnapshot): {
+export function place(
+  from: PlacementSnapshot,
+  locks?: Parameters<typeof layout>[2],
+): {
   made: ComputedLayout;
   end: PlacementSnapshot;
   later: ComputedLayout['aims'];
 } {
-  const made = layout(from);
+  const made = layout(from, undefined, locks);
   const rows = new Map(from.assignments.map((row) => [row.shard, row]));
   for (const { shard, replicas } of made.aims) rows.set(shard, assignment(shard, replicas));
   const end = withRows(from, [...rows.values()]);
-  return { made, end, later: layout(end).aims };
+  return { made, end, later: layout(end, undefined, locks).aims };
 }
 
 /** The fewest hand-overs from `start` that the copies of `end` allow, by the oracle. */

@@ -85,7 +85,7 @@ export function findingsLines(findings: Findings & Pick<Plan, 'zoneRisks'>): str
       : [`waiting: ${counted(unapproved, 'shard')}: awaits_approval: ${WAITS.awaits_approval}`]),
     ...findings.conflicts.map(
       (row) =>
-        `conflict: ${'zone' in row ? `zone ${row.zone}` : (row.shard ?? row.resource ?? row.broker)}: ${row.detail}`,
+        `conflict: ${'zone' in row ? `zone ${row.zone}` : (row.shard ?? row.resource ?? row.broker ?? 'the layout')}: ${row.detail}`,
     ),
     ...riskSentences(findings.zoneRisks).map((text) => `warning: ${text}`),
   ];
