@@ -53,6 +53,7 @@ export function balancePromotions(cluster: LayoutInput, leader: Int32Array, choi
     score: (s, b) => cluster.score(s, b),
     cellCost: 'squared',
     caps: null,
+    effort: cluster.effort,
   });
   for (const s of choices.keys()) leader[s] = positions.broker[s]!;
 }
