@@ -9,6 +9,7 @@ import {
   hasFeature,
   hasWorkerLabel,
   decideHome,
+  isCutOff,
   LASTING_PARTS,
   lostAtMs,
   MAX_COUNTER,
@@ -221,11 +222,12 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
   return home !== row.home || (leader === home && row.aim?.leader !== home);
 }
 
-function isAsGood({ objective }: ComputedLayout, standing: LayoutHeader): boolean {
+function isAsGood({ objective, conflicts }: ComputedLayout, standing: LayoutHeader): boolean {
   const promised = namedObjective(standing.objective.after);
   // Under a budget, only `unmet` is compared. What is left of the budget may buy different copies than those
-  // that the standing layout has left, so the other parts would differ.
-  if (standing.deferred !== undefined) return objective.after.unmet === promised.unmet;
+  // that the standing layout has left, so the other parts would differ. So would those of a search that is cut off.
+  if (standing.deferred !== undefined || conflicts.some(isCutOff))
+    return objective.after.unmet === promised.unmet;
   return LASTING_PARTS.every((name) => objective.after[name] === promised[name]);
 }
 

@@ -9,10 +9,12 @@ import {
   emptyPrice,
   EVENTS,
   hasWorkerLabel,
+  isCutOff,
   isOptional,
   isServing,
   isTemporarilyAbsent,
   resourceEvent,
+  resourceKey,
   splitShard,
   storedBytes,
   type Assignment,
@@ -214,13 +216,15 @@ export function withOtherFindings(
   const ids = new Set(snapshot.brokers.map(({ id }) => id));
   const isOwn = (row: Findings['conflicts'][number]): boolean =>
     'rule' in row && (ids.has(row.broker ?? '') || has(row.shard ?? `${row.resource}/0`));
-  const isCut = (row: Findings['conflicts'][number]): boolean => 'rule' in row && row.rule === 'search';
-  const isNew: typeof isOwn = (row) => isOwn(row) || (isCut(row) && !last.conflicts.some(isCut));
+  // A cut names one of the services, so that their next layout replaces it.
+  const conflicts = made.conflicts.map((row) =>
+    isCutOff(row) ? { ...row, resource: resourceKey(snapshot.resources[0]!) } : row,
+  );
   return {
     ...made,
     waiting: [...last.waiting.filter(isOther), ...made.waiting],
     unplaceable: [...last.unplaceable.filter(isOther), ...made.unplaceable],
     unspread: [...last.unspread.filter(isOther), ...made.unspread],
-    conflicts: [...last.conflicts.filter((row) => !isOwn(row)), ...made.conflicts.filter(isNew)],
+    conflicts: [...last.conflicts.filter((row) => !isOwn(row)), ...conflicts.filter(isOwn)],
   };
 }

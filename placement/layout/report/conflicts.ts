@@ -213,7 +213,7 @@ function range({ floor, ceiling }: Shares, among: readonly number[]): string {
 /** Returns the conflict of a layout whose search has used up its steps. */
 export function cutOffConflict(hasMoves: boolean): RuleConflict {
   const outlook = hasMoves
-    ? 'a better balance or fewer moves may be possible. Once the moves are done, `evenkeel placement rebalance` searches on'
-    : 'a better balance may be possible';
+    ? 'another layout may repair more, balance better or move less. Once the moves are done, `evenkeel placement rebalance` searches on'
+    : 'another layout may repair more or balance better';
   return { rule: 'search', detail: `the search has used up its steps, so ${outlook}` };
 }

@@ -48,20 +48,11 @@ export function chooseWithinCaps(
     const arriving = arrivals(cluster, places);
     if (over.every((b) => arriving[b]!.length === 0 && cap[b]! >= Math.min(total[b]!, targets.hardCap[b]!)))
       return places;
-    // Without steps left, the rounds must end soon. So rations shrink ever faster, and all brokers that are above
-    // their caps today are closed at once. They would otherwise pass their surplus to each other, round by round.
-    if (!cluster.effort.allowsMore('large')) {
-      haste *= 2;
-      for (const b of brokers.liveList.filter((each) => targets.hardCap[each]! > targets.cap[each]!)) {
-        cap[b] = targets.hardCap[b]!;
-        rations.set(b, new Set());
-        closed.add(b);
-      }
-    }
+    // Without steps left, the rations shrink ever faster, so that each broker needs only a few more rounds.
+    if (!cluster.effort.allowsMore('large')) haste *= 2;
     for (const b of over) {
       // If the broker must keep copies above its cap anyway, it may as well lead those shards.
       cap[b] = Math.max(cap[b]!, Math.min(total[b]!, targets.hardCap[b]!));
-      if (closed.has(b)) continue;
       const newcomers = arriving[b]!.filter((s) => leader[s] === b);
       rations.set(b, new Set(newcomers.slice(haste * (total[b]! - targets.cap[b]!))));
       if (newcomers.length === 0) closed.add(b);

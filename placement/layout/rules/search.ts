@@ -64,8 +64,9 @@ function searchOnce(input: LayoutInput, targets: Targets): Found {
   const cluster = fitsToday(input, first.best) ? input : placeToday(input, targets, first.best);
   const attempts = cluster === input ? first : begin(cluster, targets);
   if (!cluster.keepsLeaders) replaceCopiesByHandOvers(attempts);
-  // No other leaders allow better copies than the fewest.
-  const mayImprove = attempts.best.copies !== attempts.fewestCopies;
+  // No other leaders allow better copies than the fewest, except that those keep the copy of a late leader.
+  const mayImprove =
+    attempts.best.copies !== attempts.fewestCopies || cluster.brokers.late.some((late) => late > 0);
   if (mayImprove && !cluster.keepsLeaders && hasCaps(cluster, targets) && isSmall(cluster)) {
     saveCopies(attempts);
     steerToBalance(attempts);

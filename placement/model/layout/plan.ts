@@ -79,6 +79,11 @@ export interface RuleConflict {
   readonly detail: string;
 }
 
+/** Whether a conflict says that the layout's search has used up its steps. */
+export function isCutOff(conflict: RuleConflict | ZoneConflict): boolean {
+  return 'rule' in conflict && conflict.rule === 'search';
+}
+
 /** A zone whose brokers should have more copies than the zone policy allows. */
 export interface ZoneConflict {
   readonly zone: string;

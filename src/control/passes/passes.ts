@@ -271,16 +271,22 @@ export class Passes {
       const now = idsOfBrokersUp(state);
       return now.length !== brokers.size || now.some((id) => !brokers.has(id));
     };
-    // A layout of services takes over the aims of the streams, so it would undo a discard that it has not seen.
+    // A layout of services takes over the approval of the streams' aims, which must not outlive a discard.
+    const inheritsApproval =
+      header?.approved === true && header.id !== layout?.id && state.policy.approval !== 'none';
     const wasDiscarded = (): boolean =>
-      layout?.discarded === false && state.layout?.id === layout.id && state.layout.discarded;
+      inheritsApproval &&
+      layout?.discarded === false &&
+      state.layout?.id === layout.id &&
+      state.layout.discarded;
     const { accepted, refused } = await writePlan(
       open,
       this.#options,
       (entry) => this.#closed || isOutdated(entry) || wasDiscarded(),
     );
     this.#changed = true;
-    if (header !== undefined && header.id !== layout?.id && !wasDiscarded()) {
+    if (wasDiscarded()) return { planned: 0, accepted };
+    if (header !== undefined && header.id !== layout?.id) {
       const { id, because, leaderMoves, copies } = header;
       countLayout(this.#options.stats, header);
       log.info({ id, because, leaderMoves, copies }, 'layout written');

@@ -28,8 +28,9 @@ describe('a search without steps', () => {
     for (let layouts = 1; later.length > 0 && layouts < 6; layouts++)
       ({ made, end, later } = place(end, NO_STEPS));
     expect(later).toEqual([]);
-    // A drain or a cap stays unmet only if a whole search cannot meet it either.
-    if (made.objective.after.unmet > 0) expect(layout(start).objective.after.unmet).toBeGreaterThan(0);
+    // A drain, a cap or a zone rule stays unmet only if a whole search cannot meet it either.
+    const lacks = ({ objective }: ComputedLayout) => objective.after.unmet + objective.after.zoneViolations;
+    if (lacks(made) > 0) expect(lacks(layout(start))).toBeGreaterThan(0);
 
     const [before, after] = [copiesById(start), copiesById(end)];
     for (const { id, maxShards } of start.brokers)
@@ -57,5 +58,6 @@ it('a cluster whose caps cannot be met is cut off by default, which saves work',
   };
   const [bounded, whole] = [run({}), run({ mostSteps: Infinity })];
   expect([isCutOff(bounded.made), isCutOff(whole.made)]).toEqual([true, false]);
+  expect([bounded.made.expiresAtMs, whole.made.expiresAtMs]).toEqual([drawn(200, 5).nowMs + 600_000, null]);
   expect(bounded.pulses).toBeLessThan(0.7 * whole.pulses);
 });

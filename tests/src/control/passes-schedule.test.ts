@@ -269,7 +269,8 @@ describe('a pass', () => {
     expect(l.logged.map(({ message }) => message)).toEqual(['layout written']);
   });
 
-  it('writes no layout that was decided before a discard, and plans again', async () => {
+  it('writes no approval that was inherited before a discard, and plans again', async () => {
+    l.state.policy({ approval: 'rebalance' });
     l.state.write((state) => state.setLayout(layoutHeader({ id: 4 })));
     l.planningMs = 100;
     await run(50, layout({ id: 5, approved: true }));
