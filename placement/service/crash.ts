@@ -1,6 +1,6 @@
 // Defines what counts as the crash of a worker. The cluster cannot tell a crash from a worker that is blocked
 // or cut off.
-import { hasDeparted, isServing, type Broker } from '../model/index.ts';
+import { dampingCause, hasDeparted, isServing, type Broker } from '../model/index.ts';
 import { resourcesOf } from './services.ts';
 
 type Row = Broker & { readonly imported?: boolean };
@@ -34,6 +34,8 @@ export function isCrash(before: Row, after: Broker): boolean {
 
 export function isInCrashLoop(worker: Broker): boolean {
   return (
-    worker.damping?.reason === '' && (worker.downsAtMs?.length ?? 0) >= LOOP_CRASHES && !hasDeparted(worker)
+    dampingCause(worker) === 'downs' &&
+    (worker.downsAtMs?.length ?? 0) >= LOOP_CRASHES &&
+    !hasDeparted(worker)
   );
 }

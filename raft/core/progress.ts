@@ -69,6 +69,7 @@ export class Progress {
   idleMs = 0;
   /** Time since this peer last replied to this leader. */
   silentMs = Infinity;
+  /** Whether this leader has seen the peer lose entries that it had acknowledged. */
   lost = false;
   /** The newest heartbeat round this peer replied to. At most `LeaderReads.round`. */
   ackedRound = 0;

@@ -1047,9 +1047,9 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'storeTroubles',
     edits: [
       {
-        file: 'src/control/workers/rules/failing-loads.ts',
-        find: 'damps(state) ? suspectedLoads(',
-        replace: '!damps(state) ? suspectedLoads(',
+        file: 'src/control/workers/rules/failing-key-loads.ts',
+        find: 'damps(state) ? suspectedKeyLoads(',
+        replace: '!damps(state) ? suspectedKeyLoads(',
       },
     ],
   },

@@ -40,8 +40,8 @@ export class Group {
   }
 
   /**
-   * Returns the broker with the most load for its weight, among the open brokers whose load exceeds `ratio`
-   * times their share. Returns NONE if there is none.
+   * Returns the broker with the most load for its weight, among the brokers whose load is still being lowered and
+   * exceeds `ratio` times their share. Returns NONE if there is none.
    */
   busiestAbove(ratio: number): number {
     const state = this.#state;

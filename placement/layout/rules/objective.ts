@@ -10,8 +10,8 @@ import { Spread } from './zones.ts';
 
 export interface Measured extends Objective {
   /**
-   * If some resources trade zones, the part of `zonesLost` that belongs to the other resources. It is absent
-   * if that part is 0.
+   * The part of `zonesLost` in resources that may not give up a zone for balanced totals. It is absent if it is 0,
+   * or if no resource may do that.
    */
   readonly untradedZonesLost?: number;
 }

@@ -138,7 +138,11 @@ export const brokerFields = {
     meaning: '`untilMs`, `reason`: it hands its leaderships over, keeps its copies and gets nothing new',
   },
   cordon: { ...mode, meaning: '`untilMs`, `reason`: it keeps what it has and gets nothing new' },
-  damping: { ...mode, meaning: '`untilMs`, `reason`: it went down too often, and gets no leaderships back' },
+  damping: {
+    ...mode,
+    meaning:
+      '`untilMs`, `reason`: it gets no leaderships back for a while. An empty reason means that it has crashed or went down too often',
+  },
   downsAtMs: {
     type: 'list',
     of: { type: 'counter' },

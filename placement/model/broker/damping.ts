@@ -8,7 +8,27 @@ import { policyInForce, type Policy } from '../policy.ts';
 const MOST_DOUBLINGS = 5;
 /** How long a worker must stay up after one crash before it gets shards that other workers can take, ms. */
 const PROBATION_MS = 10_000;
-const HANDLERS_FAIL = 'its handlers failed';
+
+/** The text that `damping.reason` stores for each cause. */
+export const DAMPING_REASONS = {
+  /** The broker has crashed, or has gone down too often. */
+  downs: '',
+  /** The worker's handlers fail, or it cannot load keys. */
+  failures: 'its handlers failed',
+  /** The worker is a spare (`service/spare.ts`): first it is emptied, and then it tries its shard. */
+  emptying: 'it makes room to try a parked shard',
+  trying: 'it tries a parked shard',
+  halt: 'the rollout of its release is halted',
+} as const;
+
+export type DampingCause = keyof typeof DAMPING_REASONS;
+
+const CAUSES = Object.keys(DAMPING_REASONS) as DampingCause[];
+
+/** Returns why a broker is damped; `undefined` if it is not, or if a cluster file has given another reason. */
+export function dampingCause({ damping }: Broker): DampingCause | undefined {
+  return damping && CAUSES.find((cause) => DAMPING_REASONS[cause] === damping.reason);
+}
 
 type Damping = Pick<Broker, 'damping' | 'downsAtMs'>;
 
@@ -40,7 +60,7 @@ export function dampingOnReturn(before: Broker, nowMs: number, policy: Policy): 
   // for its leaderships later.
   if (downs === 1 && lostAtMs(before, policy) <= nowMs) return {};
   const quietMs = dampForMs * 2 ** Math.min(downs - dampAfterDowns - 1, MOST_DOUBLINGS);
-  return { damping: { untilMs: nowMs + quietMs, reason: '' } };
+  return { damping: { untilMs: nowMs + quietMs, reason: DAMPING_REASONS.downs } };
 }
 
 /**
@@ -53,7 +73,7 @@ export function dampingAfterCrash(crashed: Broker, nowMs: number, policy: Policy
   const { downsAtMs } = isCounted ? crashed : countDown(crashed, nowMs, policy);
   if (downsAtMs === undefined) return {};
   const quietMs = Math.min(PROBATION_MS * 2 ** (downsAtMs.length - 1), policyInForce(policy).dampForMs);
-  return { downsAtMs, damping: { untilMs: nowMs + quietMs, reason: '' } };
+  return { downsAtMs, damping: { untilMs: nowMs + quietMs, reason: DAMPING_REASONS.downs } };
 }
 
 /**
@@ -69,10 +89,13 @@ export function dampingAfterFailure(
   const { downsAtMs } = hasFailingHandlers(worker) ? {} : countDown(worker, nowMs, policy);
   if (downsAtMs === undefined) return {};
   const quietMs = policyInForce(policy).dampForMs * 2 ** Math.min(downsAtMs.length - 1, MOST_DOUBLINGS);
-  return { downsAtMs, damping: { untilMs: nowMs + Math.min(quietMs, mostMs), reason: HANDLERS_FAIL } };
+  return {
+    downsAtMs,
+    damping: { untilMs: nowMs + Math.min(quietMs, mostMs), reason: DAMPING_REASONS.failures },
+  };
 }
 
 /** Whether the worker is damped because shards have failed on it. */
-export function hasFailingHandlers({ damping }: Broker): boolean {
-  return damping?.reason === HANDLERS_FAIL;
+export function hasFailingHandlers(worker: Broker): boolean {
+  return dampingCause(worker) === 'failures';
 }

@@ -33,7 +33,7 @@ export interface Observations {
    */
   readonly traffic?: readonly WorkerTraffic[];
   /** How each worker's loads of keys have fared, for the resources in which some load has failed. */
-  readonly keyLoads?: readonly WorkerLoads[];
+  readonly keyLoads?: readonly WorkerKeyLoads[];
   /** The workers that keep shards because they cannot save their keys. */
   readonly stuckSaves?: readonly StuckSaves[];
 }
@@ -51,7 +51,7 @@ export interface StuckSaves {
 }
 
 /** How the loads of one resource's keys fare on a running worker. Times are cluster time, ms. */
-export interface WorkerLoads {
+export interface WorkerKeyLoads {
   readonly broker: string;
   readonly resource: string;
   /**

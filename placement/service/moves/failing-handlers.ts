@@ -31,7 +31,7 @@ export function* failingMoves(pass: ServicePass): Iterable<ServiceMove> {
  * Yields a hand-over for each shard of a worker that cannot load keys, and for each shard that is to show
  * that. The callers of these shards fail, so no pause, approval or settle time delays the moves.
  */
-export function* movesOffFailingLoads(pass: ServicePass): Iterable<ServiceMove> {
+export function* movesOffFailingKeyLoads(pass: ServicePass): Iterable<ServiceMove> {
   const { cannotLoad, triedElsewhere } = pass.reports;
   const tried = Array.from(triedElsewhere?.keys() ?? [], (shard) => splitShard(shard).resource);
   for (const resource of new Set([...(cannotLoad?.keys() ?? []), ...tried])) {

@@ -57,8 +57,8 @@ export function changeStore(
 }
 
 /**
- * Records a broker's store as stranded if it keeps copies aside, so that health still names them after the
- * broker's row is replaced.
+ * Remembers a replaced data directory that still holds records which their shards lack, so that health goes on
+ * naming it.
  */
 export function leaveStore(
   state: ClusterState,

@@ -4,7 +4,7 @@ import { parseStrictJson } from '../../platform/encoding/strict-json.ts';
 import { CLOSE } from '../../platform/net/close-codes.ts';
 import { Semaphore, type Gate } from '../../platform/semaphore.ts';
 import type { LedShard } from './led-shard.ts';
-import { MAX_RUNNING_READS, ReadTurns } from './read-turns.ts';
+import { MAX_RUNNING_READS, DataReadTurns } from './read-turns.ts';
 import { MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
 import type { StoredRecord } from './storage/storage.ts';
 
@@ -77,7 +77,7 @@ export function serveData(
   connection: Connection,
   readsOfBroker: Gate = new Semaphore(MAX_RUNNING_READS.broker),
 ): void {
-  const reads = new ReadTurns(connection, readsOfBroker);
+  const reads = new DataReadTurns(connection, readsOfBroker);
   connection.onClose = () => reads.close();
   connection.onMessage = (frame) => {
     let message: Fields;
@@ -102,7 +102,7 @@ export function serveData(
   };
 }
 
-async function respond(host: DataHost, message: Fields, reads: ReadTurns): Promise<object> {
+async function respond(host: DataHost, message: Fields, reads: DataReadTurns): Promise<object> {
   switch (message['type']) {
     case 'append':
       // Appends are refused and not queued when the broker is full, so that a client on the network cannot

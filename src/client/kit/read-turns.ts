@@ -12,7 +12,7 @@ const MAX_OPEN_READS = 10_000;
 const MAX_UNREAD_BYTES = 64 * 1024 * 1024;
 
 /** Lets the reads of one connection run a few at a time. A request is small and its answer large, so a client could otherwise fill the broker's memory. */
-export class ReadTurns {
+export class DataReadTurns {
   readonly #connection: Pick<Connection, 'bufferedBytes'>;
   readonly #gate: Gate;
   #open = 0;

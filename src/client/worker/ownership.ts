@@ -256,7 +256,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
   }
 
   /** Fails the pending key loads of a shard that is leaving, so that the hand-over does not wait for them. */
-  giveUpLoads(): void {
+  giveUpKeyLoads(): void {
     if (this.#phase === 'draining') for (const keys of this.#keyScope?.held ?? []) keys.failLoads();
   }
 

@@ -21,7 +21,7 @@ type Verdict = Partial<Readonly<Record<'halted' | 'cannotLoad' | 'cannotSave', b
 export class Readiness {
   /** Whether the rollout of the worker's release is halted, as the cluster last said. */
   #isHalted = false;
-  #isHaltedByLoads = false;
+  #isHaltedByKeyLoads = false;
   #isHaltedBySaves = false;
   #isWithdrawn = false;
   #phase: 'waiting' | 'admitted' | 'failing' | 'ready' = 'waiting';
@@ -36,13 +36,13 @@ export class Readiness {
    */
   noteVerdict({ halted = false, cannotLoad = false, cannotSave = false }: Verdict): void {
     this.#isHalted = halted;
-    this.#isHaltedByLoads = halted && (cannotLoad || this.#isHaltedByLoads);
+    this.#isHaltedByKeyLoads = halted && (cannotLoad || this.#isHaltedByKeyLoads);
     this.#isHaltedBySaves = halted && (cannotSave || this.#isHaltedBySaves);
   }
 
   advance(shards: Shards): void {
     this.#isWithdrawn =
-      (this.#isHaltedByLoads && !shards.hasLoadedKeys) || (this.#isHaltedBySaves && !shards.hasSavedKeys);
+      (this.#isHaltedByKeyLoads && !shards.hasLoadedKeys) || (this.#isHaltedBySaves && !shards.hasSavedKeys);
     if (this.#phase === 'waiting' && shards.hasPassed && !this.#isHalted) this.#phase = 'admitted';
     if (this.#phase === 'admitted' && shards.hasNeverWorked) this.#phase = 'failing';
     if (this.#phase === 'failing' && !shards.hasNeverWorked) this.#phase = 'ready';

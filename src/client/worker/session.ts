@@ -93,7 +93,7 @@ export class WorkerSession<Name extends string, State> {
   #trouble: EvenkeelError | null = null;
   #isCreating = false;
   #hadLease = false;
-  #cannotLoad = false;
+  #cannotLoadKeys = false;
   readonly #readiness = new Readiness();
 
   constructor(options: WorkerOptions<Name, State>) {
@@ -128,7 +128,7 @@ export class WorkerSession<Name extends string, State> {
         onView: (update) => this.#update(update.kind === 'all' ? 'all' : update.shards),
         onHeartbeat: ({ leaseMs, loadReportMs, discardUnsaved = [], ...verdict }) => {
           this.#readiness.noteVerdict(verdict);
-          this.#noteLoadVerdict(verdict.cannotLoad === true);
+          this.#noteKeyLoadVerdict(verdict.cannotLoad === true);
           this.#shards.discardUnsaved(discardUnsaved);
           this.#renewed(leaseMs);
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);
@@ -356,10 +356,10 @@ export class WorkerSession<Name extends string, State> {
     this.#shards.update(permission, shards);
   }
 
-  #noteLoadVerdict(cannotLoad: boolean): void {
-    const isNews = cannotLoad && !this.#cannotLoad;
-    this.#cannotLoad = cannotLoad;
-    if (cannotLoad) this.#shards.giveUpLoads();
+  #noteKeyLoadVerdict(cannotLoad: boolean): void {
+    const isNews = cannotLoad && !this.#cannotLoadKeys;
+    this.#cannotLoadKeys = cannotLoad;
+    if (cannotLoad) this.#shards.giveUpKeyLoads();
     if (!isNews) return;
     const why = this.#shards.loadError ?? 'the logs of the other workers have the error';
     const message = `the cluster has found that this worker or its release cannot load keys, and keeps shards from it: ${why}`;

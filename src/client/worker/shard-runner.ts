@@ -162,8 +162,8 @@ export class ShardRunner<Name extends string, State> {
     this.#saver?.hurry(requestsMs);
   }
 
-  giveUpLoads(): void {
-    this.#ownership?.giveUpLoads();
+  giveUpKeyLoads(): void {
+    this.#ownership?.giveUpKeyLoads();
   }
 
   discardUnsaved(): void {

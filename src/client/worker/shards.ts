@@ -185,8 +185,8 @@ export class WorkerShards<Name extends string, State> {
    * Fails the pending key loads, after the cluster has found that this worker cannot load keys. Hanging loads
    * would only delay the move to a worker that can.
    */
-  giveUpLoads(): void {
-    for (const runner of this.#runners.values()) runner.giveUpLoads();
+  giveUpKeyLoads(): void {
+    for (const runner of this.#runners.values()) runner.giveUpKeyLoads();
     for (const { keyLoads } of this.#tables.values()) keyLoads.noteBlame();
   }
 

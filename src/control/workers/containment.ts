@@ -18,7 +18,7 @@ import { ofKind, type Incident, type Suspect } from './incidents.ts';
 import { judge, findOccasion, type Judgement, type Occasion } from './judge.ts';
 import { ReportedKeyLoads } from './key-loads.ts';
 import { Traffic } from './traffic.ts';
-import type { LoadRuling } from './rules/failing-loads.ts';
+import type { KeyLoadRuling } from './rules/failing-key-loads.ts';
 import { haltsAtElection, isHalted } from './rules/halted-rollouts.ts';
 
 /**
@@ -53,7 +53,7 @@ export class Containment {
    */
   #halts: readonly ServiceRelease[];
   #mayLeave: ReadonlySet<string> = new Set();
-  #loads: NonNullable<Judgement['loads']> = {
+  #keyLoadRuling: NonNullable<Judgement['loads']> = {
     cannotLoad: [],
     halted: [],
     experiments: { triedElsewhere: new Map(), failLoads: new Set(), experimentEndedAtMs: 0 },
@@ -74,17 +74,17 @@ export class Containment {
    * Returns the planner's reports about failing workers. A shard counts as a suspect only from its second
    * crash; after one crash it fails over as usual.
    */
-  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad' | keyof LoadRuling['experiments']> {
+  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad' | keyof KeyLoadRuling['experiments']> {
     if (!this.#isOn) return {};
     const repeated = [...this.#suspects.values()].filter(({ crashes }) => crashes > 1);
     const cannotLoad = new Map<string, string[]>();
-    for (const { resource, broker } of this.#loads.cannotLoad)
+    for (const { resource, broker } of this.#keyLoadRuling.cannotLoad)
       cannotLoad.set(resource, [...(cannotLoad.get(resource) ?? []), broker]);
     return {
       mayLeave: this.#mayLeave,
       suspects: new Map(repeated.map((each) => [each.shard, each])),
       cannotLoad,
-      ...this.#loads.experiments,
+      ...this.#keyLoadRuling.experiments,
     };
   }
 
@@ -96,7 +96,7 @@ export class Containment {
    * Whether the worker is backing off because it cannot load keys, or its release is halted for that reason.
    */
   cannotLoad(worker: Broker): boolean {
-    const { cannotLoad, halted } = this.#loads;
+    const { cannotLoad, halted } = this.#keyLoadRuling;
     return isHalted(worker, halted) || cannotLoad.some(({ broker }) => broker === worker.id);
   }
 
@@ -163,15 +163,15 @@ export class Containment {
       suspected = [],
       cleared = [],
       mayLeave = before,
-      loads = this.#loads,
+      loads = this.#keyLoadRuling,
       cannotSave = this.#cannotSave,
     } = judgement;
-    const [now, was] = [loads.experiments, this.#loads.experiments];
+    const [now, was] = [loads.experiments, this.#keyLoadRuling.experiments];
     const hasMoreToMove =
-      loads.cannotLoad.length > this.#loads.cannotLoad.length ||
+      loads.cannotLoad.length > this.#keyLoadRuling.cannotLoad.length ||
       now.experimentEndedAtMs > was.experimentEndedAtMs ||
       [...now.triedElsewhere.keys()].some((shard) => !was.triedElsewhere.has(shard));
-    this.#loads = loads;
+    this.#keyLoadRuling = loads;
     this.#cannotSave = cannotSave;
     for (const shard of [...cleared, ...suspected.map((each) => each.shard)]) this.#suspects.delete(shard);
     for (const suspect of suspected) this.#suspects.set(suspect.shard, suspect);

@@ -8,7 +8,7 @@ import {
   type StateView,
 } from '../../state/index.ts';
 
-/** What is known about the cluster at the moment of a judgement. */
+/** The input of the rules that decide which workers back off and which shards are parked. */
 export interface Facts {
   readonly state: StateView;
   /** Cluster time, ms. */

@@ -1,4 +1,4 @@
-import type { Parked, StuckSaves, WorkerLoads, WorkerTraffic } from '../../../placement/model/index.ts';
+import type { Parked, StuckSaves, WorkerKeyLoads, WorkerTraffic } from '../../../placement/model/index.ts';
 import {
   isCrash,
   releasesThatCannotSave,
@@ -9,7 +9,7 @@ import type { BrokerRow, Change } from '../../state/index.ts';
 import type { Unserved } from '../outages/unserved-shards.ts';
 import type { Facts } from './facts.ts';
 import { ofKind, type Incident, type Memory, type Ruling } from './incidents.ts';
-import { judgeLoads, type LoadRuling } from './rules/failing-loads.ts';
+import { judgeKeyLoads, type KeyLoadRuling } from './rules/failing-key-loads.ts';
 import { judgeRollouts } from './rules/halted-rollouts.ts';
 import { judgeHandlers } from './rules/handler-failures.ts';
 import { judgeTrials } from './rules/idle-trials.ts';
@@ -20,7 +20,7 @@ interface Tick {
   readonly kind: 'tick';
   readonly unserved: readonly Pick<Unserved, 'shard' | 'cause' | 'sinceMs'>[];
   readonly traffic: readonly WorkerTraffic[];
-  readonly keyLoads?: readonly WorkerLoads[];
+  readonly keyLoads?: readonly WorkerKeyLoads[];
   readonly stuckSaves?: readonly StuckSaves[];
   /** Whether an earlier command is still in flight. */
   readonly isProposing: boolean;
@@ -42,7 +42,7 @@ export interface Judgement extends Ruling {
    * The workers that cannot load keys, and the releases that are halted for that. Only a tick sets this
    * field.
    */
-  readonly loads?: Pick<LoadRuling, 'cannotLoad' | 'halted' | 'experiments'>;
+  readonly loads?: Pick<KeyLoadRuling, 'cannotLoad' | 'halted' | 'experiments'>;
   /** The releases that are halted because they cannot save keys. Only a tick sets this field. */
   readonly cannotSave?: readonly ServiceRelease[];
 }
@@ -76,7 +76,7 @@ function judgeTick(
   incidents: readonly Incident[],
   { unserved, traffic, keyLoads = [], stuckSaves = [], isProposing }: Tick,
 ): Judgement {
-  const loads = judgeLoads(facts, ofKind(incidents, 'loadExperiment'), keyLoads);
+  const loads = judgeKeyLoads(facts, ofKind(incidents, 'loadExperiment'), keyLoads);
   const cannotSave = releasesThatCannotSave(stuckSaves, facts.state.brokers);
   const byKeys = { halted: [...loads.halted, ...cannotSave], retried: loads.retried };
   const rollouts = judgeRollouts(facts, ofKind(incidents, 'halt'), traffic, byKeys);

@@ -1,4 +1,4 @@
-import { isServing, type WorkerLoads } from '../../../placement/model/index.ts';
+import { isServing, type WorkerKeyLoads } from '../../../placement/model/index.ts';
 import { resourcesOf } from '../../../placement/service/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import type { KeyLoadsMessage } from '../../protocol/index.ts';
@@ -21,7 +21,7 @@ const SAME_LOAD_MS = 400;
 export class ReportedKeyLoads {
   readonly #state: StateView;
   /** The last report of each worker. */
-  readonly #reports = new Map<string, { readonly incarnation: number; readonly loads: WorkerLoads[] }>();
+  readonly #reports = new Map<string, { readonly incarnation: number; readonly loads: WorkerKeyLoads[] }>();
 
   constructor(state: StateView) {
     this.#state = state;
@@ -42,7 +42,7 @@ export class ReportedKeyLoads {
   }
 
   /** Returns the reports of the running workers. */
-  list(): WorkerLoads[] {
+  list(): WorkerKeyLoads[] {
     return [...this.#reports].flatMap(([broker, { incarnation, loads }]) => {
       const row = this.#state.brokers.get(broker);
       return row?.incarnation === incarnation && isServing(row) ? loads : [];
@@ -63,7 +63,7 @@ function inClusterTime(
   { resource, loaded, failed }: KeyLoadsMessage,
   earlier: readonly number[],
   nowMs: number,
-): Omit<WorkerLoads, 'broker'> {
+): Omit<WorkerKeyLoads, 'broker'> {
   const lastMs = nowMs - (loaded?.agoMs ?? 0);
   const loadedAtMs = loaded ? [...earlier.filter((ms) => ms < lastMs - SAME_LOAD_MS), lastMs] : [];
   const successes = { resource, loadedAtMs: loadedAtMs.slice(-KEPT_SUCCESSES), tookMs: loaded?.tookMs ?? 0 };

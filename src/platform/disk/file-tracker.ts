@@ -33,7 +33,7 @@ interface Observation {
   readonly tail: Buffer | null;
 }
 
-/** Starts to track the files of a directory whose store is open. */
+/** Records which files the store has open, so that the tracker can tell if they are deleted or replaced. */
 export async function trackFiles(given: TrackedFiles): Promise<FileTracker> {
   try {
     const real = (paths: readonly string[]): Promise<string[]> => Promise.all(paths.map(inRealFolder));

@@ -1,3 +1,5 @@
+// The handlers of `stateByKey` are part of the worker's core. They find the shard's `Ownership` through its signal
+// (`../scopes.ts`), and the ownership then asks them which keys are in use or unsaved.
 import { AsyncResource } from 'node:async_hooks';
 import type { EvenkeelError } from '../../../errors.ts';
 import { createSystemClock } from '../../../platform/clock.ts';

@@ -1,6 +1,8 @@
 // Halts the rollout of a failing release. The release's new workers do not become ready, and workers of other
 // releases are preferred.
 import {
+  DAMPING_REASONS,
+  dampingCause,
   isServing,
   policyInForce,
   releaseOf,
@@ -17,16 +19,16 @@ import {
 import type { StateView } from '../../../state/index.ts';
 import type { Facts } from '../facts.ts';
 import type { IncidentOf, Ruling, Verdict } from '../incidents.ts';
-import type { LoadRuling } from './failing-loads.ts';
+import type { KeyLoadRuling } from './failing-key-loads.ts';
 
 /**
  * The damping that the workers of a halted release get. It is renewed while the halt lasts, and ends with the
- * halt. The text of its reason is part of the stored format.
+ * halt.
  */
 const DAMPING = {
   mode: 'damping',
   forMs: 3_600_000,
-  reason: 'the rollout of its release is halted',
+  reason: DAMPING_REASONS.halt,
 } as const;
 
 type Halt = IncidentOf<'halt'>;
@@ -52,7 +54,7 @@ export function judgeRollouts(
   { state, nowMs }: Facts,
   earlier: readonly Halt[],
   traffic: readonly WorkerTraffic[],
-  { halted: haltedByKeys, retried }: Pick<LoadRuling, 'halted' | 'retried'>,
+  { halted: haltedByKeys, retried }: Pick<KeyLoadRuling, 'halted' | 'retried'>,
 ): Ruling {
   const { brokers, copies, policy } = state;
   const proven = failingReleases(brokers.values(), traffic)
@@ -63,7 +65,7 @@ export function judgeRollouts(
   for (const worker of brokers.values()) {
     const { id: broker, damping } = worker;
     const isHeld = isHalted(worker, proven) || (isHalted(worker, haltedByKeys) && !retried.has(broker));
-    if (damping?.reason === DAMPING.reason && !isHeld && !isHalted(worker, unproven))
+    if (dampingCause(worker) === 'halt' && !isHeld && !isHalted(worker, unproven))
       commands.push({ type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' });
     if (damping !== undefined || !isServing(worker) || !isHeld) continue;
     // A worker with a single shard is not damped yet. That shard's requests may fail in every release, and

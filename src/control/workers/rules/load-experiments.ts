@@ -1,6 +1,6 @@
 // Finds out whether the loads of a suspected worker fail for the worker or for their keys. One shard with
 // failing keys moves. If keys of that shard fail on its new owner too, no other shard moves.
-import { hasFailingHandlers, type WorkerLoads } from '../../../../placement/model/index.ts';
+import { hasFailingHandlers, type WorkerKeyLoads } from '../../../../placement/model/index.ts';
 import { FAILED_KEYS, hasJustFailed, TIMES } from '../../../../placement/service/index.ts';
 import type { Facts } from '../facts.ts';
 import type { IncidentOf } from '../incidents.ts';
@@ -18,11 +18,11 @@ const PLANNER_MS = 2_000;
  * - `refuted`: the shard fails there too. That holds for as long as its evidence, so bad keys cost one move
  * - `over`: nothing was proven, and the worker lacks a shard. A layout is due once it is no longer suspected
  */
-export function followLoadExperiments(
+export function followKeyLoadExperiments(
   facts: Facts,
   earlier: readonly Experiment[],
-  suspects: readonly WorkerLoads[],
-  all: readonly WorkerLoads[],
+  suspects: readonly WorkerKeyLoads[],
+  all: readonly WorkerKeyLoads[],
 ): Experiment[] {
   const { state, nowMs } = facts;
   const begun = suspects
@@ -38,7 +38,7 @@ export function followLoadExperiments(
     if (experiment.step === 'leaving')
       return followMove(facts, experiment, suspects.includes(own) ? own : null);
     // A worker that fails the keys of several shards, and is suspected itself, says nothing about one more.
-    const isSick = (loads: WorkerLoads): boolean =>
+    const isSick = (loads: WorkerKeyLoads): boolean =>
       suspects.includes(loads) && (loads.failed?.recent?.shards.length ?? 0) > 1;
     const others = all.filter((loads) => loads !== own && loads.resource === own.resource && !isSick(loads));
     const step = conclude(facts, experiment, own, others);
@@ -47,7 +47,7 @@ export function followLoadExperiments(
   return [...followed, ...begun];
 }
 
-export function isProven(experiments: readonly Experiment[], loads: WorkerLoads): boolean {
+export function isProven(experiments: readonly Experiment[], loads: WorkerKeyLoads): boolean {
   return experiments.some((each) => concerns(each, loads) && each.step === 'proven');
 }
 
@@ -59,7 +59,7 @@ export function shardOf({ resource, number }: Experiment): string {
 function followMove(
   { state, nowMs }: Facts,
   experiment: Experiment,
-  suspect: WorkerLoads | null,
+  suspect: WorkerKeyLoads | null,
 ): Experiment[] {
   const row = state.assignments.get(shardOf(experiment));
   if (row === undefined) return [];
@@ -71,8 +71,8 @@ function followMove(
 function conclude(
   { state, nowMs }: Facts,
   experiment: Experiment,
-  own: WorkerLoads,
-  others: readonly WorkerLoads[],
+  own: WorkerKeyLoads,
+  others: readonly WorkerKeyLoads[],
 ): Experiment['step'] {
   const { step, sinceMs } = experiment;
   if (others.some((loads) => failsToo(loads, experiment, own))) return 'refuted';
@@ -83,17 +83,17 @@ function conclude(
 }
 
 /** Whether the moved shard fails on this other worker much as it did on the suspect. A stray bad key is not enough. */
-function failsToo({ failed }: WorkerLoads, { number }: Experiment, suspect: WorkerLoads): boolean {
+function failsToo({ failed }: WorkerKeyLoads, { number }: Experiment, suspect: WorkerKeyLoads): boolean {
   const { keys = 0, shards = [] } = suspect.failed?.recent ?? {};
   if (failed?.recent?.shards.includes(number) !== true) return false;
   return FAILED_KEYS.ratio * failed.recent.keys >= keys / Math.max(1, shards.length);
 }
 
-function begin({ broker: worker, resource, failed }: WorkerLoads, sinceMs: number): Experiment[] {
+function begin({ broker: worker, resource, failed }: WorkerKeyLoads, sinceMs: number): Experiment[] {
   if (failed === undefined) return [];
   return [{ kind: 'loadExperiment', worker, resource, number: failed.shard, step: 'leaving', sinceMs }];
 }
 
-function concerns({ worker, resource }: Experiment, loads: WorkerLoads): boolean {
+function concerns({ worker, resource }: Experiment, loads: WorkerKeyLoads): boolean {
   return worker === loads.broker && resource === loads.resource;
 }

@@ -1,6 +1,7 @@
 // Decides when and where a parked shard is tried again. Each step follows from the replicated state alone, so
 // a new Raft leader carries on.
 import {
+  DAMPING_REASONS,
   isLive,
   isServing,
   policyInForce,
@@ -13,7 +14,6 @@ import {
   isInGoodStanding,
   isSpare,
   resourcesOf,
-  SPARE_REASONS,
   TIMES,
   type SparePhase,
 } from '../../../../placement/service/index.ts';
@@ -103,5 +103,5 @@ function countShards(state: StateView, { id }: BrokerRow): number {
 }
 
 function enter({ id }: BrokerRow, phase: SparePhase, forMs: number): Step {
-  return { type: 'setMode', broker: id, mode: 'damping', forMs, reason: SPARE_REASONS[phase] };
+  return { type: 'setMode', broker: id, mode: 'damping', forMs, reason: DAMPING_REASONS[phase] };
 }

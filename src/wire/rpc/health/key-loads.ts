@@ -1,5 +1,9 @@
 // Says which loads of keys fail, and where the cause probably lies.
-import { compareStrings, hasFailingHandlers, type WorkerLoads } from '../../../../placement/model/index.ts';
+import {
+  compareStrings,
+  hasFailingHandlers,
+  type WorkerKeyLoads,
+} from '../../../../placement/model/index.ts';
 import {
   failsNearlyAll,
   hasLoaded,
@@ -23,16 +27,16 @@ export interface LoadLine {
 export function loadLines({ state, observed }: Observed): LoadLine[] {
   const all = (observed?.keyLoads ?? []).toSorted((a, b) => compareStrings(a.broker, b.broker));
   const nowMs = observed?.nowMs ?? state.timeMs;
-  const isBlamed = ({ broker }: WorkerLoads): boolean => {
+  const isBlamed = ({ broker }: WorkerKeyLoads): boolean => {
     const worker = state.brokers.get(broker);
     return worker !== undefined && hasFailingHandlers(worker);
   };
   // Loads that throw may be what a program wants, so they fail the check only if callers are known to suffer.
-  const failsCallers = ({ broker, failed }: WorkerLoads): boolean => {
+  const failsCallers = ({ broker, failed }: WorkerKeyLoads): boolean => {
     const traffic = observed?.traffic?.find((each) => each.broker === broker) ?? { requests: 0, failed: 0 };
     return (failed?.failsCallers ?? traffic.failed > 0) || failsNearlyAll(traffic);
   };
-  const isSick = (loads: WorkerLoads): boolean =>
+  const isSick = (loads: WorkerKeyLoads): boolean =>
     (keepsFailing(loads, nowMs) && (failsCallers(loads) || isBlamed(loads))) ||
     hasOnlyFailed(loads, state.brokers.get(loads.broker));
   const halts = releasesThatCannotLoad(all, state.brokers).map((release) => ({
@@ -58,7 +62,7 @@ export function loadLines({ state, observed }: Observed): LoadLine[] {
  */
 function sickLine(
   resource: string,
-  sick: readonly WorkerLoads[],
+  sick: readonly WorkerKeyLoads[],
   fault: 'all' | 'own' | 'unknown',
 ): LoadLine {
   const workers = firstOf(sick.map(({ broker }) => broker));
@@ -72,7 +76,7 @@ function sickLine(
   return { text, facts };
 }
 
-function singleFailureNote(loads: readonly WorkerLoads[], nowMs: number): LoadLine | [] {
+function singleFailureNote(loads: readonly WorkerKeyLoads[], nowMs: number): LoadLine | [] {
   const [last] = loads
     .flatMap(({ broker, resource, failed }) => (failed === undefined ? [] : { broker, resource, ...failed }))
     .filter(({ atMs }) => nowMs - atMs < TIMES.requestsCountMs)

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ReadTurns } from '../../../../src/client/kit/read-turns.ts';
+import { DataReadTurns } from '../../../../src/client/kit/read-turns.ts';
 import { Semaphore } from '../../../../src/platform/semaphore.ts';
 
 const never = (): Promise<never> => new Promise(() => {});
@@ -7,7 +7,7 @@ const never = (): Promise<never> => new Promise(() => {});
 it('four reads of a connection run at a time, and no more than the broker allows in all', () => {
   const ofBroker = new Semaphore(6);
   const running = [0, 1].map(() => {
-    const reads = new ReadTurns({ bufferedBytes: 0 }, ofBroker);
+    const reads = new DataReadTurns({ bufferedBytes: 0 }, ofBroker);
     let begun = 0;
     for (let n = 0; n < 10; n++) void reads.run(() => (begun++, never()));
     return begun;
@@ -17,7 +17,7 @@ it('four reads of a connection run at a time, and no more than the broker allows
 
 it('a client that takes no answers gets `overloaded` in place of further records', async () => {
   const connection = { bufferedBytes: 0 };
-  const reads = new ReadTurns(connection, new Semaphore(16));
+  const reads = new DataReadTurns(connection, new Semaphore(16));
   const read = async () => ((connection.bufferedBytes += 8 * 2 ** 20), 'records');
   const answers = await Promise.all(
     Array.from({ length: 100 }, () => reads.run(read).catch(({ code }) => code)),
@@ -28,13 +28,13 @@ it('a client that takes no answers gets `overloaded` in place of further records
 });
 
 it('a connection may have 10,000 reads without an answer', async () => {
-  const reads = new ReadTurns({ bufferedBytes: 0 }, new Semaphore(16));
+  const reads = new DataReadTurns({ bufferedBytes: 0 }, new Semaphore(16));
   for (let n = 0; n < 10_000; n++) void reads.run(never);
   await expect(reads.run(never)).rejects.toMatchObject({ code: 'overloaded' });
 });
 
 it('the reads that wait are dropped once their connection has closed', async () => {
-  const reads = new ReadTurns({ bufferedBytes: 0 }, new Semaphore(16));
+  const reads = new DataReadTurns({ bufferedBytes: 0 }, new Semaphore(16));
   let begun = 0;
   const answers = Array.from({ length: 100 }, () => reads.run(async () => ++begun));
   reads.close();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { workerLabel } from '../../../../placement/model/broker/workers.ts';
 import { NEWEST_CLUSTER_VERSION, traitLabels } from '../../../../placement/model/index.ts';
-import { SPARE_REASONS } from '../../../../placement/service/index.ts';
+import { DAMPING_REASONS } from '../../../../placement/model/broker/damping.ts';
 import type { Incident, Suspect } from '../../../../src/control/workers/incidents.ts';
 import { judge, type Occasion } from '../../../../src/control/workers/judge.ts';
 import type { AssignmentRow, BrokerRow } from '../../../../src/state/index.ts';
@@ -108,7 +108,7 @@ const idleTrial: Incident = {
   reason: 'nothingToTry',
   sinceMs: NOW - 10_000,
 };
-const trying = { damping: { untilMs: NOW + 1, reason: SPARE_REASONS.trying } };
+const trying = { damping: { untilMs: NOW + 1, reason: DAMPING_REASONS.trying } };
 
 it.each<[string, Case, string[]]>([
   ['all is well', {}, []],

@@ -4,7 +4,7 @@
 // A worker is suspected if it has failed to load several keys in a row, while at least half of its peers have
 // far fewer failures. Keys are spread evenly, so a class of bad keys fails on all workers alike. One of those
 // peers must also have loaded a key between two of the failures, unless no peer has had any failure.
-import { isServing, releaseOf, type Broker, type WorkerLoads } from '../model/index.ts';
+import { isServing, releaseOf, type Broker, type WorkerKeyLoads } from '../model/index.ts';
 import { FAILED_KEYS } from './failed-keys.ts';
 import type { ServiceRelease } from './failing-requests.ts';
 import { TIMES } from './times.ts';
@@ -14,14 +14,14 @@ import { TIMES } from './times.ts';
  */
 const MARGIN_MS = 500;
 
-type Failing = WorkerLoads & Required<Pick<WorkerLoads, 'failed'>>;
+type Failing = WorkerKeyLoads & Required<Pick<WorkerKeyLoads, 'failed'>>;
 
-export function hasLoaded({ loadedAtMs }: WorkerLoads): boolean {
+export function hasLoaded({ loadedAtMs }: WorkerKeyLoads): boolean {
   return loadedAtMs.length > 0;
 }
 
 /** Whether the worker's last load has failed. */
-export function hasJustFailed(loads: WorkerLoads): loads is Failing {
+export function hasJustFailed(loads: WorkerKeyLoads): loads is Failing {
   return loads.failed !== undefined && loads.failed.atMs >= (loads.loadedAtMs.at(-1) ?? -Infinity);
 }
 
@@ -29,7 +29,7 @@ export function hasJustFailed(loads: WorkerLoads): loads is Failing {
  * Whether several keys in a row have recently failed on the worker. A worker that has loaded other keys needs
  * more failures, because a few may just be bad keys.
  */
-export function keepsFailing(loads: WorkerLoads, nowMs: number): boolean {
+export function keepsFailing(loads: WorkerKeyLoads, nowMs: number): boolean {
   if (!hasJustFailed(loads)) return false;
   const least = hasLoaded(loads) ? FAILED_KEYS.many : FAILED_KEYS.few;
   return loads.failed.keys >= least && nowMs - loads.failed.atMs < TIMES.requestsCountMs;
@@ -39,16 +39,16 @@ export function keepsFailing(loads: WorkerLoads, nowMs: number): boolean {
  * Whether the worker has never loaded a key, and has had to back off. This stays true after the worker's
  * shards have left.
  */
-export function hasOnlyFailed(loads: WorkerLoads, worker: Broker | undefined): boolean {
+export function hasOnlyFailed(loads: WorkerKeyLoads, worker: Broker | undefined): boolean {
   return hasJustFailed(loads) && !hasLoaded(loads) && worker?.downsAtMs !== undefined;
 }
 
 /** Returns the loads that seem to fail through the fault of their own worker. */
-export function suspectedLoads(
-  all: readonly WorkerLoads[],
+export function suspectedKeyLoads(
+  all: readonly WorkerKeyLoads[],
   brokers: ReadonlyMap<string, Broker>,
   nowMs: number,
-): WorkerLoads[] {
+): WorkerKeyLoads[] {
   return all.filter(hasJustFailed).filter((own) => {
     if (!keepsFailing(own, nowMs)) return false;
     // Only a peer that has loaded a key can be a witness. Any other peer says nothing about the store.
@@ -59,23 +59,23 @@ export function suspectedLoads(
 
 function isSuspected(
   own: Failing,
-  peers: readonly WorkerLoads[],
+  peers: readonly WorkerKeyLoads[],
   { nowMs, isRelapse }: { readonly nowMs: number; readonly isRelapse: boolean },
 ): boolean {
   const { keys, firstAtMs, atMs, recent } = own.failed;
   const failsForMs = nowMs - firstAtMs;
   const quietFromMs = Math.min(firstAtMs, nowMs - TIMES.recoveringMs);
-  const isQuiet = ({ failed }: WorkerLoads): boolean => failed === undefined || failed.atMs < quietFromMs;
+  const isQuiet = ({ failed }: WorkerKeyLoads): boolean => failed === undefined || failed.atMs < quietFromMs;
   const arePeersQuiet = peers.every(isQuiet);
   if (!arePeersQuiet && keys < FAILED_KEYS.many) return false;
-  const hasFewFailures = ({ failed }: WorkerLoads): boolean =>
+  const hasFewFailures = ({ failed }: WorkerKeyLoads): boolean =>
     FAILED_KEYS.ratio * Math.max(1, failed?.recent?.keys ?? Infinity) <= (recent?.keys ?? keys);
   const sound = peers.filter((peer) => !keepsFailing(peer, nowMs) && (isQuiet(peer) || hasFewFailures(peer)));
   if (2 * sound.length < peers.length) return false;
   // If loads are slow for all workers, an overdue load may still succeed. So the failures must have lasted
   // twice as long as the witness's last load took.
   const witnesses = sound.filter((peer) => failsForMs >= 2 * peer.tookMs);
-  const hasLoadedBetween = ({ loadedAtMs, tookMs }: WorkerLoads): boolean =>
+  const hasLoadedBetween = ({ loadedAtMs, tookMs }: WorkerKeyLoads): boolean =>
     loadedAtMs.some((ms) => ms - tookMs > firstAtMs + MARGIN_MS && ms < atMs - MARGIN_MS);
   if (witnesses.some(hasLoadedBetween)) return true;
   if (!arePeersQuiet || witnesses.length === 0) return false;
@@ -91,18 +91,18 @@ function isSuspected(
  * @param failed - the loads of the workers that have never loaded a key, and are at fault
  */
 export function releasesThatCannotLoad(
-  all: readonly WorkerLoads[],
+  all: readonly WorkerKeyLoads[],
   brokers: ReadonlyMap<string, Broker>,
   failed = all.filter((loads) => hasOnlyFailed(loads, brokers.get(loads.broker))),
 ): ServiceRelease[] {
   if (failed.length === 0) return [];
   const loaded = all.filter((loads) => hasLoaded(loads) && isServing(brokers.get(loads.broker)));
-  const releaseFor = ({ broker }: WorkerLoads): string => releaseOf(brokers.get(broker));
+  const releaseFor = ({ broker }: WorkerKeyLoads): string => releaseOf(brokers.get(broker));
   const found = new Map<string, ServiceRelease>();
   for (const own of failed) {
     const { resource } = own;
     const release = releaseFor(own);
-    const isOwn = (loads: WorkerLoads): boolean =>
+    const isOwn = (loads: WorkerKeyLoads): boolean =>
       loads.resource === resource && releaseFor(loads) === release;
     const hasBetter = loaded.some((loads) => loads.resource === resource && !isOwn(loads));
     if (hasBetter && failed.filter(isOwn).length > loaded.filter(isOwn).length)

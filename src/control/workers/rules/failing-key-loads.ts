@@ -1,20 +1,20 @@
 // Judges workers that cannot load keys. Such a worker backs off like a worker whose handlers fail, and its
 // shards leave.
-import { hasFailingHandlers, type Reports, type WorkerLoads } from '../../../../placement/model/index.ts';
+import { hasFailingHandlers, type Reports, type WorkerKeyLoads } from '../../../../placement/model/index.ts';
 import {
   FAILED_KEYS,
   hasJustFailed,
   hasLoaded,
   hasOnlyFailed,
   releasesThatCannotLoad,
-  suspectedLoads,
+  suspectedKeyLoads,
   type ServiceRelease,
 } from '../../../../placement/service/index.ts';
 import type { BrokerRow } from '../../../state/index.ts';
 import type { Facts } from '../facts.ts';
 import type { IncidentOf, Ruling } from '../incidents.ts';
 import { backOff, damps } from './handler-failures.ts';
-import { followLoadExperiments, isProven, shardOf } from './load-experiments.ts';
+import { followKeyLoadExperiments, isProven, shardOf } from './load-experiments.ts';
 
 /**
  * The longest time that callers lose when such a worker is tried again, ms. The first back-off is twice as
@@ -22,11 +22,11 @@ import { followLoadExperiments, isProven, shardOf } from './load-experiments.ts'
  */
 const TRY_MS = 10_000;
 
-export interface LoadRuling extends Ruling {
+export interface KeyLoadRuling extends Ruling {
   /** What the experiments need of the planner. */
   readonly experiments: Required<Pick<Reports, 'triedElsewhere' | 'failLoads' | 'experimentEndedAtMs'>>;
   /** The loads of the workers that are already backing off, and whose shards should therefore leave. */
-  readonly cannotLoad: readonly WorkerLoads[];
+  readonly cannotLoad: readonly WorkerKeyLoads[];
   /** The releases whose rollout halts. */
   readonly halted: readonly ServiceRelease[];
   /**
@@ -36,17 +36,17 @@ export interface LoadRuling extends Ruling {
   readonly retried: ReadonlySet<string>;
 }
 
-export function judgeLoads(
+export function judgeKeyLoads(
   facts: Facts,
   earlier: readonly IncidentOf<'loadExperiment'>[],
-  all: readonly WorkerLoads[],
-): LoadRuling {
+  all: readonly WorkerKeyLoads[],
+): KeyLoadRuling {
   const { state, nowMs } = facts;
-  const workerOf = ({ broker }: WorkerLoads): BrokerRow => state.brokers.get(broker)!;
-  const suspects = damps(state) ? suspectedLoads(all, state.brokers, nowMs) : [];
+  const workerOf = ({ broker }: WorkerKeyLoads): BrokerRow => state.brokers.get(broker)!;
+  const suspects = damps(state) ? suspectedKeyLoads(all, state.brokers, nowMs) : [];
   // A worker that has never loaded a key needs no experiment. Its shards have just worked on their last owners.
   const toTest = suspects.filter((loads) => hasLoaded(loads) && !hasFailingHandlers(workerOf(loads)));
-  const experiments = followLoadExperiments(facts, earlier, toTest, all);
+  const experiments = followKeyLoadExperiments(facts, earlier, toTest, all);
   const atFault = suspects.filter((loads) => !hasLoaded(loads) || isProven(experiments, loads));
   // Count a worker as failed even before its first back-off is applied. The halt must begin at the same time,
   // or the worker's shards would go to other workers of its release.
