@@ -19,11 +19,10 @@ const SAMPLE = {
 /** The number of pairs of moves that one round should try, within the bounds of `SAMPLE`. */
 const OFFERS_PER_ROUND = 10_000;
 /**
- * Limits the pairs of moves that a whole search tries, which keeps its time linear. A search gets `perPosition` for each
- * copy in the cluster, or what `SMALL_OFFERS` gives if that is more.
+ * Limits the pairs of moves that a whole search tries: `perPosition` for each copy in the cluster, but no
+ * fewer than `least`. The limit keeps the running time linear.
  */
-const OFFERS = { perPosition: 2 };
-const SMALL_OFFERS = { perPosition: 200, least: 100_000, most: 400_000 };
+const OFFERS = { least: 400_000, perPosition: 2 };
 /**
  * The search stops early when a round gains less than this fraction of what all rounds have gained together.
  */
@@ -37,7 +36,7 @@ const MIN_GAIN_FRACTION = 0.005;
  */
 export function chooseMovingCopies(disks: Disks, goal: Goal, isPromising: MoveTest): void {
   const exchanger = new Exchanger(disks, goal);
-  const mostOffers = offersFor(disks.copies.broker.length);
+  const mostOffers = Math.max(OFFERS.least, OFFERS.perPosition * disks.copies.broker.length);
   // Most copies stay where they are, so one index of all copies serves every round.
   const search: Search = { disks, exchanger, isPromising, all: new Holdings(disks, disks.freeShards) };
   let gainSoFar = 0;
@@ -46,11 +45,6 @@ export function chooseMovingCopies(disks: Disks, goal: Goal, isPromising: MoveTe
     gainSoFar += gain;
     if (gain <= gainSoFar * MIN_GAIN_FRACTION) return;
   }
-}
-
-function offersFor(positions: number): number {
-  const { perPosition, least, most } = SMALL_OFFERS;
-  return Math.max(least, Math.min(most, perPosition * positions), OFFERS.perPosition * positions);
 }
 
 /** A test of the move that takes the copy at a position to a broker. */
