@@ -225,10 +225,11 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
 function isAsGood({ objective, conflicts }: ComputedLayout, standing: LayoutHeader): boolean {
   const promised = namedObjective(standing.objective.after);
   // Under a budget, only `unmet` is compared. What is left of the budget may buy different copies than those
-  // that the standing layout has left, so the other parts would differ. So would those of a search that is cut off.
-  if (standing.deferred !== undefined || conflicts.some(isCutOff))
-    return objective.after.unmet === promised.unmet;
-  return LASTING_PARTS.every((name) => objective.after[name] === promised[name]);
+  // that the standing layout has left, so the other parts would differ.
+  if (standing.deferred !== undefined) return objective.after.unmet === promised.unmet;
+  // A search that is cut off ends at another balance whenever it begins from other rows.
+  const parts = conflicts.some(isCutOff) ? (['unmet', 'zoneViolations'] as const) : LASTING_PARTS;
+  return parts.every((name) => objective.after[name] === promised[name]);
 }
 
 /**

@@ -46,9 +46,6 @@ import type { Stage, Staged } from './stage.ts';
 /** The stages that refine the result of the search by count, in the order in which they run. */
 const STAGES: readonly Stage[] = [evenPairs, balanceDisks, keepToBudget, fitLeaders, balanceLoad];
 
-/** A search that was cut off short of a drain, a copy or a zone goes on after this long, without an event, ms. */
-const RESUME_MS = 600_000;
-
 /** Where every shard should be. */
 export interface ComputedLayout extends Findings, LayoutFigures, Prices {
   /**
@@ -145,12 +142,6 @@ function computeLayout(
     objective: measured(chosen),
   };
   const aims = listAims(cluster, targets, end, load?.handedOver);
-  const { isCutOff } = cluster.effort;
-  const owesRepairs = isCutOff && aims.length > 0 && end.objective.unmet + end.objective.zoneViolations > 0;
-  const expiresAtMs = Math.min(
-    cluster.expiresAtMs,
-    owesRepairs ? cluster.snapshot.nowMs + RESUME_MS : Infinity,
-  );
   return {
     aims,
     awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),
@@ -169,9 +160,9 @@ function computeLayout(
       ...findRuleConflicts(cluster, targets, end, waits),
       ...(load?.conflicts ?? []),
       ...sizeConflicts(cluster, targets, end),
-      ...(isCutOff ? [cutOffConflict(aims.length > 0)] : []),
+      ...(cluster.effort.isCutOff ? [cutOffConflict(aims.length > 0)] : []),
     ],
     skipBalancingCopies: cluster.skipBalancingCopies,
-    expiresAtMs: expiresAtMs === Infinity ? null : expiresAtMs,
+    expiresAtMs: cluster.expiresAtMs === Infinity ? null : cluster.expiresAtMs,
   };
 }

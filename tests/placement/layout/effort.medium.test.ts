@@ -58,6 +58,5 @@ it('a cluster whose caps cannot be met is cut off by default, which saves work',
   };
   const [bounded, whole] = [run({}), run({ mostSteps: Infinity })];
   expect([isCutOff(bounded.made), isCutOff(whole.made)]).toEqual([true, false]);
-  expect([bounded.made.expiresAtMs, whole.made.expiresAtMs]).toEqual([drawn(200, 5).nowMs + 600_000, null]);
   expect(bounded.pulses).toBeLessThan(0.7 * whole.pulses);
 });
