@@ -25,7 +25,7 @@ export class Effort {
     return allows;
   }
 
-  /** Starts the count again, for a search that begins anew. */
+  /** Starts the count again, for another search. */
   renew(): void {
     this.steps = 0;
     this.isCutOff = false;
