@@ -158,7 +158,7 @@ describe('both packages in one process', () => {
     const script = `
       const unload = (key, { count }) => console.log('saved', key, count);
       const worker = await ${joins}({ ...options, ...${other}.stateByKey({ load: () => ({ count: 0 }), unload }) });
-      await cluster.settled();
+      while (worker.owns('jobs', 'a') === null) await new Promise((done) => setTimeout(done, 20));
       const foreign = [...'bcdefgh'].find((key) => small.shardOf(key, 2) !== small.shardOf('a', 2));
       const use = (key) => worker.run('jobs', 'a', ({ state }) => state.use(key, (value) => ++value.count));
       console.log(await use('a'), await use(foreign).catch(({ code }) => code));

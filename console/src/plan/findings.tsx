@@ -51,7 +51,8 @@ function conflictLines({ conflicts }: Findings): Line[] {
   return conflicts.map((row) => ({
     kind: 'zone' in row ? 'uneven zones' : words(row.rule),
     tone: 'warn',
-    subject: 'zone' in row ? `zone ${row.zone}` : shortName(row.shard ?? row.resource ?? row.broker ?? 'the layout'),
+    subject:
+      'zone' in row ? `zone ${row.zone}` : shortName(row.shard ?? row.resource ?? row.broker ?? 'the layout'),
     detail: row.detail,
   }));
 }
