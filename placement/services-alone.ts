@@ -216,7 +216,7 @@ export function withOtherFindings(
   const ids = new Set(snapshot.brokers.map(({ id }) => id));
   const isOwn = (row: Findings['conflicts'][number]): boolean =>
     'rule' in row && (ids.has(row.broker ?? '') || has(row.shard ?? `${row.resource}/0`));
-  // A cut names one of the services, so that their next layout replaces it.
+  // The conflict `search` gets one of the services as its subject, so that their next layout replaces it.
   const conflicts = made.conflicts.map((row) =>
     isCutOff(row) ? { ...row, resource: resourceKey(snapshot.resources[0]!) } : row,
   );

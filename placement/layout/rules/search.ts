@@ -64,7 +64,7 @@ function searchOnce(input: LayoutInput, targets: Targets): Found {
   const cluster = fitsToday(input, first.best) ? input : placeToday(input, targets, first.best);
   const attempts = cluster === input ? first : begin(cluster, targets);
   if (!cluster.keepsLeaders) replaceCopiesByHandOvers(attempts);
-  // No other leaders allow better copies than the fewest, except that those keep the copy of a late leader.
+  // Other leaders cannot improve on `fewestCopies`, unless a late leader has forced that flow to keep its copy.
   const mayImprove =
     attempts.best.copies !== attempts.fewestCopies || cluster.brokers.late.some((late) => late > 0);
   if (mayImprove && !cluster.keepsLeaders && hasCaps(cluster, targets) && isSmall(cluster)) {

@@ -30,7 +30,7 @@ const REPLAN_AFTER_MS = 3_000;
 
 export interface PassesOptions extends WriteOptions {
   readonly host: PlannerHost;
-  /** With `shards`, the reports may leave other shards out. A failover asks again for each hundred. */
+  /** With `shards`, the reports may leave other shards out. That keeps each slice of a large failover cheap. */
   readonly reports: (nowMs: number, shards?: readonly string[]) => Reports;
 }
 
