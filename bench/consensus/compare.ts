@@ -4,6 +4,7 @@
  * Each runs as three processes, and they take turns under the same loads. Every figure is the median of the rounds. Ends with
  * status 1 if the working tree is slower than the commit, or needs more CPU, by more than the noise.
  *   npm run bench -- compare [COMMIT | FOLDER OF A BUILD] [--rounds 5] [--seconds 0.7] [--only reads]
+ * The default commit is the last release. `--only` selects loads by a regular expression.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';

@@ -1,7 +1,14 @@
 /**
  * Runs nodes and trimming brokers under steady load, and fails if their disk, heap, handles or series keep rising.
  *   npm run bench -- soak [--minutes 90]
- * The exit code is also 1 if a process dies or a load stops working. Linux only.
+ *
+ * The benchmark runs on Linux only, and ends with status 1 if:
+ * - a measure of any process still rises in the last third, by the rule in `support/soak/rising.ts`. Expect that in a short run,
+ *   because logs and tables are still filling. A late election can also cause it, because a leader's heap is about 5 MiB larger.
+ * - a process dies, or does not answer a measurement within 30 s.
+ * - a load has no successful step for a minute, or finishes under half of its planned steps in the last third.
+ *
+ * The elections that it prints are the rise of the Raft term. It removes its processes and directories, also after Ctrl-C.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';

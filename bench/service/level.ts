@@ -5,6 +5,7 @@
  * The three nodes are processes of their own, and all workers share this one. A deploy starts `--batch` new workers,
  * waits for `--step-ms`, and stops as many old ones. The scene `durable` creates a stream with three copies of each
  * shard, on brokers that confirm at once and store nothing. `--release` names another built checkout to measure.
+ * Compare builds over several turns, because one turn can cost almost twice as much as another.
  */
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

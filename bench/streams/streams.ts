@@ -5,8 +5,11 @@
  *   npm run bench -- streams --scenes large [--large-mib 2048]
  *   npm run bench -- streams --scenes rates --max-shard-size 16MiB --record-bytes 16384 --rate-s 20
  * Nodes and brokers are processes with default settings. The cluster is that of `examples/lopsided.json`, and the producers
- * append to its lopsided stream. `--release` names another built checkout to measure. `--max-shard-size` makes the
- * brokers trim, and leaves JetStream out. The exit code is 1 if a scene does not end, or loses a record.
+ * append to its lopsided stream. `--release` names another built checkout to measure. The exit code is 1 if a scene does not
+ * end, or loses a record.
+ *
+ * `--max-shard-size` makes the brokers trim, and leaves JetStream out. It works only with the scene `rates`, because the others
+ * read every record back. Keep the records large and the measurements long: a broker compacts only once deletions have added up.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

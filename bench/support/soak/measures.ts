@@ -1,4 +1,9 @@
-/** The figures that the soak reads from a node or a broker. */
+/**
+ * The figures that the soak reads from a node or a broker.
+ *
+ * The heap is that of the main thread after a garbage collection, which a preloaded module starts. The buffers are that thread's
+ * `ArrayBuffer`s, which lie outside the heap. Handles are open files and sockets, and series are those of a node's `/metrics`.
+ */
 import { readdirSync } from 'node:fs';
 import { createLevelDisk } from '../../../src/platform/disk/leveldb-disk.ts';
 import { until, type Process } from '../../../tests/support/processes/cluster.ts';
