@@ -22,7 +22,7 @@ export { renderFiles, MOST_STEPS_WITH_FILES } from './output/files.ts';
 export { DEFAULT_BYTES_PER_BROKER, DEFAULT_MOVES_PER_BROKER } from './plan/batches.ts';
 export type { Copies } from './plan/causes.ts';
 export { DEFAULT_LOAD_TOLERANCE } from './plan/load.ts';
-export { planReassignment, putsDrainOff, type PlanOptions } from './plan/plan.ts';
+export { planReassignment, putsRequestOff, type PlanOptions } from './plan/plan.ts';
 export { ONLY } from './plan/scope.ts';
 export { summarisePlan, type BrokerSummary, type Figures, type Price, type Summary } from './plan/summary.ts';
 export { reportOn, type BrokerReport, type Report, type TopicReport } from './report.ts';

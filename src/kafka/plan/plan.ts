@@ -103,9 +103,13 @@ export function planReassignment(listing: Listing, options: PlanOptions): Plan {
   }
 }
 
-/** Whether the plan has only the repairs, although a live broker was to be emptied. */
-export function putsDrainOff({ notes, brokers }: Plan, { remove = [] }: PlanOptions): boolean {
-  return notes.some(({ code }) => code === 'repairs_only') && remove.some((id) => brokers.live.has(id));
+/** Whether the plan has only the repairs, although a live broker was to be emptied, or the factor to change. */
+export function putsRequestOff(
+  { notes, brokers }: Plan,
+  { remove = [], replicationFactor }: PlanOptions,
+): boolean {
+  const asksForMore = replicationFactor !== undefined || remove.some((id) => brokers.live.has(id));
+  return notes.some(({ code }) => code === 'repairs_only') && asksForMore;
 }
 
 /** Plans the repairs alone, or returns `null` if none is possible. Live brokers of `--remove` stay if repairs need them. */

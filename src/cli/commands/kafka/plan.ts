@@ -11,7 +11,7 @@ import {
   MOST_STEPS_WITH_FILES,
   ONLY,
   planReassignment,
-  putsDrainOff,
+  putsRequestOff,
   summarisePlan,
   writePlan,
   type Capacities,
@@ -147,8 +147,8 @@ export function definePlan(command: CliCommand, environment: CliEnvironment): vo
         data: { ...summary, files: [...files.keys()].sort() },
         text: () => summaryText(summary, out, connectionText(options)),
       });
-      // A script must not go on to retire a broker that still serves.
-      if (putsDrainOff(plan, inputs)) throw new CliExit(ERRORS.refused.exit);
+      // A script must not go on to retire a broker that still serves, or count on another factor.
+      if (putsRequestOff(plan, { ...options, ...inputs })) throw new CliExit(ERRORS.refused.exit);
     });
 }
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   planReassignment,
-  putsDrainOff,
+  putsRequestOff,
   readBrokers,
   readTopics,
   summarisePlan,
@@ -69,8 +69,17 @@ describe('the repair of a dead broker', () => {
   it('counts as a refused drain only if a live broker was to be emptied', () => {
     const { rows, list } = during('abcA', [...topic('t', '4,2'), ...topic('wide', '1,2,3,4')]);
     const isPutOff = (remove: number[]) =>
-      putsDrainOff(planReassignment(readTopics(describeText(rows), 'f'), { list, remove }), { remove });
+      putsRequestOff(planReassignment(readTopics(describeText(rows), 'f'), { list, remove }), { remove });
     expect([[4], [3, 4]].map(isPutOff)).toEqual([false, true]);
+  });
+
+  it('counts as a refused request if the replication factor was to change', () => {
+    const { rows, list } = during('abcA', topic('t', '4,2'));
+    const isPutOff = (replicationFactor: number) => {
+      const options = { list, remove: [4], replicationFactor };
+      return putsRequestOff(planReassignment(readTopics(describeText(rows), 'f'), options), options);
+    };
+    expect([3, 4].map(isPutOff)).toEqual([false, true]);
   });
 
   it('takes no replica that is in sync from a broker that an old list lacks', () => {
