@@ -2,6 +2,7 @@
 // pass, but starts no move of a layout, and lays out only the resources whose shards lack an owner.
 import { layout } from '../layout/index.ts';
 import {
+  EVENTS,
   hasWorkerLabel,
   WITHOUT_LAYOUT,
   type Assignment,
@@ -22,6 +23,8 @@ import { advanceMovesInFlight, startUrgentHandOvers } from './urgent.ts';
  * brokers' totals, which for more shards would cost many copies later. And nothing interrupts their own layout.
  */
 const MOST_NEW = { part: 0.1, shards: 1_000 };
+/** How long a new stream waits for a layout that has no other cause, ms. */
+const OWN_LAYOUT_MS = 10_000;
 const WHY = byRule(WITHOUT_LAYOUT, 'the layout of the cluster took long, so its resource was laid out alone');
 
 export type InterimScope = 'services' | 'all';
@@ -40,7 +43,7 @@ export function interimPass(
   const vacant = vacancies(pass);
   advanceMovesInFlight(pass, vacant);
   spreadSuspects(pass, vacant);
-  const resources = listWithoutOwners(cluster, vacant, scope);
+  const resources = listWithoutOwners(pass, vacant, scope);
   const before = pass.steps.length;
   // Services do not wait for streams, which get their turn in the next interim pass.
   for (const group of [resources.filter(isService), resources.filter((each) => !isService(each))]) {
@@ -60,10 +63,11 @@ export function interimPass(
 
 /** Returns the resources with a new shard, or with a shard that has lost its owner and has no other copy. */
 function listWithoutOwners(
-  cluster: Cluster,
+  pass: Pass,
   vacant: ReadonlyMap<string, Assignment>,
   scope: InterimScope,
 ): Resource[] {
+  const { cluster } = pass;
   const found = new Set<Resource>();
   for (const shard of vacant.keys()) {
     const resource = cluster.resourceOf(shard);
@@ -73,7 +77,22 @@ function listWithoutOwners(
   const ofStreams = [...found].reduce((sum, { durable, shards }) => sum + (durable ? shards : 0), 0);
   const areFew =
     ofStreams <= Math.min(MOST_NEW.shards, MOST_NEW.part * (cluster.assignments.size + cluster.unplaced));
-  return [...found].filter((each) => isService(each) || (scope === 'all' && (areFew || !each.durable)));
+  const placesStreams = areFew && !awaitsOwnLayout(pass);
+  return [...found].filter(
+    (each) => isService(each) || (scope === 'all' && (placesStreams || !each.durable)),
+  );
+}
+
+/**
+ * Whether new streams wait for a layout that only they have caused. That layout seldom moves other shards, and keeps an
+ * approval. The layout that follows an interim pass must balance the totals again, and needs a new approval.
+ */
+function awaitsOwnLayout({ cluster: { facts, queue }, policy, nowMs }: Pass): boolean {
+  const events = facts.events.filter(({ cause }) => EVENTS[cause.event].replaces);
+  if (events.some(({ cause }) => cause.event !== 'resource_created')) return false;
+  const hasApproval =
+    policy.approval !== 'none' && facts.layout?.approved === true && queue.left.optional > 0;
+  return hasApproval || nowMs < (events[0]?.atMs ?? -Infinity) + OWN_LAYOUT_MS;
 }
 
 function giveOwners(

@@ -48,6 +48,11 @@ export class Live {
     return this.#planner.fullPlan(this.#input);
   }
 
+  /** Returns the steps of an interim pass without writing them. */
+  async interimSteps() {
+    return (await this.#planner.interim('all', this.#input)).steps;
+  }
+
   export(): ClusterFile {
     return drained(exportCluster(this.h.state, this.h.timeMs));
   }

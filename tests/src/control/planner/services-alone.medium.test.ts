@@ -148,3 +148,19 @@ it('a worker that joins while a broker rests lays out only its service', async (
   await passes();
   expect(h.state.layout).toMatchObject({ id: id + 1, objective, sparesCopies: 'resting' });
 });
+
+it.each([
+  ['waits a while for its own layout', 'nothing', [0, 3]],
+  ['waits for its own layout, which keeps an approval', 'approval', [0, 0]],
+  ['does not wait for the layout of another event', 'join', [3, 3]],
+])('a new stream %s', async (_, beside, placed) => {
+  const { live, h, approve } = await besideLopsidedStream();
+  if (beside === 'approval') approve();
+  if (beside === 'join') h.register('b5');
+  h.ok({ type: 'createResource', resource: resource('new', 3, { replicationFactor: 1 }) });
+  const placedAfter = async (ms: number) => {
+    h.timeMs += ms;
+    return (await live.interimSteps()).filter(({ step }) => step === 'place').length;
+  };
+  expect([await placedAfter(3_000), await placedAfter(10_000)]).toEqual(placed);
+});
