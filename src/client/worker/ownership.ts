@@ -1,16 +1,17 @@
 import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
-import { isError } from '../../platform/thrown.ts';
+import { isAbort } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { afterBeginning } from '../begun.ts';
 import { shardOf } from '../keys.ts';
 import { KeyQueues } from './key-queues.ts';
-import type { Answer, KeyLoadTracker } from './keys/key-loads.ts';
+import type { KeyLoadTracker } from './keys/key-loads.ts';
 import { KeyScope, type PendingSaves, type ShardValues } from './keys/key-scope.ts';
 import { LazySignal } from './lazy-signal.ts';
 import type { WorkerMonitor } from './monitor.ts';
 import type { ActiveShard, NewShard, OwnedShard, ServedShard, ShardHandlers } from './options.ts';
+import type { RequestOutcome } from './request-counts.ts';
 import type { SaveRecord } from './save-record.ts';
 import { setScope, type Outcome, type RequestScope, type ScopedWork } from './scopes.ts';
 
@@ -98,6 +99,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
   /** Whether `onActivate` or `onShard` is still running. */
   #isInHandler = false;
   #requests = 0;
+  /** How many calls of `state.use` work on a value that must be saved. */
+  #uses = 0;
   #awaitsRequests = true;
   #isActivated = false;
   #hasOnlySaves = false;
@@ -152,7 +155,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
       saveSignal: this.#saving.signal,
       checkLease: () => this.checkLease(),
       hasKey: (key) => shardOf(key, shards) === this.shard.shard,
-      hold: () => this.hold(),
+      holdSave: () => this.#holdSave(),
       reloadShardIf: (holds) => this.#reloadIf(holds),
       onStuck: (pending) => this.#savesStuck(pending),
       onDiscarded: (key) => this.#host.monitor.keyDiscarded(this.shard, key),
@@ -176,10 +179,10 @@ export class Ownership<Name extends string, State> implements RequestScope {
     const release = this.hold();
     const keys = this.#keyScope;
     let isCounted = false;
-    const count = (answer: Answer): void => {
+    const count = (answer: RequestOutcome): void => {
       if (isCounted) return;
       isCounted = true;
-      monitor.requests.requestEnded(answer === 'thrown' ? 'failed' : answer);
+      monitor.requests.requestEnded(answer);
       keys?.host.loads.answered(key, answer);
     };
     const usesOfKey = (): number => keys?.usesOf(key) ?? 0;
@@ -389,9 +392,19 @@ export class Ownership<Name extends string, State> implements RequestScope {
     this.#events.onStuck();
   }
 
+  #holdSave(): () => void {
+    this.#uses++;
+    return () => {
+      this.#uses--;
+      this.#saveIfDrained();
+    };
+  }
+
   #saveIfDrained(): void {
-    if (this.#phase === 'draining' && !this.#isInHandler && (this.#requests === 0 || !this.#awaitsRequests))
-      this.#save();
+    if (this.#phase !== 'draining' || this.#isInHandler) return;
+    if (this.#requests + this.#uses === 0 || !this.#awaitsRequests) this.#save();
+    // A `use` that has outlived its request may be waiting for that request's signal.
+    else if (this.#requests === 0) this.#serving.abort();
   }
 
   #drainTimedOut(): void {
@@ -463,10 +476,6 @@ export class Ownership<Name extends string, State> implements RequestScope {
     this.#host.monitor.released(this.shard, this.#host.clock.now() - this.#drainingAtMs);
     this.#events.onEnded();
   }
-}
-
-function isAbort(thrown: unknown): boolean {
-  return isError(thrown) && thrown.name === 'AbortError';
 }
 
 function withSure<Shard extends object>(

@@ -1,7 +1,13 @@
 import { MAX_FAILED_HOPS, type RequestCountsMessage } from '../../protocol/index.ts';
 
-/** A request is `skipped` if it says nothing about the worker, or is counted in another way. */
-export type RequestOutcome = 'succeeded' | 'failed' | 'skipped';
+/**
+ * What became of a request.
+ *
+ * - `missing`: it has succeeded with the answer that its document does not exist.
+ * - `thrown`: its work has failed, but the program may still give its caller a good answer.
+ * - `skipped`: it says nothing about the worker, or is counted in another way.
+ */
+export type RequestOutcome = 'succeeded' | 'missing' | 'failed' | 'thrown' | 'skipped';
 
 /** Counts requests and hops for the next heartbeat. */
 export class RequestCounts {
@@ -11,7 +17,7 @@ export class RequestCounts {
 
   requestEnded(outcome: RequestOutcome): void {
     if (outcome !== 'skipped') this.#counts.ended++;
-    if (outcome === 'failed') this.#counts.failed++;
+    if (outcome === 'failed' || outcome === 'thrown') this.#counts.failed++;
   }
 
   hopReceived(): void {

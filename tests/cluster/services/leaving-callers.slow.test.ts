@@ -17,7 +17,7 @@ import { startTestCluster } from '../../../src/testing/index.ts';
 import { until } from '../../support/processes/cluster.ts';
 
 /** One worker that serves the path of a request as its key. */
-async function start(server: Server, { ordered = false, handOverMs = 100 } = {}) {
+async function start(server: Server, { ordered = false, handOverMs = 100, load = (): object => ({}) } = {}) {
   const cluster = await startTestCluster({ leaseMs: 4_000, timeoutMs: 100_000 });
   onTestFinished(() => cluster.close());
   onTestFinished(() => server.close().closeAllConnections());
@@ -25,7 +25,7 @@ async function start(server: Server, { ordered = false, handOverMs = 100 } = {})
   const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const worker = await cluster.join({
     ...{ id: 'w1', address, handOverMs, resources: { one: { shards: 1 } } },
-    ...stateByKey({ load: () => ({}) }),
+    ...stateByKey({ load }),
   });
   worker.serve(server, { resource: 'one', key: ({ url }) => url, ordered });
   await cluster.settled();
@@ -39,7 +39,7 @@ async function start(server: Server, { ordered = false, handOverMs = 100 } = {})
     httpRequest(address + path, { method: 'POST', agent: false })
       .on('error', () => {})
       .end();
-  return { worker, address, failedOf, send };
+  return { cluster, worker, address, failedOf, send };
 }
 
 type Route = () => Promise<void>;
@@ -127,4 +127,21 @@ it('a socket counts as failed if the service closes it on an error, or refuses i
       new WebSocket(`${address}/${code}`).on('error', () => {}).on('close', resolve),
     );
   expect(await failedOf(6)).toBe(2);
+});
+
+it.each([
+  [404, undefined],
+  [200, true],
+])('a load that throws counts as failed unless its document is missing: %i', async (status, passes) => {
+  const server = createServer((request, response) => {
+    const { key, state } = worker.shardFor(request);
+    state.use(key, () => {}).catch(() => response.writeHead(status).end());
+  });
+  const { cluster, worker, failedOf, send } = await start(server, {
+    load: () => Promise.reject(new Error('none')),
+  });
+  send();
+  expect(await failedOf(1)).toBe(0);
+  const { checks } = await cluster.admin.call('cluster.health');
+  expect(checks.find(({ name }) => name === 'requests')?.ok).toBe(passes);
 });

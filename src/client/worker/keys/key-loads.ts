@@ -23,15 +23,13 @@ interface KeyLoad {
   error: string | null;
 }
 
-/** What became of a request. If its work has `thrown`, the program may still give its caller a good answer. */
-export type Answer = RequestOutcome | 'thrown';
-
 /**
  * Tracks the successes and failures of loading one resource's keys on this worker. The cluster compares them
  * with those of the other workers.
  *
- * A load that throws looks the same for a store that is down and for a document that does not exist. Only
- * the answer to its request tells them apart, so the failure does not count if that request succeeds.
+ * A load that throws looks the same for a store that is down and for a document that does not exist. The
+ * failure does not count if the answer to its request says that the document is missing. Any other good answer
+ * proves nothing, since GraphQL and JSON-RPC put their errors into such answers.
  */
 export class KeyLoadTracker {
   readonly #clock: Clock;
@@ -98,12 +96,12 @@ export class KeyLoadTracker {
   }
 
   /** Records the end of a request for a key. */
-  answered(key: string, answer: Answer): void {
+  answered(key: string, answer: RequestOutcome): void {
     const load = this.#pending.get(key);
     if (answer === 'failed' && (load !== undefined || this.#failedKeys.has(key)))
       this.#hasFailedCaller = true;
     if (load === undefined || load.error === null) return;
-    if (answer === 'succeeded') this.#pending.delete(key);
+    if (answer === 'missing') this.#pending.delete(key);
     else this.#failed(load, load.error);
   }
 

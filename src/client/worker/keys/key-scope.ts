@@ -59,8 +59,8 @@ export interface KeyScopeHost {
    */
   readonly checkLease: () => void;
   readonly hasKey: (key: string) => boolean;
-  /** Makes a hand-over wait, as for a request, until the returned function is called. */
-  readonly hold: () => () => void;
+  /** Makes the save of a hand-over wait until the returned function is called. */
+  readonly holdSave: () => () => void;
   /** Loads the whole shard again if the condition still holds after `handOverMs`. */
   readonly reloadShardIf: (holds: () => boolean) => void;
   readonly onStuck: (saves: PendingSaves) => void;

@@ -153,6 +153,14 @@ export class Key<Value = unknown> {
     });
   }
 
+  /**
+   * Is called when work on the value fails with an abort. A late value may depend on the signal of its load, so
+   * it is loaded again. Only the last user does that, since one that stays would keep all others waiting.
+   */
+  noteAbortedWork(): void {
+    this.isStale ||= this.users === 1 && this.#valueSignal?.isAborted === true;
+  }
+
   release(): void {
     this.users--;
     this.advance();
@@ -318,20 +326,18 @@ export class Key<Value = unknown> {
       if (this.#phase === 'unloading') {
         this.stalledMs = stalledMs;
         queue?.noteStall(this.#unload, call.beganAtMs, stalledMs);
-        // The call is not aborted, since there may be no time for another.
         if (stalledMs >= (this.#home.lastChanceMs ?? Infinity)) return this.#giveUp(call, stalledMs);
       }
       if (stalledMs < (steps + 1) * stepMs) return;
       if (loadMs === undefined && this.#phase !== 'dropped') this.#reject(this.#overdue(stepMs));
-      if (++steps < this.#patience) return;
-      this.#giveUp(call, steps * stepMs);
-      call.aborted.abort();
+      if (++steps >= this.#patience) this.#giveUp(call, steps * stepMs);
     });
     [this.#phase, this.#call] = [phase, call];
     this.#calls.add(call);
     return call;
   }
 
+  /** The call is aborted, because the next one may need its connection. */
   #giveUp(call: Call, afterMs: number): void {
     this.#home.tools.calls.unwatch(call);
     [this.#call, this.stalledMs] = [null, 0];
@@ -339,6 +345,7 @@ export class Key<Value = unknown> {
     if (this.#phase === 'loading') this.#becomeEmpty();
     else if (this.#phase === 'dropped') this.drop();
     else this.#unloadFailed(call, `unload has not returned within ${Math.round(afterMs)} ms`);
+    call.aborted.abort();
   }
 
   /** Notes the end of a call, and returns whether its result counts. */

@@ -1,4 +1,5 @@
 import { EvenkeelError } from '../../../errors.ts';
+import { isAbort } from '../../../platform/thrown.ts';
 import { checkWork, type OwnedShard } from '../options.ts';
 import type { KeyScope, ShardValues } from './key-scope.ts';
 import type { KeyedState } from './options.ts';
@@ -82,9 +83,12 @@ export class KeyedShard<Value> implements ShardValues {
     }
     this.#checkOpen();
     if (isShared) keys.markShared(key);
-    const letGo = scope?.host.hold();
+    const letGo = this.#host.unload && scope?.host.holdSave();
     try {
       return await work(key.value);
+    } catch (thrown) {
+      if (isAbort(thrown) && !this.#isClosed) key.noteAbortedWork();
+      throw thrown;
     } finally {
       // A close has already stopped counting the users.
       if (!this.#isClosed) key.release();

@@ -204,7 +204,26 @@ it.each([
     await service.world.advance(100);
   }
   const check = await service.check('requests');
-  expect([isInside ? check === undefined : check?.ok, epochsOf(service)]).toEqual([true, before]);
+  expect([check?.ok, epochsOf(service)]).toEqual([true, before]);
+});
+
+it.each([
+  ['halts if it can load nothing', (worker: string) => worker === 'new1', false],
+  ['passes if most keys are missing everywhere', (_: string, key: string) => !key.endsWith('0'), true],
+])('a release that puts its errors into good answers %s', async (_, fails, isReady) => {
+  const service = await KeyedService.start({ keys: 20, workers: 2, more: { unload: undefined } });
+  await service.world.advance(15_000);
+  service.trouble = (worker, key) => (fails(worker, key) ? 'refuses' : null);
+  const fresh = await service.join('new1', 'v2');
+  for (let n = 0; n < 750; n++) {
+    const key = `key-${n}`;
+    const owner = service.workers.find((worker) => worker.owns('jobs', key));
+    void owner
+      ?.run('jobs', key, ({ state }) => state.use(key, () => {}).catch(() => 'error'))
+      .catch(() => {});
+    await service.world.advance(20);
+  }
+  expect([fresh.ready, (await service.check('requests'))?.ok]).toEqual([isReady, isReady]);
 });
 
 it.each([

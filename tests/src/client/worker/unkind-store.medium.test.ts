@@ -145,6 +145,26 @@ it('a late value that its signal has freed is not used, and the next one is', as
   expect([await use(), await use(), await use()]).toEqual(['late', 'late', false]);
 });
 
+it('a late value that fails on its aborted signal is unloaded, and loaded again', async () => {
+  const world = new VirtualWorld();
+  const { clock } = world.process('w1');
+  let unloads = 0;
+  const state = stateByKey({
+    ...{ clock, loadMs: 1_000, unload: () => void unloads++ },
+    load: (_key, { signal }) => sleep(clock, unloads === 0 ? 1_500 : 1).then(() => signal),
+  }).onActivate(SHARD);
+  const use = () =>
+    world.outcome(state.use('k', (signal) => signal.throwIfAborted()).catch(({ name }) => name));
+  expect([await use(), await use(), await use(), unloads]).toEqual([
+    'EvenkeelError',
+    'AbortError',
+    undefined,
+    1,
+  ]);
+  await world.outcome(state.use('k', () => AbortSignal.abort().throwIfAborted()).catch(() => {}));
+  expect([await use(), unloads]).toEqual([undefined, 1]);
+});
+
 it('keys whose saves hang do not keep the others from being saved', async () => {
   let isIdle = false;
   const { world, store, seen, change } = startShard({

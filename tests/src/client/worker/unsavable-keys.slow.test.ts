@@ -94,6 +94,14 @@ describe('a worker that stops', () => {
     expect([await old.stopped, await service.countLost()]).toEqual([null, 0]);
   });
 
+  it('aborts the saves that hang, since their repetitions may need their connections', async () => {
+    const service = await KeyedService.start({ keys: 100, workers: 2, more: LONG_IDLE });
+    const old = service.workers[0]!;
+    service.trouble = () => (service.abortedCalls === 0 ? 'hangs' : null);
+    await service.world.outcome(old.close());
+    expect([await old.stopped, await service.countLost()]).toEqual([null, 0]);
+  });
+
   it('loses no change of a key that is in demand, and whose save takes 20 s', async () => {
     const service = await KeyedService.start({ keys: 1, workers: 2, more: LONG_IDLE });
     const old = ownerOf(service, 'k0');
@@ -208,6 +216,24 @@ it('a hand-over waits for work that uses a key outside of a request', async () =
   });
   await service.world.outcome(w1.close());
   expect(service.stored.get('k0')).toBe(7);
+});
+
+it.each([
+  ['ends with the signal of its request', {}],
+  ['never ends, if there is nothing to save', { unload: undefined }],
+])('a hand-over is not delayed by work that %s', async (_, more) => {
+  const service = await KeyedService.start({ keys: 1, shards: 1, more });
+  const w1 = service.workers[0]!;
+  const { state, signal } = await w1.run('jobs', 'k0', (shard) => shard);
+  void state.use(
+    'k0',
+    () => new Promise((resolve) => 'unload' in more || signal.addEventListener('abort', resolve)),
+  );
+  await service.world.advance(10);
+  const beganMs = service.clock.now();
+  await service.world.outcome(w1.close());
+  expect(service.clock.now() - beganMs).toBeLessThan(1_000);
+  expect(service.errors).toEqual([]);
 });
 
 describe('a new release', () => {
