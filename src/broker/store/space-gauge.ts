@@ -76,6 +76,11 @@ export class SpaceGauge {
     return (this.#freeBytes ?? Infinity) - this.#workingBytes;
   }
 
+  /** Whether a compaction has room. That holds a little beyond `exhausted`, where a follower's last write ends. */
+  get fitsCompaction(): boolean {
+    return this.bytesUntilExhausted >= -MIN_WORKING_BYTES;
+  }
+
   /**
    * Returns the state of the disk's space. It also starts a new measurement if the last is old, since a
    * broker may take appends without getting heartbeats.

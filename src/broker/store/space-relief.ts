@@ -10,6 +10,9 @@ const LONGEST_MS = 5_000;
 /**
  * Frees the space of deleted records before an append is refused. A full broker takes no appends and so trims
  * nothing more. Waiting until a compaction is worth its work would therefore keep it full for good.
+ *
+ * If another program has taken the working room, nothing is hurried until that room is back. A compaction that runs out
+ * of space would end the broker, and leave it too little to start again.
  */
 export class SpaceRelief {
   /** Resolves when appends may go on, or must be refused. It is `null` unless space is being freed for them. */
@@ -35,7 +38,7 @@ export class SpaceRelief {
   judge(): DiskSpace {
     const space = this.#gauge.judge();
     if (hasRoom(space)) this.#hasFailed = false;
-    else if (this.underWay === null) this.#begin();
+    else if (this.underWay === null && this.#gauge.fitsCompaction) this.#begin();
     if (this.underWay === null || hasRoom(space)) return space;
     return this.#gauge.writtenBytes < this.#exhaustedAtBytes ? 'low' : 'exhausted';
   }

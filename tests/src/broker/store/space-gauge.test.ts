@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { SpaceGauge } from '../../../../src/broker/store/space-gauge.ts';
+import { SpaceRelief } from '../../../../src/broker/store/space-relief.ts';
 import type { Disk } from '../../../../src/platform/disk/disk.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
@@ -47,4 +48,17 @@ it('measures again without being told, and is full until there is a little more 
     seen.push(gauge.judge());
   }
   expect(seen).toEqual(['full', 'low']);
+});
+
+it.each([
+  [{ used: 30, free: 50 }, true],
+  [{ used: 30, free: 36 }, true],
+  [{ used: 30, free: 20 }, false],
+  [{ used: 10_000, free: 190 }, true],
+  [{ used: 10_000, free: 20 }, false],
+])('a compaction is hurried only if it fits: %j MiB', async (mib, fits) => {
+  const { gauge, clock } = await gaugeOf(mib);
+  let isHurried = false;
+  new SpaceRelief(gauge, clock, () => ((isHurried = true), null)).judge();
+  expect(isHurried).toBe(fits);
 });
