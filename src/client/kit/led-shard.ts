@@ -377,10 +377,15 @@ export class LedShard {
     return others.length >= (this.#row.minInSync ?? 1);
   }
 
-  /** A copy behind a suspect link stays out of the in-sync set, unless the shard or a move needs it. */
+  /**
+   * A copy behind a suspect link stays out of the in-sync set, unless the shard or a move needs it. A leader that is alone
+   * in that set cannot fail over, so it takes a copy that has kept up.
+   */
   #mayJoin(broker: string): boolean {
     const isNeeded = this.#tooFew() !== null || this.#row.move?.to === broker;
-    return isNeeded || this.#followers.get(broker)?.mayJoin !== false;
+    const follower = this.#followers.get(broker);
+    if (isNeeded || follower === undefined) return true;
+    return follower.mayJoin || (this.#state.row.inSync.length === 1 && follower.isSteady);
   }
 
   /** Refuses a copy that may not follow now, which makes it ask again later. Returns whether it refused. */

@@ -78,9 +78,10 @@ export class Follower {
   #queuedSinceMs: number | null = null;
   /** The last time as of which the copy is known to have had all records. */
   #wholeAtMs = -Infinity;
+  /** When an answer of the copy last came too late for it to keep up. */
+  #lateAtMs = -Infinity;
   readonly #sender: Sender = {
-    keepsUp: () =>
-      this.#end >= this.#leader.log.end || this.#leader.clock.now() - this.#wholeAtMs < REPLICA_LAG_MS / 2,
+    keepsUp: () => this.#keepsUp,
     onProgress: () => this.#excuseWait(),
     onTurn: () => {
       this.#excuseWait();
@@ -116,6 +117,17 @@ export class Follower {
   /** Whether the copy may join the in-sync set once it has all records. */
   get mayJoin(): boolean {
     return this.#link?.isSuspect !== true;
+  }
+
+  /** Whether the copy has kept up for a while, whatever the other shards on its link do. */
+  get isSteady(): boolean {
+    return this.#keepsUp && this.#leader.clock.now() - this.#lateAtMs >= REPLICA_LAG_MS;
+  }
+
+  get #keepsUp(): boolean {
+    return (
+      this.#end >= this.#leader.log.end || this.#leader.clock.now() - this.#wholeAtMs < REPLICA_LAG_MS / 2
+    );
   }
 
   /** Whether the copy is connected, and no shard waits for its link. */
@@ -165,6 +177,7 @@ export class Follower {
   acknowledged(end: number): void {
     const { clock, log } = this.#leader;
     const [sent, atMs] = [this.#underWay, clock.now()];
+    if (!this.#keepsUp) this.#lateAtMs = atMs;
     this.#end = Math.max(this.#end, end);
     this.#nearInMs = sent !== null && end >= sent.logEnd ? atMs - sent.atMs : null;
     if (sent !== null && end >= sent.logEnd) this.#wholeAtMs = Math.max(this.#wholeAtMs, sent.atMs);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { Link } from '../../../../src/client/kit/copy/link.ts';
 import type { LeadMessage } from '../../../../src/client/kit/copy/protocol.ts';
 import { LedShard } from '../../../../src/client/kit/led-shard.ts';
 import { SyncTimes } from '../../../../src/platform/disk/sync-times.ts';
@@ -375,4 +376,24 @@ describe('a leader at a fence', () => {
     await clock.settle();
     expect([second.now, log.end]).toMatchObject([{ code: 'unavailable' }, 1]);
   });
+});
+
+it.each([
+  [['b1'], ['b1', 'b3']],
+  [['b1', 'b2'], undefined],
+])('a copy that keeps up behind a slow link joins only a leader that is alone: %j', async (inSync, later) => {
+  const { clock, led, follow, append } = await leading({ inSync });
+  const link = new Link({ bufferedBytes: 0 }, clock);
+  link.join({ onTurn() {}, onProgress() {}, keepsUp: () => false });
+  link.noteTooSlow();
+  if (inSync.includes('b2')) follow('b2');
+  led.follow({ broker: 'b3', incarnation: 1, end: 0, lastEpoch: 0, send() {}, link });
+  await append();
+  if (inSync.includes('b2')) led.acknowledge('b2', 1, 1);
+  await clock.advance(14_000);
+  led.acknowledge('b3', 1, 1);
+  await clock.advance(9_000);
+  expect(led.change()).toBeNull();
+  await clock.advance(1_000);
+  expect(led.change()?.inSync).toEqual(later);
 });
