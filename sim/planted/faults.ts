@@ -1004,7 +1004,7 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/broker/store/record-store.ts',
-        find: 'return this.#store.reclaimNow?.() ?? null;',
+        find: 'return this.#store.reclaimNow?.(leastBytes) ?? null;',
         replace: 'return null;',
       },
     ],

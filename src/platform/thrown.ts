@@ -33,7 +33,3 @@ export function fieldOf(thrown: unknown, key: string): unknown {
 export function asError(thrown: unknown): Error {
   return isError(thrown) ? thrown : new Error(String(thrown));
 }
-
-export function isAbort(thrown: unknown): boolean {
-  return isError(thrown) && thrown.name === 'AbortError';
-}

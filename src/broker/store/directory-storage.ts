@@ -66,7 +66,7 @@ export class DirectoryStorage implements BrokerStorage {
     this.#relief = new SpaceRelief(
       this.#space,
       options.clock,
-      () => this.#opened?.records.reclaimNow() ?? null,
+      (leastBytes) => this.#opened?.records.reclaimNow(leastBytes) ?? null,
     );
   }
 

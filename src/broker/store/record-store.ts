@@ -263,9 +263,9 @@ export class RecordStore {
     }
   }
 
-  /** Gives the space of all deleted records back at once. Returns `null` if there is none. */
-  reclaimNow(): Promise<void> | null {
-    return this.#store.reclaimNow?.() ?? null;
+  /** Gives the space of all deleted records back at once. Returns `null` if there is none, or less than this. */
+  reclaimNow(leastBytes: number): Promise<void> | null {
+    return this.#store.reclaimNow?.(leastBytes) ?? null;
   }
 
   async close(): Promise<void> {

@@ -76,9 +76,13 @@ export class SpaceGauge {
     return (this.#freeBytes ?? Infinity) - this.#workingBytes;
   }
 
-  /** Whether a compaction has room. That holds a little beyond `exhausted`, where a follower's last write ends. */
-  get fitsCompaction(): boolean {
-    return this.bytesUntilExhausted >= -MIN_WORKING_BYTES;
+  /**
+   * How much of the store must be dead for a compaction to fit, since it rewrites only what is live. Nothing need be while
+   * the working room is about whole: a follower's last write may take a little of it.
+   */
+  get deadBytesToCompact(): number {
+    if (this.bytesUntilExhausted >= -MIN_WORKING_BYTES) return 0;
+    return MIN_WORKING_BYTES + this.#usedBytes - (this.#freeBytes ?? 0);
   }
 
   /**

@@ -7,11 +7,13 @@ import type { SpaceGauge } from './space-gauge.ts';
 /** Appends wait this long at most for space to be freed, ms. Then the disk counts as full, and its shards get other leaders. */
 const LONGEST_MS = 5_000;
 
+type ReclaimNow = (leastBytes: number) => Promise<void> | null;
+
 /**
  * Frees the space of deleted records before an append is refused. A full broker takes no appends and so trims
  * nothing more. Waiting until a compaction is worth its work would therefore keep it full for good.
  *
- * If another program has taken the working room, nothing is hurried until that room is back. A compaction that runs out
+ * If another program has taken the working room, a compaction is hurried only if it still fits. One that runs out
  * of space would end the broker, and leave it too little to start again.
  */
 export class SpaceRelief {
@@ -19,13 +21,13 @@ export class SpaceRelief {
   underWay: Promise<void> | null = null;
   readonly #gauge: SpaceGauge;
   readonly #clock: Clock;
-  readonly #reclaimNow: () => Promise<void> | null;
+  readonly #reclaimNow: ReclaimNow;
   /** Whether the last try has freed too little. Further compactions then run without holding appends up. */
   #hasFailed = false;
   /** The gauge's count of written bytes at which the working room is used up, as of the start of this try. */
   #exhaustedAtBytes = 0;
 
-  constructor(gauge: SpaceGauge, clock: Clock, reclaimNow: () => Promise<void> | null) {
+  constructor(gauge: SpaceGauge, clock: Clock, reclaimNow: ReclaimNow) {
     this.#gauge = gauge;
     this.#clock = clock;
     this.#reclaimNow = reclaimNow;
@@ -38,13 +40,13 @@ export class SpaceRelief {
   judge(): DiskSpace {
     const space = this.#gauge.judge();
     if (hasRoom(space)) this.#hasFailed = false;
-    else if (this.underWay === null && this.#gauge.fitsCompaction) this.#begin();
+    else if (this.underWay === null) this.#begin();
     if (this.underWay === null || hasRoom(space)) return space;
     return this.#gauge.writtenBytes < this.#exhaustedAtBytes ? 'low' : 'exhausted';
   }
 
   #begin(): void {
-    const pass = this.#reclaimNow();
+    const pass = this.#reclaimNow(this.#gauge.deadBytesToCompact);
     if (pass === null || this.#hasFailed) return;
     this.#exhaustedAtBytes = this.#gauge.writtenBytes + this.#gauge.bytesUntilExhausted;
     this.underWay = this.#waitForRoom(pass).finally(() => (this.underWay = null));

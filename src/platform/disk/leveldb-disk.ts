@@ -179,8 +179,8 @@ class LevelStore implements KeyValueStore {
     this.#reclaimer.add(range);
   }
 
-  reclaimNow(): Promise<void> | null {
-    return this.#reclaimer.hurry();
+  reclaimNow(leastBytes: number): Promise<void> | null {
+    return this.#reclaimer.hurry(leastBytes);
   }
 
   flush(): Promise<void> {

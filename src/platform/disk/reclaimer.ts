@@ -13,7 +13,7 @@
  *     \________ one span: 9 dead, 2 live ______/              \ waits
  *
  * What waits is less than the live data plus `WORTHWHILE_BYTES`: a span that is not due has fewer dead bytes than the live bytes
- * within it, or than the live bytes that part it from the next span. On a full disk nothing waits: see `hurry`.
+ * within it, or than the live bytes that part it from the next span. A full disk cannot wait: see `hurry`.
  */
 import type { Clock } from '../clock.ts';
 import { ResettableTimer } from '../resettable-timer.ts';
@@ -72,6 +72,8 @@ export class Reclaimer {
   /** The pass of `hurry`, and whether a deletion has come since the last one began. */
   #hurried: Promise<void> | null = null;
   #hasNewsForHurry = false;
+  /** The dead bytes that the last pass has left, because they were not worth the work. */
+  #leftBytes = 0;
   #pauseMs = MIN_PAUSE_MS;
   #isStopped = false;
 
@@ -91,10 +93,11 @@ export class Reclaimer {
 
   /**
    * Compacts every dead range at once, whatever that costs. Returns a promise for the end of that work, or
-   * `null` if nothing has been deleted since it was last done.
+   * `null` if nothing has been deleted since it was last done, or if fewer than `leastBytes` are known to be dead.
    */
-  hurry(): Promise<void> | null {
+  hurry(leastBytes: number): Promise<void> | null {
     if (this.#hurried !== null || !this.#hasNewsForHurry || this.#isStopped) return this.#hurried;
+    if (this.#leftBytes < leastBytes) return null;
     const run = async (): Promise<void> => {
       await this.#pass;
       this.#timer.clear();
@@ -120,9 +123,10 @@ export class Reclaimer {
     const beganMs = this.#clock.now();
     this.#hasNews = false;
     try {
-      const spans = (await this.#measureSpans()).filter(isDue);
+      const spans = await this.#measureSpans();
+      this.#leftBytes = spans.reduce((sum, span) => sum + (isDue(span) ? 0 : span.deadBytes), 0);
       // The span that frees most comes first, since appends may be waiting for space.
-      for (const span of spans.sort((a, b) => b.deadBytes - a.deadBytes)) {
+      for (const span of spans.filter(isDue).sort((a, b) => b.deadBytes - a.deadBytes)) {
         await this.#compactInSlices(span);
         for (const range of span.ranges) this.#forget(range);
       }

@@ -33,7 +33,7 @@ export class SyncTimes {
       get: (key) => store.get(key),
       range: (options) => store.range(options),
       reclaim: (range) => store.reclaim?.(range),
-      reclaimNow: () => store.reclaimNow?.() ?? null,
+      reclaimNow: (leastBytes) => store.reclaimNow?.(leastBytes) ?? null,
       close: () => store.close(),
       write: (operations) => this.measure(() => store.write(operations)),
     };

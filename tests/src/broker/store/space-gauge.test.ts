@@ -51,14 +51,14 @@ it('measures again without being told, and is full until there is a little more 
 });
 
 it.each([
-  [{ used: 30, free: 50 }, true],
-  [{ used: 30, free: 36 }, true],
-  [{ used: 30, free: 20 }, false],
-  [{ used: 10_000, free: 190 }, true],
-  [{ used: 10_000, free: 20 }, false],
-])('a compaction is hurried only if it fits: %j MiB', async (mib, fits) => {
+  [{ used: 30, free: 50 }, 0],
+  [{ used: 30, free: 36 }, 0],
+  [{ used: 30, free: 20 }, 18],
+  [{ used: 10_000, free: 190 }, 0],
+  [{ used: 10_000, free: 20 }, 9_988],
+])('with %j MiB, a compaction is hurried if %i MiB are dead', async (mib, dead) => {
   const { gauge, clock } = await gaugeOf(mib);
-  let isHurried = false;
-  new SpaceRelief(gauge, clock, () => ((isHurried = true), null)).judge();
-  expect(isHurried).toBe(fits);
+  const asked: number[] = [];
+  new SpaceRelief(gauge, clock, (leastBytes) => (asked.push(leastBytes / MIB), null)).judge();
+  expect(asked).toEqual([dead]);
 });

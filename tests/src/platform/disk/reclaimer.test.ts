@@ -81,6 +81,14 @@ it('compacts for about 3 % of the time while deletions keep coming', async () =>
   expect(busyPart).toBeLessThan(0.04);
 });
 
+it('hurries only if enough is dead, and can be asked again', async () => {
+  const { clock, reclaimer, count } = storeOf([[5, 1]]);
+  await clock.advance(2_000);
+  expect([reclaimer.hurry(6 * MIB), count('dead')]).toEqual([null, 5]);
+  await reclaimer.hurry(5 * MIB);
+  expect(count('dead')).toBe(0);
+});
+
 it('compacts nothing after it is stopped', async () => {
   const { clock, reclaimer, compacted } = storeOf([[20, 0]]);
   await reclaimer.stop();
@@ -107,9 +115,9 @@ it('compacts what is not worth the work when it is hurried, and only once', asyn
     [1, 2],
     [1, 500],
   ]);
-  await reclaimer.hurry();
-  expect([count('dead'), reclaimer.hurry()]).toEqual([0, null]);
+  await reclaimer.hurry(0);
+  expect([count('dead'), reclaimer.hurry(0)]).toEqual([0, null]);
   add([1, 2]);
-  await reclaimer.hurry();
+  await reclaimer.hurry(0);
   expect(count('dead')).toBe(0);
 });
