@@ -80,6 +80,8 @@ export class Follower {
   #wholeAtMs = -Infinity;
   /** When an answer of the copy last came too late for it to keep up. */
   #lateAtMs = -Infinity;
+  /** How long the copy must keep up to be steady, ms. An idle copy keeps up on any link, so each fall doubles it. */
+  #steadyAfterMs = REPLICA_LAG_MS / 2;
   readonly #sender: Sender = {
     keepsUp: () => this.#keepsUp,
     onProgress: () => this.#excuseWait(),
@@ -121,7 +123,7 @@ export class Follower {
 
   /** Whether the copy has kept up for a while, whatever the other shards on its link do. */
   get isSteady(): boolean {
-    return this.#keepsUp && this.#leader.clock.now() - this.#lateAtMs >= REPLICA_LAG_MS;
+    return this.#keepsUp && this.#leader.clock.now() - this.#lateAtMs >= this.#steadyAfterMs;
   }
 
   get #keepsUp(): boolean {
@@ -190,7 +192,9 @@ export class Follower {
 
   /** Called when the copy is about to leave the in-sync set. A link with a queue is taken for the cause. */
   fellBehind(): void {
-    if (this.#link?.isBusy === true) this.#link.noteTooSlow();
+    if (this.#link?.isBusy !== true) return;
+    this.#link.noteTooSlow();
+    this.#steadyAfterMs *= 2;
   }
 
   close(): void {

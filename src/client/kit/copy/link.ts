@@ -29,7 +29,7 @@ export interface Sender {
  * order. Their records stay in the logs meanwhile, so the socket's buffer does not grow with the number of shards.
  *
  * A link that has cost a copy its place in the in-sync set is *suspect*, until all its shards keep up at once. Single copies
- * would catch up sooner, only to hold their producers up again.
+ * would catch up sooner, only to hold their producers up again. `LedShard` decides which of them may join all the same.
  */
 export class Link {
   readonly #connection: Pick<Connection, 'bufferedBytes'>;
@@ -42,7 +42,7 @@ export class Link {
   #toldAtMs = -Infinity;
   readonly #senders = new Set<Sender>();
   #busySinceMs = 0;
-  /** When the link was last found too slow, or `null` if it is not suspect. */
+  /** When the link became suspect, or `null` if it is not suspect. */
   #slowAtMs: number | null = null;
   #judgedAtMs = 0;
 
@@ -74,7 +74,7 @@ export class Link {
   }
 
   noteTooSlow(): void {
-    this.#slowAtMs = this.#judgedAtMs = this.#clock.now();
+    if (!this.isSuspect) this.#slowAtMs = this.#judgedAtMs = this.#clock.now();
   }
 
   join(sender: Sender): void {

@@ -379,21 +379,32 @@ describe('a leader at a fence', () => {
 });
 
 it.each([
-  [['b1'], ['b1', 'b3']],
-  [['b1', 'b2'], undefined],
-])('a copy that keeps up behind a slow link joins only a leader that is alone: %j', async (inSync, later) => {
-  const { clock, led, follow, append } = await leading({ inSync });
-  const link = new Link({ bufferedBytes: 0 }, clock);
+  [
+    ['b1', 'b3'],
+    [10, 20, 40],
+  ],
+  [['b1', 'b2', 'b3'], [300]],
+])('behind a slow link, a quiet copy of %j is back in sync after %j s', async (inSync, waits) => {
+  const { clock, row, led, log, follow, append } = await leading({ inSync });
+  const link = new Link({ bufferedBytes: 1 }, clock);
   link.join({ onTurn() {}, onProgress() {}, keepsUp: () => false });
-  link.noteTooSlow();
   if (inSync.includes('b2')) follow('b2');
   led.follow({ broker: 'b3', incarnation: 1, end: 0, lastEpoch: 0, send() {}, link });
-  await append();
-  if (inSync.includes('b2')) led.acknowledge('b2', 1, 1);
-  await clock.advance(14_000);
-  led.acknowledge('b3', 1, 1);
-  await clock.advance(9_000);
-  expect(led.change()).toBeNull();
-  await clock.advance(1_000);
-  expect(led.change()?.inSync).toEqual(later);
+  const secondsUntilChange = async () => {
+    let [seconds, change] = [0, led.change()];
+    for (; change === null && seconds < 999; seconds++) {
+      await clock.advance(1_000);
+      change = led.change();
+    }
+    led.answered(change!, true);
+    led.update({ ...row, generation: change!.generation + 1, inSync: change!.inSync! });
+    return seconds;
+  };
+  for (const seconds of waits) {
+    await append();
+    if (inSync.includes('b2')) led.acknowledge('b2', 1, log.end);
+    await secondsUntilChange();
+    led.acknowledge('b3', 1, log.end);
+    expect(await secondsUntilChange()).toBe(seconds);
+  }
 });
