@@ -84,15 +84,16 @@ function listWithoutOwners(
 }
 
 /**
- * Whether new streams wait for a layout that only they have caused. That layout seldom moves other shards, and keeps an
- * approval. The layout that follows an interim pass must balance the totals again, and needs a new approval.
+ * Whether new streams wait for their own layout, since no other event replaces the standing one. That layout
+ * seldom moves other shards, and keeps an approval. The layout that follows an interim pass must balance the totals
+ * again, and needs a new approval.
  */
-function awaitsOwnLayout({ cluster: { facts, queue }, policy, nowMs }: Pass): boolean {
+function awaitsOwnLayout({ cluster: { facts, queue, unserved }, policy, nowMs }: Pass): boolean {
   const events = facts.events.filter(({ cause }) => EVENTS[cause.event].replaces);
-  if (events.some(({ cause }) => cause.event !== 'resource_created')) return false;
+  if (events.length === 0 || events.some(({ cause }) => cause.event !== 'resource_created')) return false;
   const hasApproval =
     policy.approval !== 'none' && facts.layout?.approved === true && queue.left.optional > 0;
-  return hasApproval || nowMs < (events[0]?.atMs ?? -Infinity) + OWN_LAYOUT_MS;
+  return (hasApproval && unserved.size === 0) || nowMs < events[0]!.atMs + OWN_LAYOUT_MS;
 }
 
 function giveOwners(
