@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
-import { isAbort } from '../../platform/thrown.ts';
+import { isError } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { afterBeginning } from '../begun.ts';
 import { shardOf } from '../keys.ts';
@@ -476,6 +476,10 @@ export class Ownership<Name extends string, State> implements RequestScope {
     this.#host.monitor.released(this.shard, this.#host.clock.now() - this.#drainingAtMs);
     this.#events.onEnded();
   }
+}
+
+function isAbort(thrown: unknown): boolean {
+  return isError(thrown) && thrown.name === 'AbortError';
 }
 
 function withSure<Shard extends object>(

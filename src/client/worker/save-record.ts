@@ -13,6 +13,8 @@ export class SaveRecord {
   hasSaved = false;
   /** Whether a stopping worker has only the time left that its saves need. */
   isLastCall = false;
+  /** The longest save that has succeeded since the worker began to stop, ms. */
+  longestInStopMs = 0;
   readonly #clock: Clock;
   /** When the worker began to stop, how many saves have succeeded since, and what the latest have cost. */
   #stop: { readonly atMs: number; saves: number; latestMs: number } | null = null;
@@ -61,11 +63,12 @@ export class SaveRecord {
     return true;
   }
 
-  /** @param ms The time that the save took, divided by the number of saves that ran at once. */
-  succeeded(ms: number): void {
+  /** @param atOnce How many saves ran at the same time. */
+  succeeded(tookMs: number, atOnce: number): void {
     this.hasSaved = true;
     if (this.#stop === null) return;
     this.#stop.saves++;
-    this.#stop.latestMs += LATEST_WEIGHT * (ms - this.#stop.latestMs);
+    this.#stop.latestMs += LATEST_WEIGHT * (tookMs / atOnce - this.#stop.latestMs);
+    this.longestInStopMs = Math.max(this.longestInStopMs, tookMs);
   }
 }

@@ -13,6 +13,7 @@ import { EvenkeelError } from '../../../errors.ts';
 import { Backoff } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
+import { fieldOf } from '../../../platform/thrown.ts';
 import { unawaited } from '../../../platform/unawaited.ts';
 import type { Call, OpenCalls } from './open-calls.ts';
 import type { Room } from './room.ts';
@@ -83,6 +84,8 @@ export class Key<Value = unknown> {
   readonly #calls = new Set<Call>();
   /** The signal of the load that has given the value. It aborts when the key is dropped. */
   #valueSignal: Call['aborted'] | null = null;
+  /** Whether the value becomes stale once nobody uses it. Any sooner, a socket that holds it would keep all others waiting. */
+  #isSpoilt = false;
   /** How many times `PATIENCE_MS` the present call may stall. */
   #patience = 1;
   /** Whether the signal of a load outlasts `loadMs`, because an abort has wasted a value before. */
@@ -153,16 +156,14 @@ export class Key<Value = unknown> {
     });
   }
 
-  /**
-   * Is called when work on the value fails with an abort. A late value may depend on the signal of its load, so
-   * it is loaded again. Only the last user does that, since one that stays would keep all others waiting.
-   */
-  noteAbortedWork(): void {
-    this.isStale ||= this.users === 1 && this.#valueSignal?.isAborted === true;
+  /** A late value may depend on the signal of its load. Work that fails with that very abort is the proof. */
+  noteFailedWork(thrown: unknown): void {
+    if (this.#valueSignal?.isAborted !== true) return;
+    this.#isSpoilt ||= [thrown, fieldOf(thrown, 'cause')].includes(this.#valueSignal.signal.reason);
   }
 
   release(): void {
-    this.users--;
+    if (--this.users === 0 && this.#isSpoilt) [this.isStale, this.#isSpoilt] = [true, false];
     this.advance();
   }
 
@@ -326,7 +327,9 @@ export class Key<Value = unknown> {
       if (this.#phase === 'unloading') {
         this.stalledMs = stalledMs;
         queue?.noteStall(this.#unload, call.beganAtMs, stalledMs);
-        if (stalledMs >= (this.#home.lastChanceMs ?? Infinity)) return this.#giveUp(call, stalledMs);
+        // A repetition gets twice the time here too, but never more, since the worker's end is near.
+        const lastChanceMs = (this.#home.lastChanceMs ?? Infinity) * Math.min(this.#patience, 2);
+        if (stalledMs >= lastChanceMs) return this.#giveUp(call, stalledMs);
       }
       if (stalledMs < (steps + 1) * stepMs) return;
       if (loadMs === undefined && this.#phase !== 'dropped') this.#reject(this.#overdue(stepMs));

@@ -1,5 +1,4 @@
 import { EvenkeelError } from '../../../errors.ts';
-import { isAbort } from '../../../platform/thrown.ts';
 import { checkWork, type OwnedShard } from '../options.ts';
 import type { KeyScope, ShardValues } from './key-scope.ts';
 import type { KeyedState } from './options.ts';
@@ -87,7 +86,7 @@ export class KeyedShard<Value> implements ShardValues {
     try {
       return await work(key.value);
     } catch (thrown) {
-      if (isAbort(thrown) && !this.#isClosed) key.noteAbortedWork();
+      key.noteFailedWork(thrown);
       throw thrown;
     } finally {
       // A close has already stopped counting the users.

@@ -76,7 +76,10 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   }
 
   get lastChanceMs(): number | null {
-    return !this.#isOpen && this.holder.scope?.host.saves.isLastCall === true ? this.#releaseMs : null;
+    const saves = this.holder.scope?.host.saves;
+    if (this.#isOpen || saves?.isLastCall !== true) return null;
+    // A save that is no slower than those that have succeeded would be aborted for nothing.
+    return Math.max(this.#releaseMs, 1.5 * saves.longestInStopMs);
   }
 
   get(name: string): Key<Value> | undefined {
@@ -192,7 +195,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     await unload?.(key.name, key.value, this.#describe(key, call, sequence));
     const tookMs = clock.now() - call.beganAtMs;
     queue?.noteSuccess(call.beganAtMs);
-    saves?.succeeded(tookMs / Math.max(1, atOnce, queue?.running ?? 0));
+    saves?.succeeded(tookMs, Math.max(1, atOnce, queue?.running ?? 0));
     if (saves?.isStopping === true && this.#owed.has(key) && tookMs >= this.#releaseMs)
       this.#barred.add(key.name);
   }

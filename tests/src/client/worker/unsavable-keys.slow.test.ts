@@ -102,6 +102,15 @@ describe('a worker that stops', () => {
     expect([await old.stopped, await service.countLost()]).toEqual([null, 0]);
   });
 
+  it('does not repeat a save that is as slow as those that have succeeded', async () => {
+    const service = await KeyedService.start({ keys: 2, shards: 1, more: LONG_IDLE });
+    const lengths = [20_000, 27_000];
+    let saves = 0;
+    service.extraMs = () => lengths[saves++] ?? 27_000;
+    await service.world.outcome(service.workers[0]!.close());
+    expect([saves, await service.countLost()]).toEqual([2, 0]);
+  });
+
   it('loses no change of a key that is in demand, and whose save takes 20 s', async () => {
     const service = await KeyedService.start({ keys: 1, workers: 2, more: LONG_IDLE });
     const old = ownerOf(service, 'k0');
