@@ -1,4 +1,5 @@
 import { getEventListeners, setMaxListeners } from 'node:events';
+import { fieldOf } from '../../platform/thrown.ts';
 
 /**
  * An `AbortController` that is created only when its signal is first asked for, because signals are slow to
@@ -22,6 +23,15 @@ export class LazySignal {
       if (this.#isAborted) this.#controller.abort();
     }
     return this.#controller.signal;
+  }
+
+  /** Whether an error may come from this signal's abort. Some drivers throw an `AbortError` of their own, without its reason. */
+  explains(thrown: unknown): boolean {
+    if (!this.#isAborted || this.#controller === null) return false;
+    const root = fieldOf(thrown, 'cause') ?? thrown;
+    return root instanceof DOMException
+      ? root === this.signal.reason
+      : fieldOf(root, 'name') === 'AbortError';
   }
 
   abort(): void {

@@ -13,7 +13,6 @@ import { EvenkeelError } from '../../../errors.ts';
 import { Backoff } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
-import { fieldOf } from '../../../platform/thrown.ts';
 import { unawaited } from '../../../platform/unawaited.ts';
 import type { Call, OpenCalls } from './open-calls.ts';
 import type { Room } from './room.ts';
@@ -50,6 +49,8 @@ export interface KeyHome<Value> {
   dueOf(key: Key<Value>): 'queued' | 'now' | null;
   /** If the worker must exit, how long a save may stall before it is repeated, ms. */
   readonly lastChanceMs: number | null;
+  /** The longest save that has succeeded since the worker began to stop, ms. */
+  readonly longestSaveMs: number;
   onUnloadFailed(key: Key<Value>, cause: unknown): void;
   onGone(key: Key<Value>): void;
 }
@@ -156,10 +157,9 @@ export class Key<Value = unknown> {
     });
   }
 
-  /** A late value may depend on the signal of its load. Work that fails with that very abort is the proof. */
+  /** A late value may depend on the signal of its load. Work that fails with that abort shows it. */
   noteFailedWork(thrown: unknown): void {
-    if (this.#valueSignal?.isAborted !== true) return;
-    this.#isSpoilt ||= [thrown, fieldOf(thrown, 'cause')].includes(this.#valueSignal.signal.reason);
+    this.#isSpoilt ||= this.#valueSignal?.explains(thrown) === true;
   }
 
   release(): void {
@@ -327,20 +327,30 @@ export class Key<Value = unknown> {
       if (this.#phase === 'unloading') {
         this.stalledMs = stalledMs;
         queue?.noteStall(this.#unload, call.beganAtMs, stalledMs);
-        // A repetition gets twice the time here too, but never more, since the worker's end is near.
-        const lastChanceMs = (this.#home.lastChanceMs ?? Infinity) * Math.min(this.#patience, 2);
-        if (stalledMs >= lastChanceMs) return this.#giveUp(call, stalledMs);
+        if (stalledMs >= (this.#home.lastChanceMs ?? Infinity)) return this.#takeLastChance(call, stalledMs);
       }
       if (stalledMs < (steps + 1) * stepMs) return;
       if (loadMs === undefined && this.#phase !== 'dropped') this.#reject(this.#overdue(stepMs));
-      if (++steps >= this.#patience) this.#giveUp(call, steps * stepMs);
+      if (++steps < this.#patience) return;
+      this.#giveUp(call, steps * stepMs);
+      call.aborted.abort();
     });
     [this.#phase, this.#call] = [phase, call];
     this.#calls.add(call);
     return call;
   }
 
-  /** The call is aborted, because the next one may need its connection. */
+  /**
+   * Repeats a save of a worker that must exit. The repetition may need the connection of the call, but an abort may end a
+   * save that is only slow. So only a first call is aborted, and only if it is much older than any that has succeeded.
+   */
+  #takeLastChance(call: Call, stalledMs: number): void {
+    const ageMs = this.#home.tools.clock.now() - call.beganAtMs;
+    const seemsHung = this.#patience === 1 && ageMs >= 2 * this.#home.longestSaveMs;
+    this.#giveUp(call, stalledMs);
+    if (seemsHung) call.aborted.abort();
+  }
+
   #giveUp(call: Call, afterMs: number): void {
     this.#home.tools.calls.unwatch(call);
     [this.#call, this.stalledMs] = [null, 0];
@@ -348,7 +358,6 @@ export class Key<Value = unknown> {
     if (this.#phase === 'loading') this.#becomeEmpty();
     else if (this.#phase === 'dropped') this.drop();
     else this.#unloadFailed(call, `unload has not returned within ${Math.round(afterMs)} ms`);
-    call.aborted.abort();
   }
 
   /** Notes the end of a call, and returns whether its result counts. */

@@ -76,10 +76,11 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   }
 
   get lastChanceMs(): number | null {
-    const saves = this.holder.scope?.host.saves;
-    if (this.#isOpen || saves?.isLastCall !== true) return null;
-    // A save that is no slower than those that have succeeded would be aborted for nothing.
-    return Math.max(this.#releaseMs, 1.5 * saves.longestInStopMs);
+    return !this.#isOpen && this.holder.scope?.host.saves.isLastCall === true ? this.#releaseMs : null;
+  }
+
+  get longestSaveMs(): number {
+    return this.holder.scope?.host.saves.longestInStopMs ?? 0;
   }
 
   get(name: string): Key<Value> | undefined {

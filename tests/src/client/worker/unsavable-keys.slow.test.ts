@@ -102,13 +102,20 @@ describe('a worker that stops', () => {
     expect([await old.stopped, await service.countLost()]).toEqual([null, 0]);
   });
 
-  it('does not repeat a save that is as slow as those that have succeeded', async () => {
-    const service = await KeyedService.start({ keys: 2, shards: 1, more: LONG_IDLE });
-    const lengths = [20_000, 27_000];
-    let saves = 0;
-    service.extraMs = () => lengths[saves++] ?? 27_000;
+  it.each([
+    ['is as slow as one that has succeeded', [14_000, 27_000, 27_000]],
+    ['hangs behind a slow one', [14_000, 900_000, 1]],
+  ])('loses no save that %s', async (_, lengths) => {
+    const saved = new Set<string>();
+    let calls = 0;
+    const unload = async (key: string, _value: unknown, { signal }: { signal: AbortSignal }) => {
+      await sleep(service.clock, lengths[calls++]!);
+      signal.throwIfAborted();
+      saved.add(key);
+    };
+    const service = await KeyedService.start({ keys: 2, shards: 1, more: { ...LONG_IDLE, unload } });
     await service.world.outcome(service.workers[0]!.close());
-    expect([saves, await service.countLost()]).toEqual([2, 0]);
+    expect([calls, saved.size]).toEqual([3, 2]);
   });
 
   it('loses no change of a key that is in demand, and whose save takes 20 s', async () => {
