@@ -25,7 +25,10 @@ export class LazySignal {
     return this.#controller.signal;
   }
 
-  /** Whether an error may come from this signal's abort. Some drivers throw an `AbortError` of their own, without its reason. */
+  /**
+   * Whether an error may come from this signal's abort. Some drivers throw an `AbortError` of their own, without its reason.
+   * Any other `DOMException` is taken for the abort of another signal.
+   */
   explains(thrown: unknown): boolean {
     if (!this.#isAborted || this.#controller === null) return false;
     const root = fieldOf(thrown, 'cause') ?? thrown;

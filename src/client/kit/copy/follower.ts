@@ -25,7 +25,7 @@ const SHORT_PAUSE_MS = 250;
 const RESERVATION_MS = 10_000;
 /** A link that is busy for longer than this without a break does not carry a burst, but is too slow, ms. */
 const BURST_MS = 20_000;
-/** A fall out of the in-sync set no longer counts against a copy after this time, ms. */
+/** A fall out of the in-sync set counts as a first one if the last is older than this, ms. */
 const FORGIVEN_MS = 600_000;
 
 /** What a `Follower` needs from the leadership of its shard. */
@@ -82,7 +82,7 @@ export class Follower {
   #wholeAtMs = -Infinity;
   /** When an answer of the copy last came too late for it to keep up. */
   #lateAtMs = -Infinity;
-  /** How long the copy must keep up to be steady, ms. An idle copy keeps up on any link, so each fall doubles it. */
+  /** How long the copy must keep up to be steady, ms. An idle copy keeps up on any link, so each further fall doubles it. */
   #steadyAfterMs = REPLICA_LAG_MS;
   #fellAtMs = -Infinity;
   readonly #sender: Sender = {
@@ -199,7 +199,7 @@ export class Follower {
     this.#link.noteTooSlow();
     const nowMs = this.#leader.clock.now();
     if (nowMs - this.#fellAtMs > FORGIVEN_MS) this.#steadyAfterMs = REPLICA_LAG_MS;
-    // A copy cannot join and fall again any sooner, so a closer call only repeats a report.
+    // A copy cannot become steady and fall again any sooner, so a closer call is taken for a repeated report.
     else if (nowMs - this.#fellAtMs >= 2 * REPLICA_LAG_MS) this.#steadyAfterMs *= 2;
     this.#fellAtMs = nowMs;
   }
