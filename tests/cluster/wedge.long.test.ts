@@ -138,7 +138,9 @@ test('hazard 35: without a quorum writes end by their deadline, reads fail, and 
   expect(lastIndex - before.lastIndex).toBeGreaterThan(0);
   // Each write that was not refused at once is in the log at most once, though its client waited in vain.
   const taken = verdicts.filter((verdict) => verdict !== 'overloaded');
-  expect(lastIndex - before.lastIndex).toBeLessThanOrEqual(taken.length);
+  // A leader that lacks CPU adds one entry of its own, which allows longer leases.
+  const ownEntries = cluster.nodes[leader]!.stderr.includes('this node lacks CPU') ? 1 : 0;
+  expect(lastIndex - before.lastIndex).toBeLessThanOrEqual(taken.length + ownEntries);
   expect(residentKib(leader) - memory).toBeLessThan(MAX_GROWTH_KIB);
 
   signal(others, 'SIGCONT');
