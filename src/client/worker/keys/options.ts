@@ -5,7 +5,8 @@ import type { OwnedShard } from '../options.ts';
 
 /**
  * The shard of a key. The `epoch` is the one at which the value was loaded. The `signal` aborts when the call is given up or
- * has passed `loadMs`, when the value is unloaded, and when the shard is lost.
+ * has passed `loadMs`, when the value is unloaded, and when the shard is lost. A worker that must exit may repeat a save
+ * without an abort.
  */
 export type KeyShard = Pick<OwnedShard, 'resource' | 'shard' | 'epoch' | 'signal'>;
 
