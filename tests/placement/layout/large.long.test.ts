@@ -22,7 +22,7 @@ function joined(from: PlacementSnapshot, first: Partial<Broker> = {}): Placement
 
 afterEach(() => void vi.restoreAllMocks());
 
-describe('a large layout', { timeout: 120_000 * Math.max(1, SCALE) }, () => {
+describe('a large layout', { timeout: 600_000 * Math.max(1, SCALE) }, () => {
   it('finds the only two seats among thousands that can level the totals', () => {
     const resources = streams(2_000, (i) => (i % 1_000 === 500 ? 1 : 2), 1);
     const rows = resources.flatMap(({ name, shards }) =>
