@@ -21,3 +21,21 @@ export function lackOfSpace(pass: Pass, { shard, sizeBytes = 0 }: Assignment, to
   const need = sizeBytes === 0 ? '' : `, and this one needs ${Math.ceil(needed / MIB)} MiB`;
   return `${to} has ${Math.max(0, Math.floor(free / MIB))} MiB of disk space for new copies${need}`;
 }
+
+/**
+ * Whether the shard's leader is to hand over only because its disk is full, although `minInSync` needs its copy. No other
+ * leader could take appends either. They would hang there until the full copy has left the in-sync set, whereas a full
+ * leader refuses them at once.
+ */
+export function needsItsFullLeader(
+  { cluster, reports }: Pass,
+  { shard, leader, inSync }: Assignment,
+): boolean {
+  const broker = cluster.brokers.get(leader);
+  if (broker?.disk !== 'slow' || broker.drain || broker.maintenance !== undefined) return false;
+  // The space is `null` until a new Raft leader gets a heartbeat, and `undefined` if the broker reports none.
+  const freeBytes = reports.freeBytes?.get(leader);
+  const mayBeFull = freeBytes !== undefined && (freeBytes ?? 0) <= 0;
+  const { minInSync = 1 } = cluster.resourceOf(shard);
+  return mayBeFull && minInSync > 1 && inSync.length <= minInSync;
+}

@@ -17,7 +17,7 @@ import type { QueuedMove, MoveQueue } from './queue.ts';
 import { waitsForSaves } from './saves.ts';
 import { stopWait } from './stopped.ts';
 import { watchedUntilMs } from '../service/index.ts';
-import { lackOfSpace } from './space.ts';
+import { lackOfSpace, needsItsFullLeader } from './space.ts';
 
 /**
  * Starts the moves that slots and capacity allow, in the order of the queue.
@@ -183,8 +183,22 @@ function obstacleAtDestination(pass: Pass, entry: QueuedMove, to: string): WaitR
   }
   if (!pass.isHeard(to)) return unheard(pass);
   if (adds) return pass.hasCapacity(to) ? waitForSpace(pass, row, to) : 'no_room';
-  if (copied || !pass.cluster.resourceOf(row.shard).durable || row.inSync.includes(to)) return null;
-  pass.wait(row, 'out_of_sync', `${to} is to lead it, but its copy is not in sync`);
+  return copied || !pass.cluster.resourceOf(row.shard).durable ? null : waitForCopies(pass, row, to);
+}
+
+/** Returns why a hand-over must wait for a copy in sync, or `null`. */
+function waitForCopies(pass: Pass, row: Assignment, to: string): WaitReason | null {
+  if (!row.inSync.includes(to)) {
+    pass.wait(row, 'out_of_sync', `${to} is to lead it, but its copy is not in sync`);
+    return 'out_of_sync';
+  }
+  if (!needsItsFullLeader(pass, row)) return null;
+  pass.wait(
+    row,
+    'out_of_sync',
+    `${row.leader} lacks disk space, but leads on, since minInSync needs its copy`,
+  );
+  pass.wakeAt(pass.nowMs + pass.policy.passIntervalMs);
   return 'out_of_sync';
 }
 

@@ -66,3 +66,16 @@ it('a leader without room can trim after a restart, although too few copies are 
   // The record at offset 100 was never acknowledged, and the kit keeps the 16 before it.
   expect(await w.outcome(w.of(leader).broker.trim(SHARD, 101))).toBe(84);
 });
+
+it.each([
+  { minInSync: 1, keepsLead: false },
+  { minInSync: 2, keepsLead: true },
+])('a full leader hands over only if the shard can spare its copy: %j', async ({ minInSync, keepsLead }) => {
+  const { w, leader, append, leaveFree } = await oneShard({ minInSync });
+  await leaveFree(leader, 5);
+  await w.advance(20_000);
+  expect(w.rows[0]!.leader === leader).toBe(keepsLead);
+  expect(await append()).toMatchObject(keepsLead ? { error: { code: 'no_space' } } : { offset: 1 });
+  await w.advance(20_000);
+  expect(w.rows[0]!.inSync).toHaveLength(minInSync);
+});
