@@ -263,7 +263,7 @@ export class RecordStore {
     }
   }
 
-  /** Gives the space of all deleted records back at once. Returns `null` if there is none, or less than this. */
+  /** Gives the space of all deleted records back at once. Returns `null` if they take none, or under `leastBytes`. */
   reclaimNow(leastBytes: number): Promise<void> | null {
     return this.#store.reclaimNow?.(leastBytes) ?? null;
   }

@@ -77,8 +77,8 @@ export class SpaceGauge {
   }
 
   /**
-   * How much of the store must be dead for a compaction to fit, since it rewrites only what is live. Nothing need be while
-   * the working room is about whole: a follower's last write may take a little of it.
+   * How many bytes of the store must be deleted records for a compaction to fit on the disk, since it rewrites all others.
+   * It is 0 while the disk has its working room, or lacks only as much of it as a follower's last write may take.
    */
   get deadBytesToCompact(): number {
     if (this.bytesUntilExhausted >= -MIN_WORKING_BYTES) return 0;

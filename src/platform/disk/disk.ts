@@ -95,7 +95,7 @@ export interface KeyValueStore {
    * changes what the store returns. A store whose deletions free their space by themselves lacks this.
    */
   reclaim?(range: KeyRange): void;
-  /** Gives the space of all such ranges back at once. Returns `null` if there is none, or less than this. It never rejects. */
+  /** Gives the space of all such ranges back at once. Returns `null` if they hold nothing, or under `leastBytes`. It never rejects. */
   reclaimNow?(leastBytes: number): Promise<void> | null;
   /** Moves the recent writes out of the write-ahead log, so that the next opening need not replay them. It never rejects. */
   flush?(): Promise<void>;
