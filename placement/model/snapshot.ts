@@ -117,6 +117,8 @@ export interface Reports {
    * Default: no limit.
    */
   readonly freeBytes?: ReadonlyMap<string, number | null>;
+  /** The brokers that refuse appends for lack of disk space. Default: none. */
+  readonly fullDisks?: ReadonlySet<string>;
 }
 
 /** What the leader of one shard last reported. */

@@ -23,19 +23,19 @@ export function lackOfSpace(pass: Pass, { shard, sizeBytes = 0 }: Assignment, to
 }
 
 /**
- * Whether the shard's leader is to hand over only because its disk is full, although `minInSync` needs its copy. No other
- * leader could take appends either. They would hang there until the full copy has left the in-sync set, whereas a full
- * leader refuses them at once.
+ * Whether the shard's leader is to hand over only because its disk is full, although the copies with room are too few for
+ * `minInSync`. Under another leader, appends would soon hang until the full copies have left the in-sync set. A full
+ * leader refuses them at once, and all copies stay in sync.
  */
-export function needsItsFullLeader(
-  { cluster, reports }: Pass,
-  { shard, leader, inSync }: Assignment,
-): boolean {
-  const broker = cluster.brokers.get(leader);
+export function needsItsFullLeader(pass: Pass, { shard, leader, inSync }: Assignment): boolean {
+  const broker = pass.cluster.brokers.get(leader);
   if (broker?.disk !== 'slow' || broker.drain || broker.maintenance !== undefined) return false;
-  // The space is `null` until a new Raft leader gets a heartbeat, and `undefined` if the broker reports none.
-  const freeBytes = reports.freeBytes?.get(leader);
-  const mayBeFull = freeBytes !== undefined && (freeBytes ?? 0) <= 0;
-  const { minInSync = 1 } = cluster.resourceOf(shard);
-  return mayBeFull && minInSync > 1 && inSync.length <= minInSync;
+  const { minInSync = 1 } = pass.cluster.resourceOf(shard);
+  return mayBeFull(pass, leader) && inSync.filter((id) => !mayBeFull(pass, id)).length < minInSync;
+}
+
+/** A new Raft leader cannot tell a full disk from a slow one until it gets the broker's heartbeat. */
+function mayBeFull({ cluster, reports }: Pass, id: string): boolean {
+  if (reports.freeBytes?.get(id) === null) return cluster.brokers.get(id)?.disk === 'slow';
+  return reports.fullDisks?.has(id) === true;
 }

@@ -263,6 +263,7 @@ export class LeaderTerm {
       ...this.outages.forPlanner(nowMs),
       ...this.workers.forPlanner(),
       ...this.reports.unsaved.forPlanner(),
+      ...this.reports.vitals.forPlanner(brokers),
       freeBytes: this.reports.freeSpace.view(brokers.values()),
     });
   }

@@ -1,3 +1,4 @@
+import type { Reports } from '../../../placement/model/index.ts';
 import type { BrokerVitals, HeartbeatParams } from '../../node/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 
@@ -20,6 +21,11 @@ export class Vitals {
 
   forget(broker: string): void {
     this.#reported.delete(broker);
+  }
+
+  forPlanner(brokers: ReadonlyMap<string, BrokerRow>): Pick<Reports, 'fullDisks'> {
+    const full = this.list(brokers).filter(({ diskSpace }) => diskSpace === 'full');
+    return full.length === 0 ? {} : { fullDisks: new Set(full.map(({ broker }) => broker)) };
   }
 
   /**
