@@ -217,8 +217,8 @@ export class CopySink {
     const { shard } = log;
     switch (message.type) {
       case 'records': {
-        const freeing = this.#options.freeing?.() ?? null;
-        if (freeing !== null) await freeing;
+        // A copy that still has room does not wait for a compaction, since its leader's appends would wait too.
+        if (this.#options.lacksSpace?.() === true) await this.#options.freeing?.();
         if (this.#closed || this.#followed.get(shard) !== followed) return;
         if (this.#options.lacksSpace?.() === true) return this.#passOver(followed, message);
         const records = message.records.map(([of, payload]) => ({ epoch: of, payload }));

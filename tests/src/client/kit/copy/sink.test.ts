@@ -28,7 +28,7 @@ const RECORDS = { type: 'records', shard, epoch: 5, from: 2, records: [[5, Uint8
 const REFUSED = { type: 'refused', shard, epoch: 5 };
 
 /** A follower with two records of epoch 4, which follows at epoch 5. */
-async function following(prepare = (_net: ScriptedNet): void => {}) {
+async function following(prepare = (_net: ScriptedNet): void => {}, more = {}) {
   const [clock, disk] = [new VirtualClock({ thorough: true }), new ManualStore()];
   const net = new ScriptedNet(clock);
   const store = await RecordStore.open(disk);
@@ -43,6 +43,7 @@ async function following(prepare = (_net: ScriptedNet): void => {}) {
     address: 'b2:1',
     incarnation: 3,
     cut: (own, { to }) => own.truncate(to),
+    ...more,
   });
   sink.follow(log, 5);
   await clock.settle();
@@ -65,6 +66,15 @@ describe('a follower', () => {
       await clock.advance(200);
       expect(net.last.take()).toEqual([HELLO, follow(2, 4)]);
     }
+  });
+
+  it.each([
+    [false, ['ack']],
+    [true, []],
+  ])('waits for space to be freed only if it lacks room (%s)', async (lacksSpace, types) => {
+    const space = { lacksSpace: () => lacksSpace, freeing: () => new Promise(() => {}) };
+    const { tell } = await following(undefined, space);
+    expect(await tell(RECORDS)).toMatchObject(types.map((type) => ({ type })));
   });
 
   it('dials every 200 ms while its leader is down', async () => {
