@@ -13,6 +13,7 @@ const SPARE_MS = 1_000;
 /** A shard of the stopping worker. */
 interface Leaving {
   readonly savableKeys: number;
+  readonly isWanted: boolean;
   readonly isSaving: boolean;
   readonly pendingSaves: { readonly keys: number; readonly isStuck: boolean } | null;
 }
@@ -71,6 +72,15 @@ export class Departure {
     this.#timer.clear();
   }
 
+  /** Whether the store idles while a shard is slow to end its requests. Each further turn would pay that wait again. */
+  #waitsOnlyForRequests(): boolean {
+    const { clock, shards } = this.#options;
+    const overdue = [...this.#letGoAtMs].flatMap(([id, atMs]) =>
+      clock.now() - atMs >= EXPECTED_MS ? (shards.get(id) ?? []) : [],
+    );
+    return overdue.length > 0 && overdue.every(({ isWanted, isSaving }) => !isWanted && !isSaving);
+  }
+
   /** Lets more shards go if it is time, and returns whether the cluster must hear of that. */
   #review(): boolean {
     const { clock, saves, shards, handOverMs, endMs, onChange } = this.#options;
@@ -85,6 +95,7 @@ export class Departure {
       if (isSaving || isExpected) backlogMs += savableKeys * msPerSave;
     }
     saves.isLastCall = endMs - nowMs <= neededMs + handOverMs + SPARE_MS;
+    if (saves.msPerSave === null && this.#waitsOnlyForRequests()) this.letAllGo();
     for (const id of this.later) {
       if (backlogMs >= BACKLOG_MS && !saves.isLastCall) break;
       this.later.delete(id);

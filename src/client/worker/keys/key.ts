@@ -47,6 +47,8 @@ export interface KeyHome<Value> {
   unload(key: Key<Value>, call: Call, sequence: number): Promise<unknown>;
   /** Whether, and how, a value that nobody uses must be unloaded. With `null` it may stay. */
   dueOf(key: Key<Value>): 'queued' | 'now' | null;
+  /** Whether the value must take no further change, since that would probably be lost. */
+  isFrozen(key: Key<Value>): boolean;
   /** If the worker must exit, how long a save may stall before it is repeated, ms. */
   readonly lastChanceMs: number | null;
   /** The longest save that has succeeded since the worker began to stop, ms. */
@@ -127,6 +129,7 @@ export class Key<Value = unknown> {
   /** Counts the caller among the users, if the value can be used at once. */
   take(): boolean {
     if (this.#phase !== 'loaded' || this.isStale) return false;
+    if (this.#home.isFrozen(this)) return false;
     this.users++;
     this.#home.tools.room.markBusy(this);
     this.#home.tools.queue?.leave(this.#unload);
@@ -175,6 +178,7 @@ export class Key<Value = unknown> {
   /** Takes the step that is due: serves those who wait, or unloads the value, or lets it idle. */
   advance(): void {
     const { room } = this.#home.tools;
+    if (this.#home.isFrozen(this)) this.#wake();
     for (const waiter of this.#waiters) {
       if (!this.take()) break;
       this.#waiters.delete(waiter);

@@ -77,12 +77,14 @@ export class SaveQueue {
 
   /**
    * Whether a save is in trouble, and that does not look like an outage: the store takes some saves while it
-   * refuses others, or only a few have any trouble.
+   * refuses others. If only a few have trouble, a success at about the same time is enough, and a single one needs none.
    */
   isSingledOut(save: () => void): boolean {
     const sinceMs = this.#troubled.get(save);
     if (sinceMs === undefined) return false;
-    return sinceMs <= this.#selectiveSinceMs + SAME_TROUBLE_MS || this.#troubled.size < FAILED_KEYS.many;
+    const { size } = this.#troubled;
+    const workedAtMs = size < FAILED_KEYS.many ? this.#lastSaved.atMs : this.#selectiveSinceMs;
+    return size === 1 || sinceMs <= workedAtMs + SAME_TROUBLE_MS;
   }
 
   noteFailure(save: () => void, beganAtMs: number): void {

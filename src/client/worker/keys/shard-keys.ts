@@ -96,7 +96,15 @@ export class ShardKeys<Value> implements KeyHome<Value> {
       return null;
     }
     const key = this.#keys.get(name) ?? this.#add(name);
+    if (this.isFrozen(key)) {
+      const message = 'this key cannot be used, because its worker is stopping and has failed to save it';
+      throw new EvenkeelError('unavailable', message, { reason: 'unloading', key: name });
+    }
     return (await key.wait(key.hasValue ? unloadMs : loadMs)) ? key : null;
+  }
+
+  isFrozen(key: Key<Value>): boolean {
+    return key.failure !== null && this.#owed.has(key) && this.holder.scope?.host.saves.isStopping === true;
   }
 
   markShared(key: Key<Value>): void {

@@ -86,6 +86,33 @@ describe('a worker that stops', () => {
     expect(await service.countLost()).toBe(1);
   });
 
+  it.each([
+    ['all of its few keys', 6, () => true],
+    ['one key', 100, (key: string) => key === 'k0'],
+  ])('takes no further change if it cannot save %s', async (_, keys, fails) => {
+    const service = await KeyedService.start({ keys, workers: 2, more: LONG_IDLE });
+    const old = ownerOf(service, 'k0');
+    const doomed = service.keys.filter((key) => old.owns('jobs', key) && fails(key));
+    service.trouble = (worker, key, call) =>
+      worker === old.id && call === 'unload' && fails(key) ? 'refuses' : null;
+    const closed = old.close();
+    await service.world.advance(1_000);
+    const fresh = Array.from({ length: 8 }, (_unused, n) => `new-${n}`);
+    await longestGapMs(service, [...doomed, ...fresh], closed);
+    expect(await service.countLost()).toBe(doomed.length);
+  });
+
+  it('waits only once for requests that do not end', async () => {
+    const service = await KeyedService.start({ keys: 2_000, workers: 2, shards: 32, more: LONG_IDLE });
+    const [{ clock }, old] = [service, service.workers[0]!];
+    for (const key of service.keys.slice(0, 300))
+      void old.run('jobs', key, () => sleep(clock, 60_000)).catch(() => {});
+    const beganAtMs = clock.now();
+    await service.world.outcome(old.close());
+    expect(clock.now() - beganAtMs).toBeLessThan(7_500);
+    expect(await service.countLost()).toBe(0);
+  });
+
   it('repeats a save that hangs before its time is over', async () => {
     const service = await KeyedService.start({ keys: 100, workers: 2, more: LONG_IDLE });
     const old = ownerOf(service, 'k0');
@@ -202,6 +229,8 @@ it.each(['refuses', 'hangs'] as const)(
 );
 
 it('an operator ends a drain at once that a room holds up', async () => {
+  // This loads the command's modules, which would otherwise take an unknown amount of virtual time.
+  await runCli(['shard', 'discard-unsaved', '--help']);
   const service = await KeyedService.start({ keys: 1, shards: 1, more: LONG_IDLE });
   service.trouble = (worker, _, call) => (worker === 'w1' && call === 'unload' ? 'refuses' : null);
   void hold(service, service.workers[0]!, 'k0');
