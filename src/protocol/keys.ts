@@ -23,7 +23,7 @@ export interface KeyLoadsMessage {
     readonly keys: number;
     /** How long ago the first of those failed loads began. */
     readonly firstAgoMs: number;
-    /** How many keys have failed in the last 30 s, and the numbers of their shards, the latest first. */
+    /** How many keys have failed in the last 30 s, less one for each later success in their shards; and those shards, the latest first. */
     readonly recent?: { readonly keys: number; readonly shards: readonly number[] };
     /** Whether a caller is known to have suffered from a load since the last success. */
     readonly failsCallers?: boolean;

@@ -27,9 +27,10 @@ interface KeyLoad {
  * Tracks the successes and failures of loading one resource's keys on this worker. The cluster compares them
  * with those of the other workers.
  *
- * A load that throws looks the same for a store that is down and for a document that does not exist. The
- * failure does not count if the answer to its request says that the document is missing. Any other good answer
- * proves nothing, since GraphQL and JSON-RPC put their errors into such answers.
+ * A load that throws looks the same for a store that is down and for a document that does not exist. A good
+ * answer proves nothing, since GraphQL puts its errors into such answers, and some routes say 404 for any error. So
+ * the failure counts, and an experiment decides. A worker that has never loaded a key is blamed without an experiment,
+ * so there an answer that the document is missing excuses the failure.
  */
 export class KeyLoadTracker {
   readonly #clock: Clock;
@@ -40,7 +41,10 @@ export class KeyLoadTracker {
    * forgotten.
    */
   readonly #failedKeys = new Map<string, KeyLoad>();
-  /** The keys that have failed lately, whatever has succeeded between them; the least recent first. */
+  /**
+   * The keys that have failed lately, the least recent first. Each success removes one of its shard, so stray bad keys
+   * do not add up, whereas a tenant whose keys are most of the loads does.
+   */
   readonly #recent = new Map<string, { readonly shard: number; readonly atMs: number }>();
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
@@ -101,7 +105,7 @@ export class KeyLoadTracker {
     if (answer === 'failed' && (load !== undefined || this.#failedKeys.has(key)))
       this.#hasFailedCaller = true;
     if (load === undefined || load.error === null) return;
-    if (answer === 'missing') this.#pending.delete(key);
+    if (answer === 'missing' && !this.hasLoaded) this.#pending.delete(key);
     else this.#failed(load, load.error);
   }
 
@@ -155,11 +159,16 @@ export class KeyLoadTracker {
 
   #succeeded(load: KeyLoad): void {
     const atMs = this.#clock.now();
-    for (const loads of [this.#pending, this.#recent]) loads.delete(load.key);
+    this.#pending.delete(load.key);
+    if (!this.#recent.delete(load.key)) this.#forgetOneFailure(load.shard);
     this.#failedKeys.clear();
     this.#hasFailedCaller = false;
     this.#lastSuccess = { atMs, tookMs: atMs - load.beganAtMs };
     if (this.#lastFailure?.load === load) this.#lastFailure = null;
+  }
+
+  #forgetOneFailure(ofShard: number): void {
+    for (const [key, { shard }] of this.#recent) if (shard === ofShard) return void this.#recent.delete(key);
   }
 
   #failed(load: KeyLoad, error: string): void {

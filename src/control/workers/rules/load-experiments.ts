@@ -74,9 +74,9 @@ function conclude(
   own: WorkerKeyLoads,
   others: readonly WorkerKeyLoads[],
 ): Experiment['step'] {
-  const { step, sinceMs } = experiment;
+  const { sinceMs } = experiment;
   if (others.some((loads) => failsToo(loads, experiment, own))) return 'refuted';
-  if (step === 'refuted' || !hasJustFailed(own) || nowMs - sinceMs >= 2 * TIMES.verdictMs) return 'over';
+  if (!hasJustFailed(own) || nowMs - sinceMs >= 2 * TIMES.verdictMs) return 'over';
   const owner = state.assignments.get(shardOf(experiment))?.leader;
   const loadedAtMs = others.find(({ broker }) => broker === owner)?.loadedAtMs.at(-1) ?? -Infinity;
   return loadedAtMs >= sinceMs - PLANNER_MS && nowMs - sinceMs >= TIMES.verdictMs ? 'proven' : 'moved';

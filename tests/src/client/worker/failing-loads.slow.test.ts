@@ -262,3 +262,15 @@ it('a worker whose store is back before the verdict gets its share again', async
   service.trouble = () => null;
   await service.untilShares([4, 4, 4]);
 });
+
+it.each([5, 30])('one bad key in %i does not excuse a worker that has lost its store', async (every) => {
+  const service = await KeyedService.start({ keys: 20, workers: 3, shards: 63, more: { unload: undefined } });
+  let [next, sick] = [0, ''];
+  service.trouble = (worker, key) => (worker === sick || key.startsWith('bad') ? 'refuses' : null);
+  service.callEvery(20, () => `${++next % every === 0 ? 'bad' : 'new'}-${next}`);
+  await service.world.advance(30_000);
+  expect(service.shares).toEqual([21, 21, 21]);
+  sick = 'w1';
+  await service.world.advance(20_000);
+  expect(service.shares[0]).toBe(0);
+});

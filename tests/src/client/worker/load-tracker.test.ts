@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest';
+import { KeyLoadTracker } from '../../../../src/client/worker/keys/key-loads.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
+
+function track() {
+  const tracker = new KeyLoadTracker(new VirtualClock());
+  const begin = (key: string, shard = 0) => tracker.begin({ key, shard, limitMs: undefined });
+  return { tracker, begin, failed: () => tracker.report('stream:jobs')?.failed };
+}
+
+it('an answer of 404 excuses a failed load only until the worker has loaded a key', () => {
+  const { tracker, begin, failed } = track();
+  const miss = (key: string) => {
+    begin(key).failed(new Error('no database'), true);
+    tracker.answered(key, 'missing');
+  };
+  miss('a');
+  expect(failed()).toBeUndefined();
+  begin('b').succeeded();
+  miss('c');
+  expect(failed()).toMatchObject({ keys: 1, failsCallers: false });
+});
+
+it('a success outweighs one recent failure of its own shard', () => {
+  const { begin, failed } = track();
+  for (const key of ['a', 'b']) begin(key).failed(new Error('bad key'), false);
+  begin('c', 1).succeeded();
+  expect(failed()?.recent?.keys).toBe(2);
+  begin('d').succeeded();
+  expect(failed()?.recent?.keys).toBe(1);
+});
