@@ -47,8 +47,10 @@ export interface KeyHome<Value> {
   unload(key: Key<Value>, call: Call, sequence: number): Promise<unknown>;
   /** Whether, and how, a value that nobody uses must be unloaded. With `null` it may stay. */
   dueOf(key: Key<Value>): 'queued' | 'now' | null;
-  /** Whether the value must take no further change, since that would probably be lost. */
+  /** Whether the value must take no change until it is saved, since that change would probably be lost. */
   isFrozen(key: Key<Value>): boolean;
+  /** Whether the worker must exit, and has only the time left that its saves need. */
+  readonly isLastCall: boolean;
   /** If the worker must exit, how long a save may stall before it is repeated, ms. */
   readonly lastChanceMs: number | null;
   /** The longest save that has succeeded since the worker began to stop, ms. */
@@ -178,7 +180,6 @@ export class Key<Value = unknown> {
   /** Takes the step that is due: serves those who wait, or unloads the value, or lets it idle. */
   advance(): void {
     const { room } = this.#home.tools;
-    if (this.#home.isFrozen(this)) this.#wake();
     for (const waiter of this.#waiters) {
       if (!this.take()) break;
       this.#waiters.delete(waiter);
@@ -317,7 +318,8 @@ export class Key<Value = unknown> {
       queue?.leave(this.#unload);
       this.#timer.set(() => this.advance(), restMs);
     }, RETRY.firstMs);
-    if (this.#phase === 'unloading') this.#reject(this.#overdue(PATIENCE_MS));
+    // At the last call, those who wait for a frozen value would delay the saves of its whole shard.
+    if (this.#phase === 'unloading' || this.#home.isLastCall) this.#reject(this.#overdue(PATIENCE_MS));
     this.#home.onUnloadFailed(this, cause);
     this.#notify();
     this.advance();

@@ -77,7 +77,7 @@ export class SaveQueue {
 
   /**
    * Whether a save is in trouble, and that does not look like an outage: the store takes some saves while it
-   * refuses others. If only a few have trouble, a success at about the same time is enough, and a single one needs none.
+   * refuses others. If only a few have trouble, any success since shortly before is enough, and a single one needs none.
    */
   isSingledOut(save: () => void): boolean {
     const sinceMs = this.#troubled.get(save);

@@ -75,8 +75,12 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     return this.#owed.pending;
   }
 
+  get isLastCall(): boolean {
+    return this.holder.scope?.host.saves.isLastCall === true;
+  }
+
   get lastChanceMs(): number | null {
-    return !this.#isOpen && this.holder.scope?.host.saves.isLastCall === true ? this.#releaseMs : null;
+    return !this.#isOpen && this.isLastCall ? this.#releaseMs : null;
   }
 
   get longestSaveMs(): number {
@@ -96,10 +100,6 @@ export class ShardKeys<Value> implements KeyHome<Value> {
       return null;
     }
     const key = this.#keys.get(name) ?? this.#add(name);
-    if (this.isFrozen(key)) {
-      const message = 'this key cannot be used, because its worker is stopping and has failed to save it';
-      throw new EvenkeelError('unavailable', message, { reason: 'unloading', key: name });
-    }
     return (await key.wait(key.hasValue ? unloadMs : loadMs)) ? key : null;
   }
 

@@ -102,6 +102,16 @@ describe('a worker that stops', () => {
     expect(await service.countLost()).toBe(doomed.length);
   });
 
+  it('lets a caller wait for a key whose save fails for a moment', async () => {
+    const service = await KeyedService.start({ keys: 100, workers: 2, more: LONG_IDLE });
+    const [old, backAtMs] = [ownerOf(service, 'k0'), service.clock.now() + 7_000];
+    service.trouble = (_, key) => (key === 'k0' && service.clock.now() < backAtMs ? 'refuses' : null);
+    void old.close();
+    await service.world.advance(5_000);
+    expect(await service.world.outcome(service.add('k0'))).toBe(2);
+    expect(await service.countLost()).toBe(0);
+  });
+
   it('waits only once for requests that do not end', async () => {
     const service = await KeyedService.start({ keys: 2_000, workers: 2, shards: 32, more: LONG_IDLE });
     const [{ clock }, old] = [service, service.workers[0]!];
