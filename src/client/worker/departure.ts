@@ -95,7 +95,7 @@ export class Departure {
       if (isSaving || isExpected) backlogMs += savableKeys * msPerSave;
     }
     saves.isLastCall = endMs - nowMs <= neededMs + handOverMs + SPARE_MS;
-    // Once a save is measured, the size of a turn follows the store's real speed.
+    // Until a save is measured, the turns are a guess. They end if they only wait for requests.
     if (saves.msPerSave === null && this.#waitsOnlyForRequests()) this.letAllGo();
     for (const id of this.later) {
       if (backlogMs >= BACKLOG_MS && !saves.isLastCall) break;

@@ -52,7 +52,7 @@ export interface CopySinkOptions {
   readonly cut: (log: ShardLog, cut: Cut, isFollowed: () => boolean) => Promise<void>;
   /** Whether the disk has no room for further records. */
   readonly lacksSpace?: () => boolean;
-  /** Returns what records must wait for while the storage frees space, or `null`. */
+  /** Returns what records without room must wait for while the storage frees space, or `null`. */
   readonly freeing?: (() => Promise<void> | null) | undefined;
   /** Called when the leader has acknowledged the records of a log below `end`. */
   readonly onAcknowledged?: (log: ShardLog, end: number) => void;

@@ -49,8 +49,6 @@ export interface KeyHome<Value> {
   dueOf(key: Key<Value>): 'queued' | 'now' | null;
   /** Whether the value must take no change until it is saved, since that change would probably be lost. */
   isFrozen(key: Key<Value>): boolean;
-  /** Whether the worker must exit, and has only the time left that its saves need. */
-  readonly isLastCall: boolean;
   /** If the worker must exit, how long a save may stall before it is repeated, ms. */
   readonly lastChanceMs: number | null;
   /** The longest save that has succeeded since the worker began to stop, ms. */
@@ -232,6 +230,10 @@ export class Key<Value = unknown> {
     if (this.#phase === 'loading') this.#reject(cause);
   }
 
+  failWaiters(): void {
+    this.#reject(this.#overdue(PATIENCE_MS));
+  }
+
   #load(): void {
     const { loadMs, room } = this.#home.tools;
     const call = this.#begin('loading');
@@ -318,8 +320,7 @@ export class Key<Value = unknown> {
       queue?.leave(this.#unload);
       this.#timer.set(() => this.advance(), restMs);
     }, RETRY.firstMs);
-    // At the last call, those who wait for a frozen value would delay the saves of its whole shard.
-    if (this.#phase === 'unloading' || this.#home.isLastCall) this.#reject(this.#overdue(PATIENCE_MS));
+    if (this.#phase === 'unloading') this.failWaiters();
     this.#home.onUnloadFailed(this, cause);
     this.#notify();
     this.advance();

@@ -77,7 +77,8 @@ export class SaveQueue {
 
   /**
    * Whether a save is in trouble, and that does not look like an outage: the store takes some saves while it
-   * refuses others. If only a few have trouble, any success since shortly before is enough, and a single one needs none.
+   * refuses others. Among a few troubled saves, a success after or just before the start of the trouble is enough.
+   * The only troubled save is always singled out.
    */
   isSingledOut(save: () => void): boolean {
     const sinceMs = this.#troubled.get(save);

@@ -75,12 +75,8 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     return this.#owed.pending;
   }
 
-  get isLastCall(): boolean {
-    return this.holder.scope?.host.saves.isLastCall === true;
-  }
-
   get lastChanceMs(): number | null {
-    return !this.#isOpen && this.isLastCall ? this.#releaseMs : null;
+    return !this.#isOpen && this.holder.scope?.host.saves.isLastCall === true ? this.#releaseMs : null;
   }
 
   get longestSaveMs(): number {
@@ -100,11 +96,15 @@ export class ShardKeys<Value> implements KeyHome<Value> {
       return null;
     }
     const key = this.#keys.get(name) ?? this.#add(name);
-    return (await key.wait(key.hasValue ? unloadMs : loadMs)) ? key : null;
+    const granted = key.wait(key.hasValue ? unloadMs : loadMs);
+    if (this.isFrozen(key)) this.#endWaitsOnLeaving();
+    return (await granted) ? key : null;
   }
 
+  /** A value in use is not frozen, because no save could begin that ends the wait. */
   isFrozen(key: Key<Value>): boolean {
-    return key.failure !== null && this.#owed.has(key) && this.holder.scope?.host.saves.isStopping === true;
+    const isRetried = key.failure !== null && key.users === 0 && this.#owed.has(key);
+    return isRetried && this.holder.scope?.host.saves.isStopping === true;
   }
 
   markShared(key: Key<Value>): void {
@@ -258,6 +258,13 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     this.tools.room.add(key);
     return key;
   }
+
+  /** Fails those who wait for frozen values once the shard leaves, since its other saves wait for their requests. */
+  readonly #endWaitsOnLeaving = (): void => {
+    const { signal: leaving } = this.holder.shard;
+    if (!leaving.aborted) return leaving.addEventListener('abort', this.#endWaitsOnLeaving);
+    for (const key of this.#owed.keys) if (this.isFrozen(key)) key.failWaiters();
+  };
 
   #discard(key: Key<Value>): void {
     this.holder.scope?.host.onDiscarded(key.name);

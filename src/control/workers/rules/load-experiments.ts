@@ -15,7 +15,7 @@ const PLANNER_MS = 2_000;
  *
  * - `leaving` and `moved`: the shard goes to another worker, and is watched there
  * - `proven`: the shard works there, so the suspect is at fault
- * - `refuted`: the shard fails there too. That holds while its failures there outweigh its successes
+ * - `refuted`: the shard fails there too. That holds until those failures are old, or later successes outweigh them
  * - `over`: nothing was proven, and the worker lacks a shard. A layout is due once it is no longer suspected
  */
 export function followKeyLoadExperiments(

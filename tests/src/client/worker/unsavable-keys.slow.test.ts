@@ -112,6 +112,35 @@ describe('a worker that stops', () => {
     expect(await service.countLost()).toBe(0);
   });
 
+  it('fails such a caller as soon as the shard leaves, since it would delay the other saves', async () => {
+    const service = await KeyedService.start({ keys: 100, workers: 2, more: LONG_IDLE });
+    const [{ clock, world }, old] = [service, ownerOf(service, 'k0')];
+    service.trouble = (_, key) => (key === 'k0' ? 'refuses' : null);
+    void old.close();
+    await world.advance(5_000);
+    service.trouble = (_, key) => (key === 'k0' ? 'hangs' : null);
+    let leftAtMs = NaN;
+    const used = old.run('jobs', 'k0', ({ state, leaving }) => {
+      leaving.addEventListener('abort', () => (leftAtMs = clock.now()));
+      return state.use('k0', () => {});
+    });
+    await expect(world.outcome(used)).rejects.toMatchObject({ data: { reason: 'unloading' } });
+    expect(clock.now() - leftAtMs).toBeLessThan(500);
+  });
+
+  it('lets work that holds an unsaved value use it again', async () => {
+    const service = await KeyedService.start({ keys: 1, shards: 1, more: { idleMs: 1_000 } });
+    const old = service.workers[0]!;
+    service.trouble = () => 'refuses';
+    await service.world.advance(5_000);
+    const used = old.run('jobs', 'k0', ({ state }) =>
+      state.use('k0', () => sleep(service.clock, 1_000).then(() => state.use('k0', ({ count }) => count))),
+    );
+    await service.world.advance(100);
+    void old.close();
+    expect(await service.world.outcome(used)).toBe(1);
+  });
+
   it('waits only once for requests that do not end', async () => {
     const service = await KeyedService.start({ keys: 2_000, workers: 2, shards: 32, more: LONG_IDLE });
     const [{ clock }, old] = [service, service.workers[0]!];
