@@ -235,6 +235,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
       // An idle value that cannot be saved would also block a move, so the cluster hears of it now.
       if (!this.#owed.has(key)) this.#report(key, 'which stays loaded', cause);
       this.#owed.add(key);
+      if (this.#isOpen && this.isFrozen(key)) this.#endWaitsOnLeaving();
     }
   }
 

@@ -128,6 +128,16 @@ describe('a worker that stops', () => {
     expect(clock.now() - leftAtMs).toBeLessThan(500);
   });
 
+  it('also fails a caller who has waited since before the first failure', async () => {
+    const service = await KeyedService.start({ keys: 1, shards: 1, more: { idleMs: 1_000 } });
+    [service.trouble, service.queryMs] = [() => 'refuses', 3_000];
+    await service.world.advance(2_500);
+    const used = service.add('k0');
+    await service.world.advance(100);
+    void service.workers[0]!.close();
+    await expect(service.world.outcome(used)).rejects.toMatchObject({ data: { reason: 'unloading' } });
+  });
+
   it('lets work that holds an unsaved value use it again', async () => {
     const service = await KeyedService.start({ keys: 1, shards: 1, more: { idleMs: 1_000 } });
     const old = service.workers[0]!;
