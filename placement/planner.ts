@@ -187,7 +187,7 @@ export class Planner {
   #renewBasis({ alone, keepsLeaders = false, layout: made }: Candidate): void {
     const isStillOwed = this.#basis === null && keepsLeaders && made.skipBalancingCopies === 'resting';
     const isOwed = alone === undefined && (isStillOwed || waitsForWorker(this.#cluster));
-    this.#basis = isOwed ? null : takeBasis(this.#cluster);
+    this.#basis = isOwed ? null : takeBasis(this.#cluster, alone?.measured ?? made);
   }
 
   /** Returns the layout for the rows after this pass's steps so far. It is computed unless a preview fits. */

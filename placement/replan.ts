@@ -10,6 +10,7 @@ import {
   hasWorkerLabel,
   decideHome,
   isCutOff,
+  isService,
   LASTING_PARTS,
   lostAtMs,
   MAX_COUNTER,
@@ -24,6 +25,7 @@ import {
   type Cost,
   type DecidedLayout,
   type LayoutHeader,
+  type Objective,
   type PlacementSnapshot,
 } from './model/index.ts';
 import { MoveQueue, type Pass } from './walk/index.ts';
@@ -65,7 +67,7 @@ export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause
   const queue = new MoveQueue(cluster, rows);
   const aims = selectAimsToWrite(pass, made, rows);
   const mustReplace = because.some(({ event }) => EVENTS[event].replaces);
-  if (standing !== null && !mustReplace && mayStay(pass, standing, { made, queue, aims }))
+  if (standing !== null && !mustReplace && mayStay(pass, standing, { made, queue, aims, rows }))
     return { decided: { header: { ...standing, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
   const header = createHeader(pass, made, queue, { because, expiresAtMs });
   return { decided: { header, aims, answers }, queue };
@@ -97,15 +99,21 @@ function expiryMs(pass: Pass, made: ComputedLayout): number | null {
   return isInDoubt ? Math.min(made.expiresAtMs ?? Infinity, recheckAtMs(pass)) : made.expiresAtMs;
 }
 
+/** A new layout, with the rows that it aims, their moves, and the aims to write. */
+interface Rival {
+  readonly made: ComputedLayout;
+  readonly rows: readonly Assignment[];
+  readonly queue: MoveQueue;
+  readonly aims: readonly AimRow[];
+}
+
 /** Whether the standing layout can still be finished, and is worth as much as the new layout. */
-function mayStay(
-  pass: Pass,
-  standing: LayoutHeader,
-  { made, queue, aims }: { made: ComputedLayout; queue: MoveQueue; aims: readonly AimRow[] },
-): boolean {
+function mayStay(pass: Pass, standing: LayoutHeader, rival: Rival): boolean {
+  const { made, queue, aims } = rival;
   const { assignments, queue: standingQueue } = pass.cluster;
   const lacksNeededMoves = queue.left.needed > standingQueue.left.needed;
-  if (!isAsGood(made, standing) || lacksNeededMoves || countsOnLaggard(standingQueue)) return false;
+  if (!isAsGood(made, standing) && !isAsGoodForStreams(pass, standing, rival)) return false;
+  if (lacksNeededMoves || countsOnLaggard(standingQueue)) return false;
   if (movesToLate(pass, standingQueue) > movesToLate(pass, queue)) return false;
   // An operator has given up the optional moves, so a gain in load or homes must not bring them back.
   if (standing.discarded) return true;
@@ -222,14 +230,39 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
   return home !== row.home || (leader === home && row.aim?.leader !== home);
 }
 
-function isAsGood({ objective, conflicts }: ComputedLayout, standing: LayoutHeader): boolean {
+/**
+ * Whether the streams end as the header has promised, and the new layout has no other aims for the services. After
+ * services were laid out alone, the header's objective is that of the streams.
+ */
+function isAsGoodForStreams({ cluster }: Pass, standing: LayoutHeader, { made, rows }: Rival): boolean {
+  if (made.objectiveOfStreams === undefined || !isAsGood(made, standing, made.objectiveOfStreams))
+    return false;
+  const ofServices = (all: Iterable<Assignment>): Map<string, string> =>
+    new Map(
+      [...all].flatMap(({ shard, aim }) =>
+        aim && isService(cluster.resourceOf(shard)) ? [[shard, aim.leader]] : [],
+      ),
+    );
+  const [next, old] = [ofServices(rows), ofServices(cluster.underWay.values())];
+  // A discard has removed the optional aims, which the new layout has again.
+  return (
+    standing.discarded ||
+    (next.size === old.size && [...next].every(([shard, leader]) => old.get(shard) === leader))
+  );
+}
+
+function isAsGood(
+  made: ComputedLayout,
+  standing: LayoutHeader,
+  reached: Objective = made.objective.after,
+): boolean {
   const promised = namedObjective(standing.objective.after);
   // Under a budget, only `unmet` is compared. What is left of the budget may buy different copies than those
   // that the standing layout has left, so the other parts would differ.
-  if (standing.deferred !== undefined) return objective.after.unmet === promised.unmet;
+  if (standing.deferred !== undefined) return reached.unmet === promised.unmet;
   // A search that is cut off ends at another balance whenever it begins from other rows.
-  const parts = conflicts.some(isCutOff) ? (['unmet', 'zoneViolations'] as const) : LASTING_PARTS;
-  return parts.every((name) => objective.after[name] === promised[name]);
+  const parts = made.conflicts.some(isCutOff) ? (['unmet', 'zoneViolations'] as const) : LASTING_PARTS;
+  return parts.every((name) => reached[name] === promised[name]);
 }
 
 /**

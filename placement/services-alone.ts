@@ -11,8 +11,12 @@ import {
   hasWorkerLabel,
   isCutOff,
   isOptional,
+  isService,
   isServing,
   isTemporarilyAbsent,
+  LASTING_PARTS,
+  namedObjective,
+  objectiveList,
   resourceEvent,
   resourceKey,
   splitShard,
@@ -26,7 +30,7 @@ import {
 } from './model/index.ts';
 import { collectCauses, replanSome, type Replanned } from './replan.ts';
 import { resourcesOf } from './service/index.ts';
-import { isService, MoveQueue, shardsOf, type Cluster, type Pass } from './walk/index.ts';
+import { MoveQueue, shardsOf, type Cluster, type Pass } from './walk/index.ts';
 
 /** Beside fewer shards than this, all at rest, a whole layout is quick and disturbs nothing. Its figures are also exact. */
 const FEW_SHARDS = 1_000;
@@ -38,6 +42,8 @@ const FEW_SHARDS = 1_000;
 export interface Basis extends Pick<Cluster, 'brokers' | 'resources'> {
   /** The serial of the last event that the layout answers. */
   readonly answers: number;
+  /** The objective of the last whole layout, and the streams' part of it. */
+  readonly measured: Pick<ComputedLayout, 'objective' | 'objectiveOfStreams'>;
 }
 
 /**
@@ -57,8 +63,12 @@ export function isFinal({ facts: { layout, events } }: Cluster): boolean {
   return events.length === 0 && layout?.expiresAtMs === null && layout.sparesCopies !== 'resting';
 }
 
-export function takeBasis({ brokers, resources, facts }: Cluster): Basis {
+export function takeBasis(
+  { brokers, resources, facts }: Cluster,
+  { objective, objectiveOfStreams }: Basis['measured'],
+): Basis {
   return {
+    measured: { objective, ...(objectiveOfStreams && { objectiveOfStreams }) },
     brokers: new Map(brokers),
     resources: new Map(resources),
     answers: facts.events.at(-1)?.serial ?? 0,
@@ -69,6 +79,7 @@ export function takeBasis({ brokers, resources, facts }: Cluster): Basis {
 export interface ServicesAlone {
   readonly snapshot: PlacementSnapshot;
   readonly has: (shard: string) => boolean;
+  readonly measured: Basis['measured'];
 }
 
 /** Returns the services that need a layout, or `null` if the whole cluster may need one. */
@@ -98,6 +109,7 @@ export function findServicesAlone(pass: Pass, vacant: Vacancies, basis: Basis): 
   return {
     snapshot: { nowMs, brokers, resources, assignments, ...cluster.facts },
     has: (shard) => keys.has(splitShard(shard).resource),
+    measured: basis.measured,
   };
 }
 
@@ -153,13 +165,10 @@ function areApart(
   );
 }
 
-/**
- * Joins the new aims of the services with the standing aims of all other shards.
- * The header keeps the objective of the last whole layout.
- */
+/** Joins the new aims of the services with the standing aims of all other shards. */
 export function joinWithStanding(
   pass: Pass,
-  { has }: ServicesAlone,
+  { has, measured }: ServicesAlone,
   made: ComputedLayout,
   because: readonly Cause[],
 ): Replanned {
@@ -184,7 +193,8 @@ export function joinWithStanding(
     price[copyCauseOf(reason)] = { copies: copies + 1, bytes: storedBytes(bytes + (row.sizeBytes ?? 0)) };
   }
   const { id, revision, madeAtMs } = own.header;
-  const { objective, sparesCopies, load, gain, deferred } = standing;
+  const { sparesCopies, load, gain, deferred } = standing;
+  const objective = withoutServices(standing.objective, measured);
   const { leaderMoves, copies } = queue.left;
   const expiresAtMs = Math.min(standing.expiresAtMs ?? Infinity, own.header.expiresAtMs ?? Infinity);
   const header: LayoutHeader = {
@@ -204,6 +214,21 @@ export function joinWithStanding(
     ...(deferred && { deferred }),
   };
   return { decided: { header, aims, answers: own.answers }, queue };
+}
+
+/**
+ * Takes the services' part out of a header's objective, since their new layout outdates it. The streams' part still
+ * holds, and tells the next whole layout whether the standing one may stay.
+ */
+function withoutServices(
+  standing: LayoutHeader['objective'],
+  { objective, objectiveOfStreams }: Basis['measured'],
+): LayoutHeader['objective'] {
+  const promised = namedObjective(standing.after);
+  const isOfWholeLayout = LASTING_PARTS.every((name) => promised[name] === objective.after[name]);
+  return isOfWholeLayout && objectiveOfStreams
+    ? { ...standing, after: objectiveList(objectiveOfStreams) }
+    : standing;
 }
 
 /** Returns the services' layout, with the findings that the last layout had for everything else. */

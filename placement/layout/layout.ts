@@ -36,7 +36,7 @@ import { admit, type AdmissionResult } from './rules/admission.ts';
 import { fitsInTheEnd, misplacedAboveCaps } from './rules/caps.ts';
 import { touchedShards } from './rules/classes.ts';
 import { fitLeaders } from './rules/hand-overs.ts';
-import { improves, measureObjective } from './rules/objective.ts';
+import { improves, measureObjective, measureStreams } from './rules/objective.ts';
 import { evenPairs, spreadNewShards } from './rules/pairs.ts';
 import { search, shouldRegain } from './rules/search.ts';
 import { memoized, regaining, computeTargets } from './rules/targets.ts';
@@ -59,6 +59,8 @@ export interface ComputedLayout extends Findings, LayoutFigures, Prices {
   readonly absent: readonly string[];
   readonly reasons: Reasons;
   readonly objective: { readonly before: Objective; readonly after: Objective };
+  /** The part of `objective.after` that belongs to the streams. It is absent unless the cluster has both streams and services. */
+  readonly objectiveOfStreams?: Objective;
   /**
    * How balanced the load is before and after. It is absent unless the policy has a `loadTolerance` and some
    * shard has a load.
@@ -142,6 +144,7 @@ function computeLayout(
     objective: measured(chosen),
   };
   const aims = listAims(cluster, targets, end, load?.handedOver);
+  const objectiveOfStreams = measureStreams(cluster, targets, chosen);
   return {
     aims,
     awayFromHome: [...cluster.preferredLeaders.keys()].map((s) => cluster.shards.key(s)),
@@ -151,6 +154,7 @@ function computeLayout(
     ...computePrices(cluster, targets, end),
     ...(deferred && { deferred }),
     objective: { before, after: end.objective },
+    ...(objectiveOfStreams && { objectiveOfStreams }),
     ...(load && { load: load.ratios }),
     unspread: listUnmet(cluster, targets, end, waits),
     waiting: waits.waiting,

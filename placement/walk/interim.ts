@@ -3,7 +3,7 @@
 import { layout } from '../layout/index.ts';
 import {
   EVENTS,
-  hasWorkerLabel,
+  isService,
   WITHOUT_LAYOUT,
   type Assignment,
   type PassResult,
@@ -29,8 +29,6 @@ const WHY = byRule(WITHOUT_LAYOUT, 'the layout of the cluster took long, so its 
 
 export type InterimScope = 'services' | 'all';
 export type InterimResult = Pick<PassResult, 'steps' | 'nextDeadlineMs'>;
-
-export const isService = ({ constraints }: Resource): boolean => hasWorkerLabel(constraints?.brokers);
 
 /** Decides an interim pass, without changing the cluster. A lost leader of a durable shard is left to `failover.ts`. */
 export function interimPass(

@@ -1,6 +1,6 @@
 // Measures leaders and copies against the targets (`docs/reference/layouts.md`).
 // Example: three brokers lead 4, 1 and 1 shards of a resource. Each should lead 2, so `leadersPerResource` is 2 + 1 + 1.
-import { objectiveList, type Objective } from '../../model/index.ts';
+import { hasWorkerLabel, isService, objectiveList, type Objective } from '../../model/index.ts';
 import { EMPTY, IDLE, type LayoutInput } from '../input/input.ts';
 import { NONE, type Places, type Sets } from '../input/sets.ts';
 import { outside, type Shares } from '../input/shares.ts';
@@ -16,10 +16,31 @@ export interface Measured extends Objective {
   readonly untradedZonesLost?: number;
 }
 
+/** The resources and the live brokers that a measurement covers. */
+interface Scope {
+  readonly has: (r: number) => boolean;
+  readonly liveList: readonly number[];
+}
+
+const everyResource = (): boolean => true;
+
 export function measureObjective(cluster: LayoutInput, targets: Targets, places: Places): Measured {
+  return measure(cluster, targets, places, { has: everyResource, liveList: cluster.brokers.liveList });
+}
+
+/** Measures the objective without the services and their workers. Returns `null` unless the cluster has both kinds of resource. */
+export function measureStreams(cluster: LayoutInput, targets: Targets, places: Places): Measured | null {
+  const { brokers, shards } = cluster;
+  const isStream = shards.resources.map((resource) => !isService(resource));
+  if (new Set(isStream).size < 2) return null;
+  const liveList = brokers.liveList.filter((b) => !hasWorkerLabel(brokers.rows[b]!.labels));
+  return measure(cluster, targets, places, { has: (r) => isStream[r]!, liveList });
+}
+
+function measure(cluster: LayoutInput, targets: Targets, places: Places, scope: Scope): Measured {
   const { leader, copies } = places;
-  const ofShards = measureShards(cluster, targets, leader, copies);
-  const ofBrokers = measureBrokers(cluster, targets, leader, copies);
+  const ofShards = measureShards(cluster, targets, leader, copies, scope);
+  const ofBrokers = measureBrokers(cluster, targets, leader, copies, scope);
   const { untradedZonesLost } = ofShards;
   return {
     unmet: ofShards.unmet + ofBrokers.aboveCaps,
@@ -36,11 +57,18 @@ export function measureObjective(cluster: LayoutInput, targets: Targets, places:
 type ShardParts = Record<'unmet' | 'zoneViolations' | 'zonesLost' | 'untradedZonesLost', number>;
 
 /** Measures what each shard lacks by itself: a live leader, the right number of copies, and zones. */
-function measureShards(cluster: LayoutInput, targets: Targets, leader: Int32Array, copies: Sets): ShardParts {
+function measureShards(
+  cluster: LayoutInput,
+  targets: Targets,
+  leader: Int32Array,
+  copies: Sets,
+  { has }: Scope,
+): ShardParts {
   const { shards, state } = cluster;
   const spread = new Spread(cluster);
   const sum = { unmet: 0, zoneViolations: 0, zonesLost: targets.zonesLostInClasses, untradedZonesLost: 0 };
   for (const s of touchedShards(cluster, targets, { leader, copies })) {
+    if (!has(shards.resourceOf[s]!)) continue;
     const b = leader[s]!;
     const rule = targets.zones[shards.resourceOf[s]!]!;
     spread.read(copies, s);
@@ -70,14 +98,15 @@ function measureBrokers(
   targets: Targets,
   leader: Int32Array,
   copies: Sets,
+  { has, liveList }: Scope,
 ): BrokerParts {
   const { brokers, pools } = cluster;
-  const { liveList } = brokers;
   const [led, copied] = [brokers.counts(), brokers.counts()];
   const [allLed, allCopied, misplaced] = [brokers.counts(), brokers.counts(), brokers.counts()];
   let leadersPerResource = 0;
   let copiesPerResource = 0;
   pools.forEach(({ excluded }, r) => {
+    if (!has(r)) return;
     countResource(cluster, r, leader, copies, led.fill(0), copied.fill(0));
     for (const b of excluded) {
       misplaced[b]! += copied[b]!;

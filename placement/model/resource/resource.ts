@@ -1,3 +1,4 @@
+import { hasWorkerLabel } from '../broker/workers.ts';
 import { versionOf } from '../features.ts';
 import { constraintFields, zoneList } from './constraints.ts';
 import type { FieldTable, RowOf } from '../fields/field.ts';
@@ -165,4 +166,9 @@ function withId<Row extends Resource>(resource: Row, id: string): Row {
  */
 export function cutOffText(leader: string): string {
   return `If ${leader} is only cut off from the nodes, it may go on acknowledging appends, and keeps those aside when it returns`;
+}
+
+/** Whether the resource is reserved for workers. */
+export function isService({ constraints }: Resource): boolean {
+  return hasWorkerLabel(constraints?.brokers);
 }

@@ -1,4 +1,4 @@
-import { isService } from '../../../placement/walk/index.ts';
+import { isService } from '../../../placement/model/index.ts';
 import type { Step } from '../../../placement/model/index.ts';
 import type { RowResult } from '../../command/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';

@@ -125,6 +125,43 @@ describe('workers that crash beside a stream', () => {
   });
 });
 
+describe('a harmless event beside a service that has changed', () => {
+  const leave = (h, broker: string) =>
+    h.ok({
+      type: 'setLifecycle',
+      ...{ broker, incarnation: h.broker(broker).incarnation },
+      ...{ lifecycle: 'left', silentSinceMs: h.timeMs, leaseEnded: true },
+    });
+  const changes = {
+    'is scaled to zero': async ({ h }) => ['w1', 'w2'].forEach((id) => leave(h, id)),
+    'has a worker that backs off': async ({ h }) =>
+      h.ok({ type: 'judgeWorker', broker: 'w1', incarnation: h.broker('w1').incarnation, verdict: 'fails' }),
+    'has room again': async ({ h, passes }) => {
+      for (const id of ['w1', 'w2']) h.register(id, { labels, maxShards: 3 });
+      h.ok({ type: 'setPolicy', expectedRevision: null, patch: { copyTolerance: 1 } });
+      await passes();
+      h.register('w3', { labels });
+    },
+  };
+  const cases = Object.keys(changes).flatMap((change) => [
+    ['approveLayout', change],
+    ['discardLayout', change],
+  ]);
+
+  it.each(cases)('keeps the verdict %s, also under a new Raft leader: it %s', async (type, change) => {
+    const scene = await besideLopsidedStream();
+    const { live, h, passes } = scene;
+    await changes[change](scene);
+    await passes();
+    h.ok({ type, id: h.state.layout!.id });
+    const { id, approved, discarded } = h.state.layout!;
+    live.changeLeader();
+    h.ok({ type: 'renameResource', kind: 'stream', name: 's', expectedRevision: null, to: 'renamed' });
+    await passes();
+    expect([h.state.events, h.state.layout]).toMatchObject([[], { id, approved, discarded }]);
+  });
+});
+
 it('a broker that joins while a worker stops gets its share once the worker has left', async () => {
   const { h, passes, goals } = await besideLopsidedStream();
   const worker = { broker: 'w1', incarnation: h.broker('w1').incarnation };
