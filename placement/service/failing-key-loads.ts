@@ -16,6 +16,20 @@ const MARGIN_MS = 500;
 
 type Failing = WorkerKeyLoads & Required<Pick<WorkerKeyLoads, 'failed'>>;
 
+type Failures = NonNullable<WorkerKeyLoads['failed']>;
+
+/**
+ * Returns the recent failures of a worker that compare with those of a suspect. If most of the suspect's are certain, only
+ * certain ones count, because all workers may have many missing documents besides.
+ */
+export function comparableFailures(
+  failed: Failures | undefined,
+  suspect: Failures | undefined,
+): Failures['recent'] {
+  const isMostlyCertain = 2 * (suspect?.certain?.keys ?? 0) > (suspect?.recent?.keys ?? 0);
+  return (isMostlyCertain ? failed?.certain : undefined) ?? failed?.recent;
+}
+
 export function hasLoaded({ loadedAtMs }: WorkerKeyLoads): boolean {
   return loadedAtMs.length > 0;
 }
@@ -62,14 +76,15 @@ function isSuspected(
   peers: readonly WorkerKeyLoads[],
   { nowMs, isRelapse }: { readonly nowMs: number; readonly isRelapse: boolean },
 ): boolean {
-  const { keys, firstAtMs, atMs, recent } = own.failed;
+  const { keys, firstAtMs, atMs } = own.failed;
   const failsForMs = nowMs - firstAtMs;
   const quietFromMs = Math.min(firstAtMs, nowMs - TIMES.recoveringMs);
   const isQuiet = ({ failed }: WorkerKeyLoads): boolean => failed === undefined || failed.atMs < quietFromMs;
   const arePeersQuiet = peers.every(isQuiet);
   if (!arePeersQuiet && keys < FAILED_KEYS.many) return false;
+  const ownKeys = comparableFailures(own.failed, own.failed)?.keys ?? keys;
   const hasFewFailures = ({ failed }: WorkerKeyLoads): boolean =>
-    FAILED_KEYS.ratio * Math.max(1, failed?.recent?.keys ?? Infinity) <= (recent?.keys ?? keys);
+    FAILED_KEYS.ratio * Math.max(1, comparableFailures(failed, own.failed)?.keys ?? Infinity) <= ownKeys;
   const sound = peers.filter((peer) => !keepsFailing(peer, nowMs) && (isQuiet(peer) || hasFewFailures(peer)));
   if (2 * sound.length < peers.length) return false;
   // If loads are slow for all workers, an overdue load may still succeed. So the failures must have lasted

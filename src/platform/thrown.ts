@@ -33,3 +33,8 @@ export function fieldOf(thrown: unknown, key: string): unknown {
 export function asError(thrown: unknown): Error {
   return isError(thrown) ? thrown : new Error(String(thrown));
 }
+
+/** Whether the error or its cause has one of these codes. `fetch` puts the socket's error into the cause. */
+export function hasCode(error: unknown, codes: readonly string[]): boolean {
+  return [error, fieldOf(error, 'cause')].some((each) => codes.includes(String(fieldOf(each, 'code'))));
+}

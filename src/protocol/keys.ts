@@ -1,7 +1,13 @@
 // What a worker that keeps its state by key says in its heartbeats.
 
-/** The most shards that `recent` names. */
+/** The most shards that a `FailedKeysMessage` names. */
 export const MAX_FAILED_SHARDS = 64;
+
+/** How many keys have failed in the last 30 s, less one for each later success in their shards; and those shards, the latest first. */
+export interface FailedKeysMessage {
+  readonly keys: number;
+  readonly shards: readonly number[];
+}
 
 /**
  * The recent successes and failures in loading one resource's keys on a worker. Times count back from the
@@ -23,8 +29,10 @@ export interface KeyLoadsMessage {
     readonly keys: number;
     /** How long ago the first of those failed loads began. */
     readonly firstAgoMs: number;
-    /** How many keys have failed in the last 30 s, less one for each later success in their shards; and those shards, the latest first. */
-    readonly recent?: { readonly keys: number; readonly shards: readonly number[] };
+    /** The keys that have failed lately, for whatever cause. */
+    readonly recent?: FailedKeysMessage;
+    /** The same, for the failures that cannot be a missing document. */
+    readonly certain?: FailedKeysMessage;
     /** Whether a caller is known to have suffered from a load since the last success. */
     readonly failsCallers?: boolean;
   };

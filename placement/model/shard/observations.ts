@@ -75,6 +75,8 @@ export interface WorkerKeyLoads {
     readonly firstAtMs: number;
     /** The keys that have failed lately, whatever has succeeded between them. Workers of 0.6.0 do not say. */
     readonly recent?: { readonly keys: number; readonly shards: readonly number[] };
+    /** The same, for the failures that cannot be a missing document. */
+    readonly certain?: { readonly keys: number; readonly shards: readonly number[] };
     /** Whether a caller is known to have suffered since the last success. Workers of 0.6.0 do not say. */
     readonly failsCallers?: boolean;
   };

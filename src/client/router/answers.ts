@@ -53,8 +53,3 @@ export async function discard(response: unknown): Promise<void> {
     return;
   }
 }
-
-/** Whether the error or its cause has one of these codes. `fetch` puts the socket's error into the cause. */
-export function hasCode(error: unknown, codes: readonly string[]): boolean {
-  return [error, fieldOf(error, 'cause')].some((each) => codes.includes(String(fieldOf(each, 'code'))));
-}

@@ -2,11 +2,13 @@ import { SHARD_CAUSES } from '../../../placement/model/shard/condition.ts';
 import { EvenkeelError, noResource } from '../../errors.ts';
 import { Backoff } from '../../platform/backoff.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
+import { hasCode } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { deadlineFor } from '../../protocol/index.ts';
 import { mayHaveBegun } from '../begun.ts';
+import { DISCONNECTED, NOT_CONNECTED } from '../connection-errors.ts';
 import type { Owner } from '../owner.ts';
-import { discard, hasCode, misdirected, ownerInError, ownerInResponse } from './answers.ts';
+import { discard, misdirected, ownerInError, ownerInResponse } from './answers.ts';
 import type { RouteWatch } from './route-watch.ts';
 import type { Target } from './routes.ts';
 
@@ -14,11 +16,10 @@ import type { Target } from './routes.ts';
 const BACKOFF = { firstMs: 5, maxMs: 250 };
 /** After this long without success, the router suspects that its routes are stale, and tries another node. */
 const SUSPECT_MS = 1_000;
-/** Errors of a connection that never opened, so that the request was not sent. */
-const NOT_SENT = ['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'UND_ERR_CONNECT_TIMEOUT'];
-const REFUSED = ['unavailable', ...NOT_SENT];
-/** Errors of a connection that broke. The request may have taken effect. */
-const BROKEN = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'UND_ERR_SOCKET', 'unreachable', 'outcome_unknown'];
+/** Errors of a request that has had no effect. */
+const REFUSED = ['unavailable', ...NOT_CONNECTED];
+/** Errors of a request that may have taken effect. */
+const BROKEN = [...DISCONNECTED, 'unreachable', 'outcome_unknown'];
 
 /** A shared controller for attempts that are never aborted, since creating a signal is slow. */
 const NEVER_ABORTED = new AbortController();

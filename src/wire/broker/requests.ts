@@ -25,6 +25,7 @@ import {
   type HistoryPosition,
   type InventoryResource,
   type KeptMessage,
+  type FailedKeysMessage,
   type KeyLoadsMessage,
   type LoadReportMessage,
   type UnservedMessage,
@@ -351,19 +352,27 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
 }
 
 function readFailedLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
-  const [recent, failsCallers] = [optional(f, 'recent', map), optional(f, 'failsCallers', boolean)];
-  const numbers = recent?.['shards'] ?? [];
-  if (!Array.isArray(numbers) || numbers.length > MAX_FAILED_SHARDS || !numbers.every(Number.isSafeInteger))
-    throw invalid('recent.shards', `a list of at most ${MAX_FAILED_SHARDS} numbers of shards`);
+  const [recent, certain] = [readFailedKeys(f, 'recent'), readFailedKeys(f, 'certain')];
+  const failsCallers = optional(f, 'failsCallers', boolean);
   return {
     agoMs: integer(f, 'agoMs'),
     firstAgoMs: integer(f, 'firstAgoMs'),
     keys: integer(f, 'keys'),
     shard: integer(f, 'shard'),
     error: readError(f) ?? '',
-    ...(recent && { recent: { keys: integer(recent, 'keys'), shards: numbers as number[] } }),
+    ...(recent && { recent }),
+    ...(certain && { certain }),
     ...(failsCallers !== null && { failsCallers }),
   };
+}
+
+function readFailedKeys(f: Fields, name: string): FailedKeysMessage | null {
+  const failed = optional(f, name, map);
+  if (failed === null) return null;
+  const numbers = failed['shards'] ?? [];
+  if (!Array.isArray(numbers) || numbers.length > MAX_FAILED_SHARDS || !numbers.every(Number.isSafeInteger))
+    throw invalid(`${name}.shards`, `a list of at most ${MAX_FAILED_SHARDS} numbers of shards`);
+  return { keys: integer(failed, 'keys'), shards: numbers as number[] };
 }
 
 function readUnsaved(f: Fields): Pick<HeartbeatParams, 'unsaved'> {

@@ -27,6 +27,8 @@ export class KeyedService {
   readonly loads: string[] = [];
   readonly errors: string[] = [];
   trouble = (_worker: string, _key: string, _call: Call): 'refuses' | 'hangs' | null => null;
+  /** Returns what a query throws if the store refuses it. */
+  errorOf = (_worker: string, _key: string): Error => new Error('no database');
   queryMs = 1;
   extraMs = (_worker: string, _call: Call) => 0;
   failures = 0;
@@ -74,7 +76,7 @@ export class KeyedService {
       await sleep(this.clock, this.queryMs + this.extraMs(id, call));
       connections.leave(take);
       if (effect !== null) this.failures++;
-      if (effect === 'refuses') throw new Error('no database');
+      if (effect === 'refuses') throw this.errorOf(id, key);
       if (effect === 'hangs')
         await new Promise(() => signal.addEventListener('abort', () => this.abortedCalls++));
     };

@@ -1,13 +1,15 @@
 import { FAILED_KEYS } from '../../../../placement/service/failed-keys.ts';
 import { TIMES } from '../../../../placement/service/times.ts';
 import type { Clock } from '../../../platform/clock.ts';
-import { describeThrown } from '../../../platform/thrown.ts';
-import { MAX_FAILED_SHARDS, type KeyLoadsMessage } from '../../../protocol/index.ts';
+import { describeThrown, hasCode } from '../../../platform/thrown.ts';
+import type { KeyLoadsMessage } from '../../../protocol/index.ts';
+import { DISCONNECTED, NOT_CONNECTED } from '../../connection-errors.ts';
 import { firstLineOf } from '../../session/unserved-report.ts';
 import type { RequestOutcome } from '../request-counts.ts';
+import { MOST_FAILED_KEYS, RecentFailures } from './recent-failures.ts';
 
-/** How many failed keys are remembered. More would not change any verdict. */
-const MOST_FAILED_KEYS = 1_000;
+/** The errors of a load that has not reached its store. `EAI_AGAIN` means that the name server has not answered. */
+const UNREACHABLE = [...NOT_CONNECTED, ...DISCONNECTED, 'EAI_AGAIN'];
 /** A caller who has waited this long for a load suffers, unless `loadMs` gives another time, ms. */
 const SLOW_MS = 10_000;
 /** A load counts as failed once it has used this fraction of that time. A release's trial cannot wait for all of it. */
@@ -21,6 +23,8 @@ interface KeyLoad {
   readonly limitMs: number;
   /** What the load has thrown. */
   error: string | null;
+  /** Whether that error is one of a connection, and so does not mean that a document is missing. */
+  isUnreachable: boolean;
 }
 
 /**
@@ -31,6 +35,9 @@ interface KeyLoad {
  * answer proves nothing, since GraphQL puts its errors into such answers, and some routes say 404 for any error. So
  * the failure counts, and an experiment decides. A worker that has never loaded a key is blamed without an experiment,
  * so there an answer that the document is missing excuses the failure.
+ *
+ * A failure is *certain* if the load is late, its connection has failed, or its request has. Certain failures are also
+ * counted apart, since the missing documents of the other workers would hide them.
  */
 export class KeyLoadTracker {
   readonly #clock: Clock;
@@ -41,11 +48,8 @@ export class KeyLoadTracker {
    * forgotten.
    */
   readonly #failedKeys = new Map<string, KeyLoad>();
-  /**
-   * The keys that have failed lately, the least recent first. Each success removes one of its shard, so stray bad keys
-   * do not add up, whereas a tenant whose keys are most of the loads does.
-   */
-  readonly #recent = new Map<string, { readonly shard: number; readonly atMs: number }>();
+  readonly #recent = new RecentFailures();
+  readonly #certain = new RecentFailures();
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
   #firstLoadAtMs: number | null = null;
@@ -86,7 +90,14 @@ export class KeyLoadTracker {
     succeeded(): void;
     failed(cause: unknown, hasRequest: boolean): void;
   } {
-    const load: KeyLoad = { key, shard, limitMs, beganAtMs: this.#clock.now(), error: null };
+    const load: KeyLoad = {
+      key,
+      shard,
+      limitMs,
+      beganAtMs: this.#clock.now(),
+      error: null,
+      isUnreachable: false,
+    };
     this.#firstLoadAtMs ??= load.beganAtMs;
     this.#pending.delete(key);
     this.#pending.set(key, load);
@@ -94,6 +105,7 @@ export class KeyLoadTracker {
       succeeded: () => this.#succeeded(load),
       failed: (cause, hasRequest) => {
         load.error = firstLineOf(describeThrown(cause));
+        load.isUnreachable = hasCode(cause, UNREACHABLE);
         if (!hasRequest || this.#pending.get(key) !== load) this.#failed(load, load.error);
       },
     };
@@ -105,8 +117,9 @@ export class KeyLoadTracker {
     if (answer === 'failed' && (load !== undefined || this.#failedKeys.has(key)))
       this.#hasFailedCaller = true;
     if (load === undefined || load.error === null) return;
-    if (answer === 'missing' && !this.hasLoaded) this.#pending.delete(key);
-    else this.#failed(load, load.error);
+    if (load.isUnreachable && (answer === 'thrown' || answer === 'missing')) this.#hasFailedCaller = true;
+    if (answer === 'missing' && !this.hasLoaded && !load.isUnreachable) this.#pending.delete(key);
+    else this.#failed(load, load.error, answer);
   }
 
   /**
@@ -137,9 +150,6 @@ export class KeyLoadTracker {
   #describeFailures(): NonNullable<KeyLoadsMessage['failed']> | null {
     if (this.#lastFailure === null) return null;
     const [{ load, error }, inARow] = [this.#lastFailure, [...this.#failedKeys.values()]];
-    for (const [key, { atMs }] of this.#recent)
-      if (this.#agoMs(atMs) >= TIMES.lastRetryMs) this.#recent.delete(key);
-    const shards = new Set([...this.#recent.values()].reverse().map(({ shard }) => shard));
     const hangs = (each: KeyLoad): boolean =>
       each.error === null && this.#agoMs(each.beganAtMs) >= each.limitMs;
     return {
@@ -148,7 +158,8 @@ export class KeyLoadTracker {
       keys: inARow.length,
       shard: load.shard,
       error,
-      recent: { keys: this.#recent.size, shards: [...shards].slice(0, MAX_FAILED_SHARDS) },
+      recent: this.#recent.report(this.#clock.now()),
+      certain: this.#certain.report(this.#clock.now()),
       failsCallers: this.#hasFailedCaller || inARow.some(hangs),
     };
   }
@@ -160,28 +171,24 @@ export class KeyLoadTracker {
   #succeeded(load: KeyLoad): void {
     const atMs = this.#clock.now();
     this.#pending.delete(load.key);
-    if (!this.#recent.delete(load.key)) this.#forgetOneFailure(load.shard);
+    for (const failures of [this.#recent, this.#certain]) failures.succeeded(load.key, load.shard);
     this.#failedKeys.clear();
     this.#hasFailedCaller = false;
     this.#lastSuccess = { atMs, tookMs: atMs - load.beganAtMs };
     if (this.#lastFailure?.load === load) this.#lastFailure = null;
   }
 
-  #forgetOneFailure(ofShard: number): void {
-    for (const [key, { shard }] of this.#recent) if (shard === ofShard) return void this.#recent.delete(key);
-  }
-
-  #failed(load: KeyLoad, error: string): void {
+  #failed(load: KeyLoad, error: string, answer?: RequestOutcome): void {
     const { key, shard, beganAtMs } = load;
     if (this.#pending.get(key) === load) this.#pending.delete(key);
     if (beganAtMs >= (this.#lastFailure?.load.beganAtMs ?? -Infinity)) this.#lastFailure = { load, error };
     const isAfterSuccess = beganAtMs >= (this.#lastSuccess?.atMs ?? -Infinity);
     if (isAfterSuccess && !this.#failedKeys.has(key) && this.#failedKeys.size < MOST_FAILED_KEYS)
       this.#failedKeys.set(key, load);
-    this.#recent.delete(key);
-    this.#recent.set(key, { shard, atMs: this.#clock.now() });
-    const [oldest] = this.#recent.keys();
-    if (this.#recent.size > MOST_FAILED_KEYS) this.#recent.delete(oldest!);
+    this.#recent.failed(key, shard, this.#clock.now());
+    const isLate = load.error === null;
+    if (isLate || load.isUnreachable || answer === 'failed')
+      this.#certain.failed(key, shard, this.#clock.now());
   }
 
   #noteLateLoads(): void {

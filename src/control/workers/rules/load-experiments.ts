@@ -1,7 +1,12 @@
 // Finds out whether the loads of a suspected worker fail for the worker or for their keys. One shard with
 // failing keys moves. If keys of that shard fail on its new owner too, no other shard moves.
 import { hasFailingHandlers, type WorkerKeyLoads } from '../../../../placement/model/index.ts';
-import { FAILED_KEYS, hasJustFailed, TIMES } from '../../../../placement/service/index.ts';
+import {
+  comparableFailures,
+  FAILED_KEYS,
+  hasJustFailed,
+  TIMES,
+} from '../../../../placement/service/index.ts';
 import type { Facts } from '../facts.ts';
 import type { IncidentOf } from '../incidents.ts';
 
@@ -84,14 +89,18 @@ function conclude(
 
 /** Whether the moved shard fails on this other worker much as it did on the suspect. A stray bad key is not enough. */
 function failsToo({ failed }: WorkerKeyLoads, { number }: Experiment, suspect: WorkerKeyLoads): boolean {
-  const { keys = 0, shards = [] } = suspect.failed?.recent ?? {};
-  if (failed?.recent?.shards.includes(number) !== true) return false;
-  return FAILED_KEYS.ratio * failed.recent.keys >= keys / Math.max(1, shards.length);
+  const { keys = 0, shards = [] } = comparableFailures(suspect.failed, suspect.failed) ?? {};
+  const others = comparableFailures(failed, suspect.failed);
+  if (others?.shards.includes(number) !== true) return false;
+  return FAILED_KEYS.ratio * others.keys >= keys / Math.max(1, shards.length);
 }
 
 function begin({ broker: worker, resource, failed }: WorkerKeyLoads, sinceMs: number): Experiment[] {
   if (failed === undefined) return [];
-  return [{ kind: 'loadExperiment', worker, resource, number: failed.shard, step: 'leaving', sinceMs }];
+  // The last failure may be a missing document, whose shard says nothing about the certain ones.
+  const { shards = [] } = comparableFailures(failed, failed) ?? {};
+  const number = shards.includes(failed.shard) ? failed.shard : (shards[0] ?? failed.shard);
+  return [{ kind: 'loadExperiment', worker, resource, number, step: 'leaving', sinceMs }];
 }
 
 function concerns({ worker, resource }: Experiment, loads: WorkerKeyLoads): boolean {

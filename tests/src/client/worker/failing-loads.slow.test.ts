@@ -274,3 +274,50 @@ it.each([5, 30])('one bad key in %i does not excuse a worker that has lost its s
   await service.world.advance(20_000);
   expect(service.shares[0]).toBe(0);
 });
+
+describe('beside documents that are missing', () => {
+  const unreachable = () =>
+    new TypeError('fetch failed', { cause: Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }) });
+
+  /** Two lookups in five ask for a missing document. `isCutOff` says which queries cannot reach the store. */
+  async function lookUp(isCutOff: (worker: string, key: string) => boolean) {
+    const service = await KeyedService.start({
+      keys: 20,
+      workers: 3,
+      shards: 63,
+      more: { unload: undefined },
+    });
+    let [next, hasBegun] = [0, false];
+    const isDown = (worker: string, key: string) => hasBegun && isCutOff(worker, key);
+    service.trouble = (worker, key) => (isDown(worker, key) || key.startsWith('none') ? 'refuses' : null);
+    service.errorOf = (worker, key) => (isDown(worker, key) ? unreachable() : new Error('no such document'));
+    service.callEvery(100, () => `${++next % 5 < 2 ? 'none' : 'new'}-${next}`);
+    await service.world.advance(30_000);
+    hasBegun = true;
+    return service;
+  }
+
+  it('a worker that loses its store loses its shards', async () => {
+    const service = await lookUp((worker) => worker === 'w1');
+    await service.world.advance(20_000);
+    expect(service.shares[0]).toBe(0);
+  });
+
+  it('a tenant that no worker can reach gets no worker damped', async () => {
+    const service = await lookUp((_, key) => key.startsWith('down'));
+    let next = 0;
+    service.callEvery(20, () => `down-${next++ % 300}`);
+    await service.world.advance(90_000);
+    expect((await service.world.call('history.list', { event: 'damping_began' })).items).toEqual([]);
+  });
+
+  it('a store that no worker can reach fails health, although loaded keys are served through run', async () => {
+    const service = await lookUp(() => true);
+    service.callEvery(100);
+    await service.world.advance(10_000);
+    expect(await service.check('requests')).toMatchObject({
+      ok: false,
+      detail: expect.stringMatching(/^no worker can load/),
+    });
+  });
+});

@@ -29,3 +29,24 @@ it('a success outweighs one recent failure of its own shard', () => {
   begin('d').succeeded();
   expect(failed()?.recent?.keys).toBe(1);
 });
+
+it('an answer of 404 does not excuse a load that has not reached its store', () => {
+  const { tracker, begin, failed } = track();
+  const refused = Object.assign(new Error('connect'), { code: 'ECONNREFUSED' });
+  begin('a').failed(refused, true);
+  tracker.answered('a', 'missing');
+  expect(failed()).toMatchObject({ keys: 1, certain: { keys: 1 }, failsCallers: true });
+});
+
+it.each([
+  ['failed', 1],
+  ['missing', 0],
+  ['thrown', 0],
+  ['succeeded', 0],
+] as const)('any other error is certain only if its request has failed: %s', (answer, keys) => {
+  const { tracker, begin, failed } = track();
+  begin('a').succeeded();
+  begin('b').failed(Object.assign(new Error('no such file'), { code: 'ENOENT' }), true);
+  tracker.answered('b', answer);
+  expect(failed()).toMatchObject({ recent: { keys: 1 }, certain: { keys } });
+});
