@@ -8,7 +8,7 @@
 // 2. A time limit ends a wait, but not a call. Whenever the call returns, its result counts.
 // 3. Only a call that has stalled for `PATIENCE_MS` is given up, so that another may begin beside it. Slow
 //    looks like hung, so the next call gets twice the time. Its `sequence` lets the store refuse the late one.
-//    The time is shorter for a load under an explicit `loadMs`, and for the last save of a worker that must exit.
+//    The time is shorter for the last save of a worker that must exit. It is fixed for a load under an explicit `loadMs`.
 import { EvenkeelError } from '../../../errors.ts';
 import { Backoff } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
@@ -328,7 +328,10 @@ export class Key<Value = unknown> {
 
   #begin(phase: 'loading' | 'unloading'): Call {
     const { calls, loadMs, queue } = this.#home.tools;
-    const stepMs = phase === 'loading' && loadMs !== undefined ? LOAD_LIMITS * loadMs : PATIENCE_MS;
+    const isLimited = phase === 'loading' && loadMs !== undefined;
+    const stepMs = isLimited ? LOAD_LIMITS * loadMs : PATIENCE_MS;
+    // Under `loadMs` the signal has aborted long before a load is given up, so more patience would save no work.
+    const patience = isLimited && !this.#sparesSignal ? 1 : this.#patience;
     let steps = 0;
     const call = calls.begin((stalledMs) => {
       if (this.#phase === 'unloading') {
@@ -338,7 +341,7 @@ export class Key<Value = unknown> {
       }
       if (stalledMs < (steps + 1) * stepMs) return;
       if (loadMs === undefined && this.#phase !== 'dropped') this.#reject(this.#overdue(stepMs));
-      if (++steps < this.#patience) return;
+      if (++steps < patience) return;
       this.#giveUp(call, steps * stepMs);
       call.aborted.abort();
     });

@@ -117,6 +117,24 @@ it('a store that hangs for an hour gets seven loads of a key that is asked for a
   expect(seen.loads).toBe(7);
 });
 
+it.each([65_000, 400_000])(
+  'under loadMs, the wait after a store has hung for %i ms does not grow',
+  async (hangMs) => {
+    let end: Fate['end'] = 'hangs';
+    const { world, clock, change } = startShard({
+      ...{ pool: 1_000, heedsSignals: false, fateOf: () => ({ ms: 5, end }) },
+      more: { loadMs: 10_000 },
+    });
+    clock.setTimeout(() => (end = 'answers'), hangMs);
+    const caller = async () => {
+      while (!(await change('k'))) await sleep(clock, 100);
+    };
+    const beganAtMs = clock.now();
+    await world.outcome(caller(), 3 * hangMs);
+    expect(clock.now() - beganAtMs - hangMs).toBeLessThan(21_000);
+  },
+);
+
 it('an explicit loadMs fails the caller and aborts the signal, and the late value is used', async () => {
   const world = new VirtualWorld();
   const { clock } = world.process('w1');
