@@ -66,7 +66,7 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Advised) => 
   too_few_in_sync: () => 'start missing brokers, or lower minInSync',
   appends_stall: ({ broker }, { full }) =>
     full?.has(broker ?? '') === true
-      ? `free some space, or let another copy in sync lead: evenkeel broker maintenance ${broker} on --wait`
+      ? `free some space. If the copies with room are enough for minInSync, one of them can lead: evenkeel broker maintenance ${broker} on --wait`
       : `check the disks and links of ${broker} and its followers`,
 };
 
