@@ -112,8 +112,8 @@ function mayStay(pass: Pass, standing: LayoutHeader, rival: Rival): boolean {
   const { made, queue, aims } = rival;
   const { assignments, queue: standingQueue } = pass.cluster;
   const lacksNeededMoves = queue.left.needed > standingQueue.left.needed;
-  if (!isAsGood(made, standing) && !isAsGoodForStreams(pass, standing, rival)) return false;
-  if (lacksNeededMoves || countsOnLaggard(standingQueue)) return false;
+  if (!isAsGood(made, standing) || lacksNeededMoves || countsOnLaggard(standingQueue)) return false;
+  if (lacksServiceMoves(pass, standing, rival)) return false;
   if (movesToLate(pass, standingQueue) > movesToLate(pass, queue)) return false;
   // An operator has given up the optional moves, so a gain in load or homes must not bring them back.
   if (standing.discarded) return true;
@@ -231,38 +231,33 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
 }
 
 /**
- * Whether the streams end as the header has promised, and the new layout has no other aims for the services. After
- * services were laid out alone, the header's objective is that of the streams.
+ * Whether the new layout moves more shards of services than the standing one, as when a deploy has ended. A header that
+ * has only the streams' objective does not show that. After a discard the services may lack the very moves that the
+ * operator has given up, so they count only once the layout has expired.
  */
-function isAsGoodForStreams({ cluster }: Pass, standing: LayoutHeader, { made, rows }: Rival): boolean {
-  if (made.objectiveOfStreams === undefined || !isAsGood(made, standing, made.objectiveOfStreams))
-    return false;
-  const ofServices = (all: Iterable<Assignment>): Map<string, string> =>
-    new Map(
-      [...all].flatMap(({ shard, aim }) =>
-        aim && isService(cluster.resourceOf(shard)) ? [[shard, aim.leader]] : [],
-      ),
-    );
-  const [next, old] = [ofServices(rows), ofServices(cluster.underWay.values())];
-  // A discard has removed the optional aims, which the new layout has again.
-  return (
-    standing.discarded ||
-    (next.size === old.size && [...next].every(([shard, leader]) => old.get(shard) === leader))
-  );
+function lacksServiceMoves({ cluster, nowMs }: Pass, standing: LayoutHeader, { made, rows }: Rival): boolean {
+  if (made.objectiveOfStreams === undefined) return false;
+  if (standing.discarded && nowMs < (standing.expiresAtMs ?? Infinity)) return false;
+  const count = (all: Iterable<Assignment>): number =>
+    [...all].filter(({ shard, aim }) => aim !== undefined && isService(cluster.resourceOf(shard))).length;
+  return count(rows) > count(cluster.underWay.values());
 }
 
+/** Whether the new layout reaches the header's objective. After services were laid out alone, that is the streams' part. */
 function isAsGood(
-  made: ComputedLayout,
+  { objective, objectiveOfStreams, conflicts }: ComputedLayout,
   standing: LayoutHeader,
-  reached: Objective = made.objective.after,
 ): boolean {
   const promised = namedObjective(standing.objective.after);
+  const reaches = (parts: readonly (keyof Objective)[]): boolean =>
+    [objective, objectiveOfStreams].some((each) =>
+      parts.every((name) => each?.after[name] === promised[name]),
+    );
   // Under a budget, only `unmet` is compared. What is left of the budget may buy different copies than those
   // that the standing layout has left, so the other parts would differ.
-  if (standing.deferred !== undefined) return reached.unmet === promised.unmet;
+  if (standing.deferred !== undefined) return reaches(['unmet']);
   // A search that is cut off ends at another balance whenever it begins from other rows.
-  const parts = made.conflicts.some(isCutOff) ? (['unmet', 'zoneViolations'] as const) : LASTING_PARTS;
-  return parts.every((name) => reached[name] === promised[name]);
+  return reaches(conflicts.some(isCutOff) ? ['unmet', 'zoneViolations'] : LASTING_PARTS);
 }
 
 /**

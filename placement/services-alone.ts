@@ -226,9 +226,8 @@ function withoutServices(
 ): LayoutHeader['objective'] {
   const promised = namedObjective(standing.after);
   const isOfWholeLayout = LASTING_PARTS.every((name) => promised[name] === objective.after[name]);
-  return isOfWholeLayout && objectiveOfStreams
-    ? { ...standing, after: objectiveList(objectiveOfStreams) }
-    : standing;
+  if (!isOfWholeLayout || objectiveOfStreams === undefined) return standing;
+  return { before: objectiveList(objectiveOfStreams.before), after: objectiveList(objectiveOfStreams.after) };
 }
 
 /** Returns the services' layout, with the findings that the last layout had for everything else. */

@@ -59,8 +59,8 @@ export interface ComputedLayout extends Findings, LayoutFigures, Prices {
   readonly absent: readonly string[];
   readonly reasons: Reasons;
   readonly objective: { readonly before: Objective; readonly after: Objective };
-  /** The part of `objective.after` that belongs to the streams. It is absent unless the cluster has both streams and services. */
-  readonly objectiveOfStreams?: Objective;
+  /** The part of `objective` that belongs to the streams. It is absent unless the cluster has both streams and services. */
+  readonly objectiveOfStreams?: ComputedLayout['objective'];
   /**
    * How balanced the load is before and after. It is absent unless the policy has a `loadTolerance` and some
    * shard has a load.

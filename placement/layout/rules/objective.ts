@@ -28,13 +28,24 @@ export function measureObjective(cluster: LayoutInput, targets: Targets, places:
   return measure(cluster, targets, places, { has: everyResource, liveList: cluster.brokers.liveList });
 }
 
-/** Measures the objective without the services and their workers. Returns `null` unless the cluster has both kinds of resource. */
-export function measureStreams(cluster: LayoutInput, targets: Targets, places: Places): Measured | null {
+/**
+ * Measures the objective without the services and their workers, today and at the given places. Returns `null` unless the
+ * cluster has both kinds of resource.
+ */
+export function measureStreams(
+  cluster: LayoutInput,
+  targets: Targets,
+  places: Places,
+): Record<'before' | 'after', Measured> | null {
   const { brokers, shards } = cluster;
   const isStream = shards.resources.map((resource) => !isService(resource));
   if (new Set(isStream).size < 2) return null;
   const liveList = brokers.liveList.filter((b) => !hasWorkerLabel(brokers.rows[b]!.labels));
-  return measure(cluster, targets, places, { has: (r) => isStream[r]!, liveList });
+  const scope: Scope = { has: (r) => isStream[r]!, liveList };
+  return {
+    before: measure(cluster, targets, cluster, scope),
+    after: measure(cluster, targets, places, scope),
+  };
 }
 
 function measure(cluster: LayoutInput, targets: Targets, places: Places, scope: Scope): Measured {

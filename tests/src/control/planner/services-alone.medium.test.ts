@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { withPulses } from '../../../../placement/layout/index.ts';
 import { workerLabel } from '../../../../placement/model/broker/workers.ts';
+import { TIMES } from '../../../../placement/service/times.ts';
 import { parseClusterFile } from '../../../../src/cluster-file/index.ts';
 import { resource } from '../../../support/rows.ts';
 import { Live } from './live.ts';
@@ -160,6 +161,37 @@ describe('a harmless event beside a service that has changed', () => {
     await passes();
     expect([h.state.events, h.state.layout]).toMatchObject([[], { id, approved, discarded }]);
   });
+});
+
+it.each(['approveLayout', 'discardLayout'])(
+  'a canary gets its share beside a stream, after %s',
+  async (type) => {
+    const { h, passes, approve, ownedBy } = await besideLopsidedStream();
+    h.timeMs += TIMES.canaryMs;
+    approve();
+    h.register('w3', { labels: { ...labels, 'evenkeel/release': 'v2' } });
+    await passes();
+    h.ok({ type, id: h.state.layout!.id });
+    expect(ownedBy('w3')).toBeLessThan(4);
+    h.timeMs += TIMES.canaryMs;
+    await passes();
+    const aimed = h.state.assignments.list().filter(({ aim, leader }) => (aim?.leader ?? leader) === 'w3');
+    expect(aimed).toHaveLength(4);
+  },
+);
+
+it('a new stream keeps an approval beside a service that lacks room', async () => {
+  const { h, passes, approve } = await besideLopsidedStream();
+  for (const broker of ['w1', 'w2']) h.ok({ type: 'overrideBroker', broker, change: { maxShards: 4 } });
+  await passes();
+  approve();
+  const { id } = h.state.layout!;
+  h.ok({ type: 'createResource', resource: resource('new', 4, { replicationFactor: 1 }) });
+  await passes();
+  expect([h.state.assignments.get('stream:new/0')?.state, h.state.layout]).toMatchObject([
+    'active',
+    { id, approved: true },
+  ]);
 });
 
 it('a broker that joins while a worker stops gets its share once the worker has left', async () => {
