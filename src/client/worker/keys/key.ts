@@ -8,7 +8,7 @@
 // 2. A time limit ends a wait, but not a call. Whenever the call returns, its result counts.
 // 3. Only a call that has stalled for `PATIENCE_MS` is given up, so that another may begin beside it. Slow
 //    looks like hung, so the next call gets twice the time. Its `sequence` lets the store refuse the late one.
-//    The time is shorter for the last save of a worker that must exit. It is fixed for a load under an explicit `loadMs`.
+//    The time is shorter for the last save of a worker that must exit. It does not grow for a load that `loadMs` has aborted.
 import { EvenkeelError } from '../../../errors.ts';
 import { Backoff } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
@@ -277,7 +277,7 @@ export class Key<Value = unknown> {
   #becomeEmpty(): void {
     this.#phase = 'empty';
     this.#timer.clear();
-    if (this.#patience === 1 && !this.#sparesSignal) return this.drop();
+    if (this.#calls.size === 0 && this.#patience === 1 && !this.#sparesSignal) return this.drop();
     this.#home.tools.room.markEmpty(this);
     this.#wake();
   }
@@ -328,10 +328,7 @@ export class Key<Value = unknown> {
 
   #begin(phase: 'loading' | 'unloading'): Call {
     const { calls, loadMs, queue } = this.#home.tools;
-    const isLimited = phase === 'loading' && loadMs !== undefined;
-    const stepMs = isLimited ? LOAD_LIMITS * loadMs : PATIENCE_MS;
-    // Under `loadMs` the signal has aborted long before a load is given up, so more patience would save no work.
-    const patience = isLimited && !this.#sparesSignal ? 1 : this.#patience;
+    const stepMs = phase === 'loading' && loadMs !== undefined ? LOAD_LIMITS * loadMs : PATIENCE_MS;
     let steps = 0;
     const call = calls.begin((stalledMs) => {
       if (this.#phase === 'unloading') {
@@ -341,7 +338,7 @@ export class Key<Value = unknown> {
       }
       if (stalledMs < (steps + 1) * stepMs) return;
       if (loadMs === undefined && this.#phase !== 'dropped') this.#reject(this.#overdue(stepMs));
-      if (++steps < patience) return;
+      if (++steps < this.#patience) return;
       this.#giveUp(call, steps * stepMs);
       call.aborted.abort();
     });
@@ -364,7 +361,8 @@ export class Key<Value = unknown> {
   #giveUp(call: Call, afterMs: number): void {
     this.#home.tools.calls.unwatch(call);
     [this.#call, this.stalledMs] = [null, 0];
-    this.#patience *= 2;
+    // More time helps only a call that the giving up aborts. Under `loadMs`, a load's signal has aborted long before.
+    if (this.#phase !== 'loading' || !call.aborted.isAborted) this.#patience *= 2;
     if (this.#phase === 'loading') this.#becomeEmpty();
     else if (this.#phase === 'dropped') this.drop();
     else this.#unloadFailed(call, `unload has not returned within ${Math.round(afterMs)} ms`);

@@ -163,6 +163,27 @@ it('a late value that its signal has freed is not used, and the next one is', as
   expect([await use(), await use(), await use()]).toEqual(['late', 'late', false]);
 });
 
+it('a long hang under loadMs does not put off the repetition of a later load that hangs', async () => {
+  const world = new VirtualWorld();
+  const { clock } = world.process('w1');
+  const lockEnds = sleep(clock, 30_000);
+  let [isLocked, loadsSince] = [true, 0];
+  void lockEnds.then(() => (isLocked = false));
+  const state = stateByKey({
+    ...{ clock, loadMs: 1_000 },
+    load(_key, { signal }) {
+      signal.addEventListener('abort', () => {});
+      if (isLocked) return lockEnds;
+      return ++loadsSince === 1 ? new Promise<void>(() => {}) : Promise.resolve();
+    },
+  }).onActivate(SHARD);
+  const caller = async () => {
+    while (!(await state.use('k', () => true).catch(() => false))) await sleep(clock, 100);
+  };
+  await world.outcome(caller(), 40_000);
+  expect(loadsSince).toBe(2);
+});
+
 it('a late value that fails on its aborted signal is unloaded, and loaded again', async () => {
   const world = new VirtualWorld();
   const { clock } = world.process('w1');
