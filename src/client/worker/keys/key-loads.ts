@@ -1,15 +1,13 @@
 import { FAILED_KEYS } from '../../../../placement/service/failed-keys.ts';
 import { TIMES } from '../../../../placement/service/times.ts';
 import type { Clock } from '../../../platform/clock.ts';
-import { describeThrown, hasCode } from '../../../platform/thrown.ts';
+import { describeThrown } from '../../../platform/thrown.ts';
 import type { KeyLoadsMessage } from '../../../protocol/index.ts';
-import { DISCONNECTED, NOT_CONNECTED } from '../../connection-errors.ts';
 import { firstLineOf } from '../../session/unserved-report.ts';
 import type { RequestOutcome } from '../request-counts.ts';
 import { MOST_FAILED_KEYS, RecentFailures } from './recent-failures.ts';
+import { isConnectionError } from './store-errors.ts';
 
-/** The errors of a load that has not reached its store. `EAI_AGAIN` means that the name server has not answered. */
-const UNREACHABLE = [...NOT_CONNECTED, ...DISCONNECTED, 'EAI_AGAIN'];
 /** A caller who has waited this long for a load suffers, unless `loadMs` gives another time, ms. */
 const SLOW_MS = 10_000;
 /** A load counts as failed once it has used this fraction of that time. A release's trial cannot wait for all of it. */
@@ -105,7 +103,7 @@ export class KeyLoadTracker {
       succeeded: () => this.#succeeded(load),
       failed: (cause, hasRequest) => {
         load.error = firstLineOf(describeThrown(cause));
-        load.isUnreachable = hasCode(cause, UNREACHABLE);
+        load.isUnreachable = isConnectionError(cause);
         if (!hasRequest || this.#pending.get(key) !== load) this.#failed(load, load.error);
       },
     };

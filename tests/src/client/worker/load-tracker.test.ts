@@ -30,10 +30,13 @@ it('a success outweighs one recent failure of its own shard', () => {
   expect(failed()?.recent?.keys).toBe(1);
 });
 
-it('an answer of 404 does not excuse a load that has not reached its store', () => {
+it.each([
+  Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }),
+  Object.assign(new Error('the database system is starting up'), { code: '57P03', severity: 'FATAL' }),
+  new Error('cannot load', { cause: new Error('Connection terminated unexpectedly') }),
+])('an answer of 404 does not excuse a load that has not reached its store: $message', (error) => {
   const { tracker, begin, failed } = track();
-  const refused = Object.assign(new Error('connect'), { code: 'ECONNREFUSED' });
-  begin('a').failed(refused, true);
+  begin('a').failed(error, true);
   tracker.answered('a', 'missing');
   expect(failed()).toMatchObject({ keys: 1, certain: { keys: 1 }, failsCallers: true });
 });
