@@ -10,16 +10,17 @@ import {
   hasWorkerLabel,
   decideHome,
   isCutOff,
-  isService,
   LASTING_PARTS,
   lostAtMs,
   MAX_COUNTER,
   namedObjective,
   objectiveList,
+  splitShard,
   storedBytes,
   withAim,
   type AimRow,
   type Assignment,
+  type Broker,
   type Cause,
   type CopyCause,
   type Cost,
@@ -28,6 +29,7 @@ import {
   type Objective,
   type PlacementSnapshot,
 } from './model/index.ts';
+import { deployAmong } from './service/index.ts';
 import { MoveQueue, type Pass } from './walk/index.ts';
 
 /** The outcome of planning again: the layout to write, and the moves that are left under that layout. */
@@ -231,15 +233,21 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
 }
 
 /**
- * Whether the new layout moves more shards of services than the standing one, as when a deploy has ended. A header that
- * has only the streams' objective does not show that. After a discard the services may lack the very moves that the
- * operator has given up, so they count only once the layout has expired.
+ * Whether the new layout moves more shards of services than the standing one. A header that has only the streams'
+ * objective does not show that. After a discard a service may lack the very moves that the operator has given up, so it
+ * counts only if a deploy, which had put its moves off, has ended since.
  */
 function lacksServiceMoves({ cluster, nowMs }: Pass, standing: LayoutHeader, { made, rows }: Rival): boolean {
   if (made.objectiveOfStreams === undefined) return false;
-  if (standing.discarded && nowMs < (standing.expiresAtMs ?? Infinity)) return false;
+  const hasEndedDeploy = (workers: readonly Broker[]): boolean =>
+    deployAmong(workers, standing.madeAtMs) !== null && deployAmong(workers, nowMs) === null;
+  const services = new Set(
+    [...cluster.workersOf].flatMap(([key, workers]) =>
+      !standing.discarded || hasEndedDeploy(workers) ? key : [],
+    ),
+  );
   const count = (all: Iterable<Assignment>): number =>
-    [...all].filter(({ shard, aim }) => aim !== undefined && isService(cluster.resourceOf(shard))).length;
+    [...all].filter(({ shard, aim }) => aim !== undefined && services.has(splitShard(shard).resource)).length;
   return count(rows) > count(cluster.underWay.values());
 }
 

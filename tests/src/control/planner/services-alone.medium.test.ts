@@ -180,6 +180,19 @@ it.each(['approveLayout', 'discardLayout'])(
   },
 );
 
+it('discarded moves of a service do not return when the layout expires', async () => {
+  const { h, crash, passes } = await besideLopsidedStream();
+  for (const id of ['w3', 'w4', 'w5']) h.register(id, { labels });
+  crash('w1');
+  await passes();
+  const { id, expiresAtMs } = h.state.layout!;
+  expect(expiresAtMs).not.toBeNull();
+  h.ok({ type: 'discardLayout', id });
+  h.timeMs = expiresAtMs!;
+  await passes();
+  expect(h.state.layout).toMatchObject({ id, discarded: true });
+});
+
 it('a new stream keeps an approval beside a service that lacks room', async () => {
   const { h, passes, approve } = await besideLopsidedStream();
   for (const broker of ['w1', 'w2']) h.ok({ type: 'overrideBroker', broker, change: { maxShards: 4 } });
