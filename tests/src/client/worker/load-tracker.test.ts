@@ -53,3 +53,11 @@ it.each([
   tracker.answered('b', answer);
   expect(failed()).toMatchObject({ recent: { keys: 1 }, certain: { keys } });
 });
+
+it('a tenant whose database does not exist is a missing document', () => {
+  const { tracker, begin, failed } = track();
+  const error = Object.assign(new Error('database "x" does not exist'), { code: '3D000', severity: 'FATAL' });
+  begin('a').failed(error, true);
+  tracker.answered('a', 'missing');
+  expect(failed()).toBeUndefined();
+});
