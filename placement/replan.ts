@@ -234,8 +234,8 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
 
 /**
  * Whether the new layout moves more shards of services than the standing one. A header that has only the streams'
- * objective does not show that. After a discard a service may lack the very moves that the operator has given up, so it
- * counts only if a deploy, which had put its moves off, has ended since.
+ * objective does not show that. After a discard a service may lack the very moves that the operator has given up. Its
+ * moves then count only if a deploy that had put them off has ended since.
  */
 function lacksServiceMoves({ cluster, nowMs }: Pass, standing: LayoutHeader, { made, rows }: Rival): boolean {
   if (made.objectiveOfStreams === undefined) return false;
