@@ -1,5 +1,5 @@
 /**
- * How long short commands take, against the budget of 100 ms plus twice `node -e 0`.
+ * How long short commands take, against a budget of 4.5 times `node -e 0`.
  *   npm run bench -- start
  */
 import { execFile } from 'node:child_process';
@@ -10,6 +10,8 @@ import { median } from '../support/load.ts';
 
 const MAIN = process.argv[2] ?? join(import.meta.dirname, '..', '..', 'dist', 'src', 'main.js');
 const ROUNDS = 11;
+/** The budget is a multiple of Node's own start, so that it does not depend on the machine's speed. */
+const BUDGET_FACTOR = 4.5;
 const LINES = [
   '--version',
   '--help',
@@ -46,7 +48,7 @@ for (let round = 0; round < ROUNDS; round += 1) {
 }
 await node.stop();
 
-const budgetOf = (time: 'wallMs' | 'cpuMs'): number => 100 + 2 * median(runs[0]?.[time] ?? []);
+const budgetOf = (time: 'wallMs' | 'cpuMs'): number => BUDGET_FACTOR * median(runs[0]?.[time] ?? []);
 const rows = runs.map(({ name, wallMs, cpuMs }) => ({
   command: name,
   'wall ms': median(wallMs),
