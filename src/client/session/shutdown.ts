@@ -63,6 +63,7 @@ interface Session {
   readonly view: BrokerView;
   readonly incarnation: number | null;
   readonly isReady: boolean;
+  readonly mayServeWithoutLease: boolean;
   hasLease(): boolean;
 }
 
@@ -126,12 +127,13 @@ export class Shutdown {
       };
       this.gaveUp.push(timedOut(wait, Math.min(timeoutMs, Math.round(this.#clock.now() - beganAtMs))));
     }
+    // Non-exclusive shards need no lease to finish their appends or saves.
     const isQuiet = await this.#repeat(
       async () => null,
-      () => quiesce() || !session.hasLease(),
+      () => quiesce() || !(session.hasLease() || session.mayServeWithoutLease),
       quiesceMs,
     );
-    if (!isQuiet) {
+    if (!isQuiet && session.hasLease()) {
       const wait = {
         until: 'every append has its answer',
         undone: 'appends are under way',
@@ -165,10 +167,7 @@ export class Shutdown {
     return isTold;
   }
 
-  /**
-   * Whether the broker has neither a connection nor a lease. It then serves nothing and can notify nobody, so
-   * waiting is useless.
-   */
+  /** Whether the broker has neither a connection nor a lease. Waiting for the cluster is then useless. */
   get #isCutOff(): boolean {
     return !this.#session.isReady && !this.#session.hasLease();
   }

@@ -11,6 +11,7 @@ interface Options {
   keys: number;
   workers?: number;
   shards?: number;
+  exclusive?: boolean;
   /** The connections of each worker. */
   pool?: number;
   more?: Partial<StateByKeyOptions<Counter>>;
@@ -67,7 +68,7 @@ export class KeyedService {
   }
 
   async join(id: string, release = 'v1') {
-    const { shards = 8, pool = Infinity, more } = this.#options;
+    const { shards = 8, pool = Infinity, exclusive, more } = this.#options;
     const connections = new Semaphore(pool);
     const query = async (key: string, call: Call, signal: AbortSignal) => {
       let take = () => {};
@@ -82,7 +83,7 @@ export class KeyedService {
     };
     const onError = ({ message }: Error) => void this.errors.push(message);
     const worker = await this.world.worker(id, {
-      ...{ release, onError, resources: { jobs: { shards } } },
+      ...{ release, onError, resources: { jobs: { shards, exclusive } } },
       ...stateByKey<Counter>({
         clock: this.clock,
         onError,

@@ -76,6 +76,18 @@ describe('the hand-over of a stopping broker', () => {
     expect(done.now).toEqual(outcome);
   });
 
+  it('waits a second for non-exclusive appends without a lease, and does not fail for them', async () => {
+    const { clock, session, lease, send, show, shutdown } = stopping();
+    show([LED]);
+    Object.assign(session, { isReady: false, mayServeWithoutLease: true });
+    lease.isValid = false;
+    const done = outcomeOf(shutdown.handOver(send, { quiesce: () => false }));
+    await clock.advance(990);
+    expect(done.now).toBe('waiting');
+    await clock.advance(20);
+    expect([done.now, shutdown.gaveUp]).toEqual([[LED.shard], []]);
+  });
+
   it('lets appends go on until no shard needs the broker, and then waits a second for the last ones', async () => {
     const { clock, send, show, shutdown } = stopping();
     let calls = 0;

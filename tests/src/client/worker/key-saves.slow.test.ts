@@ -164,6 +164,27 @@ describe('a worker that closes', () => {
     expect([await service.workers[0]!.stopped, await service.countLost()]).toEqual([null, 0]);
   });
 
+  it.each([0, 6_000])('saves all non-exclusive keys, %i ms after the nodes have gone', async (awayMs) => {
+    const service = await KeyedService.start({ keys: 500, pool: 2, exclusive: false });
+    const [{ world }, w1] = [service, service.workers[0]!];
+    service.queryMs = 60;
+    for (const { process } of world.nodes) process.stall();
+    await world.advance(awayMs);
+    await world.outcome(w1.close());
+    expect([service.stored.size, await w1.stopped]).toEqual([500, null]);
+  });
+
+  it('ends in its time if both the nodes and the store of its non-exclusive keys are away', async () => {
+    const service = await KeyedService.start({ keys: 10, exclusive: false });
+    const [{ world, clock }, w1] = [service, service.workers[0]!];
+    service.trouble = () => 'hangs';
+    for (const { process } of world.nodes) process.stall();
+    const beganAtMs = clock.now();
+    await world.outcome(w1.close());
+    expect(clock.now() - beganAtMs).toBeLessThan(35_000);
+    expect(await w1.stopped).toMatchObject({ data: { reason: 'not_saved' } });
+  });
+
   it('tries for all of its time, and then names the shards of the keys that it has not saved', async () => {
     const service = await KeyedService.start({ keys: 10, shards: 1 });
     const [{ world, clock }, w1] = [service, service.workers[0]!];
