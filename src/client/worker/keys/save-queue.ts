@@ -3,8 +3,8 @@ import type { Clock } from '../../../platform/clock.ts';
 
 /** How many saves may run at once: at first, and at most. */
 const CONCURRENCY = { first: 32, most: 1_024 };
-/** At this many saves a second, the limit is not raised any further. */
-const ENOUGH_PER_SECOND = 1_000;
+/** A quicker save is not measured, ms. It may have skipped an unchanged value, and a store that fast needs no higher limit. */
+const MEASURED_FROM_MS = 5;
 /** The limit is doubled again only if the last doubling has raised the rate by this factor. */
 const GAIN = 1.25;
 /** The limit is not raised once a round takes this long, ms. Behind a pool, more saves would only queue. */
@@ -107,10 +107,10 @@ export class SaveQueue {
   noteSuccess(beganAtMs: number): void {
     const nowMs = this.#clock.now();
     this.#lastSaved = { beganAtMs, atMs: nowMs };
-    if (++this.#round.saved < this.#limit) return;
+    if (nowMs - beganAtMs < MEASURED_FROM_MS || ++this.#round.saved < this.#limit) return;
     const roundMs = nowMs - this.#round.beganAtMs;
     const perSecond = (1_000 * this.#round.saved) / roundMs;
-    if (roundMs < SLOW_ROUND_MS && perSecond < ENOUGH_PER_SECOND && perSecond > GAIN * this.#bestPerSecond)
+    if (roundMs < SLOW_ROUND_MS && perSecond > GAIN * this.#bestPerSecond)
       this.#limit = Math.min(2 * this.#limit, CONCURRENCY.most);
     this.#bestPerSecond = Math.max(this.#bestPerSecond, perSecond);
     this.#round = { beganAtMs: nowMs, saved: 0 };

@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { SaveQueue } from '../../../../src/client/worker/keys/save-queue.ts';
+import { Semaphore } from '../../../../src/platform/semaphore.ts';
+import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
+
+/** Queues 5,000 saves, and returns how long they take and how many have run at once. */
+async function saveAll(durationMs: (n: number) => number, pool = Infinity) {
+  const clock = new VirtualClock({ startMs: 0 });
+  const [queue, connections] = [new SaveQueue(clock), new Semaphore(pool)];
+  const result = { saved: 0, tookMs: 0, mostAtOnce: 0 };
+  for (let n = 0; n < 5_000; n++) {
+    const save = () => {
+      const beganAtMs = clock.now();
+      result.mostAtOnce = Math.max(result.mostAtOnce, queue.running);
+      const query = () =>
+        void clock.setTimeout(() => {
+          connections.leave(query);
+          queue.noteSuccess(beganAtMs);
+          queue.forget(save);
+          result.saved++;
+          result.tookMs = clock.now();
+        }, durationMs(n));
+      connections.enter(query);
+    };
+    queue.enter(save);
+  }
+  await clock.advance(60_000);
+  expect(result.saved).toBe(5_000);
+  return result;
+}
+
+it('a distant store gets more saves at once for as long as that makes them faster', async () => {
+  const { tookMs, mostAtOnce } = await saveAll(() => 25);
+  expect(mostAtOnce).toBe(1_024);
+  expect(tookMs).toBeLessThan(300);
+});
+
+it('saves that skip an unchanged value do not keep the others few', async () => {
+  const { tookMs } = await saveAll((n) => (n % 4 === 0 ? 500 : 0));
+  expect(tookMs).toBeLessThan(4_000);
+});
+
+it.each([1, 3, 20])('a pool whose queries take %i ms gets no long queue', async (queryMs) => {
+  const { tookMs, mostAtOnce } = await saveAll(() => queryMs, 10);
+  expect(tookMs).toBe(500 * queryMs);
+  expect(mostAtOnce).toBeLessThanOrEqual(128);
+});
