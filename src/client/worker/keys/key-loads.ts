@@ -23,6 +23,8 @@ interface KeyLoad {
   error: string | null;
   /** Whether that error is one of a connection, and so does not mean that a document is missing. */
   isUnreachable: boolean;
+  /** Whether the load has thrown only when it was late, as it does at the time limit of a driver. */
+  hasThrownLate: boolean;
 }
 
 /**
@@ -95,6 +97,7 @@ export class KeyLoadTracker {
       beganAtMs: this.#clock.now(),
       error: null,
       isUnreachable: false,
+      hasThrownLate: false,
     };
     this.#firstLoadAtMs ??= load.beganAtMs;
     this.#pending.delete(key);
@@ -104,6 +107,7 @@ export class KeyLoadTracker {
       failed: (cause, hasRequest) => {
         load.error = firstLineOf(describeThrown(cause));
         load.isUnreachable = isConnectionError(cause);
+        load.hasThrownLate = this.#agoMs(load.beganAtMs) >= this.#lateMs(load);
         if (!hasRequest || this.#pending.get(key) !== load) this.#failed(load, load.error);
       },
     };
@@ -112,10 +116,9 @@ export class KeyLoadTracker {
   /** Records the end of a request for a key. */
   answered(key: string, answer: RequestOutcome): void {
     const load = this.#pending.get(key);
-    if (answer === 'failed' && (load !== undefined || this.#failedKeys.has(key)))
-      this.#hasFailedCaller = true;
+    const awaited = load ?? this.#failedKeys.get(key);
+    if (awaited !== undefined && failsCaller(awaited, answer)) this.#hasFailedCaller = true;
     if (load === undefined || load.error === null) return;
-    if (load.isUnreachable && (answer === 'thrown' || answer === 'missing')) this.#hasFailedCaller = true;
     if (answer === 'missing' && !this.hasLoaded && !load.isUnreachable) this.#pending.delete(key);
     else this.#failed(load, load.error, answer);
   }
@@ -184,16 +187,26 @@ export class KeyLoadTracker {
     if (isAfterSuccess && !this.#failedKeys.has(key) && this.#failedKeys.size < MOST_FAILED_KEYS)
       this.#failedKeys.set(key, load);
     this.#recent.failed(key, shard, this.#clock.now());
-    const isLate = load.error === null;
+    const isLate = load.error === null || load.hasThrownLate;
     if (isLate || load.isUnreachable || answer === 'failed')
       this.#certain.failed(key, shard, this.#clock.now());
   }
 
+  #lateMs({ limitMs }: KeyLoad): number {
+    return Math.round(this.#latePart * limitMs);
+  }
+
   #noteLateLoads(): void {
     for (const load of this.#pending.values()) {
-      const lateMs = Math.round(this.#latePart * load.limitMs);
+      const lateMs = this.#lateMs(load);
       if (this.#clock.now() - load.beganAtMs < lateMs) break;
       this.#failed(load, load.error ?? `load has not returned within ${lateMs} ms`);
     }
   }
+}
+
+/** Whether a load that has not succeeded has cost the caller its answer. A missing document costs nothing. */
+function failsCaller({ isUnreachable, hasThrownLate }: KeyLoad, answer: RequestOutcome): boolean {
+  if (answer === 'thrown') return isUnreachable || hasThrownLate;
+  return answer === 'failed' || (answer === 'missing' && isUnreachable);
 }

@@ -3,9 +3,10 @@ import { KeyLoadTracker } from '../../../../src/client/worker/keys/key-loads.ts'
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 function track() {
-  const tracker = new KeyLoadTracker(new VirtualClock());
+  const clock = new VirtualClock();
+  const tracker = new KeyLoadTracker(clock);
   const begin = (key: string, shard = 0) => tracker.begin({ key, shard, limitMs: undefined });
-  return { tracker, begin, failed: () => tracker.report('stream:jobs')?.failed };
+  return { clock, tracker, begin, failed: () => tracker.report('stream:jobs')?.failed };
 }
 
 it('an answer of 404 excuses a failed load only until the worker has loaded a key', () => {
@@ -34,6 +35,10 @@ it.each([
   Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }),
   Object.assign(new Error('the database system is starting up'), { code: '57P03', severity: 'FATAL' }),
   new Error('cannot load', { cause: new Error('Connection terminated unexpectedly') }),
+  new Error('select * from carts - Connection terminated unexpectedly'),
+  Object.assign(new Error('write CONNECTION_CLOSED'), { code: 'CONNECTION_CLOSED' }),
+  Object.assign(new Error('Connection lost'), { code: 'PROTOCOL_CONNECTION_LOST' }),
+  new Error('no cart', { cause: new Error('no server', { cause: { code: 'ECONNREFUSED' } }) }),
 ])('an answer of 404 does not excuse a load that has not reached its store: $message', (error) => {
   const { tracker, begin, failed } = track();
   begin('a').failed(error, true);
@@ -60,4 +65,30 @@ it('a tenant whose database does not exist is a missing document', () => {
   begin('a').failed(error, true);
   tracker.answered('a', 'missing');
   expect(failed()).toBeUndefined();
+});
+
+it.each([true, false])(
+  'a load that throws late has failed its caller (reported before: %s)',
+  async (isReported) => {
+    const { clock, tracker, begin, failed } = track();
+    begin('a').succeeded();
+    const load = begin('b');
+    await clock.advance(5_000);
+    if (isReported) failed();
+    load.failed(new Error('Command timed out after 5000ms waiting to be sent'), true);
+    tracker.answered('b', 'thrown');
+    expect(failed()).toMatchObject({ keys: 1, certain: { keys: 1 }, failsCallers: true });
+    begin('c').succeeded();
+    expect(failed()).toMatchObject({ keys: 0, failsCallers: false });
+  },
+);
+
+it('a missing document in a slow store fails no caller', async () => {
+  const { clock, tracker, begin, failed } = track();
+  const load = begin('a');
+  await clock.advance(5_000);
+  failed();
+  load.failed(new Error('no such document'), true);
+  tracker.answered('a', 'missing');
+  expect(failed()).toMatchObject({ failsCallers: false });
 });
