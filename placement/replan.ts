@@ -253,7 +253,7 @@ function lacksServiceMoves({ cluster, nowMs }: Pass, standing: LayoutHeader, { m
 
 /** Whether the new layout reaches the header's objective. After services were laid out alone, that is the streams' part. */
 function isAsGood(
-  { objective, objectiveOfStreams, conflicts }: ComputedLayout,
+  { objective, objectiveOfStreams, conflicts, skipBalancingCopies }: ComputedLayout,
   standing: LayoutHeader,
 ): boolean {
   const promised = namedObjective(standing.objective.after);
@@ -264,8 +264,11 @@ function isAsGood(
   // Under a budget, only `unmet` is compared. What is left of the budget may buy different copies than those
   // that the standing layout has left, so the other parts would differ.
   if (standing.deferred !== undefined) return reaches(['unmet']);
-  // A search that is cut off ends at another balance whenever it begins from other rows.
-  return reaches(conflicts.some(isCutOff) ? ['unmet', 'zoneViolations'] : LASTING_PARTS);
+  // A search that is cut off balances the copies differently whenever it begins from other rows. That explains a
+  // difference only if both layouts were allowed the same copies.
+  if (conflicts.some(isCutOff) && skipBalancingCopies === standing.sparesCopies)
+    return reaches(['unmet', 'leadersPerResource', 'leaderTotals', 'zoneViolations']);
+  return reaches(LASTING_PARTS);
 }
 
 /**
