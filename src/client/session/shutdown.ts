@@ -127,9 +127,11 @@ export class Shutdown {
       };
       this.gaveUp.push(timedOut(wait, Math.min(timeoutMs, Math.round(this.#clock.now() - beganAtMs))));
     }
-    // Non-exclusive shards need no lease to finish their appends or saves.
+    // Non-exclusive shards need no lease to finish their appends or saves. Nodes that return meanwhile must hear of
+    // the stop, so that they move the shards that are done.
+    const missedNodes = this.#isCutOff;
     const isQuiet = await this.#repeat(
-      async () => null,
+      async () => (missedNodes && session.isReady && !isAnnounced() ? announce() : null),
       () => quiesce() || !(session.hasLease() || session.mayServeWithoutLease),
       quiesceMs,
     );
