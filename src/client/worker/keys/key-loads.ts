@@ -12,6 +12,8 @@ import { isConnectionError } from './store-errors.ts';
 const SLOW_MS = 10_000;
 /** A load counts as failed once it has used this fraction of that time. A release's trial cannot wait for all of it. */
 const LATE_PART = 0.3;
+/** An error after this long, or after this fraction of `loadMs`, comes from a time limit and not from a missing document. */
+const TIMED_OUT = { ms: 3_000, part: 0.9 };
 
 /** One call of `load`. */
 interface KeyLoad {
@@ -23,8 +25,7 @@ interface KeyLoad {
   error: string | null;
   /** Whether that error is one of a connection, and so does not mean that a document is missing. */
   isUnreachable: boolean;
-  /** Whether the load has thrown only when it was late, as it does at the time limit of a driver. */
-  hasThrownLate: boolean;
+  thrownAfterMs: number | null;
 }
 
 /**
@@ -97,7 +98,7 @@ export class KeyLoadTracker {
       beganAtMs: this.#clock.now(),
       error: null,
       isUnreachable: false,
-      hasThrownLate: false,
+      thrownAfterMs: null,
     };
     this.#firstLoadAtMs ??= load.beganAtMs;
     this.#pending.delete(key);
@@ -107,7 +108,7 @@ export class KeyLoadTracker {
       failed: (cause, hasRequest) => {
         load.error = firstLineOf(describeThrown(cause));
         load.isUnreachable = isConnectionError(cause);
-        load.hasThrownLate = this.#agoMs(load.beganAtMs) >= this.#lateMs(load);
+        load.thrownAfterMs = this.#agoMs(load.beganAtMs);
         if (!hasRequest || this.#pending.get(key) !== load) this.#failed(load, load.error);
       },
     };
@@ -117,7 +118,7 @@ export class KeyLoadTracker {
   answered(key: string, answer: RequestOutcome): void {
     const load = this.#pending.get(key);
     const awaited = load ?? this.#failedKeys.get(key);
-    if (awaited !== undefined && failsCaller(awaited, answer)) this.#hasFailedCaller = true;
+    if (awaited !== undefined && this.#failsCaller(awaited, answer)) this.#hasFailedCaller = true;
     if (load === undefined || load.error === null) return;
     if (answer === 'missing' && !this.hasLoaded && !load.isUnreachable) this.#pending.delete(key);
     else this.#failed(load, load.error, answer);
@@ -187,26 +188,26 @@ export class KeyLoadTracker {
     if (isAfterSuccess && !this.#failedKeys.has(key) && this.#failedKeys.size < MOST_FAILED_KEYS)
       this.#failedKeys.set(key, load);
     this.#recent.failed(key, shard, this.#clock.now());
-    const isLate = load.error === null || load.hasThrownLate;
+    const isLate = load.error === null || this.#hasTimedOut(load);
     if (isLate || load.isUnreachable || answer === 'failed')
       this.#certain.failed(key, shard, this.#clock.now());
   }
 
-  #lateMs({ limitMs }: KeyLoad): number {
-    return Math.round(this.#latePart * limitMs);
+  /** Whether a load that has not succeeded has cost the caller its answer. A missing document costs nothing. */
+  #failsCaller(load: KeyLoad, answer: RequestOutcome): boolean {
+    if (answer === 'thrown') return load.isUnreachable || this.#hasTimedOut(load);
+    return answer === 'failed' || (answer === 'missing' && load.isUnreachable);
+  }
+
+  #hasTimedOut({ thrownAfterMs, beganAtMs, limitMs }: KeyLoad): boolean {
+    return (thrownAfterMs ?? this.#agoMs(beganAtMs)) >= Math.min(TIMED_OUT.ms, TIMED_OUT.part * limitMs);
   }
 
   #noteLateLoads(): void {
     for (const load of this.#pending.values()) {
-      const lateMs = this.#lateMs(load);
+      const lateMs = Math.round(this.#latePart * load.limitMs);
       if (this.#clock.now() - load.beganAtMs < lateMs) break;
       this.#failed(load, load.error ?? `load has not returned within ${lateMs} ms`);
     }
   }
-}
-
-/** Whether a load that has not succeeded has cost the caller its answer. A missing document costs nothing. */
-function failsCaller({ isUnreachable, hasThrownLate }: KeyLoad, answer: RequestOutcome): boolean {
-  if (answer === 'thrown') return isUnreachable || hasThrownLate;
-  return answer === 'failed' || (answer === 'missing' && isUnreachable);
 }

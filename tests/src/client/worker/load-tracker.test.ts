@@ -92,3 +92,28 @@ it('a missing document in a slow store fails no caller', async () => {
   tracker.answered('a', 'missing');
   expect(failed()).toMatchObject({ failsCallers: false });
 });
+
+it.each([
+  [20_000, 5_000, true],
+  [1_000, 400, false],
+  [1_000, 999, true],
+])(
+  'under a loadMs of %i, an error after %i ms has failed its caller: %s',
+  async (limitMs, ms, failsCallers) => {
+    const { clock, tracker, failed } = track();
+    const load = tracker.begin({ key: 'a', shard: 0, limitMs });
+    await clock.advance(ms);
+    load.failed(new Error('no value'), true);
+    tracker.answered('a', 'thrown');
+    expect(failed()).toMatchObject({ failsCallers });
+  },
+);
+
+it('a load that throws only after loadMs has ended its request has failed its caller', async () => {
+  const { clock, tracker, failed } = track();
+  const load = tracker.begin({ key: 'a', shard: 0, limitMs: 1_000 });
+  await clock.advance(1_000);
+  tracker.answered('a', 'thrown');
+  load.failed(new Error('This operation was aborted'), false);
+  expect(failed()).toMatchObject({ failsCallers: true });
+});
