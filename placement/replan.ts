@@ -251,7 +251,7 @@ function lacksServiceMoves({ cluster, nowMs }: Pass, standing: LayoutHeader, { m
   return count(rows) > count(cluster.underWay.values());
 }
 
-/** Whether the new layout reaches the header's objective. After services were laid out alone, that is the streams' part. */
+/** Whether the new layout's objective equals the header's. After services were laid out alone, that is the streams' part. */
 function isAsGood(
   { objective, objectiveOfStreams, conflicts, skipBalancingCopies }: ComputedLayout,
   standing: LayoutHeader,
