@@ -129,7 +129,7 @@ export class Shutdown {
     }
     // Non-exclusive shards need no lease to finish their appends or saves. Nodes that return meanwhile must hear of
     // the stop, so that they move the shards that are done.
-    const missedNodes = this.#isCutOff;
+    const missedNodes = !session.isReady;
     const isQuiet = await this.#repeat(
       async () => (missedNodes && session.isReady && !isAnnounced() ? announce() : null),
       () => quiesce() || !(session.hasLease() || session.mayServeWithoutLease),

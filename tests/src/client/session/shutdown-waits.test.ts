@@ -88,20 +88,27 @@ describe('the hand-over of a stopping broker', () => {
     expect([done.now, shutdown.gaveUp]).toEqual([[LED.shard], []]);
   });
 
-  it('announces the stop to nodes that return during that wait', async () => {
-    const { clock, session, lease, send, sent, show, shutdown } = stopping();
-    show([LED], { shutdown: undefined });
-    Object.assign(session, { isReady: false, mayServeWithoutLease: true });
-    lease.isValid = false;
-    void shutdown.handOver(send, { quiesce: () => false, quiesceMs: 10_000 });
-    await clock.advance(1_000);
-    expect(sent).toHaveLength(0);
-    session.isReady = true;
-    await clock.advance(110);
-    show([LED]);
-    await clock.advance(10_000);
-    expect(sent).toHaveLength(1);
-  });
+  it.each([false, true])(
+    'announces the stop to nodes that return during that wait (lease: %s)',
+    async (hasLease) => {
+      const { clock, session, lease, send, sent, show, shutdown } = stopping();
+      show([LED], { shutdown: undefined });
+      Object.assign(session, { isReady: false, mayServeWithoutLease: true });
+      lease.isValid = hasLease;
+      void shutdown.handOver(send, {
+        timeoutMs: hasLease ? 0 : undefined,
+        quiesce: () => false,
+        quiesceMs: 10_000,
+      });
+      await clock.advance(1_000);
+      expect(sent).toHaveLength(0);
+      session.isReady = true;
+      await clock.advance(110);
+      show([LED]);
+      await clock.advance(10_000);
+      expect(sent).toHaveLength(1);
+    },
+  );
 
   it('lets appends go on until no shard needs the broker, and then waits a second for the last ones', async () => {
     const { clock, send, show, shutdown } = stopping();
