@@ -6,7 +6,7 @@ import type { KeyLoadsMessage } from '../../../protocol/index.ts';
 import { firstLineOf } from '../../session/unserved-report.ts';
 import type { RequestOutcome } from '../request-counts.ts';
 import { MOST_FAILED_KEYS, RecentFailures } from './recent-failures.ts';
-import { isConnectionError } from './store-errors.ts';
+import { isStoreAway } from './store-errors.ts';
 
 /** A caller who has waited this long for a load suffers, unless `loadMs` gives another time, ms. */
 const SLOW_MS = 10_000;
@@ -23,7 +23,7 @@ interface KeyLoad {
   readonly limitMs: number;
   /** What the load has thrown. */
   error: string | null;
-  /** Whether that error is one of a connection, and so does not mean that a document is missing. */
+  /** Whether that error is one of a connection or a time limit, and so does not mean that a document is missing. */
   isUnreachable: boolean;
   thrownAfterMs: number | null;
 }
@@ -107,8 +107,9 @@ export class KeyLoadTracker {
       succeeded: () => this.#succeeded(load),
       failed: (cause, hasRequest) => {
         load.error = firstLineOf(describeThrown(cause));
-        load.isUnreachable = isConnectionError(cause);
+        load.isUnreachable = isStoreAway(cause);
         load.thrownAfterMs = this.#agoMs(load.beganAtMs);
+        if (!hasRequest && this.#failsCaller(load)) this.#hasFailedCaller = true;
         if (!hasRequest || this.#pending.get(key) !== load) this.#failed(load, load.error);
       },
     };
@@ -194,9 +195,8 @@ export class KeyLoadTracker {
   }
 
   /** Whether a load that has not succeeded has cost the caller its answer. A missing document costs nothing. */
-  #failsCaller(load: KeyLoad, answer: RequestOutcome): boolean {
-    if (answer === 'thrown') return load.isUnreachable || this.#hasTimedOut(load);
-    return answer === 'failed' || (answer === 'missing' && load.isUnreachable);
+  #failsCaller(load: KeyLoad, answer?: RequestOutcome): boolean {
+    return answer === 'failed' || load.isUnreachable || (answer !== 'missing' && this.#hasTimedOut(load));
   }
 
   #hasTimedOut({ thrownAfterMs, beganAtMs, limitMs }: KeyLoad): boolean {

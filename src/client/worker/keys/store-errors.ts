@@ -1,31 +1,40 @@
 import { fieldOf } from '../../../platform/thrown.ts';
 import { DISCONNECTED, NOT_CONNECTED } from '../../connection-errors.ts';
 
-/** `EAI_AGAIN` means that the name server has not answered. The last two are of `postgres` and `mysql2`. */
 const CODES = new Set([
   ...NOT_CONNECTED,
   ...DISCONNECTED,
-  'EAI_AGAIN',
-  'CONNECTION_CLOSED',
-  'PROTOCOL_CONNECTION_LOST',
+  'EAI_AGAIN', // The name server has not answered.
+  'CONNECTION_CLOSED', // The driver `postgres` has lost its connection.
+  'PROTOCOL_CONNECTION_LOST', // The driver `mysql2` has lost its connection.
+  '57014', // PostgreSQL has cancelled the query, as it does at `statement_timeout`.
 ]);
-/** `pg` gives no code if a proxy closes its connection, or if its pool gets none in time. Knex puts the query first. */
-const PG_MESSAGES = /(^| - )(Connection terminated|timeout exceeded when trying to connect)/;
+/** The errors of `pg` and of Redis drivers that have no code. Only the start counts, since a message may quote a key. */
+const MESSAGES = [
+  'Connection terminated',
+  'timeout exceeded when trying to connect',
+  'Query read timeout',
+  'Command timed out',
+];
+/** Knex puts the query before the driver's message. */
+const QUERY_OF_KNEX = /^\s*(select|insert|update|with)\b.* - /is;
 /** PostgreSQL's code for a database that does not exist. With a database for each tenant, that is a missing document. */
 const NO_SUCH_DATABASE = '3D000';
 /** A driver, a query builder and the program may each wrap an error. The limit also ends a circle of causes. */
 const MOST_CAUSES = 4;
 
 /**
- * Whether the error, or one of its causes, says that the connection to a store has failed. PostgreSQL refuses or ends a
- * session with the severity `FATAL`.
+ * Whether the error, or one of its causes, says that the connection to a store has failed, or that the store has not
+ * answered in time. PostgreSQL refuses or ends a session with the severity `FATAL`.
  */
-export function isConnectionError(thrown: unknown, causesLeft = MOST_CAUSES): boolean {
+export function isStoreAway(thrown: unknown, causesLeft = MOST_CAUSES): boolean {
   const code = String(fieldOf(thrown, 'code'));
+  const message = String(fieldOf(thrown, 'message')).replace(QUERY_OF_KNEX, '');
   return (
     CODES.has(code) ||
+    fieldOf(thrown, 'name') === 'TimeoutError' ||
     (fieldOf(thrown, 'severity') === 'FATAL' && code !== NO_SUCH_DATABASE) ||
-    PG_MESSAGES.test(String(fieldOf(thrown, 'message'))) ||
-    (causesLeft > 0 && isConnectionError(fieldOf(thrown, 'cause'), causesLeft - 1))
+    MESSAGES.some((start) => message.startsWith(start)) ||
+    (causesLeft > 0 && isStoreAway(fieldOf(thrown, 'cause'), causesLeft - 1))
   );
 }

@@ -35,6 +35,10 @@ it.each([
   Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }),
   Object.assign(new Error('the database system is starting up'), { code: '57P03', severity: 'FATAL' }),
   new Error('cannot load', { cause: new Error('Connection terminated unexpectedly') }),
+  new Error('Query read timeout'),
+  new Error('Command timed out'),
+  new DOMException('The operation was aborted due to timeout', 'TimeoutError'),
+  Object.assign(new Error('canceling statement due to statement timeout'), { code: '57014' }),
   new Error('select * from carts - Connection terminated unexpectedly'),
   Object.assign(new Error('write CONNECTION_CLOSED'), { code: 'CONNECTION_CLOSED' }),
   Object.assign(new Error('Connection lost'), { code: 'PROTOCOL_CONNECTION_LOST' }),
@@ -117,3 +121,22 @@ it('a load that throws only after loadMs has ended its request has failed its ca
   load.failed(new Error('This operation was aborted'), false);
   expect(failed()).toMatchObject({ failsCallers: true });
 });
+
+it.each([
+  [Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }), 0, true],
+  [new Error('the driver has given up'), 5_000, true],
+  [new Error('no such room'), 0, false],
+  [new Error('no such room: a - Connection terminated'), 0, false],
+])(
+  'for a socket or an answer of 200, "%s" after %i ms fails the caller: %s',
+  async (error, ms, failsCallers) => {
+    for (const answer of [null, 'skipped', 'succeeded'] as const) {
+      const { clock, tracker, begin, failed } = track();
+      const load = begin('a');
+      await clock.advance(ms);
+      load.failed(error, answer !== null);
+      if (answer !== null) tracker.answered('a', answer);
+      expect(failed()).toMatchObject({ failsCallers });
+    }
+  },
+);
