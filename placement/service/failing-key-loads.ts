@@ -1,11 +1,11 @@
 // Distinguishes a worker that cannot load keys from a store that is down for all workers, and from a few bad
 // keys.
 //
-// A worker is suspected if it has failed to load several keys in a row, while at least half of its peers have
-// far fewer failures. Keys are spread evenly, so a class of bad keys fails on all workers alike. One of those
+// A worker is suspected if it has failed to load several keys in a row, while at least half of its peers do
+// far better. Keys are spread evenly, so a class of bad keys fails on all workers alike. One of those
 // peers must also have loaded a key between two of the failures, unless no peer has had any failure.
 import { isServing, releaseOf, type Broker, type WorkerKeyLoads } from '../model/index.ts';
-import { FAILED_KEYS } from './failed-keys.ts';
+import { FAILED_KEYS, SAMPLED_LOADS } from './failed-keys.ts';
 import type { ServiceRelease } from './failing-requests.ts';
 import { TIMES } from './times.ts';
 
@@ -13,6 +13,8 @@ import { TIMES } from './times.ts';
  * The margin for comparing the times of two workers, ms. Their heartbeats may take different times to arrive.
  */
 const MARGIN_MS = 500;
+/** A run of failures that is less likely than this is not put down to chance. */
+const LEAST_CHANCE = 1e-6;
 
 type Failing = WorkerKeyLoads & Required<Pick<WorkerKeyLoads, 'failed'>>;
 
@@ -85,7 +87,12 @@ function isSuspected(
   const ownKeys = comparableFailures(own.failed, own.failed)?.keys ?? keys;
   const hasFewFailures = ({ failed }: WorkerKeyLoads): boolean =>
     FAILED_KEYS.ratio * Math.max(1, comparableFailures(failed, own.failed)?.keys ?? Infinity) <= ownKeys;
-  const sound = peers.filter((peer) => !keepsFailing(peer, nowMs) && (isQuiet(peer) || hasFewFailures(peer)));
+  // A worker of 0.6.0 reports no counts, so only its own run of failures can speak against it.
+  const loadsFarMore = ({ failed }: WorkerKeyLoads): boolean =>
+    failed?.recent === undefined || chanceOfRun(keys, failed.successes ?? 0) < LEAST_CHANCE;
+  const sound = peers.filter(
+    (peer) => !keepsFailing(peer, nowMs) && (isQuiet(peer) || hasFewFailures(peer) || loadsFarMore(peer)),
+  );
   if (2 * sound.length < peers.length) return false;
   // If loads are slow for all workers, an overdue load may still succeed. So the failures must have lasted
   // twice as long as the witness's last load took.
@@ -98,6 +105,17 @@ function isSuspected(
   // A peer's success after the last failure may mean that the store is back for all.
   const isLatest = peers.every(({ loadedAtMs }) => loadedAtMs.every((ms) => ms < atMs));
   return isLatest && failsForMs >= TIMES.verdictMs;
+}
+
+/**
+ * Returns the chance that all successes fall among a peer's sampled loads, and none into a worker's run of failures,
+ * if both workers are equally sound. This is Fisher's exact test.
+ */
+function chanceOfRun(failures: number, successes: number): number {
+  let chance = 1;
+  for (let n = 0; n < Math.min(successes, SAMPLED_LOADS); n++)
+    chance *= (SAMPLED_LOADS - n) / (SAMPLED_LOADS + failures - n);
+  return chance;
 }
 
 /**

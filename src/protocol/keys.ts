@@ -33,6 +33,8 @@ export interface KeyLoadsMessage {
     readonly recent?: FailedKeysMessage;
     /** The same, for the failures that cannot be a missing document. */
     readonly certain?: FailedKeysMessage;
+    /** How many of the last 20 loads have succeeded. */
+    readonly successes?: number;
     /** Whether a caller is known to have suffered from a load since the last success. */
     readonly failsCallers?: boolean;
   };

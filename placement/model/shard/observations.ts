@@ -77,6 +77,8 @@ export interface WorkerKeyLoads {
     readonly recent?: { readonly keys: number; readonly shards: readonly number[] };
     /** The same, for the failures that cannot be a missing document. */
     readonly certain?: { readonly keys: number; readonly shards: readonly number[] };
+    /** How many of the last 20 loads have succeeded. */
+    readonly successes?: number;
     /** Whether a caller is known to have suffered since the last success. Workers of 0.6.0 do not say. */
     readonly failsCallers?: boolean;
   };

@@ -353,6 +353,7 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
 
 function readFailedLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
   const [recent, certain] = [readFailedKeys(f, 'recent'), readFailedKeys(f, 'certain')];
+  const successes = optional(f, 'successes', integer);
   const failsCallers = optional(f, 'failsCallers', boolean);
   return {
     agoMs: integer(f, 'agoMs'),
@@ -362,6 +363,7 @@ function readFailedLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
     error: readError(f) ?? '',
     ...(recent && { recent }),
     ...(certain && { certain }),
+    ...(successes !== null && { successes }),
     ...(failsCallers !== null && { failsCallers }),
   };
 }

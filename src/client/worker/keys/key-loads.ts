@@ -1,4 +1,4 @@
-import { FAILED_KEYS } from '../../../../placement/service/failed-keys.ts';
+import { FAILED_KEYS, SAMPLED_LOADS } from '../../../../placement/service/failed-keys.ts';
 import { TIMES } from '../../../../placement/service/times.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { describeThrown } from '../../../platform/thrown.ts';
@@ -37,7 +37,7 @@ interface KeyLoad {
  * the failure counts, and an experiment decides. A worker that has never loaded a key is blamed without an experiment,
  * so there an answer that the document is missing excuses the failure.
  *
- * A failure is *certain* if the load is late, its connection has failed, or its request has. Certain failures are also
+ * A failure is *certain* if the load is late, its store is away, or its request has failed. Certain failures are also
  * counted apart, since the missing documents of the other workers would hide them.
  */
 export class KeyLoadTracker {
@@ -51,6 +51,8 @@ export class KeyLoadTracker {
   readonly #failedKeys = new Map<string, KeyLoad>();
   readonly #recent = new RecentFailures();
   readonly #certain = new RecentFailures();
+  /** Whether each of the latest loads has succeeded. */
+  readonly #sampled: boolean[] = [];
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
   #firstLoadAtMs: number | null = null;
@@ -163,6 +165,7 @@ export class KeyLoadTracker {
       error,
       recent: this.#recent.report(this.#clock.now()),
       certain: this.#certain.report(this.#clock.now()),
+      successes: this.#sampled.filter(Boolean).length,
       failsCallers: this.#hasFailedCaller || inARow.some(hangs),
     };
   }
@@ -175,6 +178,7 @@ export class KeyLoadTracker {
     const atMs = this.#clock.now();
     this.#pending.delete(load.key);
     for (const failures of [this.#recent, this.#certain]) failures.succeeded(load.key, load.shard);
+    this.#sample(true);
     this.#failedKeys.clear();
     this.#hasFailedCaller = false;
     this.#lastSuccess = { atMs, tookMs: atMs - load.beganAtMs };
@@ -188,10 +192,15 @@ export class KeyLoadTracker {
     const isAfterSuccess = beganAtMs >= (this.#lastSuccess?.atMs ?? -Infinity);
     if (isAfterSuccess && !this.#failedKeys.has(key) && this.#failedKeys.size < MOST_FAILED_KEYS)
       this.#failedKeys.set(key, load);
+    this.#sample(false);
     this.#recent.failed(key, shard, this.#clock.now());
     const isLate = load.error === null || this.#hasTimedOut(load);
     if (isLate || load.isUnreachable || answer === 'failed')
       this.#certain.failed(key, shard, this.#clock.now());
+  }
+
+  #sample(hasSucceeded: boolean): void {
+    if (this.#sampled.push(hasSucceeded) > SAMPLED_LOADS) this.#sampled.shift();
   }
 
   /** Whether a load that has not succeeded has cost the caller its answer. A missing document costs nothing. */

@@ -321,3 +321,46 @@ describe('beside documents that are missing', () => {
     });
   });
 });
+
+describe('with 240 shards, and keys that fail on every worker', () => {
+  async function withBadKeys(share: number, everyMs = 50) {
+    const service = await KeyedService.start({
+      keys: 20,
+      workers: 3,
+      shards: 240,
+      more: { unload: undefined },
+    });
+    const { random } = service.world.process('callers');
+    const sick = new Set<string>();
+    service.trouble = (worker, key) => (sick.has(worker) || key.startsWith('bad') ? 'refuses' : null);
+    let next = 0;
+    service.callEvery(everyMs, () => `${random.chance(share) ? 'bad' : 'good'}-${next++}`);
+    return { service, sick, world: service.world };
+  }
+
+  it('a release that can load nothing halts', async () => {
+    const { service, sick, world } = await withBadKeys(0.25);
+    await world.advance(30_000);
+    sick.add('new1');
+    const fresh = await service.join('new1', 'v2');
+    await world.until('the trial', () => fresh.ready);
+    await world.outcome(service.workers[0]!.close());
+    await world.advance(10_000);
+    expect((await service.check('requests'))?.detail).toContain('is halted, because it cannot load keys');
+  });
+
+  it('a worker that loses its store loses its shards', async () => {
+    const { service, sick, world } = await withBadKeys(0.25);
+    await world.advance(30_000);
+    sick.add('w1');
+    await world.advance(18_000);
+    expect(service.shares).toEqual([0, 120, 120]);
+  });
+
+  it.each([0.25, 0.5, 0.75, 0.95])('nothing moves by chance if they are %f of the loads', async (share) => {
+    const { service, world } = await withBadKeys(share, 100);
+    const before = epochsOf(service);
+    await world.advance(300_000);
+    expect(epochsOf(service)).toEqual(before);
+  });
+});
