@@ -4,6 +4,3 @@
  * A worker fails far more keys than another if it fails `ratio` times as many.
  */
 export const FAILED_KEYS = { few: 3, many: 10, ratio: 10 } as const;
-
-/** A worker reports how many of this many latest loads have succeeded. */
-export const SAMPLED_LOADS = 20;

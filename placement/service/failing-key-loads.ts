@@ -1,11 +1,12 @@
 // Distinguishes a worker that cannot load keys from a store that is down for all workers, and from a few bad
 // keys.
 //
-// A worker is suspected if it has failed to load several keys in a row, while at least half of its peers do
-// far better. Keys are spread evenly, so a class of bad keys fails on all workers alike. One of those
+// A worker is suspected if it has failed to load several keys in a row, while at least half of its peers have
+// far fewer failures. Keys are spread evenly, so a class of bad keys fails on all workers alike. One of those
 // peers must also have loaded a key between two of the failures, unless no peer has had any failure.
+// Where one report cannot show who fails more, `failure-rates.ts` compares the workers over time.
 import { isServing, releaseOf, type Broker, type WorkerKeyLoads } from '../model/index.ts';
-import { FAILED_KEYS, SAMPLED_LOADS } from './failed-keys.ts';
+import { FAILED_KEYS } from './failed-keys.ts';
 import type { ServiceRelease } from './failing-requests.ts';
 import { TIMES } from './times.ts';
 
@@ -13,8 +14,8 @@ import { TIMES } from './times.ts';
  * The margin for comparing the times of two workers, ms. Their heartbeats may take different times to arrive.
  */
 const MARGIN_MS = 500;
-/** A run of failures that is less likely than this is not put down to chance. */
-const LEAST_CHANCE = 1e-6;
+/** For this long after it has joined, a worker is taken to load keys that the older workers have in memory, ms. */
+const WARMING_MS = 600_000;
 
 type Failing = WorkerKeyLoads & Required<Pick<WorkerKeyLoads, 'failed'>>;
 
@@ -28,8 +29,11 @@ export function comparableFailures(
   failed: Failures | undefined,
   suspect: Failures | undefined,
 ): Failures['recent'] {
-  const isMostlyCertain = 2 * (suspect?.certain?.keys ?? 0) > (suspect?.recent?.keys ?? 0);
-  return (isMostlyCertain ? failed?.certain : undefined) ?? failed?.recent;
+  return (isMostlyCertain(suspect) ? failed?.certain : undefined) ?? failed?.recent;
+}
+
+export function isMostlyCertain(failed: Failures | undefined): boolean {
+  return 2 * (failed?.certain?.keys ?? 0) > (failed?.recent?.keys ?? 0);
 }
 
 export function hasLoaded({ loadedAtMs }: WorkerKeyLoads): boolean {
@@ -59,24 +63,41 @@ export function hasOnlyFailed(loads: WorkerKeyLoads, worker: Broker | undefined)
   return hasJustFailed(loads) && !hasLoaded(loads) && worker?.downsAtMs !== undefined;
 }
 
-/** Returns the loads that seem to fail through the fault of their own worker. */
+/**
+ * Returns the loads that seem to fail through the fault of their own worker.
+ *
+ * @param failsMoreOften - whether a comparison over time has shown that a worker fails more keys than its peers
+ */
 export function suspectedKeyLoads(
   all: readonly WorkerKeyLoads[],
   brokers: ReadonlyMap<string, Broker>,
   nowMs: number,
+  failsMoreOften: (loads: WorkerKeyLoads) => boolean = () => false,
 ): WorkerKeyLoads[] {
+  const joinedAtMs = ({ broker }: WorkerKeyLoads): number => brokers.get(broker)?.registeredAtMs ?? 0;
   return all.filter(hasJustFailed).filter((own) => {
     if (!keepsFailing(own, nowMs)) return false;
     // Only a peer that has loaded a key can be a witness. Any other peer says nothing about the store.
     const peers = all.filter((other) => other !== own && other.resource === own.resource && hasLoaded(other));
-    return isSuspected(own, peers, { nowMs, isRelapse: hasOnlyFailed(own, brokers.get(own.broker)) });
+    // The rates of a worker of 0.6.0 are unknown, so its run of failures must be enough.
+    const failsMore = own.counts === undefined || failsMoreOften(own);
+    // A newer worker has had less time to meet bad keys, and its first loads of good keys outweigh them.
+    const isNewer = (peer: WorkerKeyLoads): boolean =>
+      joinedAtMs(peer) > Math.max(joinedAtMs(own) + TIMES.togetherMs, nowMs - WARMING_MS);
+    const comparable = failsMore || !hasLoaded(own) ? peers : peers.filter((peer) => !isNewer(peer));
+    const isRelapse = hasOnlyFailed(own, brokers.get(own.broker));
+    return isSuspected(own, comparable, { nowMs, isRelapse, failsMore });
   });
 }
 
 function isSuspected(
   own: Failing,
   peers: readonly WorkerKeyLoads[],
-  { nowMs, isRelapse }: { readonly nowMs: number; readonly isRelapse: boolean },
+  {
+    nowMs,
+    isRelapse,
+    failsMore,
+  }: { readonly nowMs: number; readonly isRelapse: boolean; readonly failsMore: boolean },
 ): boolean {
   const { keys, firstAtMs, atMs } = own.failed;
   const failsForMs = nowMs - firstAtMs;
@@ -87,12 +108,9 @@ function isSuspected(
   const ownKeys = comparableFailures(own.failed, own.failed)?.keys ?? keys;
   const hasFewFailures = ({ failed }: WorkerKeyLoads): boolean =>
     FAILED_KEYS.ratio * Math.max(1, comparableFailures(failed, own.failed)?.keys ?? Infinity) <= ownKeys;
-  // A worker of 0.6.0 reports no counts, so only its own run of failures can speak against it.
-  const loadsFarMore = ({ failed }: WorkerKeyLoads): boolean =>
-    failed?.recent === undefined || chanceOfRun(keys, failed.successes ?? 0) < LEAST_CHANCE;
-  const sound = peers.filter(
-    (peer) => !keepsFailing(peer, nowMs) && (isQuiet(peer) || hasFewFailures(peer) || loadsFarMore(peer)),
-  );
+  const failsLess = (peer: WorkerKeyLoads): boolean =>
+    failsMore || peer.counts === undefined || isQuiet(peer) || hasFewFailures(peer);
+  const sound = peers.filter((peer) => !keepsFailing(peer, nowMs) && failsLess(peer));
   if (2 * sound.length < peers.length) return false;
   // If loads are slow for all workers, an overdue load may still succeed. So the failures must have lasted
   // twice as long as the witness's last load took.
@@ -105,17 +123,6 @@ function isSuspected(
   // A peer's success after the last failure may mean that the store is back for all.
   const isLatest = peers.every(({ loadedAtMs }) => loadedAtMs.every((ms) => ms < atMs));
   return isLatest && failsForMs >= TIMES.verdictMs;
-}
-
-/**
- * Returns the chance that all successes fall among a peer's sampled loads, and none into a worker's run of failures,
- * if both workers are equally sound. This is Fisher's exact test.
- */
-function chanceOfRun(failures: number, successes: number): number {
-  let chance = 1;
-  for (let n = 0; n < Math.min(successes, SAMPLED_LOADS); n++)
-    chance *= (SAMPLED_LOADS - n) / (SAMPLED_LOADS + failures - n);
-  return chance;
 }
 
 /**

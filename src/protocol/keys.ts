@@ -18,6 +18,11 @@ export interface KeyLoadsMessage {
   readonly resource: string;
   /** The last load that has succeeded: when it ended, and how long it took. */
   readonly loaded?: { readonly agoMs: number; readonly tookMs: number };
+  /**
+   * How many shards the worker owns, how many keys have failed since it started, and how many of those were certain.
+   * A key that keeps failing counts once in 5 s.
+   */
+  readonly counts?: { readonly shards: number; readonly failed: number; readonly certain: number };
   /** The last load that has failed, or is overdue. */
   readonly failed?: {
     /** When that load began. */
@@ -33,8 +38,6 @@ export interface KeyLoadsMessage {
     readonly recent?: FailedKeysMessage;
     /** The same, for the failures that cannot be a missing document. */
     readonly certain?: FailedKeysMessage;
-    /** How many of the last 20 loads have succeeded. */
-    readonly successes?: number;
     /** Whether a caller is known to have suffered from a load since the last success. */
     readonly failsCallers?: boolean;
   };

@@ -61,6 +61,11 @@ export interface WorkerKeyLoads {
   readonly loadedAtMs: readonly number[];
   /** How long the last successful load took, ms. */
   readonly tookMs: number;
+  /**
+   * How many shards the worker owns, how many keys have failed since it started, and how many of those were certain.
+   * A key that keeps failing counts once in 5 s. Workers of 0.6.0 do not say.
+   */
+  readonly counts?: { readonly shards: number; readonly failed: number; readonly certain: number };
   /** The last load that has failed, or is overdue. */
   readonly failed?: {
     /** When that load began. */
@@ -77,8 +82,6 @@ export interface WorkerKeyLoads {
     readonly recent?: { readonly keys: number; readonly shards: readonly number[] };
     /** The same, for the failures that cannot be a missing document. */
     readonly certain?: { readonly keys: number; readonly shards: readonly number[] };
-    /** How many of the last 20 loads have succeeded. */
-    readonly successes?: number;
     /** Whether a caller is known to have suffered since the last success. Workers of 0.6.0 do not say. */
     readonly failsCallers?: boolean;
   };

@@ -220,7 +220,10 @@ export class WorkerShards<Name extends string, State> {
   }
 
   keyLoads(): KeyLoadsMessage[] {
-    return [...new Set(this.#tables.values())].flatMap(({ key, keyLoads }) => keyLoads.report(key) ?? []);
+    return [...new Set(this.#tables.values())].flatMap(({ key, keyLoads, runners }) => {
+      const owned = [...runners.values()].filter(({ ownership }) => ownership !== null);
+      return keyLoads.report(key, owned.length) ?? [];
+    });
   }
 
   unsaved(): UnsavedMessage | null {

@@ -1,6 +1,6 @@
 // The incidents that the judge remembers about the failures of workers. Times are cluster time, ms.
 import type { Suspicion } from '../../../placement/model/index.ts';
-import type { ServiceRelease } from '../../../placement/service/index.ts';
+import type { FailureRates, ServiceRelease } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 
@@ -28,6 +28,8 @@ interface Kinds {
     step: 'leaving' | 'moved' | 'proven' | 'refuted' | 'over';
     sinceMs: number;
   };
+  /** A worker keeps failing to load keys, so its failures are compared with those of its peers. */
+  failureRates: { rates: FailureRates };
   /** A trial that no worker can end by a report, for the given reason. */
   idleTrial: { trial: string; reason: string; sinceMs: number };
   /**

@@ -76,7 +76,7 @@ function judgeTick(
   incidents: readonly Incident[],
   { unserved, traffic, keyLoads = [], stuckSaves = [], isProposing }: Tick,
 ): Judgement {
-  const loads = judgeKeyLoads(facts, ofKind(incidents, 'loadExperiment'), keyLoads);
+  const loads = judgeKeyLoads(facts, incidents, keyLoads);
   const cannotSave = releasesThatCannotSave(stuckSaves, facts.state.brokers);
   const byKeys = { halted: [...loads.halted, ...cannotSave], retried: loads.retried };
   const rollouts = judgeRollouts(facts, ofKind(incidents, 'halt'), traffic, byKeys);

@@ -60,13 +60,17 @@ export class ReportedKeyLoads {
  * @param earlier - the times of the successful loads from earlier heartbeats
  */
 function inClusterTime(
-  { resource, loaded, failed }: KeyLoadsMessage,
+  { loaded, failed, ...timeless }: KeyLoadsMessage,
   earlier: readonly number[],
   nowMs: number,
 ): Omit<WorkerKeyLoads, 'broker'> {
   const lastMs = nowMs - (loaded?.agoMs ?? 0);
   const loadedAtMs = loaded ? [...earlier.filter((ms) => ms < lastMs - SAME_LOAD_MS), lastMs] : [];
-  const successes = { resource, loadedAtMs: loadedAtMs.slice(-KEPT_SUCCESSES), tookMs: loaded?.tookMs ?? 0 };
+  const successes = {
+    ...timeless,
+    loadedAtMs: loadedAtMs.slice(-KEPT_SUCCESSES),
+    tookMs: loaded?.tookMs ?? 0,
+  };
   if (failed === undefined) return successes;
   const { agoMs, firstAgoMs, ...facts } = failed;
   return { ...successes, failed: { ...facts, atMs: nowMs - agoMs, firstAtMs: nowMs - firstAgoMs } };

@@ -342,18 +342,23 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
   if (resources === null) return {};
   const keyLoads = resources.map((each) => {
     const [loaded, failed] = [optional(each, 'loaded', map), optional(each, 'failed', map)];
+    const counts = optional(each, 'counts', map);
     return {
       resource: string(each, 'resource'),
       ...(loaded && { loaded: { agoMs: integer(loaded, 'agoMs'), tookMs: integer(loaded, 'tookMs') } }),
       ...(failed && { failed: readFailedLoads(failed) }),
+      ...(counts && { counts: readLoadCounts(counts) }),
     };
   });
   return { keyLoads };
 }
 
+function readLoadCounts(f: Fields): NonNullable<KeyLoadsMessage['counts']> {
+  return { shards: integer(f, 'shards'), failed: integer(f, 'failed'), certain: integer(f, 'certain') };
+}
+
 function readFailedLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
   const [recent, certain] = [readFailedKeys(f, 'recent'), readFailedKeys(f, 'certain')];
-  const successes = optional(f, 'successes', integer);
   const failsCallers = optional(f, 'failsCallers', boolean);
   return {
     agoMs: integer(f, 'agoMs'),
@@ -363,7 +368,6 @@ function readFailedLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
     error: readError(f) ?? '',
     ...(recent && { recent }),
     ...(certain && { certain }),
-    ...(successes !== null && { successes }),
     ...(failsCallers !== null && { failsCallers }),
   };
 }

@@ -1,4 +1,4 @@
-import { FAILED_KEYS, SAMPLED_LOADS } from '../../../../placement/service/failed-keys.ts';
+import { FAILED_KEYS } from '../../../../placement/service/failed-keys.ts';
 import { TIMES } from '../../../../placement/service/times.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { describeThrown } from '../../../platform/thrown.ts';
@@ -51,8 +51,6 @@ export class KeyLoadTracker {
   readonly #failedKeys = new Map<string, KeyLoad>();
   readonly #recent = new RecentFailures();
   readonly #certain = new RecentFailures();
-  /** Whether each of the latest loads has succeeded. */
-  readonly #sampled: boolean[] = [];
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
   #firstLoadAtMs: number | null = null;
@@ -143,13 +141,18 @@ export class KeyLoadTracker {
     if (this.#pending.size + this.#failedKeys.size === 0) this.#firstLoadAtMs = null;
   }
 
-  /** Returns what a heartbeat says about the resource, or `null` if no load has ended yet. */
-  report(resource: string): KeyLoadsMessage | null {
+  /**
+   * Returns what a heartbeat says about the resource, or `null` if no load has ended yet.
+   *
+   * @param shards - how many of its shards the worker owns
+   */
+  report(resource: string, shards: number): KeyLoadsMessage | null {
     this.#noteLateLoads();
     const [success, failed] = [this.#lastSuccess, this.#describeFailures()];
     if (success === null && failed === null) return null;
     const loaded = success && { agoMs: this.#agoMs(success.atMs), tookMs: Math.round(success.tookMs) };
-    return { resource, ...(loaded && { loaded }), ...(failed && { failed }) };
+    const counts = { shards, failed: this.#recent.total, certain: this.#certain.total };
+    return { resource, counts, ...(loaded && { loaded }), ...(failed && { failed }) };
   }
 
   #describeFailures(): NonNullable<KeyLoadsMessage['failed']> | null {
@@ -165,7 +168,6 @@ export class KeyLoadTracker {
       error,
       recent: this.#recent.report(this.#clock.now()),
       certain: this.#certain.report(this.#clock.now()),
-      successes: this.#sampled.filter(Boolean).length,
       failsCallers: this.#hasFailedCaller || inARow.some(hangs),
     };
   }
@@ -178,7 +180,6 @@ export class KeyLoadTracker {
     const atMs = this.#clock.now();
     this.#pending.delete(load.key);
     for (const failures of [this.#recent, this.#certain]) failures.succeeded(load.key, load.shard);
-    this.#sample(true);
     this.#failedKeys.clear();
     this.#hasFailedCaller = false;
     this.#lastSuccess = { atMs, tookMs: atMs - load.beganAtMs };
@@ -192,15 +193,10 @@ export class KeyLoadTracker {
     const isAfterSuccess = beganAtMs >= (this.#lastSuccess?.atMs ?? -Infinity);
     if (isAfterSuccess && !this.#failedKeys.has(key) && this.#failedKeys.size < MOST_FAILED_KEYS)
       this.#failedKeys.set(key, load);
-    this.#sample(false);
     this.#recent.failed(key, shard, this.#clock.now());
     const isLate = load.error === null || this.#hasTimedOut(load);
     if (isLate || load.isUnreachable || answer === 'failed')
       this.#certain.failed(key, shard, this.#clock.now());
-  }
-
-  #sample(hasSucceeded: boolean): void {
-    if (this.#sampled.push(hasSucceeded) > SAMPLED_LOADS) this.#sampled.shift();
   }
 
   /** Whether a load that has not succeeded has cost the caller its answer. A missing document costs nothing. */

@@ -10,11 +10,23 @@ export const MOST_FAILED_KEYS = 1_000;
  */
 export class RecentFailures {
   /** The least recent key comes first. */
-  readonly #keys = new Map<string, { readonly shard: number; readonly atMs: number }>();
+  readonly #keys = new Map<
+    string,
+    { readonly shard: number; readonly atMs: number; readonly countedAtMs: number }
+  >();
+  #total = 0;
+
+  /** How many keys have failed in all. A key counts again only after a while, so that a busy one does not outweigh the rest. */
+  get total(): number {
+    return this.#total;
+  }
 
   failed(key: string, shard: number, atMs: number): void {
+    const countedAtMs = this.#keys.get(key)?.countedAtMs ?? -Infinity;
+    const counts = atMs - countedAtMs >= TIMES.verdictMs;
+    if (counts) this.#total++;
     this.#keys.delete(key);
-    this.#keys.set(key, { shard, atMs });
+    this.#keys.set(key, { shard, atMs, countedAtMs: counts ? atMs : countedAtMs });
     const [oldest] = this.#keys.keys();
     if (this.#keys.size > MOST_FAILED_KEYS) this.#keys.delete(oldest!);
   }

@@ -3,16 +3,19 @@
 import { hasFailingHandlers, type Reports, type WorkerKeyLoads } from '../../../../placement/model/index.ts';
 import {
   FAILED_KEYS,
+  failsMoreOften,
+  followFailureRates,
   hasJustFailed,
   hasLoaded,
   hasOnlyFailed,
+  keepsFailing,
   releasesThatCannotLoad,
   suspectedKeyLoads,
   type ServiceRelease,
 } from '../../../../placement/service/index.ts';
 import type { BrokerRow } from '../../../state/index.ts';
 import type { Facts } from '../facts.ts';
-import type { IncidentOf, Ruling } from '../incidents.ts';
+import { ofKind, type Incident, type Ruling } from '../incidents.ts';
 import { backOff, damps } from './handler-failures.ts';
 import { followKeyLoadExperiments, isProven, shardOf } from './load-experiments.ts';
 
@@ -38,15 +41,17 @@ export interface KeyLoadRuling extends Ruling {
 
 export function judgeKeyLoads(
   facts: Facts,
-  earlier: readonly IncidentOf<'loadExperiment'>[],
+  earlier: readonly Incident[],
   all: readonly WorkerKeyLoads[],
 ): KeyLoadRuling {
   const { state, nowMs } = facts;
   const workerOf = ({ broker }: WorkerKeyLoads): BrokerRow => state.brokers.get(broker)!;
-  const suspects = damps(state) ? suspectedKeyLoads(all, state.brokers, nowMs) : [];
+  const rates = followFailureRates(ofKind(earlier, 'failureRates')[0]?.rates ?? new Map(), all, nowMs);
+  const failsMore = (loads: WorkerKeyLoads): boolean => failsMoreOften(rates, loads, nowMs);
+  const suspects = damps(state) ? suspectedKeyLoads(all, state.brokers, nowMs, failsMore) : [];
   // A worker that has never loaded a key needs no experiment. Its shards have just worked on their last owners.
   const toTest = suspects.filter((loads) => hasLoaded(loads) && !hasFailingHandlers(workerOf(loads)));
-  const experiments = followKeyLoadExperiments(facts, earlier, toTest, all);
+  const experiments = followKeyLoadExperiments(facts, ofKind(earlier, 'loadExperiment'), toTest, all);
   const atFault = suspects.filter((loads) => !hasLoaded(loads) || isProven(experiments, loads));
   // Count a worker as failed even before its first back-off is applied. The halt must begin at the same time,
   // or the worker's shards would go to other workers of its release.
@@ -55,9 +60,12 @@ export function judgeKeyLoads(
   );
   const leaving = experiments.filter(({ step }) => step === 'leaving');
   const ended = experiments.filter(({ step, sinceMs }) => step === 'over' && sinceMs < nowMs);
-  const failing = all.filter((loads) => hasJustFailed(loads) && loads.failed.keys >= FAILED_KEYS.few);
+  // A few failed keys keep an experiment's one shard away from a worker. They must not send all other shards to its peers.
+  const failsFew = (loads: WorkerKeyLoads): boolean =>
+    hasJustFailed(loads) && loads.failed.keys >= FAILED_KEYS.few;
+  const failing = all.filter((loads) => (leaving.length > 0 ? failsFew(loads) : keepsFailing(loads, nowMs)));
   return {
-    incidents: experiments,
+    incidents: rates.size > 0 ? [...experiments, { kind: 'failureRates', rates }] : experiments,
     experiments: {
       triedElsewhere: new Map(leaving.map((each) => [shardOf(each), each.worker])),
       failLoads: new Set(suspects.length > 0 ? failing.map(({ broker }) => broker) : []),

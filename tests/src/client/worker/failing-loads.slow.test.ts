@@ -364,3 +364,64 @@ describe('with 240 shards, and keys that fail on every worker', () => {
     expect(epochsOf(service)).toEqual(before);
   });
 });
+
+describe('while the workers have most good keys in memory', () => {
+  /** Of 50 calls a second, `share` ask for one of `badKeys` keys that fail everywhere. */
+  async function warm({ keys = 150, workers = 3, share = 0.1, badKeys = Infinity }) {
+    const more = { unload: undefined, idleMs: 600_000 };
+    const service = await KeyedService.start({ keys, workers, shards: 240, more });
+    const { random } = service.world.process('callers');
+    const sick = new Set<string>();
+    service.trouble = (worker, key) => (sick.has(worker) || key.startsWith('bad') ? 'refuses' : null);
+    let next = 0;
+    service.callEvery(20, () =>
+      random.chance(share) ? `bad-${next++ % badKeys}` : random.pick(service.keys),
+    );
+    await service.world.advance(30_000);
+    return { service, sick, world: service.world };
+  }
+
+  it.each([
+    [0.12, 20],
+    [0.04, Infinity],
+  ])(
+    'a release that can load nothing halts, if %f of the calls ask for %f bad keys',
+    async (share, badKeys) => {
+      const { service, sick, world } = await warm({ share, badKeys });
+      let next = 0;
+      service.callEvery(2_000, () => `new-${next++}`);
+      await world.advance(20_000);
+      sick.add('new1');
+      const fresh = await service.join('new1', 'v2');
+      await world.until('the trial', () => fresh.ready);
+      await world.outcome(service.workers[0]!.close());
+      await world.advance(10_000);
+      expect((await service.check('requests'))?.detail).toContain('is halted, because it cannot load keys');
+    },
+  );
+
+  it.each([
+    [0.02, 'ENOENT'],
+    [0.1, 'ENOENT'],
+    [0.1, 'ECONNREFUSED'],
+  ])('workers that join get no other damped, if %f of the calls fail with %s', async (share, code) => {
+    const { service, world } = await warm({ keys: 2_000, workers: 2, share });
+    service.errorOf = () => Object.assign(new Error('no'), { code });
+    await world.advance(30_000);
+    for (const id of ['w3', 'w4']) await service.join(id);
+    await world.advance(60_000);
+    const { items } = await world.call('history.list', { event: 'damping_began' });
+    expect([items, service.shares]).toEqual([[], [60, 60, 60, 60]]);
+  });
+
+  it('the only worker loses its store, and then its shards to one that joins', async () => {
+    const { service, sick, world } = await warm({ workers: 1, share: 0.02 });
+    let next = 0;
+    sick.add('w1');
+    service.callEvery(50, () => `new-${next++}`);
+    await world.advance(10_000);
+    await service.join('w2');
+    await world.advance(18_000);
+    expect(service.shares).toEqual([0, 240]);
+  });
+});

@@ -6,7 +6,7 @@ function track() {
   const clock = new VirtualClock();
   const tracker = new KeyLoadTracker(clock);
   const begin = (key: string, shard = 0) => tracker.begin({ key, shard, limitMs: undefined });
-  return { clock, tracker, begin, failed: () => tracker.report('stream:jobs')?.failed };
+  return { clock, tracker, begin, failed: () => tracker.report('stream:jobs', 2)?.failed };
 }
 
 it('an answer of 404 excuses a failed load only until the worker has loaded a key', () => {
@@ -140,3 +140,12 @@ it.each([
     }
   },
 );
+
+it('a key that keeps failing is counted once in 5 s', async () => {
+  const { clock, tracker, begin } = track();
+  for (let second = 0; second < 12; second++) {
+    begin('a').failed(new Error('bad key'), false);
+    await clock.advance(1_000);
+  }
+  expect(tracker.report('stream:jobs', 2)?.counts).toEqual({ shards: 2, failed: 3, certain: 0 });
+});
