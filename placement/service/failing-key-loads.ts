@@ -74,20 +74,33 @@ export function suspectedKeyLoads(
   nowMs: number,
   failsMoreOften: (loads: WorkerKeyLoads) => boolean = () => false,
 ): WorkerKeyLoads[] {
-  const joinedAtMs = ({ broker }: WorkerKeyLoads): number => brokers.get(broker)?.registeredAtMs ?? 0;
   return all.filter(hasJustFailed).filter((own) => {
     if (!keepsFailing(own, nowMs)) return false;
     // Only a peer that has loaded a key can be a witness. Any other peer says nothing about the store.
     const peers = all.filter((other) => other !== own && other.resource === own.resource && hasLoaded(other));
     // The rates of a worker of 0.6.0 are unknown, so its run of failures must be enough.
     const failsMore = own.counts === undefined || failsMoreOften(own);
-    // A newer worker has had less time to meet bad keys, and its first loads of good keys outweigh them.
-    const isNewer = (peer: WorkerKeyLoads): boolean =>
-      joinedAtMs(peer) > Math.max(joinedAtMs(own) + TIMES.togetherMs, nowMs - WARMING_MS);
-    const comparable = failsMore || !hasLoaded(own) ? peers : peers.filter((peer) => !isNewer(peer));
+    const comparable = failsMore ? peers : peers.filter((peer) => !isTooNew(peer, own, brokers, nowMs));
     const isRelapse = hasOnlyFailed(own, brokers.get(own.broker));
     return isSuspected(own, comparable, { nowMs, isRelapse, failsMore });
   });
+}
+
+/**
+ * Whether a peer may only seem to do better, because it has joined lately. It has had less time to meet bad keys, and its
+ * first loads of good keys outweigh them. Neither matters if it has had a like share and no failure since the suspect began to fail.
+ */
+function isTooNew(
+  peer: WorkerKeyLoads,
+  own: Failing,
+  brokers: ReadonlyMap<string, Broker>,
+  nowMs: number,
+): boolean {
+  const joinedAtMs = ({ broker }: WorkerKeyLoads): number => brokers.get(broker)?.registeredAtMs ?? 0;
+  const isNewer = joinedAtMs(peer) > Math.max(joinedAtMs(own) + TIMES.togetherMs, nowMs - WARMING_MS);
+  const hasLikeShare = 2 * (peer.counts?.shards ?? 0) >= (own.counts?.shards ?? 0);
+  const isCleanThroughout = Math.max(joinedAtMs(peer), peer.failed?.atMs ?? 0) < own.failed.firstAtMs;
+  return hasLoaded(own) && isNewer && !(hasLikeShare && isCleanThroughout);
 }
 
 function isSuspected(

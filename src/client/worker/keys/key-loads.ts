@@ -15,12 +15,21 @@ const LATE_PART = 0.3;
 /** An error after this long, or after this fraction of `loadMs`, comes from a time limit and not from a missing document. */
 const TIMED_OUT = { ms: 3_000, part: 0.9 };
 
+interface NewLoad {
+  readonly key: string;
+  readonly shard: number;
+  readonly limitMs: number | undefined;
+  readonly isAwaited?: () => boolean;
+}
+
 /** One call of `load`. */
 interface KeyLoad {
   readonly key: string;
   readonly shard: number;
   readonly beganAtMs: number;
   readonly limitMs: number;
+  /** Whether a caller waits for the key now. */
+  readonly isAwaited: () => boolean;
   /** What the load has thrown. */
   error: string | null;
   /** Whether that error is one of a connection or a time limit, and so does not mean that a document is missing. */
@@ -44,6 +53,8 @@ export class KeyLoadTracker {
   readonly #clock: Clock;
   /** The loads that are not late yet, and are under way or wait for the answer to their request; the oldest first. */
   readonly #pending = new Map<string, KeyLoad>();
+  /** The loads that are late, and that a caller still waits for. Callers join such a load, so no new load shows that the key still fails. */
+  readonly #late = new Map<string, KeyLoad>();
   /**
    * For each key, its first failed load since the last success of any key. Keys of shards that have left are
    * forgotten.
@@ -87,7 +98,7 @@ export class KeyLoadTracker {
   }
 
   /** Records the start of a load. Returns the functions that record how it ends. */
-  begin({ key, shard, limitMs = SLOW_MS }: { key: string; shard: number; limitMs: number | undefined }): {
+  begin({ key, shard, limitMs = SLOW_MS, isAwaited = () => false }: NewLoad): {
     succeeded(): void;
     failed(cause: unknown, hasRequest: boolean): void;
   } {
@@ -95,6 +106,7 @@ export class KeyLoadTracker {
       key,
       shard,
       limitMs,
+      isAwaited,
       beganAtMs: this.#clock.now(),
       error: null,
       isUnreachable: false,
@@ -106,6 +118,7 @@ export class KeyLoadTracker {
     return {
       succeeded: () => this.#succeeded(load),
       failed: (cause, hasRequest) => {
+        if (this.#late.get(key) === load) this.#late.delete(key);
         load.error = firstLineOf(describeThrown(cause));
         load.isUnreachable = isStoreAway(cause);
         load.thrownAfterMs = this.#agoMs(load.beganAtMs);
@@ -113,6 +126,13 @@ export class KeyLoadTracker {
         if (!hasRequest || this.#pending.get(key) !== load) this.#failed(load, load.error);
       },
     };
+  }
+
+  /** Records that a caller asks for a key without a value. If its load is late, the key has failed once more. */
+  asked(key: string): void {
+    const load = this.#late.get(key);
+    if (load === undefined) return;
+    for (const failures of [this.#recent, this.#certain]) failures.failed(key, load.shard, this.#clock.now());
   }
 
   /** Records the end of a request for a key. */
@@ -136,7 +156,7 @@ export class KeyLoadTracker {
   /** Forgets the pending and failed loads of a shard that has left this worker or is restarting. */
   forgetShard(shard: number): void {
     this.#noteLateLoads();
-    for (const loads of [this.#pending, this.#failedKeys])
+    for (const loads of [this.#pending, this.#late, this.#failedKeys])
       for (const [key, load] of loads) if (load.shard === shard) loads.delete(key);
     if (this.#pending.size + this.#failedKeys.size === 0) this.#firstLoadAtMs = null;
   }
@@ -160,8 +180,10 @@ export class KeyLoadTracker {
     const [{ load, error }, inARow] = [this.#lastFailure, [...this.#failedKeys.values()]];
     const hangs = (each: KeyLoad): boolean =>
       each.error === null && this.#agoMs(each.beganAtMs) >= each.limitMs;
+    // A late load goes on failing while a caller waits for it, as if it had just become late.
+    const goesOn = inARow.some(({ key }) => this.#late.has(key));
     return {
-      agoMs: this.#agoMs(load.beganAtMs),
+      agoMs: Math.min(this.#agoMs(load.beganAtMs), goesOn ? this.#lateMs(load) : Infinity),
       firstAgoMs: this.#agoMs(Math.min(load.beganAtMs, ...inARow.map(({ beganAtMs }) => beganAtMs))),
       keys: inARow.length,
       shard: load.shard,
@@ -178,7 +200,7 @@ export class KeyLoadTracker {
 
   #succeeded(load: KeyLoad): void {
     const atMs = this.#clock.now();
-    this.#pending.delete(load.key);
+    for (const loads of [this.#pending, this.#late]) loads.delete(load.key);
     for (const failures of [this.#recent, this.#certain]) failures.succeeded(load.key, load.shard);
     this.#failedKeys.clear();
     this.#hasFailedCaller = false;
@@ -208,10 +230,16 @@ export class KeyLoadTracker {
     return (thrownAfterMs ?? this.#agoMs(beganAtMs)) >= Math.min(TIMED_OUT.ms, TIMED_OUT.part * limitMs);
   }
 
+  #lateMs({ limitMs }: KeyLoad): number {
+    return Math.round(this.#latePart * limitMs);
+  }
+
   #noteLateLoads(): void {
+    for (const [key, { isAwaited }] of this.#late) if (!isAwaited()) this.#late.delete(key);
     for (const load of this.#pending.values()) {
-      const lateMs = Math.round(this.#latePart * load.limitMs);
+      const lateMs = this.#lateMs(load);
       if (this.#clock.now() - load.beganAtMs < lateMs) break;
+      if (load.error === null && load.isAwaited()) this.#late.set(load.key, load);
       this.#failed(load, load.error ?? `load has not returned within ${lateMs} ms`);
     }
   }

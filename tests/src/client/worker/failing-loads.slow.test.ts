@@ -425,3 +425,35 @@ describe('while the workers have most good keys in memory', () => {
     expect(service.shares).toEqual([0, 240]);
   });
 });
+
+describe('while callers wait for the same 60 keys, whose loads hang', () => {
+  async function hangOn(isSick: (worker: string) => boolean) {
+    const more = { unload: undefined, idleMs: 600_000 };
+    const service = await KeyedService.start({ keys: 20, shards: 12, more });
+    await service.world.advance(15_000);
+    for (const id of ['w2', 'w3']) await service.join(id);
+    await service.untilShares([4, 4, 4]);
+    service.callEvery(100);
+    await service.world.advance(5_000);
+    service.trouble = (worker, key) => (isSick(worker) ? 'hangs' : key.startsWith('none') ? 'refuses' : null);
+    let next = 0;
+    service.callEvery(30, () => `room-${next++ % 60}`);
+    return service;
+  }
+
+  it.each([false, true])('the oldest worker loses its shards; missing documents: %s', async (areMissing) => {
+    const service = await hangOn((worker) => worker === 'w1');
+    let next = 0;
+    if (areMissing) service.callEvery(2_000, () => `none-${next++}`);
+    await service.world.advance(30_000);
+    expect(service.shares).toEqual([0, 6, 6]);
+  });
+
+  it('health fails for as long as the store is away', async () => {
+    const service = await hangOn(() => true);
+    for (let turn = 0; turn < 12; turn++) {
+      await service.world.advance(15_000);
+      expect((await service.check('requests'))?.ok).toBe(false);
+    }
+  });
+});
