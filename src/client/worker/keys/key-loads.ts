@@ -14,6 +14,11 @@ const SLOW_MS = 10_000;
 const LATE_PART = 0.3;
 /** An error after this long, or after this fraction of `loadMs`, comes from a time limit and not from a missing document. */
 const TIMED_OUT = { ms: 3_000, part: 0.9 };
+/**
+ * A late load goes on failing while a caller waits for it, so its failure is reported as at most this old, ms. That is
+ * less than an experiment takes, whose verdict needs a failure after the moved shard's first load.
+ */
+const AWAITED_AGE_MS = 3_000;
 
 interface NewLoad {
   readonly key: string;
@@ -180,10 +185,9 @@ export class KeyLoadTracker {
     const [{ load, error }, inARow] = [this.#lastFailure, [...this.#failedKeys.values()]];
     const hangs = (each: KeyLoad): boolean =>
       each.error === null && this.#agoMs(each.beganAtMs) >= each.limitMs;
-    // A late load goes on failing while a caller waits for it, as if it had just become late.
     const goesOn = inARow.some(({ key }) => this.#late.has(key));
     return {
-      agoMs: Math.min(this.#agoMs(load.beganAtMs), goesOn ? this.#lateMs(load) : Infinity),
+      agoMs: Math.min(this.#agoMs(load.beganAtMs), goesOn ? AWAITED_AGE_MS : Infinity),
       firstAgoMs: this.#agoMs(Math.min(load.beganAtMs, ...inARow.map(({ beganAtMs }) => beganAtMs))),
       keys: inARow.length,
       shard: load.shard,
@@ -230,14 +234,10 @@ export class KeyLoadTracker {
     return (thrownAfterMs ?? this.#agoMs(beganAtMs)) >= Math.min(TIMED_OUT.ms, TIMED_OUT.part * limitMs);
   }
 
-  #lateMs({ limitMs }: KeyLoad): number {
-    return Math.round(this.#latePart * limitMs);
-  }
-
   #noteLateLoads(): void {
     for (const [key, { isAwaited }] of this.#late) if (!isAwaited()) this.#late.delete(key);
     for (const load of this.#pending.values()) {
-      const lateMs = this.#lateMs(load);
+      const lateMs = Math.round(this.#latePart * load.limitMs);
       if (this.#clock.now() - load.beganAtMs < lateMs) break;
       if (load.error === null && load.isAwaited()) this.#late.set(load.key, load);
       this.#failed(load, load.error ?? `load has not returned within ${lateMs} ms`);

@@ -449,6 +449,14 @@ describe('while callers wait for the same 60 keys, whose loads hang', () => {
     expect(service.shares).toEqual([0, 6, 6]);
   });
 
+  it('a worker that is tried again loses its shards after one experiment', async () => {
+    const service = await hangOn((worker) => worker === 'w1');
+    await service.untilShares([0, 6, 6]);
+    await service.untilShares([4, 4, 4]);
+    await service.world.advance(30_000);
+    expect(service.shares).toEqual([0, 6, 6]);
+  });
+
   it('health fails for as long as the store is away', async () => {
     const service = await hangOn(() => true);
     for (let turn = 0; turn < 12; turn++) {

@@ -149,3 +149,18 @@ it('a key that keeps failing is counted once in 5 s', async () => {
   }
   expect(tracker.report('stream:jobs', 2)?.counts).toEqual({ shards: 2, failed: 3, certain: 0 });
 });
+
+it.each([undefined, 60_000])(
+  'a late load is a fresh failure while a caller waits, with loadMs %s',
+  async (limitMs) => {
+    const { clock, tracker, begin, failed } = track();
+    let isAwaited = true;
+    begin('a').succeeded();
+    tracker.noteBlame();
+    tracker.begin({ key: 'b', shard: 0, limitMs, isAwaited: () => isAwaited });
+    await clock.advance(70_000);
+    expect(failed()?.agoMs).toBe(3_000);
+    isAwaited = false;
+    expect(failed()?.agoMs).toBe(70_000);
+  },
+);
