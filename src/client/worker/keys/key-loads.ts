@@ -5,6 +5,7 @@ import { describeThrown } from '../../../platform/thrown.ts';
 import type { KeyLoadsMessage } from '../../../protocol/index.ts';
 import { firstLineOf } from '../../session/unserved-report.ts';
 import type { RequestOutcome } from '../request-counts.ts';
+import { LoadPace } from './load-pace.ts';
 import { MOST_FAILED_KEYS, RecentFailures } from './recent-failures.ts';
 import { isStoreAway } from './store-errors.ts';
 
@@ -67,6 +68,7 @@ export class KeyLoadTracker {
   readonly #failedKeys = new Map<string, KeyLoad>();
   readonly #recent = new RecentFailures();
   readonly #certain = new RecentFailures();
+  readonly #pace = new LoadPace();
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
   #firstLoadAtMs: number | null = null;
@@ -117,6 +119,7 @@ export class KeyLoadTracker {
       isUnreachable: false,
       thrownAfterMs: null,
     };
+    this.#pace.count('begun', load.beganAtMs);
     this.#firstLoadAtMs ??= load.beganAtMs;
     this.#pending.delete(key);
     this.#pending.set(key, load);
@@ -124,6 +127,7 @@ export class KeyLoadTracker {
       succeeded: () => this.#succeeded(load),
       failed: (cause, hasRequest) => {
         if (this.#late.get(key) === load) this.#late.delete(key);
+        this.#pace.count('ended', this.#clock.now());
         load.error = firstLineOf(describeThrown(cause));
         load.isUnreachable = isStoreAway(cause);
         load.thrownAfterMs = this.#agoMs(load.beganAtMs);
@@ -205,6 +209,9 @@ export class KeyLoadTracker {
   #succeeded(load: KeyLoad): void {
     const atMs = this.#clock.now();
     for (const loads of [this.#pending, this.#late]) loads.delete(load.key);
+    this.#pace.count('ended', atMs);
+    // A backlog that grows still yields values, but too late to show that the store works. Their callers get them all the same.
+    if (this.hasLoaded && atMs - load.beganAtMs >= load.limitMs && this.#pace.isFallingBehind) return;
     for (const failures of [this.#recent, this.#certain]) failures.succeeded(load.key, load.shard);
     this.#failedKeys.clear();
     this.#hasFailedCaller = false;
