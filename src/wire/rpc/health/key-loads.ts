@@ -6,6 +6,7 @@ import {
 } from '../../../../placement/model/index.ts';
 import {
   failsNearlyAll,
+  FAILED_KEYS,
   hasLoaded,
   hasOnlyFailed,
   keepsFailing,
@@ -16,6 +17,9 @@ import { firstOf } from '../../../platform/text/lists.ts';
 import { serviceReleaseText } from '../../../views/deploys.ts';
 import { fact, type Fact } from './facts.ts';
 import type { Observed } from './service.ts';
+
+/** Callers suffer from a backlog of loads once they wait this long, ms. */
+const LONG_WAIT_MS = 10_000;
 
 /** A line of the check `requests`. A note does not fail the check. */
 export interface LoadLine {
@@ -48,7 +52,7 @@ export function loadLines({ state, observed }: Observed): LoadLine[] {
     const own = all.filter((loads) => loads.resource === resource);
     const sick = own.filter(isSick);
     const others = own.filter((loads) => !isSick(loads) && hasLoaded(loads));
-    if (sick.length === 0) return singleFailureNote(own, nowMs);
+    if (sick.length === 0) return backlogLine(resource, own, nowMs) ?? singleFailureNote(own, nowMs);
     const isOwnFault = sick.every((loads) => isBlamed(loads) || !hasLoaded(loads));
     return sickLine(resource, sick, others.length === 0 ? 'all' : isOwnFault ? 'own' : 'unknown');
   });
@@ -74,6 +78,21 @@ function sickLine(
   }[fault];
   const facts = sick.map(({ broker, failed }) => fact('loads_fail', { resource, broker, ...failed }));
   return { text, facts };
+}
+
+/** Returns the line about workers whose loads succeed, but only after a long wait, while many more are late. */
+function backlogLine(resource: string, loads: readonly WorkerKeyLoads[], nowMs: number): LoadLine | null {
+  const slow = loads.filter(({ tookMs, loadedAtMs, failed }) => {
+    const isCurrent = nowMs - (loadedAtMs.at(-1) ?? -Infinity) < LONG_WAIT_MS;
+    return isCurrent && tookMs >= LONG_WAIT_MS && (failed?.certain?.keys ?? 0) >= FAILED_KEYS.many;
+  });
+  if (slow.length === 0) return null;
+  const seconds = Math.round(Math.max(...slow.map(({ tookMs }) => tookMs)) / 1_000);
+  const workers = firstOf(slow.map(({ broker }) => broker));
+  return {
+    text: `callers wait ${seconds} s for keys of ${resource} to load on ${workers}: check their store and its pool`,
+    facts: slow.map(({ broker, failed }) => fact('loads_fail', { resource, broker, ...failed })),
+  };
 }
 
 function singleFailureNote(loads: readonly WorkerKeyLoads[], nowMs: number): LoadLine | [] {

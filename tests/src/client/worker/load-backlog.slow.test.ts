@@ -47,3 +47,16 @@ it('a worker that joins, and is asked for more keys than any worker could load, 
   await service.world.advance(60_000);
   expect([await dampingsOf(service), service.shares]).toEqual([[], [6, 6, 6, 6]]);
 });
+
+it('health fails while a backlog makes callers wait 10 s, and passes once it is gone', async () => {
+  const service = await start();
+  service.queryMs = 1_000;
+  for (let n = 0; n < 750; n++) void service.add(`new-${n}`);
+  await service.world.advance(15_000);
+  expect(await service.check('requests')).toMatchObject({
+    ok: false,
+    detail: expect.stringMatching(/^callers wait 1\d s for keys of stream:jobs to load on w1, w2, w3/),
+  });
+  await service.world.advance(20_000);
+  expect([await dampingsOf(service), (await service.check('requests'))?.ok ?? true]).toEqual([[], true]);
+});
