@@ -322,6 +322,12 @@ describe('beside documents that are missing', () => {
   });
 });
 
+async function replaceFirstWorker(service: KeyedService) {
+  const fresh = await service.join('new1', 'v2');
+  await service.world.until('the trial', () => fresh.ready);
+  await service.world.outcome(service.workers[0]!.close());
+}
+
 describe('with 240 shards, and keys that fail on every worker', () => {
   async function withBadKeys(share: number, everyMs = 50) {
     const service = await KeyedService.start({
@@ -342,9 +348,7 @@ describe('with 240 shards, and keys that fail on every worker', () => {
     const { service, sick, world } = await withBadKeys(0.25);
     await world.advance(30_000);
     sick.add('new1');
-    const fresh = await service.join('new1', 'v2');
-    await world.until('the trial', () => fresh.ready);
-    await world.outcome(service.workers[0]!.close());
+    await replaceFirstWorker(service);
     await world.advance(10_000);
     expect((await service.check('requests'))?.detail).toContain('is halted, because it cannot load keys');
   });
@@ -392,9 +396,7 @@ describe('while the workers have most good keys in memory', () => {
       service.callEvery(2_000, () => `new-${next++}`);
       await world.advance(20_000);
       sick.add('new1');
-      const fresh = await service.join('new1', 'v2');
-      await world.until('the trial', () => fresh.ready);
-      await world.outcome(service.workers[0]!.close());
+      await replaceFirstWorker(service);
       await world.advance(10_000);
       expect((await service.check('requests'))?.detail).toContain('is halted, because it cannot load keys');
     },
