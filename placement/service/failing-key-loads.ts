@@ -125,7 +125,7 @@ function isSuspected(
     failsMore || peer.counts === undefined || isQuiet(peer) || hasFewFailures(peer);
   const sound = peers.filter((peer) => !keepsFailing(peer, nowMs) && failsLess(peer));
   if (2 * sound.length < peers.length) return false;
-  // If loads are slow for all workers, an overdue load may still succeed. So the failures must have lasted
+  // If loads are slow for all workers, a late load may still succeed. So the failures must have lasted
   // twice as long as the witness's last load took.
   const witnesses = sound.filter((peer) => failsForMs >= 2 * peer.tookMs);
   const hasLoadedBetween = ({ loadedAtMs, tookMs }: WorkerKeyLoads): boolean =>

@@ -8,6 +8,7 @@ export * from './failing-requests.ts';
 export * from './failing-saves.ts';
 export * from './failure-rates.ts';
 export * from './services.ts';
+export * from './slow-key-loads.ts';
 export * from './spare.ts';
 export * from './standing.ts';
 export * from './trial.ts';

@@ -51,13 +51,16 @@ export function observe(
     waits,
     ...(shard === undefined && {
       traffic: leaderTerm.workers.traffic.list(nowMs),
-      ...troubledKeys(leaderTerm),
+      ...troubledKeys(leaderTerm, nowMs),
     }),
   };
 }
 
-function troubledKeys({ workers, reports }: LeaderTerm): Pick<Observations, 'keyLoads' | 'stuckSaves'> {
-  const all = workers.keyLoads.list();
+function troubledKeys(
+  { workers, reports }: LeaderTerm,
+  nowMs: number,
+): Pick<Observations, 'keyLoads' | 'stuckSaves'> {
+  const all = workers.keyLoads.list(nowMs);
   const troubled = new Set(all.filter(({ failed }) => failed !== undefined).map(({ resource }) => resource));
   // Only the last success is sent, because health needs no more.
   const keyLoads = all

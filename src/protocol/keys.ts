@@ -16,14 +16,28 @@ export interface FailedKeysMessage {
 export interface KeyLoadsMessage {
   /** The resource's key, such as `stream:carts`. */
   readonly resource: string;
-  /** The last load that has succeeded: when it ended, and how long it took. */
-  readonly loaded?: { readonly agoMs: number; readonly tookMs: number };
+  /**
+   * The last load that has succeeded: when it ended, and how long it took. `meanMs` is the mean time of the recent
+   * loads, each weighted by its time.
+   */
+  readonly loaded?: { readonly agoMs: number; readonly tookMs: number; readonly meanMs?: number };
+  /**
+   * How many keys of the worker's present shards have got their values only after the time limit, since a value last came
+   * in time; when the first of their loads began, and the number of its shard; and the mean time between two values
+   * while the last load was open.
+   */
+  readonly overdue?: {
+    readonly keys: number;
+    readonly firstAgoMs: number;
+    readonly shard: number;
+    readonly everyMs: number;
+  };
   /**
    * How many shards the worker owns, how many keys have failed since it started, and how many of those were certain.
    * A key that keeps failing counts once in 5 s.
    */
   readonly counts?: { readonly shards: number; readonly failed: number; readonly certain: number };
-  /** The last load that has failed, or is overdue. */
+  /** The last load that has failed, or is late. */
   readonly failed?: {
     /** When that load began. */
     readonly agoMs: number;

@@ -61,12 +61,26 @@ export interface WorkerKeyLoads {
   readonly loadedAtMs: readonly number[];
   /** How long the last successful load took, ms. */
   readonly tookMs: number;
+  /** The mean time of the recent loads, each weighted by its time, ms. Workers of 0.6.0 do not say. */
+  readonly meanMs?: number;
+  /**
+   * How many keys have got their values only after the time limit, since a value last came in time; when the first of
+   * their loads began, and the number of its shard; and the mean time between two values while the last load was open.
+   */
+  readonly overdue?: {
+    readonly keys: number;
+    readonly firstAtMs: number;
+    readonly shard: number;
+    readonly everyMs: number;
+  };
+  /** Whether `failed` describes those keys, because the worker's peers would load them sooner. */
+  readonly isOnlySlow?: true;
   /**
    * How many shards the worker owns, how many keys have failed since it started, and how many of those were certain.
    * A key that keeps failing counts once in 5 s. Workers of 0.6.0 do not say.
    */
   readonly counts?: { readonly shards: number; readonly failed: number; readonly certain: number };
-  /** The last load that has failed, or is overdue. */
+  /** The last load that has failed, or is late. */
   readonly failed?: {
     /** When that load began. */
     readonly atMs: number;

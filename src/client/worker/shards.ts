@@ -221,8 +221,9 @@ export class WorkerShards<Name extends string, State> {
 
   keyLoads(): KeyLoadsMessage[] {
     return [...new Set(this.#tables.values())].flatMap(({ key, keyLoads, runners }) => {
-      const owned = [...runners.values()].filter(({ ownership }) => ownership !== null);
-      return keyLoads.report(key, owned.length) ?? [];
+      const countOwned = (): number =>
+        [...runners.values()].filter(({ ownership }) => ownership !== null).length;
+      return keyLoads.report(key, countOwned) ?? [];
     });
   }
 

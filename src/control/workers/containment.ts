@@ -140,7 +140,7 @@ export class Containment {
       kind: 'tick',
       unserved,
       traffic: this.traffic.list(nowMs),
-      keyLoads: this.keyLoads.list(),
+      keyLoads: this.keyLoads.list(nowMs),
       stuckSaves: this.#term.reports.unsaved.listStuck(),
       isProposing: this.#proposals.isBusy,
     });

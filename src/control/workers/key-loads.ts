@@ -1,12 +1,12 @@
 import { isServing, type WorkerKeyLoads } from '../../../placement/model/index.ts';
-import { resourcesOf } from '../../../placement/service/index.ts';
+import { failOutpacedKeyLoads, resourcesOf } from '../../../placement/service/index.ts';
 import type { HeartbeatParams } from '../../node/index.ts';
 import type { KeyLoadsMessage } from '../../protocol/index.ts';
 import type { StateView } from '../../state/index.ts';
 
 /**
  * How many successful loads are remembered for each worker and resource. The list must reach back to before
- * an overdue load began.
+ * a late load began.
  */
 const KEPT_SUCCESSES = 32;
 /**
@@ -41,12 +41,13 @@ export class ReportedKeyLoads {
     this.#reports.set(broker, { incarnation, loads });
   }
 
-  /** Returns the reports of the running workers. */
-  list(): WorkerKeyLoads[] {
-    return [...this.#reports].flatMap(([broker, { incarnation, loads }]) => {
+  /** Returns the reports of the running workers, as the rules and health should see them. */
+  list(nowMs: number): WorkerKeyLoads[] {
+    const all = [...this.#reports].flatMap(([broker, { incarnation, loads }]) => {
       const row = this.#state.brokers.get(broker);
       return row?.incarnation === incarnation && isServing(row) ? loads : [];
     });
+    return failOutpacedKeyLoads(all, nowMs);
   }
 
   forget(broker: string): void {
@@ -60,7 +61,7 @@ export class ReportedKeyLoads {
  * @param earlier - the times of the successful loads from earlier heartbeats
  */
 function inClusterTime(
-  { loaded, failed, ...timeless }: KeyLoadsMessage,
+  { loaded, failed, overdue, ...timeless }: KeyLoadsMessage,
   earlier: readonly number[],
   nowMs: number,
 ): Omit<WorkerKeyLoads, 'broker'> {
@@ -70,8 +71,17 @@ function inClusterTime(
     ...timeless,
     loadedAtMs: loadedAtMs.slice(-KEPT_SUCCESSES),
     tookMs: loaded?.tookMs ?? 0,
+    ...(loaded?.meanMs !== undefined && { meanMs: loaded.meanMs }),
+    ...(overdue && { overdue: overdueInClusterTime(overdue, nowMs) }),
   };
   if (failed === undefined) return successes;
   const { agoMs, firstAgoMs, ...facts } = failed;
   return { ...successes, failed: { ...facts, atMs: nowMs - agoMs, firstAtMs: nowMs - firstAgoMs } };
+}
+
+function overdueInClusterTime(
+  { firstAgoMs, ...facts }: NonNullable<KeyLoadsMessage['overdue']>,
+  nowMs: number,
+): NonNullable<WorkerKeyLoads['overdue']> {
+  return { ...facts, firstAtMs: nowMs - firstAgoMs };
 }

@@ -342,22 +342,37 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
   if (resources === null) return {};
   const keyLoads = resources.map((each) => {
     const [loaded, failed] = [optional(each, 'loaded', map), optional(each, 'failed', map)];
-    const counts = optional(each, 'counts', map);
+    const [counts, overdue] = [optional(each, 'counts', map), optional(each, 'overdue', map)];
     return {
       resource: string(each, 'resource'),
-      ...(loaded && { loaded: { agoMs: integer(loaded, 'agoMs'), tookMs: integer(loaded, 'tookMs') } }),
-      ...(failed && { failed: readFailedLoads(failed) }),
-      ...(counts && { counts: readLoadCounts(counts) }),
+      ...(loaded && { loaded: readLastKeyLoad(loaded) }),
+      ...(failed && { failed: readFailedKeyLoads(failed) }),
+      ...(counts && { counts: readKeyLoadCounts(counts) }),
+      ...(overdue && { overdue: readOverdueKeys(overdue) }),
     };
   });
   return { keyLoads };
 }
 
-function readLoadCounts(f: Fields): NonNullable<KeyLoadsMessage['counts']> {
+function readLastKeyLoad(f: Fields): NonNullable<KeyLoadsMessage['loaded']> {
+  const meanMs = optional(f, 'meanMs', integer);
+  return { agoMs: integer(f, 'agoMs'), tookMs: integer(f, 'tookMs'), ...(meanMs !== null && { meanMs }) };
+}
+
+function readOverdueKeys(f: Fields): NonNullable<KeyLoadsMessage['overdue']> {
+  return {
+    keys: integer(f, 'keys'),
+    firstAgoMs: integer(f, 'firstAgoMs'),
+    shard: integer(f, 'shard'),
+    everyMs: integer(f, 'everyMs'),
+  };
+}
+
+function readKeyLoadCounts(f: Fields): NonNullable<KeyLoadsMessage['counts']> {
   return { shards: integer(f, 'shards'), failed: integer(f, 'failed'), certain: integer(f, 'certain') };
 }
 
-function readFailedLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
+function readFailedKeyLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
   const [recent, certain] = [readFailedKeys(f, 'recent'), readFailedKeys(f, 'certain')];
   const failsCallers = optional(f, 'failsCallers', boolean);
   return {

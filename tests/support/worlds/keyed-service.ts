@@ -31,7 +31,7 @@ export class KeyedService {
   /** Returns what a query throws if the store refuses it. */
   errorOf = (_worker: string, _key: string): Error => new Error('no database');
   queryMs = 1;
-  extraMs = (_worker: string, _call: Call) => 0;
+  extraMs = (_worker: string, _call: Call, _key: string) => 0;
   failures = 0;
   abortedCalls = 0;
   mostSavesAtOnce = 0;
@@ -74,7 +74,7 @@ export class KeyedService {
       let take = () => {};
       await new Promise<void>((resolve) => connections.enter((take = resolve)));
       const effect = this.trouble(id, key, call);
-      await sleep(this.clock, this.queryMs + this.extraMs(id, call));
+      await sleep(this.clock, this.queryMs + this.extraMs(id, call, key));
       connections.leave(take);
       if (effect !== null) this.failures++;
       if (effect === 'refuses') throw this.errorOf(id, key);

@@ -5,7 +5,8 @@ import { describeThrown } from '../../../platform/thrown.ts';
 import type { KeyLoadsMessage } from '../../../protocol/index.ts';
 import { firstLineOf } from '../../session/unserved-report.ts';
 import type { RequestOutcome } from '../request-counts.ts';
-import { LoadPace } from './load-pace.ts';
+import { KeyLoadPace } from './key-load-pace.ts';
+import { KeyLoadTimes, type TimedKeyLoad } from './key-load-times.ts';
 import { MOST_FAILED_KEYS, RecentFailures } from './recent-failures.ts';
 import { isStoreAway } from './store-errors.ts';
 
@@ -21,7 +22,7 @@ const TIMED_OUT = { ms: 3_000, part: 0.9 };
  */
 const AWAITED_AGE_MS = 3_000;
 
-interface NewLoad {
+interface NewKeyLoad {
   readonly key: string;
   readonly shard: number;
   readonly limitMs: number | undefined;
@@ -29,11 +30,7 @@ interface NewLoad {
 }
 
 /** One call of `load`. */
-interface KeyLoad {
-  readonly key: string;
-  readonly shard: number;
-  readonly beganAtMs: number;
-  readonly limitMs: number;
+interface KeyLoad extends TimedKeyLoad {
   /** Whether a caller waits for the key now. */
   readonly isAwaited: () => boolean;
   /** What the load has thrown. */
@@ -68,7 +65,8 @@ export class KeyLoadTracker {
   readonly #failedKeys = new Map<string, KeyLoad>();
   readonly #recent = new RecentFailures();
   readonly #certain = new RecentFailures();
-  readonly #pace = new LoadPace();
+  readonly #pace = new KeyLoadPace();
+  readonly #times = new KeyLoadTimes();
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
   #firstLoadAtMs: number | null = null;
@@ -104,9 +102,9 @@ export class KeyLoadTracker {
     return isTooEarly || this.#failedKeys.size >= FAILED_KEYS.few;
   }
 
-  /** Records the start of a load. Returns the functions that record how it ends. */
-  begin({ key, shard, limitMs = SLOW_MS, isAwaited = () => false }: NewLoad): {
-    succeeded(): void;
+  /** Records the start of a load. Returns the functions that record how it ends. A value is unwanted once its shard has left. */
+  begin({ key, shard, limitMs = SLOW_MS, isAwaited = () => false }: NewKeyLoad): {
+    succeeded(isWanted?: boolean): void;
     failed(cause: unknown, hasRequest: boolean): void;
   } {
     const load: KeyLoad = {
@@ -115,6 +113,7 @@ export class KeyLoadTracker {
       limitMs,
       isAwaited,
       beganAtMs: this.#clock.now(),
+      returnedBefore: this.#times.returned,
       error: null,
       isUnreachable: false,
       thrownAfterMs: null,
@@ -124,7 +123,7 @@ export class KeyLoadTracker {
     this.#pending.delete(key);
     this.#pending.set(key, load);
     return {
-      succeeded: () => this.#succeeded(load),
+      succeeded: (isWanted = true) => this.#succeeded(load, isWanted),
       failed: (cause, hasRequest) => {
         if (this.#late.get(key) === load) this.#late.delete(key);
         this.#pace.count('ended', this.#clock.now());
@@ -167,21 +166,33 @@ export class KeyLoadTracker {
     this.#noteLateLoads();
     for (const loads of [this.#pending, this.#late, this.#failedKeys])
       for (const [key, load] of loads) if (load.shard === shard) loads.delete(key);
+    this.#times.forgetShard(shard);
     if (this.#pending.size + this.#failedKeys.size === 0) this.#firstLoadAtMs = null;
   }
 
   /**
    * Returns what a heartbeat says about the resource, or `null` if no load has ended yet.
    *
-   * @param shards - how many of its shards the worker owns
+   * @param countShards - returns how many of its shards the worker owns
    */
-  report(resource: string, shards: number): KeyLoadsMessage | null {
+  report(resource: string, countShards: () => number): KeyLoadsMessage | null {
     this.#noteLateLoads();
     const [success, failed] = [this.#lastSuccess, this.#describeFailures()];
     if (success === null && failed === null) return null;
-    const loaded = success && { agoMs: this.#agoMs(success.atMs), tookMs: Math.round(success.tookMs) };
-    const counts = { shards, failed: this.#recent.total, certain: this.#certain.total };
-    return { resource, counts, ...(loaded && { loaded }), ...(failed && { failed }) };
+    const loaded = success && {
+      agoMs: this.#agoMs(success.atMs),
+      tookMs: Math.round(success.tookMs),
+      meanMs: this.#times.meanMs,
+    };
+    const counts = { shards: countShards(), failed: this.#recent.total, certain: this.#certain.total };
+    const overdue = this.#times.describeOverdue(this.#clock.now());
+    return {
+      resource,
+      counts,
+      ...(loaded && { loaded }),
+      ...(failed && { failed }),
+      ...(overdue && { overdue }),
+    };
   }
 
   #describeFailures(): NonNullable<KeyLoadsMessage['failed']> | null {
@@ -206,10 +217,11 @@ export class KeyLoadTracker {
     return Math.round(this.#clock.now() - atMs);
   }
 
-  #succeeded(load: KeyLoad): void {
+  #succeeded(load: KeyLoad, isWanted: boolean): void {
     const atMs = this.#clock.now();
     for (const loads of [this.#pending, this.#late]) loads.delete(load.key);
     this.#pace.count('ended', atMs);
+    this.#times.record(load, atMs, isWanted);
     // A backlog that grows still yields values, but too late to show that the store works. Their callers get them all the same.
     if (this.hasLoaded && atMs - load.beganAtMs >= load.limitMs && this.#pace.isFallingBehind) return;
     for (const failures of [this.#recent, this.#certain]) failures.succeeded(load.key, load.shard);

@@ -187,7 +187,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     await Promise.resolve();
     try {
       const value = await load(key.name, this.#describe(key, call, sequence));
-      record?.succeeded();
+      record?.succeeded(!key.isGone);
       return value;
     } catch (cause) {
       if (!key.isGone) record?.failed(cause, scope?.hasRequestFor(key.name) === true);

@@ -5,6 +5,7 @@ import {
   comparableFailures,
   FAILED_KEYS,
   hasJustFailed,
+  isOutpaced,
   TIMES,
 } from '../../../../placement/service/index.ts';
 import type { Facts } from '../facts.ts';
@@ -20,7 +21,8 @@ const PLANNER_MS = 2_000;
  *
  * - `leaving` and `moved`: the shard goes to another worker, and is watched there
  * - `proven`: the shard works there, so the suspect is at fault
- * - `refuted`: the shard fails there too. That holds until those failures are old, or later successes outweigh them
+ * - `refuted`: the shard fails there too. That holds until those failures are old, or later successes outweigh them.
+ *   If the suspect is only slow, it holds while the new owner does not outpace the suspect
  * - `over`: nothing was proven, and the worker lacks a shard. A layout is due once it is no longer suspected
  */
 export function followKeyLoadExperiments(
@@ -81,10 +83,13 @@ function conclude(
 ): Experiment['step'] {
   const { sinceMs } = experiment;
   if (others.some((loads) => failsToo(loads, experiment, own))) return 'refuted';
+  const leader = state.assignments.get(shardOf(experiment))?.leader;
+  const owner = others.find(({ broker }) => broker === leader);
+  const hasLoadedSince =
+    owner !== undefined && (owner.loadedAtMs.at(-1) ?? -Infinity) >= sinceMs - PLANNER_MS;
+  if (hasLoadedSince && own.isOnlySlow && !isOutpaced(own, owner.meanMs)) return 'refuted';
   if (!hasJustFailed(own) || nowMs - sinceMs >= 2 * TIMES.verdictMs) return 'over';
-  const owner = state.assignments.get(shardOf(experiment))?.leader;
-  const loadedAtMs = others.find(({ broker }) => broker === owner)?.loadedAtMs.at(-1) ?? -Infinity;
-  return loadedAtMs >= sinceMs - PLANNER_MS && nowMs - sinceMs >= TIMES.verdictMs ? 'proven' : 'moved';
+  return hasLoadedSince && nowMs - sinceMs >= TIMES.verdictMs ? 'proven' : 'moved';
 }
 
 /** Whether the moved shard fails on this other worker much as it did on the suspect. A stray bad key is not enough. */

@@ -1,16 +1,23 @@
 import { expect, it } from 'vitest';
 import { KeyedService } from '../../../support/worlds/keyed-service.ts';
 
-const start = (keys = 20) =>
+const start = (keys = 20, loadMs?: number, pool = 10) =>
   KeyedService.start({
     keys,
     workers: 3,
     shards: 24,
-    pool: 10,
-    more: { unload: undefined, idleMs: 600_000 },
+    pool,
+    more: { unload: undefined, idleMs: 600_000, ...(loadMs && { loadMs }) },
   });
 const dampingsOf = async ({ world }: KeyedService) =>
   (await world.call('history.list', { event: 'damping_began' })).items;
+
+/** Returns new keys that w1 owns now, and new keys that its peers own. */
+function newKeysOfFirstAndOthers({ workers }: KeyedService) {
+  const keys = Array.from({ length: 15_000 }, (_, n) => `new-${n}`);
+  const isOfFirst = (key: string) => workers[0]!.owns('jobs', key) !== null;
+  return [keys.filter(isOfFirst), keys.filter((key) => !isOfFirst(key))] as const;
+}
 
 /** Each worker is asked for 12 new keys a second. From now on, a slow one can load 5. */
 async function slowDown(isSlow: (worker: string) => boolean) {
@@ -30,6 +37,51 @@ it('a worker whose store has become too slow for its callers loses its shards, u
   await service.untilShares([8, 8, 8]);
 });
 
+it.each([
+  ['can load a little less than it is asked for', 10, 1_000],
+  ['needs a little more than loadMs for each key', Infinity, 2_300],
+])('under loadMs, a worker that %s loses its shards', async (_, pool, slowMs) => {
+  const service = await start(20, 2_000, pool);
+  let next = 0;
+  service.callEvery(28, () => `new-${next++}`);
+  await service.world.advance(15_000);
+  service.extraMs = (worker) => (worker === 'w1' ? slowMs : 0);
+  await service.world.advance(25_000);
+  expect(service.shares).toEqual([0, 12, 12]);
+  expect((await service.check('workers'))?.ok).toBe(false);
+  service.extraMs = () => 0;
+  await service.untilShares([8, 8, 8]);
+});
+
+it('a worker whose store has been too slow from its start loses its shards', async () => {
+  const service = await start();
+  let next = 0;
+  service.callEvery(20, () => `new-${next++}`);
+  service.extraMs = (worker) => (worker === 'w4' ? 2_000 : 0);
+  await service.join('w4');
+  await service.world.advance(45_000);
+  expect(service.shares).toEqual([8, 8, 8, 0]);
+});
+
+it.each([
+  [undefined, 0],
+  [2_000, 0],
+  [2_000, 5],
+])(
+  'with loadMs %s and %i keys a second for its peers, the busiest worker on a store that is slow for all keeps its shards',
+  async (loadMs, others) => {
+    const service = await start(20, loadMs);
+    const [busy, quiet] = newKeysOfFirstAndOthers(service);
+    service.callEvery(40, () => busy.pop()!);
+    if (others > 0) service.callEvery(1_000 / others, () => quiet.pop()!);
+    await service.world.advance(15_000);
+    service.queryMs = 500;
+    await service.world.advance(60_000);
+    expect(await dampingsOf(service)).toEqual([]);
+    expect(service.shares[0]).toBeGreaterThanOrEqual(7);
+  },
+);
+
 it('a store that has become too slow for all fails health, and gets no worker damped', async () => {
   const service = await slowDown(() => true);
   await service.world.advance(40_000);
@@ -46,6 +98,43 @@ it('a worker that joins, and is asked for more keys than any worker could load, 
   await service.join('w4');
   await service.world.advance(60_000);
   expect([await dampingsOf(service), service.shares]).toEqual([[], [6, 6, 6, 6]]);
+});
+
+it.each([undefined, 2_000])(
+  'with loadMs %s, a new worker in a rush of large keys is not damped because its peers load only small ones',
+  async (loadMs) => {
+    const service = await start(3_000, loadMs);
+    service.extraMs = (_worker, _call, key) => (key.startsWith('new') ? 0 : 1_000);
+    let next = 0;
+    service.callEvery(30, () => `new-${next++}`);
+    service.callEvery(8);
+    await service.world.advance(5_000);
+    await service.join('w4');
+    await service.world.advance(60_000);
+    await service.untilShares([6, 6, 6, 6]);
+    expect(await dampingsOf(service)).toEqual([]);
+  },
+);
+
+it('the busiest worker is not damped if one key in ten is slow on all workers', async () => {
+  const service = await start(20, 2_000);
+  const [busy, quiet] = newKeysOfFirstAndOthers(service);
+  service.extraMs = (_worker, _call, key) => (key.endsWith('0') ? 1_800 : 0);
+  service.callEvery(14, () => busy.pop()!);
+  service.callEvery(35, () => quiet.pop()!);
+  await service.world.advance(35_000);
+  expect(await dampingsOf(service)).toEqual([]);
+});
+
+it('after a pause of the store for all, a worker that has nothing more to load keeps its shards, and health passes', async () => {
+  const service = await start(20, undefined, 2);
+  const [waiting, others] = newKeysOfFirstAndOthers(service);
+  const endMs = service.clock.now() + 12_000;
+  service.extraMs = () => Math.max(100, endMs - service.clock.now());
+  service.callEvery(500, () => others.pop()!);
+  for (const key of waiting.slice(0, 30)) void service.add(key);
+  await service.world.advance(30_000);
+  expect([service.shares, (await service.check('requests'))?.ok ?? true]).toEqual([[8, 8, 8], true]);
 });
 
 it('health fails while a backlog makes callers wait 10 s, and passes once it is gone', async () => {

@@ -6,7 +6,7 @@ function track() {
   const clock = new VirtualClock();
   const tracker = new KeyLoadTracker(clock);
   const begin = (key: string, shard = 0) => tracker.begin({ key, shard, limitMs: undefined });
-  return { clock, tracker, begin, failed: () => tracker.report('stream:jobs', 2)?.failed };
+  return { clock, tracker, begin, failed: () => tracker.report('stream:jobs', () => 2)?.failed };
 }
 
 it('an answer of 404 excuses a failed load only until the worker has loaded a key', () => {
@@ -147,7 +147,7 @@ it('a key that keeps failing is counted once in 5 s', async () => {
     begin('a').failed(new Error('bad key'), false);
     await clock.advance(1_000);
   }
-  expect(tracker.report('stream:jobs', 2)?.counts).toEqual({ shards: 2, failed: 3, certain: 0 });
+  expect(tracker.report('stream:jobs', () => 2)?.counts).toEqual({ shards: 2, failed: 3, certain: 0 });
 });
 
 it.each([undefined, 60_000])(
@@ -164,3 +164,40 @@ it.each([undefined, 60_000])(
     expect(failed()?.agoMs).toBe(70_000);
   },
 );
+
+it.each([1, 10])('behind a backlog, the time between two values is that of a pool of %i', async (pool) => {
+  const { clock, tracker, begin } = track();
+  const loads = Array.from({ length: 120 * pool }, (_, n) => begin(`k${n}`));
+  while (loads.length > 0) {
+    await clock.advance(100);
+    for (const load of loads.splice(0, pool)) load.succeeded();
+  }
+  const overdue = () => tracker.report('stream:jobs', () => 2)?.overdue;
+  expect(overdue()?.everyMs).toBe(100 / pool);
+  await clock.advance(5_000);
+  expect(overdue()).toBeUndefined();
+});
+
+it('many quick loads do not hide a slow one in the mean time', async () => {
+  const { clock, tracker, begin } = track();
+  for (const ms of [2_000, ...Array(50).fill(1)]) {
+    const load = begin('a');
+    await clock.advance(ms);
+    load.succeeded();
+  }
+  expect(tracker.report('stream:jobs', () => 2)?.loaded?.meanMs).toBeGreaterThan(1_500);
+});
+
+it('overdue values are reported until their shard leaves, or a value comes in time', async () => {
+  const { clock, tracker, begin } = track();
+  const overdue = () => tracker.report('stream:jobs', () => 2)?.overdue;
+  const [a, b, unwanted] = [begin('a', 1), begin('b', 2), begin('c', 1)];
+  await clock.advance(10_000);
+  for (const load of [a, b]) load.succeeded();
+  expect(overdue()).toEqual({ keys: 2, firstAgoMs: 10_000, shard: 1, everyMs: 5_000 });
+  tracker.forgetShard(1);
+  unwanted.succeeded(false);
+  expect(overdue()).toMatchObject({ keys: 1, shard: 2 });
+  begin('d').succeeded();
+  expect(overdue()).toBeUndefined();
+});

@@ -7,7 +7,7 @@ const SLOWED_PART = 0.75;
  * Distinguishes a store that has become too slow for this worker from a rush of loads. Both make callers wait. But in a rush,
  * as after a failover, the worker loads as many keys as it ever has, and another worker would do no better.
  */
-export class LoadPace {
+export class KeyLoadPace {
   #period = 0;
   #current = { begun: 0, ended: 0 };
   #last = { begun: 0, ended: 0 };
