@@ -1,17 +1,17 @@
 // Distinguishes a worker whose store is too slow from a rush of loads, and from a store that is slow for all workers.
 //
 // In all three scenes the values come, but only after their time limit. A peer *outpaces* such a worker if a whole load takes it
-// less time than passes between two of the worker's values. It would then do better even with a single connection, which
-// cannot happen if both get the same keys from the same store. Without that proof, a late value counts as a success.
+// less time than the worker's store needs, not counting the wait for a connection. A backlog alone never causes that.
+// Unless its peers outpace the worker, a late value counts as a success.
 import type { WorkerKeyLoads } from '../model/index.ts';
 import { keepsFailing } from './failing-key-loads.ts';
 
 /** A peer must be this many times as quick, so that noise decides nothing. */
 const QUICKER = 1.5;
 
-/** @param meanMs - how long the loads of the peer take. A worker of 0.6.0 does not say, and so outpaces nobody */
+/** @param meanMs - how long the loads of the peer take. A worker of 0.6.0 does not say, and is not compared */
 export function isOutpaced({ overdue }: WorkerKeyLoads, meanMs = Infinity): boolean {
-  return overdue !== undefined && QUICKER * meanMs < overdue.everyMs;
+  return overdue !== undefined && QUICKER * meanMs < overdue.needsMs;
 }
 
 /** Returns the reports, in which the overdue values of a worker count as failed loads if at least half of its peers outpace it. */
@@ -30,7 +30,9 @@ function medianOfPeers(all: readonly WorkerKeyLoads[], resource: string): number
   const timed = all.filter((loads) => loads.resource === resource && loads.meanMs !== undefined);
   const sinceMs = Math.min(...timed.map(({ overdue }) => overdue?.firstAtMs ?? Infinity));
   // The time of an idle peer may be from before the store became slow. It only serves to begin an experiment.
-  const busy = timed.filter(({ loadedAtMs }) => loadedAtMs.at(-1)! > sinceMs);
+  const busy = timed.filter(
+    ({ overdue, loadedAtMs }) => overdue !== undefined || loadedAtMs.at(-1)! > sinceMs,
+  );
   const times = (busy.length > 1 ? busy : timed).map(({ meanMs }) => meanMs!).sort((a, b) => a - b);
   // The slow worker is among the times, at their upper end.
   return times[Math.floor(times.length / 2) - 1];
@@ -44,7 +46,7 @@ function asFailing(own: WorkerKeyLoads, overdue: NonNullable<WorkerKeyLoads['ove
     keys: overdue.keys + (own.failed?.certain?.keys ?? 0),
     firstAtMs: overdue.firstAtMs,
     atMs: Math.max(own.failed?.atMs ?? 0, ...own.loadedAtMs),
-    error: `load has returned only after ${own.tookMs} ms`,
+    error: 'loads return only after their time limit',
     failsCallers: true,
   };
   return { ...own, failed, isOnlySlow: true };

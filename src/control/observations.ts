@@ -61,7 +61,9 @@ function troubledKeys(
   nowMs: number,
 ): Pick<Observations, 'keyLoads' | 'stuckSaves'> {
   const all = workers.keyLoads.list(nowMs);
-  const troubled = new Set(all.filter(({ failed }) => failed !== undefined).map(({ resource }) => resource));
+  const troubled = new Set(
+    all.filter(({ failed, overdue }) => (failed ?? overdue) !== undefined).map(({ resource }) => resource),
+  );
   // Only the last success is sent, because health needs no more.
   const keyLoads = all
     .filter(({ resource }) => troubled.has(resource))

@@ -23,14 +23,13 @@ export interface KeyLoadsMessage {
   readonly loaded?: { readonly agoMs: number; readonly tookMs: number; readonly meanMs?: number };
   /**
    * How many keys of the worker's present shards have got their values only after the time limit, since a value last came
-   * in time; when the first of their loads began, and the number of its shard; and the mean time between two values
-   * while the last load was open.
+   * in time; when the first of their loads began, and the number of its shard; and how long the store needs for a load at least.
    */
   readonly overdue?: {
     readonly keys: number;
     readonly firstAgoMs: number;
     readonly shard: number;
-    readonly everyMs: number;
+    readonly needsMs: number;
   };
   /**
    * How many shards the worker owns, how many keys have failed since it started, and how many of those were certain.

@@ -65,13 +65,13 @@ export interface WorkerKeyLoads {
   readonly meanMs?: number;
   /**
    * How many keys have got their values only after the time limit, since a value last came in time; when the first of
-   * their loads began, and the number of its shard; and the mean time between two values while the last load was open.
+   * their loads began, and the number of its shard; and how long the store needs for a load at least.
    */
   readonly overdue?: {
     readonly keys: number;
     readonly firstAtMs: number;
     readonly shard: number;
-    readonly everyMs: number;
+    readonly needsMs: number;
   };
   /** Whether `failed` describes those keys, because the worker's peers would load them sooner. */
   readonly isOnlySlow?: true;

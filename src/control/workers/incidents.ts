@@ -27,7 +27,11 @@ interface Kinds {
     number: number;
     step: 'leaving' | 'moved' | 'proven' | 'refuted' | 'over';
     sinceMs: number;
+    /** Whether the worker was suspected only because its peers outpace it. */
+    isOnlySlow?: true;
   };
+  /** The last experiment on a slow worker of the resource began at `atMs`, and has proven nothing. The next one waits. */
+  slowExperiment: { resource: string; atMs: number; waitMs: number };
   /** A worker keeps failing to load keys, so its failures are compared with those of its peers. */
   failureRates: { rates: FailureRates };
   /** A trial that no worker can end by a report, for the given reason. */

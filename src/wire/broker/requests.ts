@@ -364,7 +364,7 @@ function readOverdueKeys(f: Fields): NonNullable<KeyLoadsMessage['overdue']> {
     keys: integer(f, 'keys'),
     firstAgoMs: integer(f, 'firstAgoMs'),
     shard: integer(f, 'shard'),
-    everyMs: integer(f, 'everyMs'),
+    needsMs: integer(f, 'needsMs'),
   };
 }
 

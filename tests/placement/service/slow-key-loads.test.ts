@@ -3,7 +3,7 @@ import { failOutpacedKeyLoads, keepsFailing } from '../../../placement/service/i
 
 const NOW_MS = 20_000;
 const common = { resource: 'stream:jobs', loadedAtMs: [19_900], tookMs: 5 };
-const overdue = { keys: 10, firstAtMs: 10_000, shard: 3, everyMs: 100 };
+const overdue = { keys: 10, firstAtMs: 10_000, shard: 3, needsMs: 100 };
 const slow = { ...common, broker: 'w0', tookMs: 2_500, meanMs: 2_500, overdue };
 
 function fails(...peers: object[]) {

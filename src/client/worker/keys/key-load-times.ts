@@ -4,14 +4,14 @@ import { MOST_FAILED_KEYS } from './recent-failures.ts';
 
 /** The weight of a load in the mean shrinks by this factor with each later load. */
 const FADING = 15 / 16;
+/** Loads still take as long as an earlier one if their mean is between these multiples of its time. */
+const ALIKE = { least: 0.75, most: 1.5 };
 
 export interface TimedKeyLoad {
   readonly key: string;
   readonly shard: number;
   readonly beganAtMs: number;
   readonly limitMs: number;
-  /** How many loads had returned a value when this one began. */
-  readonly returnedBefore: number;
 }
 
 /**
@@ -21,14 +21,13 @@ export interface TimedKeyLoad {
 export class KeyLoadTimes {
   /** The loads with an overdue value since a value last came in time, the oldest first. */
   readonly #overdue = new Map<string, TimedKeyLoad>();
-  #last = { atMs: -Infinity, everyMs: 0 };
-  #returned = 0;
+  /** The first of those values. It `wasQueued` if other values came during most of its load. */
+  #first = { atMs: Infinity, tookMs: 0, wasQueued: true };
+  #sinceFirst = 0;
+  #lastAtMs = -Infinity;
+  #needsMs = 0;
   #weight = 0;
   #meanMs = 0;
-
-  get returned(): number {
-    return this.#returned;
-  }
 
   /** How long the recent loads take. Each is weighted by its time, so that many quick keys do not hide a slow one. */
   get meanMs(): number {
@@ -38,9 +37,13 @@ export class KeyLoadTimes {
   /** @param isWanted - `false` if the key's shard has left meanwhile */
   record(load: TimedKeyLoad, atMs: number, isWanted: boolean): void {
     const tookMs = atMs - load.beganAtMs;
-    this.#last = { atMs, everyMs: tookMs / (++this.#returned - load.returnedBefore) };
+    if (this.#overdue.size === 0)
+      this.#first = { atMs, tookMs, wasQueued: atMs - this.#lastAtMs < tookMs / 2 };
+    this.#lastAtMs = atMs;
+    this.#sinceFirst = this.#overdue.size === 0 ? 0 : this.#sinceFirst + 1;
     this.#weight = FADING * this.#weight + tookMs;
     if (tookMs > 0) this.#meanMs += ((tookMs - this.#meanMs) * tookMs) / this.#weight;
+    this.#needsMs = this.#leastTimeInStore(load, atMs);
     if (tookMs < load.limitMs) this.#overdue.clear();
     else if (isWanted && !this.#overdue.has(load.key) && this.#overdue.size < MOST_FAILED_KEYS)
       this.#overdue.set(load.key, load);
@@ -53,8 +56,20 @@ export class KeyLoadTimes {
   /** Describes the overdue values for as long as they keep coming. Those of a store that has only paused soon stop. */
   describeOverdue(nowMs: number): NonNullable<KeyLoadsMessage['overdue']> | null {
     const [first] = this.#overdue.values();
-    if (first === undefined || nowMs - this.#last.atMs >= TIMES.verdictMs) return null;
-    const [firstAgoMs, everyMs] = [Math.round(nowMs - first.beganAtMs), Math.floor(this.#last.everyMs)];
-    return { keys: this.#overdue.size, firstAgoMs, shard: first.shard, everyMs };
+    if (first === undefined || nowMs - this.#lastAtMs >= TIMES.verdictMs) return null;
+    const [firstAgoMs, needsMs] = [Math.round(nowMs - first.beganAtMs), Math.floor(this.#needsMs)];
+    return { keys: this.#overdue.size, firstAgoMs, shard: first.shard, needsMs };
+  }
+
+  /**
+   * Returns how long the store needs for a load at least, without the wait for a connection. That is the mean time between
+   * the overdue values. If loads still take as long as one that was not queued, it is the time of that load.
+   */
+  #leastTimeInStore({ beganAtMs }: TimedKeyLoad, atMs: number): number {
+    const first = this.#first;
+    const isAlike = this.#meanMs >= ALIKE.least * first.tookMs && this.#meanMs <= ALIKE.most * first.tookMs;
+    // A load that began before the first value may have waited, like that one, for a store that had only paused.
+    if (isAlike && !first.wasQueued && beganAtMs >= first.atMs) return first.tookMs;
+    return Math.min(atMs - beganAtMs, (atMs - first.atMs) / Math.max(1, this.#sinceFirst));
   }
 }

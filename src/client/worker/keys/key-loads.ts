@@ -113,7 +113,6 @@ export class KeyLoadTracker {
       limitMs,
       isAwaited,
       beganAtMs: this.#clock.now(),
-      returnedBefore: this.#times.returned,
       error: null,
       isUnreachable: false,
       thrownAfterMs: null,

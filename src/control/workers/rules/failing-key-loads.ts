@@ -18,6 +18,7 @@ import type { Facts } from '../facts.ts';
 import { ofKind, type Incident, type Ruling } from '../incidents.ts';
 import { backOff, damps } from './handler-failures.ts';
 import { followKeyLoadExperiments, isProven, shardOf } from './load-experiments.ts';
+import { followExperimentWaits, waitsForExperiment } from './slow-experiments.ts';
 
 /**
  * The longest time that callers lose when such a worker is tried again, ms. The first back-off is twice as
@@ -50,8 +51,11 @@ export function judgeKeyLoads(
   const failsMore = (loads: WorkerKeyLoads): boolean => failsMoreOften(rates, loads, nowMs);
   const suspects = damps(state) ? suspectedKeyLoads(all, state.brokers, nowMs, failsMore) : [];
   // A worker that has never loaded a key needs no experiment. Its shards have just worked on their last owners.
-  const toTest = suspects.filter((loads) => hasLoaded(loads) && !hasFailingHandlers(workerOf(loads)));
-  const experiments = followKeyLoadExperiments(facts, ofKind(earlier, 'loadExperiment'), toTest, all);
+  const testable = suspects.filter((loads) => hasLoaded(loads) && !hasFailingHandlers(workerOf(loads)));
+  const before = { waits: ofKind(earlier, 'slowExperiment'), experiments: ofKind(earlier, 'loadExperiment') };
+  const toTest = testable.filter((loads) => !waitsForExperiment(loads, before, nowMs));
+  const experiments = followKeyLoadExperiments(facts, before.experiments, toTest, all);
+  const incidents = [...experiments, ...followExperimentWaits(before.waits, toTest, experiments, nowMs)];
   const atFault = suspects.filter((loads) => !hasLoaded(loads) || isProven(experiments, loads));
   // Count a worker as failed even before its first back-off is applied. The halt must begin at the same time,
   // or the worker's shards would go to other workers of its release.
@@ -65,7 +69,7 @@ export function judgeKeyLoads(
     hasJustFailed(loads) && loads.failed.keys >= FAILED_KEYS.few;
   const failing = all.filter((loads) => (leaving.length > 0 ? failsFew(loads) : keepsFailing(loads, nowMs)));
   return {
-    incidents: rates.size > 0 ? [...experiments, { kind: 'failureRates', rates }] : experiments,
+    incidents: rates.size > 0 ? [...incidents, { kind: 'failureRates', rates }] : incidents,
     experiments: {
       triedElsewhere: new Map(leaving.map((each) => [shardOf(each), each.worker])),
       failLoads: new Set(suspects.length > 0 ? failing.map(({ broker }) => broker) : []),

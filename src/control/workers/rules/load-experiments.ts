@@ -87,8 +87,11 @@ function conclude(
   const owner = others.find(({ broker }) => broker === leader);
   const hasLoadedSince =
     owner !== undefined && (owner.loadedAtMs.at(-1) ?? -Infinity) >= sinceMs - PLANNER_MS;
-  if (hasLoadedSince && own.isOnlySlow && !isOutpaced(own, owner.meanMs)) return 'refuted';
+  const isNoQuicker = hasLoadedSince && own.overdue !== undefined && !isOutpaced(own, owner.meanMs);
+  if (isNoQuicker && own.isOnlySlow) return 'refuted';
   if (!hasJustFailed(own) || nowMs - sinceMs >= 2 * TIMES.verdictMs) return 'over';
+  // A slow worker may have a run of failures for a moment. That must not decide an experiment that began for its slowness.
+  if (isNoQuicker && experiment.isOnlySlow) return 'moved';
   return hasLoadedSince && nowMs - sinceMs >= TIMES.verdictMs ? 'proven' : 'moved';
 }
 
@@ -100,12 +103,25 @@ function failsToo({ failed }: WorkerKeyLoads, { number }: Experiment, suspect: W
   return FAILED_KEYS.ratio * others.keys >= keys / Math.max(1, shards.length);
 }
 
-function begin({ broker: worker, resource, failed }: WorkerKeyLoads, sinceMs: number): Experiment[] {
+function begin(
+  { broker: worker, resource, failed, isOnlySlow }: WorkerKeyLoads,
+  sinceMs: number,
+): Experiment[] {
   if (failed === undefined) return [];
   // The last failure may be a missing document, whose shard says nothing about the certain ones.
   const { shards = [] } = comparableFailures(failed, failed) ?? {};
   const number = shards.includes(failed.shard) ? failed.shard : (shards[0] ?? failed.shard);
-  return [{ kind: 'loadExperiment', worker, resource, number, step: 'leaving', sinceMs }];
+  return [
+    {
+      kind: 'loadExperiment',
+      worker,
+      resource,
+      number,
+      step: 'leaving',
+      sinceMs,
+      ...(isOnlySlow && { isOnlySlow }),
+    },
+  ];
 }
 
 function concerns({ worker, resource }: Experiment, loads: WorkerKeyLoads): boolean {

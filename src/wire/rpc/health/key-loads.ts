@@ -52,7 +52,8 @@ export function loadLines({ state, observed }: Observed): LoadLine[] {
     const own = all.filter((loads) => loads.resource === resource);
     const sick = own.filter(isSick);
     const others = own.filter((loads) => !isSick(loads) && hasLoaded(loads));
-    if (sick.length === 0) return backlogLine(resource, own, nowMs) ?? singleFailureNote(own, nowMs);
+    if (sick.length === 0)
+      return backlogLine(resource, own, nowMs) ?? overdueLine(resource, own) ?? singleFailureNote(own, nowMs);
     const isOwnFault = sick.every((loads) => isBlamed(loads) || !hasLoaded(loads));
     return sickLine(resource, sick, others.length === 0 ? 'all' : isOwnFault ? 'own' : 'unknown');
   });
@@ -92,6 +93,17 @@ function backlogLine(resource: string, loads: readonly WorkerKeyLoads[], nowMs: 
   return {
     text: `callers wait ${seconds} s for keys of ${resource} to load on ${workers}: check their store and its pool`,
     facts: slow.map(({ broker, failed }) => fact('loads_fail', { resource, broker, ...failed })),
+  };
+}
+
+/** Returns the line about workers whose loads succeed, but only after their time limit. */
+function overdueLine(resource: string, loads: readonly WorkerKeyLoads[]): LoadLine | null {
+  const slow = loads.filter(({ overdue }) => (overdue?.keys ?? 0) >= FAILED_KEYS.many);
+  if (slow.length === 0) return null;
+  const workers = firstOf(slow.map(({ broker }) => broker));
+  return {
+    text: `keys of ${resource} load only after their time limit on ${workers}: check their store and its pool`,
+    facts: slow.map(({ broker, overdue }) => fact('loads_fail', { resource, broker, ...overdue })),
   };
 }
 

@@ -14,7 +14,7 @@ const dampingsOf = async ({ world }: KeyedService) =>
 
 /** Returns new keys that w1 owns now, and new keys that its peers own. */
 function newKeysOfFirstAndOthers({ workers }: KeyedService) {
-  const keys = Array.from({ length: 15_000 }, (_, n) => `new-${n}`);
+  const keys = Array.from({ length: 45_000 }, (_, n) => `new-${n}`);
   const isOfFirst = (key: string) => workers[0]!.owns('jobs', key) !== null;
   return [keys.filter(isOfFirst), keys.filter((key) => !isOfFirst(key))] as const;
 }
@@ -38,10 +38,12 @@ it('a worker whose store has become too slow for its callers loses its shards, u
 });
 
 it.each([
-  ['can load a little less than it is asked for', 10, 1_000],
-  ['needs a little more than loadMs for each key', Infinity, 2_300],
-])('under loadMs, a worker that %s loses its shards', async (_, pool, slowMs) => {
+  ['can load a little less than it is asked for', 10, 1, 1_000],
+  ['needs a little more than loadMs for each key', Infinity, 1, 2_300],
+  ['needs a little more than loadMs, where its peers need 300 ms,', Infinity, 300, 2_200],
+])('under loadMs, a worker that %s loses its shards', async (_, pool, queryMs, slowMs) => {
   const service = await start(20, 2_000, pool);
+  service.queryMs = queryMs;
   let next = 0;
   service.callEvery(28, () => `new-${next++}`);
   await service.world.advance(15_000);
@@ -135,6 +137,56 @@ it('after a pause of the store for all, a worker that has nothing more to load k
   for (const key of waiting.slice(0, 30)) void service.add(key);
   await service.world.advance(30_000);
   expect([service.shares, (await service.check('requests'))?.ok ?? true]).toEqual([[8, 8, 8], true]);
+});
+
+it('a busy worker that works off the backlog of a pause for all keeps its shards', async () => {
+  const service = await start(20, 2_000);
+  const [busy, quiet] = newKeysOfFirstAndOthers(service);
+  const endMs = service.clock.now() + 8_000;
+  service.extraMs = () => Math.max(200, endMs - service.clock.now());
+  service.callEvery(28, () => busy.pop()!);
+  service.callEvery(50, () => quiet.pop()!);
+  await service.world.advance(40_000);
+  expect([await dampingsOf(service), service.shares]).toEqual([[], [8, 8, 8]]);
+});
+
+it('health fails while every load of every worker takes longer than loadMs, and passes afterwards', async () => {
+  const service = await start(20, 2_000, Infinity);
+  let next = 0;
+  service.callEvery(200, () => `new-${next++}`);
+  service.callEvery(20);
+  service.queryMs = 2_500;
+  await service.world.advance(20_000);
+  for (let second = 0; second < 10; second++) {
+    expect(await service.check('requests')).toMatchObject({
+      ok: false,
+      detail: expect.stringMatching(/^keys of stream:jobs load only after their time limit on w1, w2, w3/),
+    });
+    await service.world.advance(1_000);
+  }
+  service.queryMs = 1;
+  await service.world.advance(10_000);
+  expect([await dampingsOf(service), (await service.check('requests'))?.ok ?? true]).toEqual([[], true]);
+});
+
+it('a shard whose keys make every owner slow causes ever fewer moves, and no damping', async () => {
+  const service = await start(20, 2_000);
+  const [owned] = newKeysOfFirstAndOthers(service);
+  const shardOf = (key: string) => service.workers[0]!.owns('jobs', key)?.shard;
+  const heavy = owned.filter((key) => shardOf(key) === shardOf(owned[0]!));
+  service.extraMs = (_worker, _call, key) => (key.startsWith('new') ? 1_500 : 0);
+  let [light, next, changes] = [0, 0, 0];
+  service.callEvery(100, () => `light-${light++}`);
+  service.callEvery(135, () => heavy[next++]!);
+  await service.world.advance(120_000);
+  for (let second = 0; second < 90; second++) {
+    const before = service.shares.join();
+    await service.world.advance(1_000);
+    if (service.shares.join() !== before) changes++;
+  }
+  // One experiment and its way back change the shares at most four times.
+  expect(changes).toBeLessThanOrEqual(4);
+  expect(await dampingsOf(service)).toEqual([]);
 });
 
 it('health fails while a backlog makes callers wait 10 s, and passes once it is gone', async () => {

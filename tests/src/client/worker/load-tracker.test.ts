@@ -165,18 +165,23 @@ it.each([undefined, 60_000])(
   },
 );
 
-it.each([1, 10])('behind a backlog, the time between two values is that of a pool of %i', async (pool) => {
-  const { clock, tracker, begin } = track();
-  const loads = Array.from({ length: 120 * pool }, (_, n) => begin(`k${n}`));
-  while (loads.length > 0) {
-    await clock.advance(100);
-    for (const load of loads.splice(0, pool)) load.succeeded();
-  }
-  const overdue = () => tracker.report('stream:jobs', () => 2)?.overdue;
-  expect(overdue()?.everyMs).toBe(100 / pool);
-  await clock.advance(5_000);
-  expect(overdue()).toBeUndefined();
-});
+it.each([1, 10])(
+  'behind a backlog, the store needs the time between two values of a pool of %i',
+  async (pool) => {
+    const { clock, tracker, begin } = track();
+    const overdue = () => tracker.report('stream:jobs', () => 2)?.overdue;
+    const loads = Array.from({ length: 120 * pool }, (_, n) => begin(`k${n}`));
+    for (let turn = 0; turn < 300; turn++) {
+      await clock.advance(100);
+      for (const load of loads.splice(0, pool)) load.succeeded();
+      for (let n = 0; n < pool; n++) loads.push(begin(`k${turn}-${n}`));
+    }
+    expect(overdue()?.needsMs).toBeLessThanOrEqual(100 / pool);
+    expect(overdue()?.needsMs).toBeGreaterThanOrEqual(90 / pool);
+    await clock.advance(5_000);
+    expect(overdue()).toBeUndefined();
+  },
+);
 
 it('many quick loads do not hide a slow one in the mean time', async () => {
   const { clock, tracker, begin } = track();
@@ -194,7 +199,7 @@ it('overdue values are reported until their shard leaves, or a value comes in ti
   const [a, b, unwanted] = [begin('a', 1), begin('b', 2), begin('c', 1)];
   await clock.advance(10_000);
   for (const load of [a, b]) load.succeeded();
-  expect(overdue()).toEqual({ keys: 2, firstAgoMs: 10_000, shard: 1, everyMs: 5_000 });
+  expect(overdue()).toEqual({ keys: 2, firstAgoMs: 10_000, shard: 1, needsMs: 0 });
   tracker.forgetShard(1);
   unwanted.succeeded(false);
   expect(overdue()).toMatchObject({ keys: 1, shard: 2 });
