@@ -384,7 +384,8 @@ describe('with a default storage class', () => {
     });
 
     it('continues after it was uninstalled and installed again', async () => {
-      await operator.run(`helm uninstall evenkeel --cascade foreground --wait; ${INSTALL} --wait`);
+      // Since Helm 4.1, the default way to wait has a race with a deletion in the foreground.
+      await operator.run(`helm uninstall evenkeel --cascade foreground --wait=legacy; ${INSTALL} --wait`);
       await expectQuorum(operator, 3);
       expect(await operator.run('evenkeel stream list')).toContain('orders');
     });
