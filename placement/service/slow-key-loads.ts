@@ -1,15 +1,15 @@
 // Distinguishes a worker whose store is too slow from a rush of loads, and from a store that is slow for all workers.
 //
 // In all three scenes the values come, but only after their time limit. A peer *outpaces* such a worker if a whole load takes it
-// less time than the worker's store needs, not counting the wait for a connection. A backlog alone never causes that.
-// Unless its peers outpace the worker, a late value counts as a success.
+// less time than the worker's store needs, not counting the wait for a connection. Unless its peers outpace the worker, a late
+// value counts as a success.
 import type { WorkerKeyLoads } from '../model/index.ts';
 import { keepsFailing } from './failing-key-loads.ts';
 
 /** A peer must be this many times as quick, so that noise decides nothing. */
 const QUICKER = 1.5;
 
-/** @param meanMs - how long the loads of the peer take. A worker of 0.6.0 does not say, and is not compared */
+/** @param meanMs - how long the loads of the peer take. A peer that does not say outpaces nobody */
 export function isOutpaced({ overdue }: WorkerKeyLoads, meanMs = Infinity): boolean {
   return overdue !== undefined && QUICKER * meanMs < overdue.needsMs;
 }

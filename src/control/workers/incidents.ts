@@ -31,7 +31,13 @@ interface Kinds {
     isOnlySlow?: true;
   };
   /** The last experiment on a slow worker of the resource began at `atMs`, and has proven nothing. The next one waits. */
-  slowExperiment: { resource: string; atMs: number; waitMs: number };
+  slowExperiment: {
+    resource: string;
+    atMs: number;
+    waitMs: number;
+    /** When a worker of the resource last had overdue values. */
+    overdueAtMs: number;
+  };
   /** A worker keeps failing to load keys, so its failures are compared with those of its peers. */
   failureRates: { rates: FailureRates };
   /** A trial that no worker can end by a report, for the given reason. */

@@ -21,7 +21,7 @@ export interface TimedKeyLoad {
 export class KeyLoadTimes {
   /** The loads with an overdue value since a value last came in time, the oldest first. */
   readonly #overdue = new Map<string, TimedKeyLoad>();
-  /** The first of those values. It `wasQueued` if other values came during most of its load. */
+  /** The first of those values. It `wasQueued` if another value came in the second half of its load. */
   #first = { atMs: Infinity, tookMs: 0, wasQueued: true };
   #sinceFirst = 0;
   #lastAtMs = -Infinity;
@@ -62,7 +62,7 @@ export class KeyLoadTimes {
   }
 
   /**
-   * Returns how long the store needs for a load at least, without the wait for a connection. That is the mean time between
+   * Estimates how long the store needs for a load at least, without the wait for a connection. That is the mean time between
    * the overdue values. If loads still take as long as one that was not queued, it is the time of that load.
    */
   #leastTimeInStore({ beganAtMs }: TimedKeyLoad, atMs: number): number {

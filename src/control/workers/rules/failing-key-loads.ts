@@ -55,7 +55,10 @@ export function judgeKeyLoads(
   const before = { waits: ofKind(earlier, 'slowExperiment'), experiments: ofKind(earlier, 'loadExperiment') };
   const toTest = testable.filter((loads) => !waitsForExperiment(loads, before, nowMs));
   const experiments = followKeyLoadExperiments(facts, before.experiments, toTest, all);
-  const incidents = [...experiments, ...followExperimentWaits(before.waits, toTest, experiments, nowMs)];
+  const incidents = [
+    ...experiments,
+    ...followExperimentWaits(before.waits, { all, tested: toTest }, experiments, nowMs),
+  ];
   const atFault = suspects.filter((loads) => !hasLoaded(loads) || isProven(experiments, loads));
   // Count a worker as failed even before its first back-off is applied. The halt must begin at the same time,
   // or the worker's shards would go to other workers of its release.

@@ -1,5 +1,5 @@
 // Spaces out the experiments on workers that are only slow. One shard with heavy keys makes every owner slow, so each
-// experiment would lead to the next. The wait doubles, and ends with a proof or when no worker has needed a test for a while.
+// experiment would lead to the next. The wait doubles, and ends with a proof or when no worker has had overdue values for a while.
 import type { WorkerKeyLoads } from '../../../../placement/model/index.ts';
 import { TIMES } from '../../../../placement/service/index.ts';
 import type { IncidentOf } from '../incidents.ts';
@@ -19,14 +19,18 @@ export function waitsForExperiment(
   return waits.some(({ resource, atMs, waitMs }) => resource === loads.resource && nowMs < atMs + waitMs);
 }
 
-/** Returns the waits to remember, given the suspects that are tested now and the present experiments. */
+/** Returns the waits to remember, given all reports, the suspects that are tested now, and the present experiments. */
 export function followExperimentWaits(
   earlier: readonly Wait[],
-  tested: readonly WorkerKeyLoads[],
+  { all, tested }: Readonly<Record<'all' | 'tested', readonly WorkerKeyLoads[]>>,
   experiments: readonly Experiment[],
   nowMs: number,
 ): Wait[] {
-  const current = earlier.filter(({ atMs, waitMs }) => nowMs < atMs + 2 * waitMs);
+  const isStillSlow = (wait: Wait): boolean =>
+    all.some(({ resource, overdue }) => resource === wait.resource && overdue !== undefined);
+  const current = earlier
+    .map((wait) => (isStillSlow(wait) ? { ...wait, overdueAtMs: nowMs } : wait))
+    .filter(({ overdueAtMs }) => nowMs - overdueAtMs < TIMES.recoveringMs);
   const waits = new Map(current.map((wait) => [wait.resource, wait]));
   for (const loads of tested.filter(({ isOnlySlow }) => isOnlySlow)) {
     const { resource } = loads;
@@ -34,7 +38,7 @@ export function followExperimentWaits(
     const begins = experiments.some((each) => isUnderWay(each, loads) && each.step === 'leaving');
     if (!begins || (last !== undefined && nowMs < last.atMs + last.waitMs)) continue;
     const waitMs = last === undefined ? TIMES.lastRetryMs : Math.min(2 * last.waitMs, LONGEST_WAIT_MS);
-    waits.set(resource, { kind: 'slowExperiment', resource, atMs: nowMs, waitMs });
+    waits.set(resource, { kind: 'slowExperiment', resource, atMs: nowMs, waitMs, overdueAtMs: nowMs });
   }
   for (const { resource, step } of experiments) if (step === 'proven') waits.delete(resource);
   return [...waits.values()];

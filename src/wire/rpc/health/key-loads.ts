@@ -101,9 +101,10 @@ function overdueLine(resource: string, loads: readonly WorkerKeyLoads[]): LoadLi
   const slow = loads.filter(({ overdue }) => (overdue?.keys ?? 0) >= FAILED_KEYS.many);
   if (slow.length === 0) return null;
   const workers = firstOf(slow.map(({ broker }) => broker));
+  const error = 'loads return only after their time limit';
   return {
     text: `keys of ${resource} load only after their time limit on ${workers}: check their store and its pool`,
-    facts: slow.map(({ broker, overdue }) => fact('loads_fail', { resource, broker, ...overdue })),
+    facts: slow.map(({ broker, overdue }) => fact('loads_fail', { resource, broker, error, ...overdue })),
   };
 }
 

@@ -169,16 +169,17 @@ it('health fails while every load of every worker takes longer than loadMs, and 
   expect([await dampingsOf(service), (await service.check('requests'))?.ok ?? true]).toEqual([[], true]);
 });
 
-it('a shard whose keys make every owner slow causes ever fewer moves, and no damping', async () => {
+it('a shard whose keys make every owner slow causes ever fewer moves, and once it is light again delays no blame', async () => {
   const service = await start(20, 2_000);
   const [owned] = newKeysOfFirstAndOthers(service);
   const shardOf = (key: string) => service.workers[0]!.owns('jobs', key)?.shard;
   const heavy = owned.filter((key) => shardOf(key) === shardOf(owned[0]!));
   service.extraMs = (_worker, _call, key) => (key.startsWith('new') ? 1_500 : 0);
   let [light, next, changes] = [0, 0, 0];
-  service.callEvery(100, () => `light-${light++}`);
-  service.callEvery(135, () => heavy[next++]!);
-  await service.world.advance(120_000);
+  let isHeavy = true;
+  service.callEvery(400, () => `light-${light++}`);
+  service.callEvery(135, () => (isHeavy ? heavy[next++]! : `light-${light++}`));
+  await service.world.advance(145_000);
   for (let second = 0; second < 90; second++) {
     const before = service.shares.join();
     await service.world.advance(1_000);
@@ -187,6 +188,12 @@ it('a shard whose keys make every owner slow causes ever fewer moves, and no dam
   // One experiment and its way back change the shares at most four times.
   expect(changes).toBeLessThanOrEqual(4);
   expect(await dampingsOf(service)).toEqual([]);
+
+  isHeavy = false;
+  await service.world.advance(60_000);
+  service.extraMs = (worker) => (worker === 'w3' ? 2_300 : 0);
+  await service.world.advance(40_000);
+  expect(await dampingsOf(service)).toHaveLength(1);
 });
 
 it('health fails while a backlog makes callers wait 10 s, and passes once it is gone', async () => {
