@@ -4,7 +4,10 @@ import { MOST_FAILED_KEYS } from './recent-failures.ts';
 
 /** The weight of a load in the mean shrinks by this factor with each later load. */
 const FADING = 15 / 16;
-/** Loads still take as long as an earlier one if their mean is between these multiples of its time. */
+/**
+ * Loads still take as long as an earlier one if their mean is at least the smaller multiple of its time, and a recent load has
+ * kept within the larger. A shrinking backlog lowers the mean, and a growing one delays even the quickest load.
+ */
 const ALIKE = { least: 0.75, most: 1.5 };
 
 export interface TimedKeyLoad {
@@ -25,6 +28,8 @@ export class KeyLoadTimes {
   #first = { atMs: Infinity, tookMs: 0, wasQueued: true };
   #sinceFirst = 0;
   #lastAtMs = -Infinity;
+  /** When a load last kept within the larger multiple of the first one's time. */
+  #keptUpAtMs = -Infinity;
   #needsMs = 0;
   #weight = 0;
   #meanMs = 0;
@@ -40,6 +45,7 @@ export class KeyLoadTimes {
     if (this.#overdue.size === 0)
       this.#first = { atMs, tookMs, wasQueued: atMs - this.#lastAtMs < tookMs / 2 };
     this.#lastAtMs = atMs;
+    if (tookMs <= ALIKE.most * this.#first.tookMs) this.#keptUpAtMs = atMs;
     this.#sinceFirst = this.#overdue.size === 0 ? 0 : this.#sinceFirst + 1;
     this.#weight = FADING * this.#weight + tookMs;
     if (tookMs > 0) this.#meanMs += ((tookMs - this.#meanMs) * tookMs) / this.#weight;
@@ -67,7 +73,7 @@ export class KeyLoadTimes {
    */
   #leastTimeInStore({ beganAtMs }: TimedKeyLoad, atMs: number): number {
     const first = this.#first;
-    const isAlike = this.#meanMs >= ALIKE.least * first.tookMs && this.#meanMs <= ALIKE.most * first.tookMs;
+    const isAlike = this.#meanMs >= ALIKE.least * first.tookMs && atMs - this.#keptUpAtMs < TIMES.verdictMs;
     // A load that began before the first value may have waited, like that one, for a store that had only paused.
     if (isAlike && !first.wasQueued && beganAtMs >= first.atMs) return first.tookMs;
     return Math.min(atMs - beganAtMs, (atMs - first.atMs) / Math.max(1, this.#sinceFirst));

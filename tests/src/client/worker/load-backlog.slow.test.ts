@@ -55,6 +55,17 @@ it.each([
   await service.untilShares([8, 8, 8]);
 });
 
+it('under loadMs, a worker whose loads take between one and three times as long loses its shards', async () => {
+  const service = await start(20, 2_000, Infinity);
+  service.queryMs = 150;
+  let [next, slow] = [0, 0];
+  service.callEvery(28, () => `new-${next++}`);
+  await service.world.advance(15_000);
+  service.extraMs = (worker) => (worker === 'w1' ? 2_000 + 400 * ((3 * slow++) % 10) : 0);
+  await service.world.advance(25_000);
+  expect(service.shares).toEqual([0, 12, 12]);
+});
+
 it('a worker whose store has been too slow from its start loses its shards', async () => {
   const service = await start();
   let next = 0;
