@@ -66,16 +66,15 @@ describe('a transfer of the Raft leadership', () => {
     const process = cluster.nodes[frozen];
     process?.child.kill('SIGSTOP');
     try {
-      const asked = cluster.cli('raft', 'transfer', id(frozen), '--endpoints', cluster.address(leader));
+      // The CLI can take so long to start that the leader has given up on the silent member, and refuses at once.
+      const asked = rpc(cluster.address(leader), 'raft.transfer', { to: id(frozen) }).catch(String);
       const load = { on: true };
       void asked.finally(() => (load.on = false));
       // Writes that arrive during the transfer wait for its end, and none is lost.
       for (let n = 0; load.on; n++) await write(leader, `meanwhile-${n}`);
-      const { code, stderr } = await asked;
-      expect([code, stderr]).toEqual([
-        4,
-        `error: ${id(frozen)} did not take over within an election timeout: the leader has not changed (refused)\n`,
-      ]);
+      expect(await asked).toBe(
+        `Error: refused: ${id(frozen)} did not take over within an election timeout: the leader has not changed`,
+      );
       expect(await rpc(cluster.address(leader), 'raft.status')).toMatchObject({ term, role: 'leader' });
     } finally {
       process?.child.kill('SIGCONT');
