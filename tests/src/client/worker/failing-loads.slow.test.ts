@@ -108,6 +108,19 @@ describe.each(['refuses', 'hangs'] as const)('if the store %s', (effect) => {
   });
 });
 
+it('a release that cannot load stays halted when its failed requests are a minute old', async () => {
+  const service = await KeyedService.start({ keys: 20, workers: 3, shards: 24 });
+  let next = 0;
+  service.callEvery(20, () => `new-${next++}`);
+  await service.world.advance(15_000);
+  service.trouble = (worker) => (worker === 'new1' ? 'hangs' : null);
+  const fresh = await service.join('new1', 'v2');
+  for (let seconds = 0; seconds < 130; seconds++) {
+    await service.world.advance(1_000);
+    expect(fresh.ready).toBe(false);
+  }
+});
+
 it('loads that are slow for all move nothing when a worker joins', async () => {
   const service = await KeyedService.start({
     keys: 100,
