@@ -1,10 +1,10 @@
 // Distinguishes a worker whose store is too slow from a rush of loads, and from a store that is slow for all workers.
 //
 // In all three scenes the values come, but only after their time limit. A peer *outpaces* such a worker if a whole load takes it
-// less time than the worker's store needs, not counting the wait for a connection. Unless its peers outpace the worker, a late
-// value counts as a success.
+// less time than the worker's store needs, not counting the wait for a connection. Unless its peers outpace the worker, every
+// value that it reports counts as a success. The worker itself leaves some out: see `KeyLoadTracker`.
 import type { WorkerKeyLoads } from '../model/index.ts';
-import { keepsFailing } from './failing-key-loads.ts';
+import { hasLoaded, keepsFailing } from './failing-key-loads.ts';
 
 /** A peer must be this many times as quick, so that noise decides nothing. */
 const QUICKER = 1.5;
@@ -14,26 +14,53 @@ export function isOutpaced({ overdue }: WorkerKeyLoads, meanMs = Infinity): bool
   return overdue !== undefined && QUICKER * meanMs < overdue.needsMs;
 }
 
-/** Returns the reports, in which the overdue values of a worker count as failed loads if at least half of its peers outpace it. */
+/**
+ * Returns the reports, in which the overdue values of a worker count as failed loads if at least half of its peers outpace it.
+ * If it has had no other values, it has then not loaded a key, so that a release with very slow loads stays halted.
+ */
 export function failOutpacedKeyLoads(all: readonly WorkerKeyLoads[], nowMs: number): WorkerKeyLoads[] {
-  const medians = new Map<string, number | undefined>();
+  const [ofPeers, ofPunctual] = [perResource(all, medianOfPeers), perResource(all, medianOfPunctual)];
   return all.map((own) => {
-    const { overdue, resource } = own;
-    if (overdue === undefined || keepsFailing(own, nowMs)) return own;
-    if (!medians.has(resource)) medians.set(resource, medianOfPeers(all, resource));
-    return isOutpaced(own, medians.get(resource)) ? asFailing(own, overdue) : own;
+    const { overdue, quickestMs, resource } = own;
+    const hasNewFailures = overdue !== undefined && !keepsFailing(own, nowMs);
+    if (quickestMs !== undefined && QUICKER * (ofPunctual(resource) ?? Infinity) < quickestMs)
+      return { ...(hasNewFailures ? asFailing(own, overdue) : own), loadedAtMs: [] };
+    return hasNewFailures && isOutpaced(own, ofPeers(resource)) ? asFailing(own, overdue) : own;
   });
 }
 
+/** Returns a function that finds a time among the workers of a resource that have loaded a key, once for each resource. */
+function perResource(
+  all: readonly WorkerKeyLoads[],
+  find: (loaded: readonly WorkerKeyLoads[]) => number | undefined,
+): (resource: string) => number | undefined {
+  const found = new Map<string, number | undefined>();
+  return (resource) => {
+    if (!found.has(resource))
+      found.set(resource, find(all.filter((loads) => loads.resource === resource && hasLoaded(loads))));
+    return found.get(resource);
+  };
+}
+
+/** Returns how long the loads of these workers take, the quickest first. Workers of 0.6.0 only give the time of their last load. */
+function timesOf(workers: readonly WorkerKeyLoads[]): number[] {
+  return workers.map(({ meanMs, tookMs }) => meanMs ?? tookMs).sort((a, b) => a - b);
+}
+
+/** Returns the time for a load that at least half of the workers achieve that have ever kept the time limit, ms. */
+function medianOfPunctual(loaded: readonly WorkerKeyLoads[]): number | undefined {
+  const times = timesOf(loaded.filter(({ quickestMs }) => quickestMs === undefined));
+  return times[Math.ceil(times.length / 2) - 1];
+}
+
 /** Returns the time for a load that at least half of a slow worker's peers achieve, ms. */
-function medianOfPeers(all: readonly WorkerKeyLoads[], resource: string): number | undefined {
-  const timed = all.filter((loads) => loads.resource === resource && loads.meanMs !== undefined);
-  const sinceMs = Math.min(...timed.map(({ overdue }) => overdue?.firstAtMs ?? Infinity));
+function medianOfPeers(loaded: readonly WorkerKeyLoads[]): number | undefined {
+  const sinceMs = Math.min(...loaded.map(({ overdue }) => overdue?.firstAtMs ?? Infinity));
   // The time of an idle peer may be from before the store became slow. It only serves to begin an experiment.
-  const busy = timed.filter(
+  const busy = loaded.filter(
     ({ overdue, loadedAtMs }) => overdue !== undefined || loadedAtMs.at(-1)! > sinceMs,
   );
-  const times = (busy.length > 1 ? busy : timed).map(({ meanMs }) => meanMs!).sort((a, b) => a - b);
+  const times = timesOf(busy.length > 1 ? busy : loaded);
   // The slow worker is among the times, at their upper end.
   return times[Math.floor(times.length / 2) - 1];
 }

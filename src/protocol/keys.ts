@@ -22,6 +22,11 @@ export interface KeyLoadsMessage {
    */
   readonly loaded?: { readonly agoMs: number; readonly tookMs: number; readonly meanMs?: number };
   /**
+   * Replaces `loaded` while every value so far has come after the time limit, and adds the time of the quickest load.
+   * Nodes of 0.6.0 cannot compare times, so to them such a worker has loaded nothing.
+   */
+  readonly loadedOverdue?: NonNullable<KeyLoadsMessage['loaded']> & { readonly quickestMs: number };
+  /**
    * How many keys of the worker's present shards have got their values only after the time limit, since a value last came
    * in time; when the first of their loads began, and the number of its shard; and how long the store needs for a load at least.
    */

@@ -56,13 +56,15 @@ export interface WorkerKeyLoads {
   readonly resource: string;
   /**
    * When the worker's latest successful loads ended, the oldest first. The list is empty if the worker has
-   * never loaded a key.
+   * never loaded a key, or if it has only had overdue values and its peers are quicker.
    */
   readonly loadedAtMs: readonly number[];
   /** How long the last successful load took, ms. */
   readonly tookMs: number;
   /** The mean time of the recent loads, each weighted by its time, ms. Workers of 0.6.0 do not say. */
   readonly meanMs?: number;
+  /** The time of the quickest load, as long as every value has come after the time limit, ms. */
+  readonly quickestMs?: number;
   /**
    * How many keys have got their values only after the time limit, since a value last came in time; when the first of
    * their loads began, and the number of its shard; and how long the store needs for a load at least.

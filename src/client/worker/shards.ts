@@ -161,10 +161,10 @@ export class WorkerShards<Name extends string, State> {
     return [...assignments.values()].some(({ failed }) => failed?.on[0] === this.#options.id);
   }
 
-  /** Whether `stateByKey` has loaded a key of each resource for which it has tried, and of at least one. */
+  /** Whether `stateByKey` has loaded a key in time for each resource for which it has tried, and for at least one. */
   get hasLoadedKeys(): boolean {
     const tried = [...this.#tables.values()].filter(({ keyLoads }) => keyLoads.hasTried);
-    return tried.length > 0 && tried.every(({ keyLoads }) => keyLoads.hasLoaded);
+    return tried.length > 0 && tried.every(({ keyLoads }) => keyLoads.hasLoadedInTime);
   }
 
   get hasSavedKeys(): boolean {

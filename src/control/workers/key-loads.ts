@@ -61,7 +61,7 @@ export class ReportedKeyLoads {
  * @param earlier - the times of the successful loads from earlier heartbeats
  */
 function inClusterTime(
-  { loaded, failed, overdue, ...timeless }: KeyLoadsMessage,
+  { loadedOverdue, loaded = loadedOverdue, failed, overdue, ...timeless }: KeyLoadsMessage,
   earlier: readonly number[],
   nowMs: number,
 ): Omit<WorkerKeyLoads, 'broker'> {
@@ -72,6 +72,7 @@ function inClusterTime(
     loadedAtMs: loadedAtMs.slice(-KEPT_SUCCESSES),
     tookMs: loaded?.tookMs ?? 0,
     ...(loaded?.meanMs !== undefined && { meanMs: loaded.meanMs }),
+    ...(loadedOverdue && { quickestMs: loadedOverdue.quickestMs }),
     ...(overdue && { overdue: overdueInClusterTime(overdue, nowMs) }),
   };
   if (failed === undefined) return successes;

@@ -343,9 +343,11 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
   const keyLoads = resources.map((each) => {
     const [loaded, failed] = [optional(each, 'loaded', map), optional(each, 'failed', map)];
     const [counts, overdue] = [optional(each, 'counts', map), optional(each, 'overdue', map)];
+    const late = optional(each, 'loadedOverdue', map);
     return {
       resource: string(each, 'resource'),
       ...(loaded && { loaded: readLastKeyLoad(loaded) }),
+      ...(late && { loadedOverdue: { ...readLastKeyLoad(late), quickestMs: integer(late, 'quickestMs') } }),
       ...(failed && { failed: readFailedKeyLoads(failed) }),
       ...(counts && { counts: readKeyLoadCounts(counts) }),
       ...(overdue && { overdue: readOverdueKeys(overdue) }),

@@ -33,6 +33,11 @@ export class KeyLoadTimes {
   #needsMs = 0;
   #weight = 0;
   #meanMs = 0;
+  #quickestMs = Infinity;
+
+  get quickestMs(): number {
+    return Math.floor(this.#quickestMs);
+  }
 
   /** How long the recent loads take. Each is weighted by its time, so that many quick keys do not hide a slow one. */
   get meanMs(): number {
@@ -45,6 +50,7 @@ export class KeyLoadTimes {
     if (this.#overdue.size === 0)
       this.#first = { atMs, tookMs, wasQueued: atMs - this.#lastAtMs < tookMs / 2 };
     this.#lastAtMs = atMs;
+    this.#quickestMs = Math.min(this.#quickestMs, tookMs);
     if (tookMs <= ALIKE.most * this.#first.tookMs) this.#keptUpAtMs = atMs;
     this.#sinceFirst = this.#overdue.size === 0 ? 0 : this.#sinceFirst + 1;
     this.#weight = FADING * this.#weight + tookMs;

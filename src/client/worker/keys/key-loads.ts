@@ -71,6 +71,8 @@ export class KeyLoadTracker {
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
   #firstLoadAtMs: number | null = null;
   #latePart = LATE_PART;
+  /** Whether a value has ever come in time. It is `doubted` from a blame until the next one does. */
+  #inTime: 'never' | 'shown' | 'doubted' = 'never';
   /** Whether a load has cost a caller its answer, since the last success. */
   #hasFailedCaller = false;
 
@@ -89,6 +91,10 @@ export class KeyLoadTracker {
   /** Whether a load has ever succeeded on this worker. */
   get hasLoaded(): boolean {
     return this.#lastSuccess !== null;
+  }
+
+  get hasLoadedInTime(): boolean {
+    return this.#inTime !== 'never';
   }
 
   /**
@@ -154,10 +160,12 @@ export class KeyLoadTracker {
 
   /**
    * Called when the cluster has blamed this worker for its loads. From now on a load gets its whole time
-   * limit, so that a merely slow store can pass the next trial.
+   * limit, so that a merely slow store can pass the next trial. A worker that has kept that limit before must keep it again,
+   * because nodes of 0.6.0 would take its overdue values for a recovery.
    */
   noteBlame(): void {
     if (this.hasTried) this.#latePart = 1;
+    if (this.#inTime === 'shown') this.#inTime = 'doubted';
   }
 
   /** Forgets the pending and failed loads of a shard that has left this worker or is restarting. */
@@ -183,12 +191,13 @@ export class KeyLoadTracker {
       tookMs: Math.round(success.tookMs),
       meanMs: this.#times.meanMs,
     };
+    const { quickestMs } = this.#times;
     const counts = { shards: countShards(), failed: this.#recent.total, certain: this.#certain.total };
     const overdue = this.#times.describeOverdue(this.#clock.now());
     return {
       resource,
       counts,
-      ...(loaded && { loaded }),
+      ...(loaded && (this.hasLoadedInTime ? { loaded } : { loadedOverdue: { ...loaded, quickestMs } })),
       ...(failed && { failed }),
       ...(overdue && { overdue }),
     };
@@ -221,13 +230,14 @@ export class KeyLoadTracker {
     for (const loads of [this.#pending, this.#late]) loads.delete(load.key);
     this.#pace.count('ended', atMs);
     this.#times.record(load, atMs, isWanted);
+    if (atMs - load.beganAtMs < load.limitMs) this.#inTime = 'shown';
     // A backlog that grows still yields values, but too late to show that the store works. Their callers get them all the same.
-    if (this.hasLoaded && atMs - load.beganAtMs >= load.limitMs && this.#pace.isFallingBehind) return;
+    else if (this.#inTime === 'doubted' || (this.hasLoaded && this.#pace.isFallingBehind)) return;
     for (const failures of [this.#recent, this.#certain]) failures.succeeded(load.key, load.shard);
     this.#failedKeys.clear();
     this.#hasFailedCaller = false;
     this.#lastSuccess = { atMs, tookMs: atMs - load.beganAtMs };
-    if (this.#lastFailure?.load === load) this.#lastFailure = null;
+    if (this.hasLoadedInTime && this.#lastFailure?.load === load) this.#lastFailure = null;
   }
 
   #failed(load: KeyLoad, error: string, answer?: RequestOutcome): void {

@@ -219,3 +219,57 @@ it('health fails while a backlog makes callers wait 10 s, and passes once it is 
   await service.world.advance(20_000);
   expect([await dampingsOf(service), (await service.check('requests'))?.ok ?? true]).toEqual([[], true]);
 });
+
+/** Deploys a release whose loads take 12 s. Returns the service and the first worker of that release. */
+async function deploySlowRelease(queryMs: number, everyMs: number) {
+  const service = await start();
+  service.queryMs = queryMs;
+  let next = 0;
+  service.callEvery(everyMs, () => `new-${next++}`);
+  await service.world.advance(30_000);
+  service.extraMs = (worker) => (worker.startsWith('new') ? 12_000 - queryMs : 0);
+  return { service, fresh: await service.join('new1', 'v2') };
+}
+
+it.each([20, 80, 400])(
+  'a release whose loads return only after their time limit stays halted, with a call every %i ms',
+  async (everyMs) => {
+    const { service, fresh } = await deploySlowRelease(10, everyMs);
+    await service.world.advance(45_000);
+    for (let second = 0; second < 90; second++) {
+      expect(fresh.ready).toBe(false);
+      await service.world.advance(1_000);
+    }
+    expect((await service.check('requests'))?.detail).toContain('"v2" of stream:jobs is halted');
+    service.extraMs = () => 0;
+    for (let tens = 0; tens < 30 && !fresh.ready; tens++) await service.world.advance(10_000);
+    expect(fresh.ready).toBe(true);
+  },
+);
+
+it('a release whose loads take 12 s is rolled out if those of the last release do too', async () => {
+  const { service, fresh } = await deploySlowRelease(12_000, 600);
+  await service.world.advance(60_000);
+  expect([fresh.ready, await dampingsOf(service)]).toEqual([true, []]);
+});
+
+it('a halt for slow loads ends once the store is as slow for the last release', async () => {
+  const { service, fresh } = await deploySlowRelease(10, 400);
+  await service.world.advance(45_000);
+  expect(fresh.ready).toBe(false);
+  service.extraMs = () => 12_000;
+  for (let tens = 0; tens < 30 && !fresh.ready; tens++) await service.world.advance(10_000);
+  expect(fresh.ready).toBe(true);
+});
+
+it('a worker that was too slow is not blamed again while the store is as slow for all', async () => {
+  const service = await start(20, 2_000, Infinity);
+  let next = 0;
+  service.callEvery(28, () => `new-${next++}`);
+  await service.world.advance(15_000);
+  service.extraMs = (worker) => (worker === 'w1' ? 2_500 : 0);
+  await service.untilShares([0, 12, 12]);
+  service.extraMs = () => 2_500;
+  await service.world.advance(90_000);
+  expect(await dampingsOf(service)).toHaveLength(1);
+});

@@ -206,3 +206,45 @@ it('overdue values are reported until their shard leaves, or a value comes in ti
   begin('d').succeeded();
   expect(overdue()).toBeUndefined();
 });
+
+it('a worker reports a success only once a value has come in time, so that older nodes go on halting its release', async () => {
+  const { clock, tracker, begin } = track();
+  const load = async (key: string, ms: number) => {
+    const begun = begin(key);
+    await clock.advance(ms);
+    tracker.report('stream:jobs', () => 2);
+    begun.succeeded();
+    return tracker.report('stream:jobs', () => 2);
+  };
+  await load('a', 11_000);
+  const slow = await load('b', 12_000);
+  expect([slow?.loaded, slow?.failed !== undefined, tracker.hasLoadedInTime]).toEqual([
+    undefined,
+    true,
+    false,
+  ]);
+  expect(slow?.loadedOverdue).toMatchObject({ tookMs: 12_000, quickestMs: 11_000 });
+  await load('c', 9_000);
+  const again = await load('d', 12_000);
+  expect([again?.loaded?.tookMs, again?.loadedOverdue, tracker.hasLoadedInTime]).toEqual([
+    12_000,
+    undefined,
+    true,
+  ]);
+});
+
+it('after a blame, overdue values end no run of failures until a value comes in time', async () => {
+  const { clock, tracker, begin, failed } = track();
+  const loadLate = async (key: string) => {
+    const begun = begin(key);
+    await clock.advance(11_000);
+    failed();
+    begun.succeeded();
+    return failed()?.keys ?? 0;
+  };
+  begin('a').succeeded();
+  tracker.noteBlame();
+  expect([await loadLate('b'), await loadLate('c')]).toEqual([1, 2]);
+  begin('d').succeeded();
+  expect(await loadLate('e')).toBe(0);
+});
