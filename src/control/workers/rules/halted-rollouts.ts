@@ -64,7 +64,7 @@ export function judgeRollouts(
   const commands: Verdict[] = [];
   for (const worker of brokers.values()) {
     const { id: broker, damping } = worker;
-    // A retried worker is not held for its requests either. The end of that damping would erase its failures, and with them the halt.
+    // A retried worker gets no damping for its requests either. The end of that damping would erase its failures, and with them the halt.
     const isHeld = isHalted(worker, haltedByKeys) ? !retried.has(broker) : isHalted(worker, proven);
     if (dampingCause(worker) === 'halt' && !isHeld && !isHalted(worker, unproven))
       commands.push({ type: 'setMode', broker, mode: 'damping', forMs: null, reason: '' });
