@@ -3,7 +3,7 @@
 // In all three scenes the values come, but only after their time limit. A peer *outpaces* such a worker if a whole load takes it
 // less time than the worker's store needs, not counting the wait for a connection. Unless its peers outpace the worker, every
 // value that it reports counts as a success. The worker itself leaves some out: see `KeyLoadTracker`.
-import type { WorkerKeyLoads } from '../model/index.ts';
+import type { Broker, WorkerKeyLoads } from '../model/index.ts';
 import { hasLoaded, keepsFailing } from './failing-key-loads.ts';
 
 /** A peer must be this many times as quick, so that noise decides nothing. */
@@ -14,19 +14,36 @@ export function isOutpaced({ overdue }: WorkerKeyLoads, meanMs = Infinity): bool
   return overdue !== undefined && QUICKER * meanMs < overdue.needsMs;
 }
 
+/** Whether a peer's loads take about as long as the overdue ones of this worker, with all their waiting. */
+export function isAsSlow({ overdue, meanMs = Infinity }: WorkerKeyLoads, peerMs = 0): boolean {
+  return overdue !== undefined && QUICKER * peerMs >= meanMs;
+}
+
 /**
  * Returns the reports, in which the overdue values of a worker count as failed loads if at least half of its peers outpace it.
  * If it has had no other values, it has then not loaded a key, so that a release with very slow loads stays halted.
  */
-export function failOutpacedKeyLoads(all: readonly WorkerKeyLoads[], nowMs: number): WorkerKeyLoads[] {
+export function failOutpacedKeyLoads(
+  all: readonly WorkerKeyLoads[],
+  brokers: ReadonlyMap<string, Broker>,
+  nowMs: number,
+): WorkerKeyLoads[] {
   const [ofPeers, ofPunctual] = [perResource(all, medianOfPeers), perResource(all, medianOfPunctual)];
   return all.map((own) => {
     const { overdue, quickestMs, resource } = own;
     const hasNewFailures = overdue !== undefined && !keepsFailing(own, nowMs);
-    if (quickestMs !== undefined && QUICKER * (ofPunctual(resource) ?? Infinity) < quickestMs)
+    if (quickestMs !== undefined && isWorse(quickestMs, ofPunctual(resource), brokers.get(own.broker)))
       return { ...(hasNewFailures ? asFailing(own, overdue) : own), loadedAtMs: [] };
     return hasNewFailures && isOutpaced(own, ofPeers(resource)) ? asFailing(own, overdue) : own;
   });
+}
+
+/**
+ * Whether a worker with only overdue values does worse than the peers that have kept the limit. Once it has had to back off,
+ * their times no longer matter, since one pause of the store would end the halt of its release.
+ */
+function isWorse(quickestMs: number, peersMs: number | undefined, worker: Broker | undefined): boolean {
+  return peersMs !== undefined && (worker?.downsAtMs !== undefined || QUICKER * peersMs < quickestMs);
 }
 
 /** Returns a function that finds a time among the workers of a resource that have loaded a key, once for each resource. */
@@ -42,14 +59,10 @@ function perResource(
   };
 }
 
-/** Returns how long the loads of these workers take, the quickest first. Workers of 0.6.0 only give the time of their last load. */
-function timesOf(workers: readonly WorkerKeyLoads[]): number[] {
-  return workers.map(({ meanMs, tookMs }) => meanMs ?? tookMs).sort((a, b) => a - b);
-}
-
-/** Returns the time for a load that at least half of the workers achieve that have ever kept the time limit, ms. */
+/** Returns the time of the last load that at least half of those workers achieve that have ever kept the time limit, ms. */
 function medianOfPunctual(loaded: readonly WorkerKeyLoads[]): number | undefined {
-  const times = timesOf(loaded.filter(({ quickestMs }) => quickestMs === undefined));
+  const punctual = loaded.filter(({ quickestMs }) => quickestMs === undefined);
+  const times = punctual.map(({ tookMs }) => tookMs).sort((a, b) => a - b);
   return times[Math.ceil(times.length / 2) - 1];
 }
 
@@ -60,7 +73,7 @@ function medianOfPeers(loaded: readonly WorkerKeyLoads[]): number | undefined {
   const busy = loaded.filter(
     ({ overdue, loadedAtMs }) => overdue !== undefined || loadedAtMs.at(-1)! > sinceMs,
   );
-  const times = timesOf(busy.length > 1 ? busy : loaded);
+  const times = (busy.length > 1 ? busy : loaded).map(({ meanMs }) => meanMs!).sort((a, b) => a - b);
   // The slow worker is among the times, at their upper end.
   return times[Math.floor(times.length / 2) - 1];
 }

@@ -56,12 +56,12 @@ export interface WorkerKeyLoads {
   readonly resource: string;
   /**
    * When the worker's latest successful loads ended, the oldest first. The list is empty if the worker has
-   * never loaded a key, or if it has only had overdue values and its peers are quicker.
+   * never loaded a key, or if it has only had overdue values and its peers do better.
    */
   readonly loadedAtMs: readonly number[];
   /** How long the last successful load took, ms. */
   readonly tookMs: number;
-  /** The mean time of the recent loads, each weighted by its time, ms. Workers of 0.6.0 do not say. */
+  /** The mean time of the recent loads, each weighted by its time, ms. For a worker of 0.6.0, it is an estimate. */
   readonly meanMs?: number;
   /** The time of the quickest load, as long as every value has come after the time limit, ms. */
   readonly quickestMs?: number;

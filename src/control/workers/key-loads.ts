@@ -14,6 +14,8 @@ const KEPT_SUCCESSES = 32;
  * times for one load.
  */
 const SAME_LOAD_MS = 400;
+/** The factor by which a slow load of a worker of 0.6.0 fades with each later load that it reports. */
+const FADING = 15 / 16;
 
 /**
  * What workers have reported in their heartbeats about the loads of their keys, converted to cluster time.
@@ -35,7 +37,7 @@ export class ReportedKeyLoads {
     const loads = keyLoads
       .filter(({ resource }) => resources.includes(resource))
       .map((message) => {
-        const earlier = before.find(({ resource }) => resource === message.resource)?.loadedAtMs ?? [];
+        const earlier = before.find(({ resource }) => resource === message.resource);
         return { broker, ...inClusterTime(message, earlier, nowMs) };
       });
     this.#reports.set(broker, { incarnation, loads });
@@ -47,7 +49,7 @@ export class ReportedKeyLoads {
       const row = this.#state.brokers.get(broker);
       return row?.incarnation === incarnation && isServing(row) ? loads : [];
     });
-    return failOutpacedKeyLoads(all, nowMs);
+    return failOutpacedKeyLoads(all, this.#state.brokers, nowMs);
   }
 
   forget(broker: string): void {
@@ -58,20 +60,23 @@ export class ReportedKeyLoads {
 /**
  * Converts a worker's report from ages to cluster time.
  *
- * @param earlier - the times of the successful loads from earlier heartbeats
+ * @param earlier - what the worker's earlier heartbeats have said
  */
 function inClusterTime(
   { loadedOverdue, loaded = loadedOverdue, failed, overdue, ...timeless }: KeyLoadsMessage,
-  earlier: readonly number[],
+  earlier: WorkerKeyLoads | undefined,
   nowMs: number,
 ): Omit<WorkerKeyLoads, 'broker'> {
   const lastMs = nowMs - (loaded?.agoMs ?? 0);
-  const loadedAtMs = loaded ? [...earlier.filter((ms) => ms < lastMs - SAME_LOAD_MS), lastMs] : [];
+  const before = earlier?.loadedAtMs.filter((ms) => ms < lastMs - SAME_LOAD_MS) ?? [];
+  const loadedAtMs = loaded ? [...before, lastMs] : [];
+  // A worker of 0.6.0 reports only its last load. Its slowest recent one stands in for the mean, so that quick keys do not hide slow ones.
+  const slowestMs = (earlier?.meanMs ?? 0) * (before.length === earlier?.loadedAtMs.length ? FADING : 1);
   const successes = {
     ...timeless,
     loadedAtMs: loadedAtMs.slice(-KEPT_SUCCESSES),
     tookMs: loaded?.tookMs ?? 0,
-    ...(loaded?.meanMs !== undefined && { meanMs: loaded.meanMs }),
+    ...(loaded && { meanMs: loaded.meanMs ?? Math.max(loaded.tookMs, slowestMs) }),
     ...(loadedOverdue && { quickestMs: loadedOverdue.quickestMs }),
     ...(overdue && { overdue: overdueInClusterTime(overdue, nowMs) }),
   };

@@ -6,9 +6,10 @@ const common = { resource: 'stream:jobs', loadedAtMs: [19_900], tookMs: 5 };
 const overdue = { keys: 10, firstAtMs: 10_000, shard: 3, needsMs: 100 };
 const slow = { ...common, broker: 'w0', tookMs: 2_500, meanMs: 2_500, overdue };
 
+const withNames = (peers: object[]) => peers.map((peer, n) => ({ ...common, broker: `w${n + 1}`, ...peer }));
+
 function fails(...peers: object[]) {
-  const all = [slow, ...peers.map((peer, n) => ({ ...common, broker: `w${n + 1}`, ...peer }))];
-  return keepsFailing(failOutpacedKeyLoads(all, NOW_MS)[0]!, NOW_MS);
+  return keepsFailing(failOutpacedKeyLoads([slow, ...withNames(peers)], new Map(), NOW_MS)[0]!, NOW_MS);
 }
 
 const [quick, alike] = [{ meanMs: 60 }, { meanMs: 70 }];
@@ -31,21 +32,27 @@ it('a peer of another resource, or one that has never loaded a key, is not compa
   expect(fails({ ...quick, resource: 'stream:other' }, { loadedAtMs: [], tookMs: 0 })).toBe(false);
 });
 
-it('a peer that reports no mean time is compared by its last load', () => {
-  expect([fails({ tookMs: 60 }), fails({ tookMs: 70 })]).toEqual([true, false]);
+function hasLoadedBeside(peers: object[], worker = {}) {
+  const all = [{ ...slow, quickestMs: 2_100 }, ...withNames(peers)];
+  return hasLoaded(failOutpacedKeyLoads(all, new Map([['w0', worker]]), NOW_MS)[0]!);
+}
+
+const [near, alsoLate] = [
+  { tookMs: 1_500, meanMs: 1_500 },
+  { tookMs: 2_500, meanMs: 2_500, quickestMs: 2_100 },
+];
+
+it('a worker with only overdue values has not loaded a key if half of the peers that have kept the limit are quicker', () => {
+  const outpacing = [
+    [quick, near],
+    [quick, alsoLate, alsoLate],
+  ];
+  expect(outpacing.map((peers) => hasLoadedBeside(peers))).toEqual([false, false]);
+  const others = [[quick, near, near], [alsoLate], []];
+  expect(others.map((peers) => hasLoadedBeside(peers))).toEqual([true, true, true]);
 });
 
-it('a worker with only overdue values has not loaded a key if half of the peers that have kept the limit outpace it', () => {
-  const late = { ...slow, quickestMs: 2_100 };
-  const hasLoadedBeside = (...peers: object[]) => {
-    const all = [late, ...peers.map((peer, n) => ({ ...common, broker: `w${n + 1}`, ...peer }))];
-    return hasLoaded(failOutpacedKeyLoads(all, NOW_MS)[0]!);
-  };
-  const [near, alsoLate] = [{ meanMs: 1_500 }, { meanMs: 2_500, quickestMs: 2_100 }];
-  expect([hasLoadedBeside(quick, near), hasLoadedBeside(quick, alsoLate, alsoLate)]).toEqual([false, false]);
-  expect([hasLoadedBeside(quick, near, near), hasLoadedBeside(alsoLate), hasLoadedBeside()]).toEqual([
-    true,
-    true,
-    true,
-  ]);
+it('once such a worker has backed off, it is enough that a peer has ever kept the limit', () => {
+  const blamed = { downsAtMs: [15_000] };
+  expect([hasLoadedBeside([near], blamed), hasLoadedBeside([alsoLate], blamed)]).toEqual([false, true]);
 });

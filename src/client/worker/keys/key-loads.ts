@@ -46,7 +46,7 @@ interface KeyLoad extends TimedKeyLoad {
  *
  * A load that throws looks the same for a store that is down and for a document that does not exist. A good
  * answer proves nothing, since GraphQL puts its errors into such answers, and some routes say 404 for any error. So
- * the failure counts, and an experiment decides. A worker that has never loaded a key is blamed without an experiment,
+ * the failure counts, and an experiment decides. A worker that has never loaded a key in time may be blamed without an experiment,
  * so there an answer that the document is missing excuses the failure.
  *
  * A failure is *certain* if the load is late, its store is away, or its request has failed. Certain failures are also
@@ -154,7 +154,7 @@ export class KeyLoadTracker {
     const awaited = load ?? this.#failedKeys.get(key);
     if (awaited !== undefined && this.#failsCaller(awaited, answer)) this.#hasFailedCaller = true;
     if (load === undefined || load.error === null) return;
-    if (answer === 'missing' && !this.hasLoaded && !load.isUnreachable) this.#pending.delete(key);
+    if (answer === 'missing' && !this.hasLoadedInTime && !load.isUnreachable) this.#pending.delete(key);
     else this.#failed(load, load.error, answer);
   }
 

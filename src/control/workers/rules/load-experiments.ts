@@ -5,6 +5,7 @@ import {
   comparableFailures,
   FAILED_KEYS,
   hasJustFailed,
+  isAsSlow,
   isOutpaced,
   TIMES,
 } from '../../../../placement/service/index.ts';
@@ -87,9 +88,8 @@ function conclude(
   const owner = others.find(({ broker }) => broker === leader);
   const hasLoadedSince =
     owner !== undefined && (owner.loadedAtMs.at(-1) ?? -Infinity) >= sinceMs - PLANNER_MS;
-  const isComparable = hasLoadedSince && own.overdue !== undefined && owner.meanMs !== undefined;
-  const isNoQuicker = isComparable && !isOutpaced(own, owner.meanMs);
-  if (isNoQuicker && own.isOnlySlow) return 'refuted';
+  const isNoQuicker = hasLoadedSince && own.overdue !== undefined && !isOutpaced(own, owner.meanMs);
+  if (isNoQuicker && (own.isOnlySlow || isAsSlow(own, owner.meanMs))) return 'refuted';
   if (!hasJustFailed(own) || nowMs - sinceMs >= 2 * TIMES.verdictMs) return 'over';
   // A slow worker may have a run of failures for a moment. That must not decide an experiment that began for its slowness.
   if (isNoQuicker && experiment.isOnlySlow) return 'moved';

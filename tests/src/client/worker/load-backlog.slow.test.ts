@@ -253,23 +253,46 @@ it('a release whose loads take 12 s is rolled out if those of the last release d
   expect([fresh.ready, await dampingsOf(service)]).toEqual([true, []]);
 });
 
-it('a halt for slow loads ends once the store is as slow for the last release', async () => {
+it('a pause of the store for all does not end the halt of a slow release', async () => {
   const { service, fresh } = await deploySlowRelease(10, 400);
-  await service.world.advance(45_000);
-  expect(fresh.ready).toBe(false);
-  service.extraMs = () => 12_000;
-  for (let tens = 0; tens < 30 && !fresh.ready; tens++) await service.world.advance(10_000);
-  expect(fresh.ready).toBe(true);
+  await service.world.advance(60_000);
+  const endMs = service.clock.now() + 18_000;
+  service.extraMs = (worker) => (worker === 'new1' ? 12_000 : Math.max(0, endMs - service.clock.now()));
+  for (let second = 0; second < 40; second++) {
+    expect(fresh.ready).toBe(false);
+    await service.world.advance(1_000);
+  }
 });
 
-it('a worker that was too slow is not blamed again while the store is as slow for all', async () => {
-  const service = await start(20, 2_000, Infinity);
+it('a slow release halts although a few keys are as slow in the last release', async () => {
+  const service = await start();
   let next = 0;
-  service.callEvery(28, () => `new-${next++}`);
-  await service.world.advance(15_000);
-  service.extraMs = (worker) => (worker === 'w1' ? 2_500 : 0);
-  await service.untilShares([0, 12, 12]);
-  service.extraMs = () => 2_500;
-  await service.world.advance(90_000);
-  expect(await dampingsOf(service)).toHaveLength(1);
+  service.extraMs = (worker, _call, key) => (worker === 'new1' || /[05]0$/.test(key) ? 12_000 : 0);
+  service.callEvery(200, () => `new-${next++}`);
+  await service.world.advance(60_000);
+  const fresh = await service.join('new1', 'v2');
+  await service.world.advance(20_000);
+  await service.world.outcome(service.workers[0]!.close());
+  await service.world.advance(20_000);
+  expect(fresh.ready).toBe(false);
 });
+
+it.each([28, 200, 500])(
+  'a worker that was too slow is not blamed again while the store is as slow for all, with a call every %i ms',
+  async (everyMs) => {
+    const service = await start(20, 2_000, Infinity);
+    let [next, pauseMs] = [0, 28];
+    const call = () => {
+      service.add(`new-${next++}`).catch(() => {});
+      service.clock.setTimeout(call, pauseMs);
+    };
+    call();
+    await service.world.advance(15_000);
+    service.extraMs = (worker) => (worker === 'w1' ? 2_500 : 0);
+    await service.untilShares([0, 12, 12]);
+    service.extraMs = () => 2_500;
+    pauseMs = everyMs;
+    await service.world.advance(150_000);
+    expect(await dampingsOf(service)).toHaveLength(1);
+  },
+);

@@ -248,3 +248,13 @@ it('after a blame, overdue values end no run of failures until a value comes in 
   begin('d').succeeded();
   expect(await loadLate('e')).toBe(0);
 });
+
+it('an answer of 404 still excuses a failed load after an overdue value', async () => {
+  const { clock, tracker, begin, failed } = track();
+  const heavy = begin('a');
+  await clock.advance(11_000);
+  heavy.succeeded();
+  begin('b').failed(new Error('no such document'), true);
+  tracker.answered('b', 'missing');
+  expect(failed()).toBeUndefined();
+});

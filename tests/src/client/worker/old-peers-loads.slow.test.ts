@@ -1,0 +1,60 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { ReportedKeyLoads } from '../../../../src/control/workers/key-loads.ts';
+import type { KeyLoadsMessage } from '../../../../src/protocol/index.ts';
+import { KeyedService } from '../../../support/worlds/keyed-service.ts';
+
+/** Returns the fields of a report that the library of 0.6.0 sends. */
+function asOld({ resource, loaded, failed }: KeyLoadsMessage) {
+  const { recent: _recent, certain: _certain, failsCallers: _failsCallers, ...rest } = failed ?? {};
+  return {
+    resource,
+    ...(loaded && { loaded: { agoMs: loaded.agoMs, tookMs: loaded.tookMs } }),
+    ...(failed && { failed: rest }),
+  };
+}
+
+// All workers but w4 report like those of 0.6.0.
+beforeEach(() => {
+  const { note } = ReportedKeyLoads.prototype;
+  vi.spyOn(ReportedKeyLoads.prototype, 'note').mockImplementation(function (heartbeat, nowMs) {
+    const keyLoads = heartbeat.broker === 'w4' ? heartbeat.keyLoads : heartbeat.keyLoads?.map(asOld);
+    note.call(this, { ...heartbeat, keyLoads }, nowMs);
+  });
+});
+afterEach(() => vi.restoreAllMocks());
+
+const start = (keys: number, pool: number, loadMs?: number) =>
+  KeyedService.start({
+    keys,
+    workers: 3,
+    shards: 24,
+    pool,
+    more: { unload: undefined, idleMs: 600_000, ...(loadMs && { loadMs }) },
+  });
+
+it('a slow worker among peers of 0.6.0 loses its shards', async () => {
+  const service = await start(20, Infinity, 2_000);
+  service.queryMs = 100;
+  let next = 0;
+  service.callEvery(28, () => `new-${next++}`);
+  await service.join('w4');
+  await service.world.advance(15_000);
+  service.extraMs = (worker) => (worker === 'w4' ? 3_000 : 0);
+  await service.world.advance(25_000);
+  expect(service.shares).toEqual([8, 8, 8, 0]);
+});
+
+it.each([undefined, 2_000])(
+  'with loadMs %s, a new worker in a rush of large keys is not damped among peers of 0.6.0',
+  async (loadMs) => {
+    const service = await start(3_000, 10, loadMs);
+    service.extraMs = (_worker, _call, key) => (key.startsWith('new') ? 0 : 1_000);
+    let next = 0;
+    service.callEvery(30, () => `new-${next++}`);
+    service.callEvery(8);
+    await service.world.advance(5_000);
+    await service.join('w4');
+    await service.world.advance(50_000);
+    expect((await service.world.call('history.list', { event: 'damping_began' })).items).toEqual([]);
+  },
+);
