@@ -1,3 +1,4 @@
+import { ReadStream } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
@@ -68,6 +69,8 @@ export class Exchange {
   /** The callbacks to run when the exchange ends, or `null` once it has ended. */
   #atEnd: (() => void)[] | null;
   #isWorking = true;
+  /** Whether the route has answered with a file. If the caller has left, nothing ever ends such a response. */
+  #sendsFile = false;
   readonly #beganAtMs: number;
   #leftAtMs: number | null = null;
   /** How many calls of `use` the key had before this request, such as those of open sockets. */
@@ -79,7 +82,10 @@ export class Exchange {
     this.#options = options;
     this.#beganAtMs = options.clock.now();
     this.#earlierUses = options.keepsTurn ? options.running.usesOfKey() : 0;
-    if (options.keepsTurn) watchRoute(response);
+    if (options.keepsTurn) {
+      watchRoute(response);
+      response.on('pipe', (source) => (this.#sendsFile ||= source instanceof ReadStream));
+    }
     this.#head = new ResponseHead(response, () => this.#beforeAnswer());
     this.#timer = new ResettableTimer(options.clock);
     // When the shard begins to leave, the route gets a moment to send a last event.
@@ -143,7 +149,7 @@ export class Exchange {
     if (!complete || shard.signal.aborted || hasReturned(this.#response)) return false;
     if (keepsTurn && running.usesOfKey() > this.#earlierUses)
       return goneMs < (headersSent ? ABANDONED_TURN_MS : WORKING_TURN_MS);
-    if (method === 'GET' && headersSent) return false;
+    if (this.#sendsFile || (method === 'GET' && headersSent)) return false;
     // A response that has begun gets the shorter wait, since a stream that is piped into it never ends it
     // once the caller has left.
     return goneMs < (keepsTurn && !headersSent ? ABANDONED_TURN_MS : handOverMs);

@@ -8,6 +8,8 @@ import {
 } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import express from 'express';
 import Fastify, { type RouteHandlerMethod } from 'fastify';
 import Koa from 'koa';
 import { expect, it, onTestFinished } from 'vitest';
@@ -63,6 +65,12 @@ const APPS: Record<string, (route: Route) => Promise<Server>> = {
       void route().then(() => reply.send());
       return reply;
     }),
+  'Express, whose route sends a file': async (route) =>
+    createServer(
+      express().use((_request, response) => {
+        void route().then(() => response.sendFile(fileURLToPath(import.meta.url), { dotfiles: 'allow' }));
+      }),
+    ),
   'a logger that reads socket.writable': async (route) =>
     createServer(({ socket }, response) => {
       socket.once('close', () => setTimeout(() => socket.writable, 100));
