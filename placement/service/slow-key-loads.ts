@@ -9,12 +9,12 @@ import { hasLoaded, keepsFailing } from './failing-key-loads.ts';
 /** A peer must be this many times as quick, so that noise decides nothing. */
 const QUICKER = 1.5;
 
-/** @param meanMs - how long the loads of the peer take. A peer that does not say outpaces nobody */
+/** @param meanMs - how long the loads of the peer take. A peer that has loaded no key outpaces nobody */
 export function isOutpaced({ overdue }: WorkerKeyLoads, meanMs = Infinity): boolean {
   return overdue !== undefined && QUICKER * meanMs < overdue.needsMs;
 }
 
-/** Whether a peer's loads take about as long as the overdue ones of this worker, with all their waiting. */
+/** Whether this worker has overdue values, and a peer's loads take about as long as its own, with all their waiting. */
 export function isAsSlow({ overdue, meanMs = Infinity }: WorkerKeyLoads, peerMs = 0): boolean {
   return overdue !== undefined && QUICKER * peerMs >= meanMs;
 }
@@ -39,7 +39,7 @@ export function failOutpacedKeyLoads(
 }
 
 /**
- * Whether a worker with only overdue values does worse than the peers that have kept the limit. Once it has had to back off,
+ * Whether a worker with only overdue values does worse than the peers that have kept the limit. Once it has been damped or down,
  * their times no longer matter, since one pause of the store would end the halt of its release.
  */
 function isWorse(quickestMs: number, peersMs: number | undefined, worker: Broker | undefined): boolean {

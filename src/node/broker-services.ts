@@ -139,6 +139,7 @@ export interface HeartbeatAnswer {
   readonly loadReportMs?: number;
   readonly leaseFromRevision?: number;
   readonly halted?: boolean;
+  readonly comparesLoadTimes?: boolean;
   readonly cannotLoad?: boolean;
   readonly cannotSave?: boolean;
   readonly discardUnsaved?: readonly string[];

@@ -18,14 +18,14 @@ export interface KeyLoadsMessage {
   readonly resource: string;
   /**
    * The last load that has succeeded: when it ended, and how long it took. `meanMs` is the mean time of the recent
-   * loads, each weighted by its time.
+   * loads, each weighted by its time. `quickestMs` is present as long as every value has come after the time limit.
    */
-  readonly loaded?: { readonly agoMs: number; readonly tookMs: number; readonly meanMs?: number };
-  /**
-   * Replaces `loaded` while every value so far has come after the time limit, and adds the time of the quickest load.
-   * Nodes of 0.6.0 cannot compare times, so to them such a worker has loaded nothing.
-   */
-  readonly loadedOverdue?: NonNullable<KeyLoadsMessage['loaded']> & { readonly quickestMs: number };
+  readonly loaded?: {
+    readonly agoMs: number;
+    readonly tookMs: number;
+    readonly meanMs?: number;
+    readonly quickestMs?: number;
+  };
   /**
    * How many keys of the worker's present shards have got their values only after the time limit, since a value last came
    * in time; when the first of their loads began, and the number of its shard; and how long the store needs for a load at least.

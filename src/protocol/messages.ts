@@ -270,6 +270,8 @@ export interface BrokerAnswers {
     readonly leaseFromRevision?: number;
     /** For a worker that counts requests: whether the rollout of its release is halted. */
     readonly halted?: boolean;
+    /** Whether the cluster can tell a slow worker from a rush of loads. Nodes of 0.6.0 cannot. */
+    readonly comparesLoadTimes?: boolean;
     /** Whether the cluster has found that this worker, or its release, cannot load keys. */
     readonly cannotLoad?: boolean;
     /** Whether the rollout of the worker's release is halted because it cannot save keys. */

@@ -190,6 +190,11 @@ export class WorkerShards<Name extends string, State> {
     for (const { keyLoads } of this.#tables.values()) keyLoads.noteBlame();
   }
 
+  /** Records whether the cluster compares the times of this worker's loads with those of its peers. */
+  noteComparison(isCompared: boolean): void {
+    for (const { keyLoads } of this.#tables.values()) keyLoads.isCompared = isCompared;
+  }
+
   get #own(): WatchedBroker | undefined {
     return this.#options.client.view.brokers.get(this.#options.id);
   }

@@ -80,7 +80,7 @@ function grantLease(
     ...(heartbeatMs > timings.heartbeatMs && { heartbeatMs }),
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
-    ...(requests && { halted: leaderTerm.workers.isHalted(row) }),
+    ...(requests && { halted: leaderTerm.workers.isHalted(row), comparesLoadTimes: true }),
     ...(requests && leaderTerm.workers.cannotLoad(row) && { cannotLoad: true }),
     ...(requests && leaderTerm.workers.cannotSave(row) && { cannotSave: true }),
     ...(discardUnsaved && { discardUnsaved }),

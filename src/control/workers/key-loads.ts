@@ -14,7 +14,7 @@ const KEPT_SUCCESSES = 32;
  * times for one load.
  */
 const SAME_LOAD_MS = 400;
-/** The factor by which a slow load of a worker of 0.6.0 fades with each later load that it reports. */
+/** The factor by which a slow load of a worker of 0.6.0 fades with each heartbeat that has a later one. */
 const FADING = 15 / 16;
 
 /**
@@ -63,7 +63,7 @@ export class ReportedKeyLoads {
  * @param earlier - what the worker's earlier heartbeats have said
  */
 function inClusterTime(
-  { loadedOverdue, loaded = loadedOverdue, failed, overdue, ...timeless }: KeyLoadsMessage,
+  { loaded, failed, overdue, ...timeless }: KeyLoadsMessage,
   earlier: WorkerKeyLoads | undefined,
   nowMs: number,
 ): Omit<WorkerKeyLoads, 'broker'> {
@@ -77,7 +77,7 @@ function inClusterTime(
     loadedAtMs: loadedAtMs.slice(-KEPT_SUCCESSES),
     tookMs: loaded?.tookMs ?? 0,
     ...(loaded && { meanMs: loaded.meanMs ?? Math.max(loaded.tookMs, slowestMs) }),
-    ...(loadedOverdue && { quickestMs: loadedOverdue.quickestMs }),
+    ...(loaded?.quickestMs !== undefined && { quickestMs: loaded.quickestMs }),
     ...(overdue && { overdue: overdueInClusterTime(overdue, nowMs) }),
   };
   if (failed === undefined) return successes;

@@ -343,11 +343,9 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
   const keyLoads = resources.map((each) => {
     const [loaded, failed] = [optional(each, 'loaded', map), optional(each, 'failed', map)];
     const [counts, overdue] = [optional(each, 'counts', map), optional(each, 'overdue', map)];
-    const late = optional(each, 'loadedOverdue', map);
     return {
       resource: string(each, 'resource'),
       ...(loaded && { loaded: readLastKeyLoad(loaded) }),
-      ...(late && { loadedOverdue: { ...readLastKeyLoad(late), quickestMs: integer(late, 'quickestMs') } }),
       ...(failed && { failed: readFailedKeyLoads(failed) }),
       ...(counts && { counts: readKeyLoadCounts(counts) }),
       ...(overdue && { overdue: readOverdueKeys(overdue) }),
@@ -357,8 +355,13 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
 }
 
 function readLastKeyLoad(f: Fields): NonNullable<KeyLoadsMessage['loaded']> {
-  const meanMs = optional(f, 'meanMs', integer);
-  return { agoMs: integer(f, 'agoMs'), tookMs: integer(f, 'tookMs'), ...(meanMs !== null && { meanMs }) };
+  const [meanMs, quickestMs] = [optional(f, 'meanMs', integer), optional(f, 'quickestMs', integer)];
+  return {
+    agoMs: integer(f, 'agoMs'),
+    tookMs: integer(f, 'tookMs'),
+    ...(meanMs !== null && { meanMs }),
+    ...(quickestMs !== null && { quickestMs }),
+  };
 }
 
 function readOverdueKeys(f: Fields): NonNullable<KeyLoadsMessage['overdue']> {

@@ -53,6 +53,8 @@ interface KeyLoad extends TimedKeyLoad {
  * counted apart, since the missing documents of the other workers would hide them.
  */
 export class KeyLoadTracker {
+  /** Whether the cluster compares the times of loads. If not, an overdue value must not count as a success, or it would hide a slow worker. */
+  isCompared = true;
   readonly #clock: Clock;
   /** The loads that are not late yet, and are under way or wait for the answer to their request; the oldest first. */
   readonly #pending = new Map<string, KeyLoad>();
@@ -71,8 +73,7 @@ export class KeyLoadTracker {
   #lastFailure: { readonly load: KeyLoad; readonly error: string } | null = null;
   #firstLoadAtMs: number | null = null;
   #latePart = LATE_PART;
-  /** Whether a value has ever come in time. It is `doubted` from a blame until the next one does. */
-  #inTime: 'never' | 'shown' | 'doubted' = 'never';
+  #hasLoadedInTime = false;
   /** Whether a load has cost a caller its answer, since the last success. */
   #hasFailedCaller = false;
 
@@ -94,7 +95,7 @@ export class KeyLoadTracker {
   }
 
   get hasLoadedInTime(): boolean {
-    return this.#inTime !== 'never';
+    return this.#hasLoadedInTime;
   }
 
   /**
@@ -160,12 +161,10 @@ export class KeyLoadTracker {
 
   /**
    * Called when the cluster has blamed this worker for its loads. From now on a load gets its whole time
-   * limit, so that a merely slow store can pass the next trial. A worker that has kept that limit before must keep it again,
-   * because nodes of 0.6.0 would take its overdue values for a recovery.
+   * limit, so that a merely slow store can pass the next trial.
    */
   noteBlame(): void {
     if (this.hasTried) this.#latePart = 1;
-    if (this.#inTime === 'shown') this.#inTime = 'doubted';
   }
 
   /** Forgets the pending and failed loads of a shard that has left this worker or is restarting. */
@@ -190,14 +189,14 @@ export class KeyLoadTracker {
       agoMs: this.#agoMs(success.atMs),
       tookMs: Math.round(success.tookMs),
       meanMs: this.#times.meanMs,
+      ...(!this.#hasLoadedInTime && { quickestMs: this.#times.quickestMs }),
     };
-    const { quickestMs } = this.#times;
     const counts = { shards: countShards(), failed: this.#recent.total, certain: this.#certain.total };
     const overdue = this.#times.describeOverdue(this.#clock.now());
     return {
       resource,
       counts,
-      ...(loaded && (this.hasLoadedInTime ? { loaded } : { loadedOverdue: { ...loaded, quickestMs } })),
+      ...(loaded && { loaded }),
       ...(failed && { failed }),
       ...(overdue && { overdue }),
     };
@@ -230,9 +229,10 @@ export class KeyLoadTracker {
     for (const loads of [this.#pending, this.#late]) loads.delete(load.key);
     this.#pace.count('ended', atMs);
     this.#times.record(load, atMs, isWanted);
-    if (atMs - load.beganAtMs < load.limitMs) this.#inTime = 'shown';
+    const isOverdue = atMs - load.beganAtMs >= load.limitMs;
     // A backlog that grows still yields values, but too late to show that the store works. Their callers get them all the same.
-    else if (this.#inTime === 'doubted' || (this.hasLoaded && this.#pace.isFallingBehind)) return;
+    if (isOverdue && (!this.isCompared || (this.hasLoaded && this.#pace.isFallingBehind))) return;
+    this.#hasLoadedInTime ||= !isOverdue;
     for (const failures of [this.#recent, this.#certain]) failures.succeeded(load.key, load.shard);
     this.#failedKeys.clear();
     this.#hasFailedCaller = false;

@@ -91,6 +91,8 @@ function conclude(
   const isNoQuicker = hasLoadedSince && own.overdue !== undefined && !isOutpaced(own, owner.meanMs);
   if (isNoQuicker && (own.isOnlySlow || isAsSlow(own, owner.meanMs))) return 'refuted';
   if (!hasJustFailed(own) || nowMs - sinceMs >= 2 * TIMES.verdictMs) return 'over';
+  // With few calls, a slow suspect may have no value for some seconds. That does not make a slow new owner any better.
+  if (experiment.step === 'refuted' && owner?.overdue !== undefined) return 'refuted';
   // A slow worker may have a run of failures for a moment. That must not decide an experiment that began for its slowness.
   if (isNoQuicker && experiment.isOnlySlow) return 'moved';
   return hasLoadedSince && nowMs - sinceMs >= TIMES.verdictMs ? 'proven' : 'moved';

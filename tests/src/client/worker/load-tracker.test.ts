@@ -207,47 +207,39 @@ it('overdue values are reported until their shard leaves, or a value comes in ti
   expect(overdue()).toBeUndefined();
 });
 
-it('a worker reports a success only once a value has come in time, so that older nodes go on halting its release', async () => {
+it('a worker reports its quickest load until a value has come in time', async () => {
   const { clock, tracker, begin } = track();
   const load = async (key: string, ms: number) => {
     const begun = begin(key);
     await clock.advance(ms);
-    tracker.report('stream:jobs', () => 2);
     begun.succeeded();
-    return tracker.report('stream:jobs', () => 2);
+    return [tracker.report('stream:jobs', () => 2)?.loaded?.quickestMs, tracker.hasLoadedInTime];
   };
   await load('a', 11_000);
-  const slow = await load('b', 12_000);
-  expect([slow?.loaded, slow?.failed !== undefined, tracker.hasLoadedInTime]).toEqual([
-    undefined,
-    true,
-    false,
-  ]);
-  expect(slow?.loadedOverdue).toMatchObject({ tookMs: 12_000, quickestMs: 11_000 });
+  expect(await load('b', 12_000)).toEqual([11_000, false]);
   await load('c', 9_000);
-  const again = await load('d', 12_000);
-  expect([again?.loaded?.tookMs, again?.loadedOverdue, tracker.hasLoadedInTime]).toEqual([
-    12_000,
-    undefined,
-    true,
-  ]);
+  expect(await load('d', 12_000)).toEqual([undefined, true]);
 });
 
-it('after a blame, overdue values end no run of failures until a value comes in time', async () => {
-  const { clock, tracker, begin, failed } = track();
-  const loadLate = async (key: string) => {
-    const begun = begin(key);
-    await clock.advance(11_000);
-    failed();
-    begun.succeeded();
-    return failed()?.keys ?? 0;
-  };
-  begin('a').succeeded();
-  tracker.noteBlame();
-  expect([await loadLate('b'), await loadLate('c')]).toEqual([1, 2]);
-  begin('d').succeeded();
-  expect(await loadLate('e')).toBe(0);
-});
+it.each([
+  [true, [0, 0]],
+  [false, [1, 2]],
+])(
+  'overdue values end a run of failures only if the cluster compares times: %s',
+  async (isCompared, keys) => {
+    const { clock, tracker, begin, failed } = track();
+    const loadLate = async (key: string) => {
+      const begun = begin(key);
+      await clock.advance(11_000);
+      failed();
+      begun.succeeded();
+      return failed()?.keys ?? 0;
+    };
+    tracker.isCompared = isCompared;
+    begin('a').succeeded();
+    expect([await loadLate('b'), await loadLate('c')]).toEqual(keys);
+  },
+);
 
 it('an answer of 404 still excuses a failed load after an overdue value', async () => {
   const { clock, tracker, begin, failed } = track();
