@@ -69,7 +69,7 @@ export class Exchange {
   /** The callbacks to run when the exchange ends, or `null` once it has ended. */
   #atEnd: (() => void)[] | null;
   #isWorking = true;
-  /** Whether the route has answered with a file. If the caller has left, nothing ever ends such a response. */
+  /** Whether a file is piped into the response. If the caller has left, that begins the answer but sends no headers. */
   #sendsFile = false;
   readonly #beganAtMs: number;
   #leftAtMs: number | null = null;
@@ -144,15 +144,15 @@ export class Exchange {
   #mayStillWork(): boolean {
     const { clock, shard, handOverMs, keepsTurn, running } = this.#options;
     const { complete, method } = this.#caller.request;
-    const { headersSent } = this.#response;
+    const hasBegun = this.#response.headersSent || this.#sendsFile;
     const goneMs = clock.now() - (this.#leftAtMs ??= clock.now());
     if (!complete || shard.signal.aborted || hasReturned(this.#response)) return false;
     if (keepsTurn && running.usesOfKey() > this.#earlierUses)
-      return goneMs < (headersSent ? ABANDONED_TURN_MS : WORKING_TURN_MS);
-    if (this.#sendsFile || (method === 'GET' && headersSent)) return false;
+      return goneMs < (hasBegun ? ABANDONED_TURN_MS : WORKING_TURN_MS);
+    if (method === 'GET' && hasBegun) return false;
     // A response that has begun gets the shorter wait, since a stream that is piped into it never ends it
     // once the caller has left.
-    return goneMs < (keepsTurn && !headersSent ? ABANDONED_TURN_MS : handOverMs);
+    return goneMs < (keepsTurn && !hasBegun ? ABANDONED_TURN_MS : handOverMs);
   }
 
   #kind(): 'events' | 'download' | 'other' {

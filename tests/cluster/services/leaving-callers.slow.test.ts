@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { createReadStream } from 'node:fs';
 import {
   createServer,
   request as httpRequest,
@@ -106,6 +107,25 @@ it.each(Object.keys(APPS))(
     expect((await answered)[0].statusCode).toBe(200);
   },
 );
+
+it('a POST that has piped a file as the head of its answer keeps its turn after its caller has left', async () => {
+  const responses: ServerResponse[] = [];
+  const server = createServer((request, response) => {
+    request.resume();
+    responses.push(response);
+    createReadStream(fileURLToPath(import.meta.url)).pipe(response, { end: false });
+  });
+  const { send } = await start(server, { ordered: true, handOverMs: 60_000 });
+  const first = send();
+  await once(first, 'response');
+  send();
+  first.destroy();
+  await sleep(1_000);
+  expect(responses).toHaveLength(1);
+  responses[0]!.end();
+  await until('the second route', async () => responses.length === 2);
+  responses[1]!.destroy();
+});
 
 it('a request counts as failed if its caller has waited in vain, and not if the route answers late', async () => {
   const arrived: string[] = [];
