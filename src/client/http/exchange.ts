@@ -147,9 +147,11 @@ export class Exchange {
     const hasBegun = this.#response.headersSent || this.#sendsFile;
     const goneMs = clock.now() - (this.#leftAtMs ??= clock.now());
     if (!complete || shard.signal.aborted || hasReturned(this.#response)) return false;
+    if (method === 'GET' && hasBegun) return false;
     if (keepsTurn && running.usesOfKey() > this.#earlierUses)
       return goneMs < (hasBegun ? ABANDONED_TURN_MS : WORKING_TURN_MS);
-    if (method === 'GET' && hasBegun) return false;
+    // A file whose length is announced is the whole answer. Any other may be the head of a page that the route still works on.
+    if (this.#sendsFile && this.#head.get('content-length') !== undefined) return false;
     // A response that has begun gets the shorter wait, since a stream that is piped into it never ends it
     // once the caller has left.
     return goneMs < (keepsTurn && !hasBegun ? ABANDONED_TURN_MS : handOverMs);

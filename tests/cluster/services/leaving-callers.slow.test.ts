@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createReadStream } from 'node:fs';
+import { createReadStream, statSync } from 'node:fs';
 import {
   createServer,
   request as httpRequest,
@@ -108,23 +108,59 @@ it.each(Object.keys(APPS))(
   },
 );
 
-it('a POST that has piped a file as the head of its answer keeps its turn after its caller has left', async () => {
+const FILE = fileURLToPath(import.meta.url);
+
+/** Starts a request whose caller leaves before the answer. `answer` then runs, and a second request of the key follows. */
+async function leaveBefore(answer: (response: ServerResponse) => void) {
   const responses: ServerResponse[] = [];
-  const server = createServer((request, response) => {
-    request.resume();
-    responses.push(response);
-    createReadStream(fileURLToPath(import.meta.url)).pipe(response, { end: false });
-  });
+  const server = createServer((request, response) => void (request.resume(), responses.push(response)));
   const { send } = await start(server, { ordered: true, handOverMs: 60_000 });
   const first = send();
-  await once(first, 'response');
-  send();
+  await until('the first route', async () => responses.length === 1);
   first.destroy();
+  await once(responses[0]!, 'close');
+  answer(responses[0]!);
+  send();
+  return responses;
+}
+
+it('a POST that pipes a file as the head of its answer keeps its turn after its caller has left', async () => {
+  const responses = await leaveBefore((response) => createReadStream(FILE).pipe(response, { end: false }));
   await sleep(1_000);
   expect(responses).toHaveLength(1);
   responses[0]!.end();
   await until('the second route', async () => responses.length === 2);
-  responses[1]!.destroy();
+  responses[1]!.end();
+});
+
+it('a POST whose whole answer is a file does not keep its turn for handOverMs', async () => {
+  const responses = await leaveBefore((response) =>
+    createReadStream(FILE).pipe(response.setHeader('content-length', statSync(FILE).size)),
+  );
+  await until('the second route', async () => responses.length === 2);
+  expect(responses[0]!.writableEnded).toBe(false);
+  responses[1]!.end();
+});
+
+it('a download that is cancelled frees its key, although a socket has begun to use the key meanwhile', async () => {
+  const server = createServer((request, response) =>
+    request.method === 'GET' ? response.write('the first part') : response.end(),
+  );
+  const { worker, address, send } = await start(server, { ordered: true });
+  const download = httpRequest(address, { agent: false })
+    .on('error', () => {})
+    .end();
+  await once(download, 'response');
+  const socket = new AbortController();
+  onTestFinished(() => socket.abort());
+  await new Promise<void>((isUsed) => {
+    void worker.run('one', '/', ({ state }) =>
+      state.use('/', () => (isUsed(), once(socket.signal, 'abort'))),
+    );
+  });
+  download.destroy();
+  const [answer] = (await once(send(), 'response')) as [IncomingMessage];
+  expect(answer.statusCode).toBe(200);
 });
 
 it('a request counts as failed if its caller has waited in vain, and not if the route answers late', async () => {
