@@ -69,7 +69,7 @@ export class Exchange {
   /** The callbacks to run when the exchange ends, or `null` once it has ended. */
   #atEnd: (() => void)[] | null;
   #isWorking = true;
-  /** Whether a file is piped into the response. If the caller has left, that begins the answer but sends no headers. */
+  /** Whether a file is piped into the response. */
   #sendsFile = false;
   readonly #beganAtMs: number;
   #leftAtMs: number | null = null;
@@ -144,17 +144,18 @@ export class Exchange {
   #mayStillWork(): boolean {
     const { clock, shard, handOverMs, keepsTurn, running } = this.#options;
     const { complete, method } = this.#caller.request;
-    const hasBegun = this.#response.headersSent || this.#sendsFile;
+    const { headersSent } = this.#response;
     const goneMs = clock.now() - (this.#leftAtMs ??= clock.now());
     if (!complete || shard.signal.aborted || hasReturned(this.#response)) return false;
-    if (method === 'GET' && hasBegun) return false;
+    if (method === 'GET' && headersSent) return false;
     if (keepsTurn && running.usesOfKey() > this.#earlierUses)
-      return goneMs < (hasBegun ? ABANDONED_TURN_MS : WORKING_TURN_MS);
-    // A file whose length is announced is the whole answer. Any other may be the head of a page that the route still works on.
-    if (this.#sendsFile && this.#head.get('content-length') !== undefined) return false;
+      return goneMs < (headersSent ? ABANDONED_TURN_MS : WORKING_TURN_MS);
+    // Express's `sendFile` neither begins nor ends a response once the caller has left. A file without a length
+    // may be only the head of a page that the route still works on.
+    if (!headersSent && this.#sendsFile && this.#head.get('content-length') !== undefined) return false;
     // A response that has begun gets the shorter wait, since a stream that is piped into it never ends it
     // once the caller has left.
-    return goneMs < (keepsTurn && !hasBegun ? ABANDONED_TURN_MS : handOverMs);
+    return goneMs < (keepsTurn && !headersSent ? ABANDONED_TURN_MS : handOverMs);
   }
 
   #kind(): 'events' | 'download' | 'other' {

@@ -38,8 +38,8 @@ async function start(server: Server, { ordered = false, handOverMs = 100, load =
     await until('the count', async () => (await counted())?.count === count);
     return (await counted())?.failed;
   };
-  const send = (path = '/') =>
-    httpRequest(address + path, { method: 'POST', agent: false })
+  const send = (path = '/', method = 'POST') =>
+    httpRequest(address + path, { method, agent: false })
       .on('error', () => {})
       .end();
   return { cluster, worker, address, failedOf, send };
@@ -111,11 +111,11 @@ it.each(Object.keys(APPS))(
 const FILE = fileURLToPath(import.meta.url);
 
 /** Starts a request whose caller leaves before the answer. `answer` then runs, and a second request of the key follows. */
-async function leaveBefore(answer: (response: ServerResponse) => void) {
+async function leaveBefore(answer: (response: ServerResponse) => void, method?: string) {
   const responses: ServerResponse[] = [];
   const server = createServer((request, response) => void (request.resume(), responses.push(response)));
   const { send } = await start(server, { ordered: true, handOverMs: 60_000 });
-  const first = send();
+  const first = send('/', method);
   await until('the first route', async () => responses.length === 1);
   first.destroy();
   await once(responses[0]!, 'close');
@@ -124,14 +124,20 @@ async function leaveBefore(answer: (response: ServerResponse) => void) {
   return responses;
 }
 
-it('a POST that pipes a file as the head of its answer keeps its turn after its caller has left', async () => {
-  const responses = await leaveBefore((response) => createReadStream(FILE).pipe(response, { end: false }));
-  await sleep(1_000);
-  expect(responses).toHaveLength(1);
-  responses[0]!.end();
-  await until('the second route', async () => responses.length === 2);
-  responses[1]!.end();
-});
+it.each(['GET', 'POST'])(
+  'a %s that pipes a file as the head of its answer keeps its turn after its caller has left',
+  async (method) => {
+    const responses = await leaveBefore(
+      (response) => createReadStream(FILE).pipe(response, { end: false }),
+      method,
+    );
+    await sleep(1_000);
+    expect(responses).toHaveLength(1);
+    responses[0]!.end();
+    await until('the second route', async () => responses.length === 2);
+    responses[1]!.end();
+  },
+);
 
 it('a POST whose whole answer is a file does not keep its turn for handOverMs', async () => {
   const responses = await leaveBefore((response) =>
