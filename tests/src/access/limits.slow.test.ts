@@ -84,8 +84,8 @@ describe('one principal', () => {
     let answered = 0;
     node.activity.on('called', () => (answered += 1));
     const socket = connect(Number(cluster.address().split(':')[1]), '127.0.0.1');
-    // The responses wait behind the first.
-    socket.write(get('') + get('?consistency=local').repeat(20));
+    // The responses wait behind the first, whose deadline must outlast the opening of all the other connections.
+    socket.write(get('?deadlineMs=60000') + get('?consistency=local').repeat(20));
     await until('the pipeline', async () => answered === 20);
     node.readBarrier = barrier;
     const open = (count: number): Promise<Said>[] => times(count, () => rpc(greedy).call('raft.status'));
