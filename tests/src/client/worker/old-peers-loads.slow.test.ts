@@ -15,7 +15,7 @@ function asOld({ resource, loaded, failed }: KeyLoadsMessage) {
 
 // All workers but w4 report like those of 0.6.0.
 beforeEach(() => {
-  const { note } = ReportedKeyLoads.prototype;
+  const note = Reflect.get(ReportedKeyLoads.prototype, 'note');
   vi.spyOn(ReportedKeyLoads.prototype, 'note').mockImplementation(function (heartbeat, nowMs) {
     const keyLoads = heartbeat.broker === 'w4' ? heartbeat.keyLoads : heartbeat.keyLoads?.map(asOld);
     note.call(this, { ...heartbeat, keyLoads }, nowMs);
