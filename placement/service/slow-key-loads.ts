@@ -8,6 +8,8 @@ import { hasLoaded, keepsFailing } from './failing-key-loads.ts';
 
 /** A peer must be this many times as quick, so that noise decides nothing. */
 const QUICKER = 1.5;
+/** Overdue loads throw nothing, so reports give this text as their error. */
+export const OVERDUE_ERROR = 'loads return only after their time limit';
 
 /** @param meanMs - how long the loads of the peer take. A peer that has loaded no key outpaces nobody */
 export function isOutpaced({ overdue }: WorkerKeyLoads, meanMs = Infinity): boolean {
@@ -32,17 +34,24 @@ export function failOutpacedKeyLoads(
   return all.map((own) => {
     const { overdue, quickestMs, resource } = own;
     const hasNewFailures = overdue !== undefined && !keepsFailing(own, nowMs);
-    if (quickestMs !== undefined && isWorse(quickestMs, ofPunctual(resource), brokers.get(own.broker)))
+    if (
+      quickestMs !== undefined &&
+      countsAsNeverLoaded(quickestMs, ofPunctual(resource), brokers.get(own.broker))
+    )
       return { ...(hasNewFailures ? asFailing(own, overdue) : own), loadedAtMs: [] };
     return hasNewFailures && isOutpaced(own, ofPeers(resource)) ? asFailing(own, overdue) : own;
   });
 }
 
 /**
- * Whether a worker with only overdue values does worse than the peers that have kept the limit. Once it has been damped or down,
- * their times no longer matter, since one pause of the store would end the halt of its release.
+ * Whether a worker with only overdue values counts as one that has never loaded a key. It does if its punctual peers are much quicker.
+ * Once it has been damped or down, their times no longer matter, since one pause of the store would end the halt of its release.
  */
-function isWorse(quickestMs: number, peersMs: number | undefined, worker: Broker | undefined): boolean {
+function countsAsNeverLoaded(
+  quickestMs: number,
+  peersMs: number | undefined,
+  worker: Broker | undefined,
+): boolean {
   return peersMs !== undefined && (worker?.downsAtMs !== undefined || QUICKER * peersMs < quickestMs);
 }
 
@@ -59,7 +68,7 @@ function perResource(
   };
 }
 
-/** Returns the time of the last load that at least half of those workers achieve that have ever kept the time limit, ms. */
+/** Returns the median time of the punctual workers' last loads, ms. A worker is punctual if it has ever kept the time limit. */
 function medianOfPunctual(loaded: readonly WorkerKeyLoads[]): number | undefined {
   const punctual = loaded.filter(({ quickestMs }) => quickestMs === undefined);
   const times = punctual.map(({ tookMs }) => tookMs).sort((a, b) => a - b);
@@ -86,7 +95,7 @@ function asFailing(own: WorkerKeyLoads, overdue: NonNullable<WorkerKeyLoads['ove
     keys: overdue.keys + (own.failed?.certain?.keys ?? 0),
     firstAtMs: overdue.firstAtMs,
     atMs: Math.max(own.failed?.atMs ?? 0, ...own.loadedAtMs),
-    error: 'loads return only after their time limit',
+    error: OVERDUE_ERROR,
     failsCallers: true,
   };
   return { ...own, failed, isOnlySlow: true };

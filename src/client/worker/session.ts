@@ -129,7 +129,7 @@ export class WorkerSession<Name extends string, State> {
         onHeartbeat: ({ leaseMs, loadReportMs, discardUnsaved = [], ...verdict }) => {
           this.#readiness.noteVerdict(verdict);
           this.#noteKeyLoadVerdict(verdict.cannotLoad === true);
-          this.#shards.noteComparison(verdict.comparesLoadTimes === true);
+          this.#shards.setKeyLoadsCompared(verdict.comparesLoadTimes === true);
           this.#shards.discardUnsaved(discardUnsaved);
           this.#renewed(leaseMs);
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);

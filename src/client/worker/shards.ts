@@ -191,7 +191,7 @@ export class WorkerShards<Name extends string, State> {
   }
 
   /** Records whether the cluster compares the times of this worker's loads with those of its peers. */
-  noteComparison(isCompared: boolean): void {
+  setKeyLoadsCompared(isCompared: boolean): void {
     for (const { keyLoads } of this.#tables.values()) keyLoads.isCompared = isCompared;
   }
 

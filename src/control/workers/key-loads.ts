@@ -15,7 +15,7 @@ const KEPT_SUCCESSES = 32;
  */
 const SAME_LOAD_MS = 400;
 /** The factor by which a slow load of a worker of 0.6.0 fades with each heartbeat that has a later one. */
-const FADING = 15 / 16;
+const SLOWEST_FADING = 15 / 16;
 
 /**
  * What workers have reported in their heartbeats about the loads of their keys, converted to cluster time.
@@ -71,7 +71,8 @@ function inClusterTime(
   const before = earlier?.loadedAtMs.filter((ms) => ms < lastMs - SAME_LOAD_MS) ?? [];
   const loadedAtMs = loaded ? [...before, lastMs] : [];
   // A worker of 0.6.0 reports only its last load. Its slowest recent one stands in for the mean, so that quick keys do not hide slow ones.
-  const slowestMs = (earlier?.meanMs ?? 0) * (before.length === earlier?.loadedAtMs.length ? FADING : 1);
+  const slowestMs =
+    (earlier?.meanMs ?? 0) * (before.length === earlier?.loadedAtMs.length ? SLOWEST_FADING : 1);
   const successes = {
     ...timeless,
     loadedAtMs: loadedAtMs.slice(-KEPT_SUCCESSES),

@@ -3,7 +3,7 @@ import type { KeyLoadsMessage } from '../../../protocol/index.ts';
 import { MOST_FAILED_KEYS } from './recent-failures.ts';
 
 /** The weight of a load in the mean shrinks by this factor with each later load. */
-const FADING = 15 / 16;
+const WEIGHT_FADING = 15 / 16;
 /**
  * Loads still take as long as an earlier one if their mean is at least the smaller multiple of its time, and a recent load has
  * kept within the larger. A shrinking backlog lowers the mean, and a growing one delays even the quickest load.
@@ -53,7 +53,7 @@ export class KeyLoadTimes {
     this.#quickestMs = Math.min(this.#quickestMs, tookMs);
     if (tookMs <= ALIKE.most * this.#first.tookMs) this.#keptUpAtMs = atMs;
     this.#sinceFirst = this.#overdue.size === 0 ? 0 : this.#sinceFirst + 1;
-    this.#weight = FADING * this.#weight + tookMs;
+    this.#weight = WEIGHT_FADING * this.#weight + tookMs;
     if (tookMs > 0) this.#meanMs += ((tookMs - this.#meanMs) * tookMs) / this.#weight;
     this.#needsMs = this.#leastTimeInStore(load, atMs);
     if (tookMs < load.limitMs) this.#overdue.clear();

@@ -10,6 +10,7 @@ import {
   hasLoaded,
   hasOnlyFailed,
   keepsFailing,
+  OVERDUE_ERROR,
   releasesThatCannotLoad,
   TIMES,
 } from '../../../../placement/service/index.ts';
@@ -101,10 +102,11 @@ function overdueLine(resource: string, loads: readonly WorkerKeyLoads[]): LoadLi
   const slow = loads.filter(({ overdue }) => (overdue?.keys ?? 0) >= FAILED_KEYS.many);
   if (slow.length === 0) return null;
   const workers = firstOf(slow.map(({ broker }) => broker));
-  const error = 'loads return only after their time limit';
   return {
     text: `keys of ${resource} load only after their time limit on ${workers}: check their store and its pool`,
-    facts: slow.map(({ broker, overdue }) => fact('loads_fail', { resource, broker, error, ...overdue })),
+    facts: slow.map(({ broker, overdue }) =>
+      fact('loads_fail', { resource, broker, error: OVERDUE_ERROR, ...overdue }),
+    ),
   };
 }
 
