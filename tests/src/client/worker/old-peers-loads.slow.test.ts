@@ -1,17 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ReportedKeyLoads } from '../../../../src/control/workers/key-loads.ts';
-import type { KeyLoadsMessage } from '../../../../src/protocol/index.ts';
 import { KeyedService } from '../../../support/worlds/keyed-service.ts';
-
-/** Returns the fields of a report that the library of 0.6.0 sends. */
-function asOld({ resource, loaded, failed }: KeyLoadsMessage) {
-  const { recent: _recent, certain: _certain, failsCallers: _failsCallers, ...rest } = failed ?? {};
-  return {
-    resource,
-    ...(loaded && { loaded: { agoMs: loaded.agoMs, tookMs: loaded.tookMs } }),
-    ...(failed && { failed: rest }),
-  };
-}
+import { asOld } from '../../../support/worlds/old-key-loads.ts';
 
 // All workers but w4 report like those of 0.6.0.
 beforeEach(() => {
