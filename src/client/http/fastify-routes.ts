@@ -20,7 +20,8 @@ export function watchRoute(response: ServerResponse): void {
   subscribe('tracing:fastify.request.handler:start', (message) => noteAnswers(message as Published));
   subscribe('tracing:fastify.request.handler:asyncEnd', (message) => {
     const { raw } = (message as Published).reply;
-    if (routes.get(raw) === 'running') routes.set(raw, 'returned');
+    // A route that has begun the raw response ends it itself, perhaps long after its return.
+    if (routes.get(raw) === 'running' && !raw.headersSent) routes.set(raw, 'returned');
   });
 }
 

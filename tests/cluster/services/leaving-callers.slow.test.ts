@@ -108,6 +108,24 @@ it.each(Object.keys(APPS))(
   },
 );
 
+it('a route of Fastify that returns while it streams into the raw response keeps its turn after its caller has left', async () => {
+  const responses: ServerResponse[] = [];
+  const server = await fastify(async (_request, { raw }) => {
+    responses.push(raw);
+    raw.write('the first part');
+  });
+  const { send } = await start(server, { ordered: true, handOverMs: 60_000 });
+  const first = send();
+  await once(first, 'response');
+  first.destroy();
+  send();
+  await sleep(1_000);
+  expect(responses).toHaveLength(1);
+  responses[0]!.end();
+  await until('the second route', async () => responses.length === 2);
+  responses[1]!.end();
+});
+
 const FILE = fileURLToPath(import.meta.url);
 
 /** Starts a request whose caller leaves before the answer. `answer` then runs, and a second request of the key follows. */
