@@ -260,7 +260,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
 
   /** Fails the pending key loads of a shard that is leaving, so that the hand-over does not wait for them. */
   giveUpKeyLoads(): void {
-    if (this.#phase === 'draining') for (const keys of this.#keyScope?.held ?? []) keys.failLoads();
+    if (this.#phase === 'draining') for (const keys of this.#keyScope?.held ?? []) keys.failKeyLoads();
   }
 
   /** Gives up the values of `stateByKey` that fail to be saved, as an operator has asked. */

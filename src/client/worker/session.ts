@@ -362,7 +362,7 @@ export class WorkerSession<Name extends string, State> {
     this.#cannotLoadKeys = cannotLoad;
     if (cannotLoad) this.#shards.giveUpKeyLoads();
     if (!isNews) return;
-    const why = this.#shards.loadError ?? 'the logs of the other workers have the error';
+    const why = this.#shards.keyLoadError ?? 'the logs of the other workers have the error';
     const message = `the cluster has found that this worker or its release cannot load keys, and keeps shards from it: ${why}`;
     this.monitor.report(new EvenkeelError('unavailable', message, { reason: 'cannot_load' }));
   }

@@ -177,7 +177,7 @@ export class WorkerShards<Name extends string, State> {
   }
 
   /** Why the last load of a key has failed; `undefined` if none has. */
-  get loadError(): string | undefined {
+  get keyLoadError(): string | undefined {
     return [...this.#tables.values()].flatMap(({ keyLoads }) => keyLoads.lastError ?? [])[0];
   }
 

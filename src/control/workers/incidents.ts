@@ -21,7 +21,7 @@ interface Kinds {
   /** A failing shard is moved away from `worker`, to find out whether the shard or the worker is at fault. */
   experiment: { shard: string; worker: BrokerRow; activationMs: number; worksSinceMs: number };
   /** A shard whose keys fail to load is moved away from `worker`, for the same purpose. `sinceMs` is when the step began. */
-  loadExperiment: {
+  keyLoadExperiment: {
     worker: string;
     resource: string;
     number: number;
@@ -31,7 +31,7 @@ interface Kinds {
     isOnlySlow?: true;
   };
   /** The last experiment on a slow worker of the resource began at `atMs`, and has proven nothing. The next one waits. */
-  slowExperiment: {
+  experimentWait: {
     resource: string;
     atMs: number;
     waitMs: number;

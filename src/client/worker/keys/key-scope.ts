@@ -20,7 +20,7 @@ interface HeldKeys {
   readonly pendingSaves: PendingSaves | null;
   get(key: string): { readonly demand: number } | undefined;
   /** Fails the callers who wait for a load. */
-  failLoads(): void;
+  failKeyLoads(): void;
   /** Starts all saves at once, without waiting in the queue, because the lease is ending. */
   hurry(): void;
   discard(): void;

@@ -128,7 +128,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     if (isHeld()) this.holder.scope?.host.reloadShardIf(isHeld);
   }
 
-  failLoads(): void {
+  failKeyLoads(): void {
     const message = 'the load was given up, because this worker cannot load keys and the shard is leaving';
     const error = new EvenkeelError('unavailable', message, { reason: 'shard_left' });
     for (const key of this.#keys.values()) key.failLoad(error);

@@ -17,8 +17,8 @@ import type { BrokerRow } from '../../../state/index.ts';
 import type { Facts } from '../facts.ts';
 import { ofKind, type Incident, type Ruling } from '../incidents.ts';
 import { backOff, damps } from './handler-failures.ts';
-import { followKeyLoadExperiments, isProven, shardOf } from './load-experiments.ts';
-import { followExperimentWaits, waitsForExperiment } from './slow-experiments.ts';
+import { followKeyLoadExperiments, isProven, shardOf } from './key-load-experiments.ts';
+import { followExperimentWaits, waitsForExperiment } from './experiment-waits.ts';
 
 /**
  * The longest time that callers lose when such a worker is tried again, ms. The first back-off is twice as
@@ -52,7 +52,10 @@ export function judgeKeyLoads(
   const suspects = damps(state) ? suspectedKeyLoads(all, state.brokers, nowMs, failsMore) : [];
   // A worker that has never loaded a key needs no experiment. Its shards have just worked on their last owners.
   const testable = suspects.filter((loads) => hasLoaded(loads) && !hasFailingHandlers(workerOf(loads)));
-  const before = { waits: ofKind(earlier, 'slowExperiment'), experiments: ofKind(earlier, 'loadExperiment') };
+  const before = {
+    waits: ofKind(earlier, 'experimentWait'),
+    experiments: ofKind(earlier, 'keyLoadExperiment'),
+  };
   const toTest = testable.filter((loads) => !waitsForExperiment(loads, before, nowMs));
   const experiments = followKeyLoadExperiments(facts, before.experiments, toTest, all);
   const incidents = [

@@ -23,13 +23,13 @@ import type { Observed } from './service.ts';
 const LONG_WAIT_MS = 10_000;
 
 /** A line of the check `requests`. A note does not fail the check. */
-export interface LoadLine {
+export interface KeyLoadLine {
   readonly text: string;
   readonly isNote?: true;
   readonly facts: readonly Fact[];
 }
 
-export function loadLines({ state, observed }: Observed): LoadLine[] {
+export function keyLoadLines({ state, observed }: Observed): KeyLoadLine[] {
   const all = (observed?.keyLoads ?? []).toSorted((a, b) => compareStrings(a.broker, b.broker));
   const nowMs = observed?.nowMs ?? state.timeMs;
   const isBlamed = ({ broker }: WorkerKeyLoads): boolean => {
@@ -70,7 +70,7 @@ function sickLine(
   resource: string,
   sick: readonly WorkerKeyLoads[],
   fault: 'all' | 'own' | 'unknown',
-): LoadLine {
+): KeyLoadLine {
   const workers = firstOf(sick.map(({ broker }) => broker));
   const error = sick[0]?.failed?.error;
   const text = {
@@ -83,7 +83,7 @@ function sickLine(
 }
 
 /** Returns the line about workers whose loads succeed, but only after a long wait, while many more are late. */
-function backlogLine(resource: string, loads: readonly WorkerKeyLoads[], nowMs: number): LoadLine | null {
+function backlogLine(resource: string, loads: readonly WorkerKeyLoads[], nowMs: number): KeyLoadLine | null {
   const slow = loads.filter(({ tookMs, loadedAtMs, failed }) => {
     const isCurrent = nowMs - (loadedAtMs.at(-1) ?? -Infinity) < LONG_WAIT_MS;
     return isCurrent && tookMs >= LONG_WAIT_MS && (failed?.certain?.keys ?? 0) >= FAILED_KEYS.many;
@@ -98,7 +98,7 @@ function backlogLine(resource: string, loads: readonly WorkerKeyLoads[], nowMs: 
 }
 
 /** Returns the line about workers whose loads succeed, but only after their time limit. */
-function overdueLine(resource: string, loads: readonly WorkerKeyLoads[]): LoadLine | null {
+function overdueLine(resource: string, loads: readonly WorkerKeyLoads[]): KeyLoadLine | null {
   const slow = loads.filter(({ overdue }) => (overdue?.keys ?? 0) >= FAILED_KEYS.many);
   if (slow.length === 0) return null;
   const workers = firstOf(slow.map(({ broker }) => broker));
@@ -110,7 +110,7 @@ function overdueLine(resource: string, loads: readonly WorkerKeyLoads[]): LoadLi
   };
 }
 
-function singleFailureNote(loads: readonly WorkerKeyLoads[], nowMs: number): LoadLine | [] {
+function singleFailureNote(loads: readonly WorkerKeyLoads[], nowMs: number): KeyLoadLine | [] {
   const [last] = loads
     .flatMap(({ broker, resource, failed }) => (failed === undefined ? [] : { broker, resource, ...failed }))
     .filter(({ atMs }) => nowMs - atMs < TIMES.requestsCountMs)

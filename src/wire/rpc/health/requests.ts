@@ -8,7 +8,7 @@ import { firstOf } from '../../../platform/text/lists.ts';
 import { SERVICE_ADDRESS } from '../../../protocol/index.ts';
 import { serviceReleaseText } from '../../../views/deploys.ts';
 import { fact } from './facts.ts';
-import { loadLines } from './key-loads.ts';
+import { keyLoadLines } from './key-loads.ts';
 import type { Observed } from './service.ts';
 import type { Finding } from './table.ts';
 
@@ -21,15 +21,15 @@ export function requestChecks({ state, observed }: Observed): Finding[] {
     .sort(compareStrings);
   const releases = failingReleases(state.brokers.values(), traffic);
   const failing = releases.filter(({ failsRequests }) => failsRequests);
-  const byLoads = new Set(
+  const byKeyLoads = new Set(
     releasesThatCannotLoad(observed?.keyLoads ?? [], state.brokers).map(serviceReleaseText),
   );
-  const halted = releases.filter((each) => each.isHalted && !byLoads.has(serviceReleaseText(each)));
+  const halted = releases.filter((each) => each.isHalted && !byKeyLoads.has(serviceReleaseText(each)));
   const sick = traffic.filter(failsNearlyAll).sort((a, b) => compareStrings(a.broker, b.broker));
-  const loads = loadLines({ state, observed });
+  const keyLoads = keyLoadLines({ state, observed });
   const places = [...failing.map(serviceReleaseText), ...sick.map(({ broker }) => `worker ${broker}`)];
   const lines = [
-    ...loads.map(({ text }) => text),
+    ...keyLoads.map(({ text }) => text),
     unreachable.length > 0 &&
       `no other worker can reach ${firstOf(unreachable)}: check the address of each, and the network`,
     places.length > 0 && `nearly all requests fail on ${firstOf(places)}: read the workers' logs`,
@@ -47,7 +47,7 @@ export function requestChecks({ state, observed }: Observed): Finding[] {
       }),
     ),
   ];
-  const ok = facts.length === 0 && loads.every(({ isNote }) => isNote);
-  const allFacts = [...facts, ...loads.flatMap((line) => line.facts)];
+  const ok = facts.length === 0 && keyLoads.every(({ isNote }) => isNote);
+  const allFacts = [...facts, ...keyLoads.flatMap((line) => line.facts)];
   return allFacts.length === 0 ? [] : [{ name: 'requests', ok, detail: lines.join('; '), facts: allFacts }];
 }

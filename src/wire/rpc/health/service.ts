@@ -139,8 +139,8 @@ function workersCheck({ state, observed }: Observed, counts: readonly CauseCount
   const unused = counts.filter(({ cause }) => cause === 'scaled_to_zero');
   const stuck = observed?.stuckSaves ?? [];
   const halted = releasesThatCannotSave(stuck, state.brokers);
-  const loadErrors = new Map(observed?.keyLoads?.map(({ broker, failed }) => [broker, failed?.error]));
-  for (const worker of sick) worker.error ??= loadErrors.get(worker.broker) ?? null;
+  const keyLoadErrors = new Map(observed?.keyLoads?.map(({ broker, failed }) => [broker, failed?.error]));
+  for (const worker of sick) worker.error ??= keyLoadErrors.get(worker.broker) ?? null;
   const example = sick.find(({ error }) => error !== null);
   const problems = [
     ...stuck.map(stuckText),

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { followExperimentWaits } from '../../../../src/control/workers/rules/slow-experiments.ts';
+import { followExperimentWaits } from '../../../../src/control/workers/rules/experiment-waits.ts';
 
 const resource = 'stream:jobs';
-const wait = { kind: 'slowExperiment', resource, atMs: 0, waitMs: 240_000, overdueAtMs: 0 } as const;
+const wait = { kind: 'experimentWait', resource, atMs: 0, waitMs: 240_000, overdueAtMs: 0 } as const;
 const quick = { broker: 'w1', resource, loadedAtMs: [0], tookMs: 1 };
 const slow = { ...quick, overdue: { keys: 1, firstAtMs: 0, shard: 0, needsMs: 0 } };
 

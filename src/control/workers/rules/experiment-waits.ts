@@ -4,8 +4,8 @@ import type { WorkerKeyLoads } from '../../../../placement/model/index.ts';
 import { TIMES } from '../../../../placement/service/index.ts';
 import type { IncidentOf } from '../incidents.ts';
 
-type Experiment = IncidentOf<'loadExperiment'>;
-type Wait = IncidentOf<'slowExperiment'>;
+type Experiment = IncidentOf<'keyLoadExperiment'>;
+type Wait = IncidentOf<'experimentWait'>;
 
 const LONGEST_WAIT_MS = 3_600_000;
 
@@ -38,7 +38,7 @@ export function followExperimentWaits(
     const begins = experiments.some((each) => isUnderWay(each, loads) && each.step === 'leaving');
     if (!begins || (last !== undefined && nowMs < last.atMs + last.waitMs)) continue;
     const waitMs = last === undefined ? TIMES.lastRetryMs : Math.min(2 * last.waitMs, LONGEST_WAIT_MS);
-    waits.set(resource, { kind: 'slowExperiment', resource, atMs: nowMs, waitMs, overdueAtMs: nowMs });
+    waits.set(resource, { kind: 'experimentWait', resource, atMs: nowMs, waitMs, overdueAtMs: nowMs });
   }
   for (const { resource, step } of experiments) if (step === 'proven') waits.delete(resource);
   return [...waits.values()];

@@ -12,7 +12,7 @@ import {
 import type { Facts } from '../facts.ts';
 import type { IncidentOf } from '../incidents.ts';
 
-type Experiment = IncidentOf<'loadExperiment'>;
+type Experiment = IncidentOf<'keyLoadExperiment'>;
 
 /** The time in which the planner acts on a report, ms. A shard that has not begun to move by then cannot. */
 const PLANNER_MS = 2_000;
@@ -116,7 +116,7 @@ function begin(
   const number = shards.includes(failed.shard) ? failed.shard : (shards[0] ?? failed.shard);
   return [
     {
-      kind: 'loadExperiment',
+      kind: 'keyLoadExperiment',
       worker,
       resource,
       number,
