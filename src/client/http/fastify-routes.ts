@@ -8,7 +8,7 @@ interface Published {
   readonly reply: Record<'send' | 'then', (...args: unknown[]) => unknown> & { readonly raw: ServerResponse };
 }
 
-/** A route is `answering` once it has sent its reply, or waits for other code to send it. */
+/** A route is `answering` once it has begun its reply, or waits for other code to send it. */
 const routes = new WeakMap<ServerResponse, 'running' | 'answering' | 'returned'>();
 let isSubscribed = false;
 
@@ -31,9 +31,17 @@ export function hasReturned(response: ServerResponse): boolean {
 
 /** After `send` the hooks still run, and after `return reply` the work goes on elsewhere. Both end the response later. */
 function noteAnswers({ reply }: Published): void {
-  if (!routes.has(reply.raw)) return;
-  for (const name of ['send', 'then'] as const) {
-    const method = reply[name].bind(reply);
-    reply[name] = (...args) => (routes.set(reply.raw, 'answering'), method(...args));
-  }
+  const { raw } = reply;
+  if (!routes.has(raw)) return;
+  for (const name of ['send', 'then'] as const) reply[name] = asAnswer(raw, reply[name].bind(reply));
+  // Once the caller has left, `write` no longer sets `headersSent`, so only the call shows that an answer has begun.
+  raw.write = asAnswer(raw, raw.write.bind(raw)) as ServerResponse['write'];
+}
+
+/** Wraps a method whose call means that the route is answering. */
+function asAnswer<Args extends unknown[], Result>(
+  response: ServerResponse,
+  method: (...args: Args) => Result,
+): (...args: Args) => Result {
+  return (...args) => (routes.set(response, 'answering'), method(...args));
 }

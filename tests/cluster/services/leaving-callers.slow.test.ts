@@ -108,23 +108,32 @@ it.each(Object.keys(APPS))(
   },
 );
 
-it('a route of Fastify that returns while it streams into the raw response keeps its turn after its caller has left', async () => {
-  const responses: ServerResponse[] = [];
-  const server = await fastify(async (_request, { raw }) => {
-    responses.push(raw);
-    raw.write('the first part');
-  });
-  const { send } = await start(server, { ordered: true, handOverMs: 60_000 });
-  const first = send();
-  await once(first, 'response');
-  first.destroy();
-  send();
-  await sleep(1_000);
-  expect(responses).toHaveLength(1);
-  responses[0]!.end();
-  await until('the second route', async () => responses.length === 2);
-  responses[1]!.end();
-});
+it.each([
+  ['after', 'write'],
+  ['before', 'write'],
+  ['after', 'writeHead'],
+  ['before', 'writeHead'],
+])(
+  'a route of Fastify that streams after its return keeps its turn if its caller leaves %s its %s',
+  async (when, call) => {
+    const responses: ServerResponse[] = [];
+    const server = await fastify(async (_request, { raw }) => {
+      if (responses.push(raw) === 1 && when === 'before') await once(raw, 'close');
+      if (call === 'write') raw.write('the first part');
+      else raw.writeHead(200);
+    });
+    const { send } = await start(server, { ordered: true, handOverMs: 60_000 });
+    const first = send();
+    await until('the first route', async () => responses.length === 1);
+    first.destroy();
+    send();
+    await sleep(1_000);
+    expect(responses).toHaveLength(1);
+    responses[0]!.end();
+    await until('the second route', async () => responses.length === 2);
+    responses[1]!.end();
+  },
+);
 
 const FILE = fileURLToPath(import.meta.url);
 
