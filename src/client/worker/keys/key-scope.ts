@@ -19,6 +19,8 @@ interface HeldKeys {
   readonly savableKeys: number;
   readonly pendingSaves: PendingSaves | null;
   get(key: string): { readonly demand: number } | undefined;
+  /** Called when the last request of a key has ended. */
+  onRequestsEnded(key: string): void;
   /** Fails the callers who wait for a load. */
   failKeyLoads(): void;
   /** Starts all saves at once, without waiting in the queue, because the lease is ending. */
@@ -102,8 +104,9 @@ export class KeyScope {
    */
   countRequest(key: string, by: 1 | -1): void {
     const count = (this.#requests.get(key) ?? 0) + by;
-    if (count === 0) this.#requests.delete(key);
-    else this.#requests.set(key, count);
+    if (count > 0) return void this.#requests.set(key, count);
+    this.#requests.delete(key);
+    for (const { keys } of this.values) keys?.onRequestsEnded(key);
   }
 
   hasRequestFor(key: string): boolean {

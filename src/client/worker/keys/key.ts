@@ -175,6 +175,11 @@ export class Key<Value = unknown> {
     return new Promise((resolve) => this.#observers.push(resolve));
   }
 
+  /** Whether the key has a value that nobody uses, and no `unload` runs or waits for its repetition. */
+  get isIdle(): boolean {
+    return this.hasValue && this.users === 0 && this.#call === null && !this.#timer.isSet;
+  }
+
   /** Takes the step that is due: serves those who wait, or unloads the value, or lets it idle. */
   advance(): void {
     const { room } = this.#home.tools;
@@ -183,7 +188,7 @@ export class Key<Value = unknown> {
       this.#waiters.delete(waiter);
       waiter.resolve(true);
     }
-    if (!this.hasValue || this.users > 0 || this.#call !== null || this.#timer.isSet) return;
+    if (!this.isIdle) return;
     const due = this.#home.dueOf(this);
     if (due === null) room.markIdle(this);
     else this.evict(due);

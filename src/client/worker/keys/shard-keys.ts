@@ -214,9 +214,12 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   dueOf(key: Key<Value>): 'queued' | 'now' | null {
     if (key.isStale && this.#isOpen) return 'now';
     if (this.#owed.has(key)) return this.#isHurried ? 'now' : 'queued';
-    if (this.tools.queue === null || this.holder.scope?.host.saves.takeProbe() !== true) return null;
-    this.#owed.await([key], 'trial');
-    return 'now';
+    return this.#takeAsProbe(key) ? 'now' : null;
+  }
+
+  onRequestsEnded(name: string): void {
+    const key = this.#keys.get(name);
+    if (key?.isIdle === true && !this.#owed.has(key) && this.#takeAsProbe(key)) key.evict('now');
   }
 
   onUnloadFailed(key: Key<Value>, cause: unknown): void {
@@ -260,6 +263,18 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     this.#keys.set(name, key);
     this.tools.room.add(key);
     return key;
+  }
+
+  /**
+   * Returns whether an idle value is to be unloaded at once, to show that a new release can save. A request of the key may
+   * still change a value that its middleware has taken out of `use`, so the key must have no request.
+   */
+  #takeAsProbe(key: Key<Value>): boolean {
+    const { scope } = this.holder;
+    if (this.tools.queue === null || scope === undefined || scope.hasRequestFor(key.name)) return false;
+    if (!scope.host.saves.takeProbe()) return false;
+    this.#owed.await([key], 'trial');
+    return true;
   }
 
   /** Fails those who wait for frozen values once the shard leaves, since its other saves wait for their requests. */

@@ -351,6 +351,25 @@ describe('a new release', () => {
     expect(await service.countLost()).toBe(0);
   });
 
+  it.each([0, 50])(
+    'unloads a value early only once its requests have ended, here %i ms apart',
+    async (apartMs) => {
+      const service = await rollout(false);
+      const fresh = await service.join('new1', 'v2');
+      await service.world.until('the trial', () => fresh.ready);
+      const key = service.keys.find((each) => fresh.owns('jobs', each) !== null)!;
+      const addAfterUse = (waitMs: number) =>
+        fresh.run('jobs', key, async ({ state }) => {
+          const counter = await state.use(key, (value) => value);
+          await sleep(service.clock, waitMs);
+          counter.count++;
+        });
+      await service.world.outcome(Promise.all([addAfterUse(50), addAfterUse(50 + apartMs)]));
+      await service.world.advance(100);
+      expect(service.stored.get(key)).toBe(3);
+    },
+  );
+
   it('whose saves take 12 s passes its trial, and health passes meanwhile', async () => {
     const service = await rollout(false);
     service.extraMs = (worker, call) => (worker === 'new1' && call === 'unload' ? 12_000 : 0);
