@@ -25,7 +25,7 @@ interface Kinds {
     worker: string;
     resource: string;
     number: number;
-    step: 'leaving' | 'moved' | 'proven' | 'refuted' | 'over';
+    step: 'leaving' | 'moved' | 'proven' | 'blamed' | 'refuted' | 'over';
     sinceMs: number;
     /** Whether the worker was suspected only because its peers outpace it. */
     isOnlySlow?: true;

@@ -22,6 +22,7 @@ const PLANNER_MS = 2_000;
  *
  * - `leaving` and `moved`: the shard goes to another worker, and is watched there
  * - `proven`: the shard works there, so the suspect is at fault
+ * - `blamed`: the suspect has been damped for that. The proof holds until it loads a key, so its next damping needs no experiment
  * - `refuted`: the shard fails there too. That holds until those failures are old, or later successes outweigh them.
  *   If the suspect is only slow, it holds while the new owner does not outpace the suspect
  * - `over`: nothing was proven, and the worker lacks a shard. A layout is due once it is no longer suspected
@@ -36,9 +37,13 @@ export function followKeyLoadExperiments(
   const begun = suspects
     .filter((loads) => !earlier.some((each) => concerns(each, loads) && each.step !== 'over'))
     .flatMap((loads) => begin(loads, nowMs));
-  const followed = earlier.flatMap((experiment) => {
+  const followed = earlier.flatMap((experiment): Experiment | Experiment[] => {
     const own = all.find((loads) => concerns(experiment, loads));
-    if (own === undefined || hasFailingHandlers(state.brokers.get(own.broker)!)) return [];
+    if (own === undefined) return [];
+    if (experiment.step === 'blamed')
+      return own.loadedAtMs.some((ms) => ms > experiment.sinceMs) ? [] : experiment;
+    if (hasFailingHandlers(state.brokers.get(own.broker)!))
+      return experiment.step === 'proven' ? { ...experiment, step: 'blamed', sinceMs: nowMs } : [];
     if (experiment.step === 'over') {
       if (suspects.includes(own)) return { ...experiment, sinceMs: nowMs };
       return nowMs - experiment.sinceMs < PLANNER_MS ? experiment : [];
@@ -56,7 +61,9 @@ export function followKeyLoadExperiments(
 }
 
 export function isProven(experiments: readonly Experiment[], loads: WorkerKeyLoads): boolean {
-  return experiments.some((each) => concerns(each, loads) && each.step === 'proven');
+  return experiments.some(
+    (each) => concerns(each, loads) && (each.step === 'proven' || each.step === 'blamed'),
+  );
 }
 
 export function shardOf({ resource, number }: Experiment): string {
