@@ -58,6 +58,8 @@ export interface KeyLoadsMessage {
     readonly certain?: FailedKeysMessage;
     /** Whether a caller is known to have suffered from a load since the last success. */
     readonly failsCallers?: boolean;
+    /** If `shard` has values to save: the number of a shard that fails like it, and has none. */
+    readonly emptyShard?: number;
   };
 }
 

@@ -75,6 +75,10 @@ export class ShardRunner<Name extends string, State> {
     return this.#saver?.pendingSaves ?? this.#ownership?.pendingSaves ?? null;
   }
 
+  get hasUnsaved(): boolean {
+    return this.pendingSaves !== null || this.savableKeys > 0;
+  }
+
   get savableKeys(): number {
     return (this.#saver?.savableKeys ?? 0) + (this.#ownership?.savableKeys ?? 0);
   }

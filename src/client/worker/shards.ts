@@ -228,7 +228,8 @@ export class WorkerShards<Name extends string, State> {
     return [...new Set(this.#tables.values())].flatMap(({ key, keyLoads, runners }) => {
       const countOwned = (): number =>
         [...runners.values()].filter(({ ownership }) => ownership !== null).length;
-      return keyLoads.report(key, countOwned) ?? [];
+      const hasUnsaved = (shard: number): boolean => runners.get(shard)?.hasUnsaved === true;
+      return keyLoads.report(key, countOwned, hasUnsaved) ?? [];
     });
   }
 

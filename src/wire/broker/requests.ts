@@ -380,6 +380,7 @@ function readKeyLoadCounts(f: Fields): NonNullable<KeyLoadsMessage['counts']> {
 function readFailedKeyLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
   const [recent, certain] = [readFailedKeys(f, 'recent'), readFailedKeys(f, 'certain')];
   const failsCallers = optional(f, 'failsCallers', boolean);
+  const emptyShard = optional(f, 'emptyShard', integer);
   return {
     agoMs: integer(f, 'agoMs'),
     firstAgoMs: integer(f, 'firstAgoMs'),
@@ -389,6 +390,7 @@ function readFailedKeyLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
     ...(recent && { recent }),
     ...(certain && { certain }),
     ...(failsCallers !== null && { failsCallers }),
+    ...(emptyShard !== null && { emptyShard }),
   };
 }
 

@@ -2,7 +2,13 @@ import type { KeyLoadsMessage } from '../../../src/protocol/index.ts';
 
 /** Returns the fields of a report that the workers and nodes of 0.6.0 know. */
 export function asOld({ resource, loaded, failed }: KeyLoadsMessage) {
-  const { recent: _recent, certain: _certain, failsCallers: _failsCallers, ...rest } = failed ?? {};
+  const {
+    recent: _recent,
+    certain: _certain,
+    failsCallers: _failsCallers,
+    emptyShard: _empty,
+    ...rest
+  } = failed ?? {};
   return {
     resource,
     ...(loaded && { loaded: { agoMs: loaded.agoMs, tookMs: loaded.tookMs } }),

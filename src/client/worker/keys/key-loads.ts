@@ -5,6 +5,7 @@ import { describeThrown } from '../../../platform/thrown.ts';
 import type { KeyLoadsMessage } from '../../../protocol/index.ts';
 import { firstLineOf } from '../../session/unserved-report.ts';
 import type { RequestOutcome } from '../request-counts.ts';
+import { findEmptyShard } from './empty-shard.ts';
 import { KeyLoadPace } from './key-load-pace.ts';
 import { KeyLoadTimes, type TimedKeyLoad } from './key-load-times.ts';
 import { MOST_FAILED_KEYS, RecentFailures } from './recent-failures.ts';
@@ -180,10 +181,15 @@ export class KeyLoadTracker {
    * Returns what a heartbeat says about the resource, or `null` if no load has ended yet.
    *
    * @param countShards - returns how many of its shards the worker owns
+   * @param hasUnsaved - returns whether a shard has values to save
    */
-  report(resource: string, countShards: () => number): KeyLoadsMessage | null {
+  report(
+    resource: string,
+    countShards: () => number,
+    hasUnsaved: (shard: number) => boolean = () => false,
+  ): KeyLoadsMessage | null {
     this.#noteLateLoads();
-    const [success, failed] = [this.#lastSuccess, this.#describeFailures()];
+    const [success, failed] = [this.#lastSuccess, this.#describeFailures(hasUnsaved)];
     if (success === null && failed === null) return null;
     const loaded = success && {
       agoMs: this.#agoMs(success.atMs),
@@ -202,12 +208,13 @@ export class KeyLoadTracker {
     };
   }
 
-  #describeFailures(): NonNullable<KeyLoadsMessage['failed']> | null {
+  #describeFailures(hasUnsaved: (shard: number) => boolean): NonNullable<KeyLoadsMessage['failed']> | null {
     if (this.#lastFailure === null) return null;
     const [{ load, error }, inARow] = [this.#lastFailure, [...this.#failedKeys.values()]];
     const hangs = (each: KeyLoad): boolean =>
       each.error === null && this.#agoMs(each.beganAtMs) >= each.limitMs;
     const goesOn = inARow.some(({ key }) => this.#late.has(key));
+    const emptyShard = findEmptyShard(inARow, load.shard, hasUnsaved);
     return {
       agoMs: Math.min(this.#agoMs(load.beganAtMs), goesOn ? AWAITED_AGE_MS : Infinity),
       firstAgoMs: this.#agoMs(Math.min(load.beganAtMs, ...inARow.map(({ beganAtMs }) => beganAtMs))),
@@ -217,6 +224,7 @@ export class KeyLoadTracker {
       recent: this.#recent.report(this.#clock.now()),
       certain: this.#certain.report(this.#clock.now()),
       failsCallers: this.#hasFailedCaller || inARow.some(hangs),
+      ...(emptyShard !== undefined && { emptyShard }),
     };
   }
 

@@ -120,7 +120,8 @@ function begin(
   if (failed === undefined) return [];
   // The last failure may be a missing document, whose shard says nothing about the certain ones.
   const { shards = [] } = comparableFailures(failed, failed) ?? {};
-  const number = shards.includes(failed.shard) ? failed.shard : (shards[0] ?? failed.shard);
+  const preferred = [failed.emptyShard ?? failed.shard, failed.shard].find((each) => shards.includes(each));
+  const number = preferred ?? shards[0] ?? failed.shard;
   return [
     {
       kind: 'keyLoadExperiment',

@@ -1,0 +1,39 @@
+// A worker without its store cannot save either, so its experiment needs a shard that has nothing to save.
+import { expect, it } from 'vitest';
+import { shardOf } from '../../../../src/client/index.ts';
+import { KeyedService } from '../../../support/worlds/keyed-service.ts';
+
+const SHARDS = 32;
+const start = (keys: number) =>
+  KeyedService.start({ keys, workers: 2, shards: SHARDS, more: { idleMs: 600_000 } });
+
+it.each(['a', 'b', 'c', 'd'])(
+  'a worker without its store soon loses its few empty shards (keys %s)',
+  async (prefix) => {
+    const service = await start(40);
+    const withValues = new Set(service.keys.map((key) => shardOf(key, SHARDS)));
+    const empty = () => service.workers[0]!.shards().filter(({ shard }) => !withValues.has(shard));
+    expect(empty().length).toBeGreaterThan(1);
+    service.trouble = (worker) => (worker === 'w1' ? 'refuses' : null);
+    let next = 0;
+    service.callEvery(30, () => `${prefix}-${next++}`);
+    await service.world.advance(12_000);
+    expect(empty().length).toBe(0);
+  },
+);
+
+it('a stray bad key in an empty shard does not get a worker blamed for the bad keys of a full one', async () => {
+  const service = await start(0);
+  const [full, empty] = service.workers[0]!.shards().map(({ shard }) => shard);
+  const keysIn = (shard: number, prefix: string) =>
+    Array.from({ length: 20_000 }, (_, n) => `${prefix}-${n}`).filter(
+      (key) => shardOf(key, SHARDS) === shard,
+    );
+  const [bad, good] = [keysIn(full, 'bad'), keysIn(service.workers[1]!.shards()[0]!.shard, 'good')];
+  await service.world.outcome(service.add(keysIn(full, 'good')[0]!));
+  service.trouble = (_worker, key) => (key.startsWith('bad') ? 'refuses' : null);
+  service.add(keysIn(empty, 'bad')[0]!).catch(() => {});
+  for (const keys of [bad, good]) service.callEvery(50, () => keys.pop()!);
+  await service.world.advance(25_000);
+  expect((await service.world.call('history.list', { event: 'damping_began' })).items).toEqual([]);
+});
