@@ -143,6 +143,10 @@ export class Ownership<Name extends string, State> implements RequestScope {
     return this.#keyScope?.pendingSaves ?? null;
   }
 
+  get hasUnsaved(): boolean {
+    return this.#keyScope?.held.some(({ unsaved }) => unsaved.length > 0) ?? false;
+  }
+
   /** How many values of `stateByKey` are unsaved, and neither fail nor stall. */
   get savableKeys(): number {
     return this.#keyScope?.held.reduce((sum, { savableKeys }) => sum + savableKeys, 0) ?? 0;

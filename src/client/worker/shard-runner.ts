@@ -76,7 +76,7 @@ export class ShardRunner<Name extends string, State> {
   }
 
   get hasUnsaved(): boolean {
-    return this.pendingSaves !== null || this.savableKeys > 0;
+    return this.#saver?.hasUnsaved === true || this.#ownership?.hasUnsaved === true;
   }
 
   get savableKeys(): number {

@@ -5,7 +5,7 @@ import { describeThrown } from '../../../platform/thrown.ts';
 import type { KeyLoadsMessage } from '../../../protocol/index.ts';
 import { firstLineOf } from '../../session/unserved-report.ts';
 import type { RequestOutcome } from '../request-counts.ts';
-import { findEmptyShard } from './empty-shard.ts';
+import { FailingShards } from './failing-shards.ts';
 import { KeyLoadPace } from './key-load-pace.ts';
 import { KeyLoadTimes, type TimedKeyLoad } from './key-load-times.ts';
 import { MOST_FAILED_KEYS, RecentFailures } from './recent-failures.ts';
@@ -68,6 +68,7 @@ export class KeyLoadTracker {
   readonly #failedKeys = new Map<string, KeyLoad>();
   readonly #recent = new RecentFailures();
   readonly #certain = new RecentFailures();
+  readonly #shards = new FailingShards();
   readonly #pace = new KeyLoadPace();
   readonly #times = new KeyLoadTimes();
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
@@ -174,6 +175,7 @@ export class KeyLoadTracker {
     for (const loads of [this.#pending, this.#late, this.#failedKeys])
       for (const [key, load] of loads) if (load.shard === shard) loads.delete(key);
     this.#times.forgetShard(shard);
+    this.#shards.forget(shard);
     if (this.#pending.size + this.#failedKeys.size === 0) this.#firstLoadAtMs = null;
   }
 
@@ -214,7 +216,8 @@ export class KeyLoadTracker {
     const hangs = (each: KeyLoad): boolean =>
       each.error === null && this.#agoMs(each.beganAtMs) >= each.limitMs;
     const goesOn = inARow.some(({ key }) => this.#late.has(key));
-    const emptyShard = findEmptyShard(inARow, load.shard, hasUnsaved);
+    const emptyShard =
+      inARow.length >= FAILED_KEYS.many ? this.#shards.findEmpty(load.shard, hasUnsaved) : undefined;
     return {
       agoMs: Math.min(this.#agoMs(load.beganAtMs), goesOn ? AWAITED_AGE_MS : Infinity),
       firstAgoMs: this.#agoMs(Math.min(load.beganAtMs, ...inARow.map(({ beganAtMs }) => beganAtMs))),
@@ -255,6 +258,7 @@ export class KeyLoadTracker {
     const isAfterSuccess = beganAtMs >= (this.#lastSuccess?.atMs ?? -Infinity);
     if (isAfterSuccess && !this.#failedKeys.has(key) && this.#failedKeys.size < MOST_FAILED_KEYS)
       this.#failedKeys.set(key, load);
+    this.#shards.failed(shard);
     this.#recent.failed(key, shard, this.#clock.now());
     const isLate = load.error === null || this.#hasTimedOut(load);
     if (isLate || load.isUnreachable || answer === 'failed')
