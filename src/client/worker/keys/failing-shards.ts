@@ -3,7 +3,7 @@ const KEPT = 20;
 
 /**
  * The shards of the latest failed loads, among which the cluster's experiment should move one with nothing to save. A worker
- * that cannot load can rarely save, so the move of any other shard would be called off.
+ * that cannot load may not be able to save either, and then the move of any other shard is called off.
  */
 export class FailingShards {
   /** The latest failure comes first. */

@@ -148,6 +148,7 @@ export class KeyLoadTracker {
   asked(key: string): void {
     const load = this.#late.get(key);
     if (load === undefined) return;
+    this.#shards.failed(load.shard);
     for (const failures of [this.#recent, this.#certain]) failures.failed(key, load.shard, this.#clock.now());
   }
 

@@ -250,3 +250,21 @@ it('an answer of 404 still excuses a failed load after an overdue value', async 
   tracker.answered('b', 'missing');
   expect(failed()).toBeUndefined();
 });
+
+it('callers who join hanging loads displace a stray failure as the choice of an empty shard', async () => {
+  const { clock, tracker, begin } = track();
+  const emptyShard = () =>
+    tracker.report(
+      'stream:jobs',
+      () => 11,
+      (shard) => shard > 0,
+    )?.failed?.emptyShard;
+  begin('stray').failed(new Error('damaged'), false);
+  const keys = Array.from({ length: 10 }, (_, n) => `k${n}`);
+  for (const [n, key] of keys.entries())
+    tracker.begin({ key, shard: n + 1, limitMs: undefined, isAwaited: () => true });
+  await clock.advance(4_000);
+  expect(emptyShard()).toBe(0);
+  for (const key of keys) tracker.asked(key);
+  expect(emptyShard()).toBeUndefined();
+});
