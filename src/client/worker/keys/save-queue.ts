@@ -7,6 +7,8 @@ const CONCURRENCY = { first: 32, most: 1_024 };
 const MEASURED_FROM_MS = 5;
 /** The limit is doubled again only if the last doubling has raised the rate by this factor. */
 const GAIN = 1.25;
+/** The saves of a round have returned together if they did so within this fraction of its time. */
+const TOGETHER_PART = 0.25;
 /** The limit is not raised once a round takes this long, ms. Behind a pool, more saves would only queue. */
 const SLOW_ROUND_MS = 4_000;
 /** A save loses its slot once it has stalled for twice as long as the last one took, within these bounds, ms. */
@@ -33,7 +35,7 @@ export class SaveQueue {
   /**
    * The current round of measuring. A round ends after as many successful saves as the limit allows at once.
    */
-  #round = { beganAtMs: 0, saved: 0 };
+  #round = { isFirst: true, beganAtMs: 0, firstSavedAtMs: 0, saved: 0 };
   #bestPerSecond = 0;
   #isStarting = false;
   #lastSaved = { beganAtMs: -Infinity, atMs: -Infinity };
@@ -56,7 +58,7 @@ export class SaveQueue {
     if (this.#running.has(save)) return;
     if (this.#running.size + this.#waiting.size === 0) {
       this.#limit = CONCURRENCY.first;
-      this.#round = { beganAtMs: this.#clock.now(), saved: 0 };
+      this.#round = { isFirst: true, beganAtMs: this.#clock.now(), firstSavedAtMs: 0, saved: 0 };
       this.#bestPerSecond = 0;
     }
     this.#waiting.add(save);
@@ -107,13 +109,22 @@ export class SaveQueue {
   noteSuccess(beganAtMs: number): void {
     const nowMs = this.#clock.now();
     this.#lastSaved = { beganAtMs, atMs: nowMs };
-    if (nowMs - beganAtMs < MEASURED_FROM_MS || ++this.#round.saved < this.#limit) return;
-    const roundMs = nowMs - this.#round.beganAtMs;
-    const perSecond = (1_000 * this.#round.saved) / roundMs;
+    if (nowMs - beganAtMs < MEASURED_FROM_MS) return;
+    if (this.#round.saved === 0) this.#round.firstSavedAtMs = nowMs;
+    if (++this.#round.saved >= this.#limit) this.#endRound(nowMs);
+  }
+
+  #endRound(nowMs: number): void {
+    const { isFirst, beganAtMs, firstSavedAtMs, saved } = this.#round;
+    const roundMs = nowMs - beganAtMs;
+    this.#round = { isFirst: false, beganAtMs: nowMs, firstSavedAtMs: 0, saved: 0 };
+    // A writer that collects saves returns them together. Its first batch may have been due at once, and no later round
+    // could beat that rate, so the round is measured again.
+    if (isFirst && nowMs - firstSavedAtMs < TOGETHER_PART * roundMs) return;
+    const perSecond = (1_000 * saved) / roundMs;
     if (roundMs < SLOW_ROUND_MS && perSecond > GAIN * this.#bestPerSecond)
       this.#limit = Math.min(2 * this.#limit, CONCURRENCY.most);
     this.#bestPerSecond = Math.max(this.#bestPerSecond, perSecond);
-    this.#round = { beganAtMs: nowMs, saved: 0 };
   }
 
   /** @param untilMs A time at which the trouble is known to have lasted. */

@@ -4,7 +4,7 @@ import { Semaphore } from '../../../../src/platform/semaphore.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
 /** Queues 5,000 saves, and returns how long they take and how many have run at once. */
-async function saveAll(durationMs: (n: number) => number, pool = Infinity) {
+async function saveAll(durationMs: (n: number, nowMs: number) => number, pool = Infinity) {
   const clock = new VirtualClock({ startMs: 0 });
   const [queue, connections] = [new SaveQueue(clock), new Semaphore(pool)];
   const result = { saved: 0, tookMs: 0, mostAtOnce: 0 };
@@ -13,13 +13,16 @@ async function saveAll(durationMs: (n: number) => number, pool = Infinity) {
       const beganAtMs = clock.now();
       result.mostAtOnce = Math.max(result.mostAtOnce, queue.running);
       const query = () =>
-        void clock.setTimeout(() => {
-          connections.leave(query);
-          queue.noteSuccess(beganAtMs);
-          queue.forget(save);
-          result.saved++;
-          result.tookMs = clock.now();
-        }, durationMs(n));
+        void clock.setTimeout(
+          () => {
+            connections.leave(query);
+            queue.noteSuccess(beganAtMs);
+            queue.forget(save);
+            result.saved++;
+            result.tookMs = clock.now();
+          },
+          durationMs(n, clock.now()),
+        );
       connections.enter(query);
     };
     queue.enter(save);
@@ -44,4 +47,31 @@ it.each([1, 3, 20])('a pool whose queries take %i ms gets no long queue', async 
   const { tookMs, mostAtOnce } = await saveAll(() => queryMs, 10);
   expect(tookMs).toBe(500 * queryMs);
   expect(mostAtOnce).toBeLessThanOrEqual(128);
+});
+
+it.each([10, 500, 1_000])(
+  'a writer with a batch each second gets growing batches, if its first is due in %i ms',
+  async (dueMs) => {
+    const { tookMs } = await saveAll((_, nowMs) => (nowMs === 0 ? dueMs : 1_000));
+    expect(tookMs).toBeLessThanOrEqual(10_000);
+  },
+);
+
+it('saves that share a link return together like a batch, but do not grow like one', async () => {
+  const clock = new VirtualClock({ startMs: 0 });
+  const queue = new SaveQueue(clock);
+  const running: (() => void)[] = [];
+  for (let n = 0; n < 1_000; n++) {
+    const save = () => void running.push(save);
+    queue.enter(save);
+  }
+  while (running.length > 0) {
+    expect(running.length).toBeLessThanOrEqual(64);
+    const beganAtMs = clock.now();
+    await clock.advance(50 * running.length);
+    for (const save of running.splice(0)) {
+      queue.noteSuccess(beganAtMs);
+      queue.forget(save);
+    }
+  }
 });
