@@ -16,6 +16,20 @@ const STALL_MS = { least: 1_000, most: 10_000 };
 /** Saves whose trouble begins within this time probably share its cause, ms. */
 const SAME_TROUBLE_MS = 2_000;
 
+/** A round of measuring. It ends after as many successful saves as the limit allows at once. */
+interface Round {
+  readonly isFirst: boolean;
+  readonly beganAtMs: number;
+  firstSavedAtMs: number;
+  saved: number;
+  /** How long the round took that this one repeats, or `Infinity`. The store counts as slow only if both are slow. */
+  repeatsMs: number;
+}
+
+function newRound(beganAtMs: number): Round {
+  return { isFirst: false, beganAtMs, firstSavedAtMs: 0, saved: 0, repeatsMs: Infinity };
+}
+
 /**
  * Lets a limited number of a worker's saves run at once, in the order of their arrival.
  *
@@ -32,10 +46,7 @@ export class SaveQueue {
   /** When the trouble of the latest save began beside which the store has taken another. */
   #selectiveSinceMs = -Infinity;
   #limit = CONCURRENCY.first;
-  /**
-   * The current round of measuring. A round ends after as many successful saves as the limit allows at once.
-   */
-  #round = { isFirst: true, beganAtMs: 0, firstSavedAtMs: 0, saved: 0 };
+  #round: Round = { ...newRound(0), isFirst: true };
   #bestPerSecond = 0;
   #isStarting = false;
   #lastSaved = { beganAtMs: -Infinity, atMs: -Infinity };
@@ -58,7 +69,7 @@ export class SaveQueue {
     if (this.#running.has(save)) return;
     if (this.#running.size + this.#waiting.size === 0) {
       this.#limit = CONCURRENCY.first;
-      this.#round = { isFirst: true, beganAtMs: this.#clock.now(), firstSavedAtMs: 0, saved: 0 };
+      this.#round = { ...newRound(this.#clock.now()), isFirst: true };
       this.#bestPerSecond = 0;
     }
     this.#waiting.add(save);
@@ -115,14 +126,17 @@ export class SaveQueue {
   }
 
   #endRound(nowMs: number): void {
-    const { isFirst, beganAtMs, firstSavedAtMs, saved } = this.#round;
+    const { isFirst, beganAtMs, firstSavedAtMs, saved, repeatsMs } = this.#round;
     const roundMs = nowMs - beganAtMs;
-    this.#round = { isFirst: false, beganAtMs: nowMs, firstSavedAtMs: 0, saved: 0 };
+    this.#round = newRound(nowMs);
     // A writer that collects saves returns them together. Its first batch may have been due at once, and no later round
     // could beat that rate, so the round is measured again.
-    if (isFirst && nowMs - firstSavedAtMs < TOGETHER_PART * roundMs) return;
+    if (isFirst && nowMs - firstSavedAtMs < TOGETHER_PART * roundMs) {
+      this.#round.repeatsMs = roundMs;
+      return;
+    }
     const perSecond = (1_000 * saved) / roundMs;
-    if (roundMs < SLOW_ROUND_MS && perSecond > GAIN * this.#bestPerSecond)
+    if (Math.min(roundMs, repeatsMs) < SLOW_ROUND_MS && perSecond > GAIN * this.#bestPerSecond)
       this.#limit = Math.min(2 * this.#limit, CONCURRENCY.most);
     this.#bestPerSecond = Math.max(this.#bestPerSecond, perSecond);
   }

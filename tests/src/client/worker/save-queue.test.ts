@@ -75,3 +75,9 @@ it('saves that share a link return together like a batch, but do not grow like o
     }
   }
 });
+
+it('a quick first batch earns its doubling, even if the second is slow', async () => {
+  const begunAtMs: number[] = [];
+  await saveAll((_, nowMs) => (begunAtMs.push(nowMs), { 0: 1_000, 1_000: 5_000 }[nowMs] ?? 20));
+  expect(begunAtMs.filter((ms) => ms === 6_000)).toHaveLength(64);
+});
