@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { Cluster, freePorts, Process, until } from '../../support/processes/cluster.ts';
 import { needs } from '../../support/processes/installed.ts';
-import { NGINX, startNginx } from '../../support/processes/nginx.ts';
+import { NGINX, nginxErrors, startNginx } from '../../support/processes/nginx.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const APPS = ['express', 'fastify', 'hono', 'socket-io', 'mcp'];
@@ -47,7 +47,7 @@ async function startApp(app: string, saves = 'before each answer') {
     });
   await Promise.all([start('v1'), start('v1')]);
   await level();
-  return { origin: `http://127.0.0.1:${front}`, running, start, level };
+  return { origin: `http://127.0.0.1:${front}`, directory: cluster.directory, running, start, level };
 }
 
 /** For each key: short writes, and beside them slow ones. Every second key has no slow ones. */
@@ -104,7 +104,7 @@ describe('behind nginx', () => {
     '%s, which saves %s, loses and doubles no acknowledged write',
     { timeout: 600_000 },
     async ([app, saves], { annotate }) => {
-      const { origin, running, start, level } = await startApp(app!, saves);
+      const { origin, directory, running, start, level } = await startApp(app!, saves);
       const { acknowledged, failed, finish } = await startTraffic(app!, origin);
       await until('a slow write', async () => acknowledged.slow.length > 0);
       await start('v1');
@@ -118,7 +118,7 @@ describe('behind nginx', () => {
           expect.not.stringMatching(/ERR_|may be lost/),
         ]);
       }
-      expect(failed.short).toEqual([]);
+      expect(failed.short, `nginx has logged: ${nginxErrors(directory)}`).toEqual([]);
       expect(failed.slow.length).toBeGreaterThan(0);
       // No library can keep what is only in memory through kill -9.
       if (saves !== 'at unload') running.shift()!.child.kill('SIGKILL');

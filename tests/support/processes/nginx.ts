@@ -1,10 +1,16 @@
 import { spawn } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { findProgram } from './installed.ts';
 
 export const NGINX = findProgram('nginx');
+
+/** Returns the errors that nginx has logged, apart from those about backends that do not run. */
+export function nginxErrors(directory: string): string {
+  const lines = readFileSync(join(directory, 'nginx.log'), 'utf8').split('\n');
+  return lines.filter((line) => !line.includes('connect() failed (111')).join('\n');
+}
 
 /** Runs nginx until the test ends. It keeps its connections, and is never told which of the backends run. */
 export function startNginx(directory: string, port: number, backends: readonly number[]): void {
@@ -12,7 +18,7 @@ export function startNginx(directory: string, port: number, backends: readonly n
     (kind) => `${kind}_temp_path ${kind};`,
   );
   const settings = `
-    daemon off; master_process off; pid nginx.pid;
+    daemon off; master_process off; pid nginx.pid; error_log nginx.log;
     events { worker_connections 4096; }
     http {
       access_log off; client_max_body_size 0; ${temporary.join(' ')}
