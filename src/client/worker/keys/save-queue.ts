@@ -9,7 +9,7 @@ const MEASURED_FROM_MS = 5;
 const GAIN = 1.25;
 /** The saves of a round have returned together if they did so within this fraction of its time. */
 const TOGETHER_PART = 0.25;
-/** The limit is not raised once a round takes this long, ms. Behind a pool, more saves would only queue. */
+/** The limit is not raised after a round this long, unless it repeats a quick one, ms. Behind a pool, more saves would only queue. */
 const SLOW_ROUND_MS = 4_000;
 /** A save loses its slot once it has stalled for twice as long as the last one took, within these bounds, ms. */
 const STALL_MS = { least: 1_000, most: 10_000 };
