@@ -49,7 +49,7 @@ export class Departure {
   constructor(options: Options) {
     this.#options = options;
     this.#timer = new ResettableTimer(options.clock);
-    options.saves.noteStop();
+    options.saves.noteStop(options.endMs);
     for (const [id, { savableKeys }] of options.shards)
       if (options.takesTurns && savableKeys > 0) this.later.add(id);
     this.#review();
@@ -94,7 +94,7 @@ export class Departure {
       const isExpected = nowMs - (this.#letGoAtMs.get(id) ?? -Infinity) < EXPECTED_MS;
       if (isSaving || isExpected) backlogMs += savableKeys * msPerSave;
     }
-    saves.isLastCall = endMs - nowMs <= neededMs + handOverMs + SPARE_MS;
+    saves.isLastCall = saves.isLastBatch || endMs - nowMs <= neededMs + handOverMs + SPARE_MS;
     // Until a save is measured, the turns are a guess. They end if they only wait for requests.
     if (saves.msPerSave === null && this.#waitsOnlyForRequests()) this.letAllGo();
     for (const id of this.later) {

@@ -22,12 +22,12 @@ interface Round {
   readonly beganAtMs: number;
   firstSavedAtMs: number;
   saved: number;
-  /** How long the round took that this one repeats, or `Infinity`. The store counts as slow only if both are slow. */
-  repeatsMs: number;
+  /** If this round measures the first one again, how long the first took, and otherwise `Infinity`. The quicker of the two counts. */
+  firstRoundMs: number;
 }
 
 function newRound(beganAtMs: number): Round {
-  return { isFirst: false, beganAtMs, firstSavedAtMs: 0, saved: 0, repeatsMs: Infinity };
+  return { isFirst: false, beganAtMs, firstSavedAtMs: 0, saved: 0, firstRoundMs: Infinity };
 }
 
 /**
@@ -82,6 +82,12 @@ export class SaveQueue {
     if (this.#running.delete(save)) this.#startNext();
   }
 
+  /** Begins all waiting saves, and every further one until the queue has run empty. */
+  liftLimit(): void {
+    this.#limit = Infinity;
+    this.#startNext();
+  }
+
   /** Ends a save for good. */
   forget(save: () => void): void {
     this.#troubled.delete(save);
@@ -126,17 +132,17 @@ export class SaveQueue {
   }
 
   #endRound(nowMs: number): void {
-    const { isFirst, beganAtMs, firstSavedAtMs, saved, repeatsMs } = this.#round;
+    const { isFirst, beganAtMs, firstSavedAtMs, saved, firstRoundMs } = this.#round;
     const roundMs = nowMs - beganAtMs;
     this.#round = newRound(nowMs);
     // A writer that collects saves returns them together. Its first batch may have been due at once, and no later round
     // could beat that rate, so the round is measured again.
     if (isFirst && nowMs - firstSavedAtMs < TOGETHER_PART * roundMs) {
-      this.#round.repeatsMs = roundMs;
+      this.#round.firstRoundMs = roundMs;
       return;
     }
     const perSecond = (1_000 * saved) / roundMs;
-    if (Math.min(roundMs, repeatsMs) < SLOW_ROUND_MS && perSecond > GAIN * this.#bestPerSecond)
+    if (Math.min(roundMs, firstRoundMs) < SLOW_ROUND_MS && perSecond > GAIN * this.#bestPerSecond)
       this.#limit = Math.min(2 * this.#limit, CONCURRENCY.most);
     this.#bestPerSecond = Math.max(this.#bestPerSecond, perSecond);
   }

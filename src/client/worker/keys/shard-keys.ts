@@ -207,6 +207,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     const tookMs = clock.now() - call.beganAtMs;
     queue?.noteSuccess(call.beganAtMs);
     saves?.succeeded(tookMs, Math.max(1, atOnce, queue?.running ?? 0));
+    if (saves?.isLastBatch === true) queue?.liftLimit();
     if (saves?.isStopping === true && this.#owed.has(key) && tookMs >= this.#releaseMs)
       this.#barred.add(key.name);
   }

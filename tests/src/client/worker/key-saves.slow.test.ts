@@ -164,6 +164,29 @@ describe('a worker that closes', () => {
     expect([await service.workers[0]!.stopped, await service.countLost()]).toEqual([null, 0]);
   });
 
+  it.each([
+    [5_000, 1_000],
+    [5_000, 4_000],
+    [8_000, 300],
+  ])('loses nothing if its saves wait for a batch every %i ms, with %i keys', async (batchMs, keys) => {
+    const service = await KeyedService.start({ keys, workers: 2, shards: 64 });
+    service.extraMs = () => batchMs - (service.clock.now() % batchMs);
+    await service.world.outcome(service.workers[0]!.close());
+    expect([await service.workers[0]!.stopped, await service.countLost()]).toEqual([null, 0]);
+  });
+
+  it.each([
+    ['is too slow for all keys', 1_500, 0],
+    ['has paused once', 20, 14_000],
+  ])('does not flood a pool that %s', async (_, queryMs, pauseMs) => {
+    const service = await KeyedService.start({ keys: 1_000, pool: 10 });
+    const endMs = service.clock.now() + pauseMs;
+    service.queryMs = queryMs;
+    service.extraMs = () => Math.max(0, endMs - service.clock.now());
+    await service.world.outcome(service.workers[0]!.close());
+    expect(service.mostSavesAtOnce).toBeLessThanOrEqual(128);
+  });
+
   it.each([0, 6_000])('saves all non-exclusive keys, %i ms after the nodes have gone', async (awayMs) => {
     const service = await KeyedService.start({ keys: 500, pool: 2, exclusive: false });
     const [{ world }, w1] = [service, service.workers[0]!];
