@@ -94,7 +94,7 @@ export class Departure {
       const isExpected = nowMs - (this.#letGoAtMs.get(id) ?? -Infinity) < EXPECTED_MS;
       if (isSaving || isExpected) backlogMs += savableKeys * msPerSave;
     }
-    saves.isLastCall = saves.isLastBatch || endMs - nowMs <= neededMs + handOverMs + SPARE_MS;
+    saves.isLastCall = endMs - nowMs <= neededMs + handOverMs + SPARE_MS;
     // Until a save is measured, the turns are a guess. They end if they only wait for requests.
     if (saves.msPerSave === null && this.#waitsOnlyForRequests()) this.letAllGo();
     for (const id of this.later) {

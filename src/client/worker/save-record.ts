@@ -6,23 +6,6 @@ const PROBES = { most: 3, apartMs: 1_000 };
 export const FIRST_MS_PER_SAVE = 20;
 /** The weight of the latest save in `msPerSave`. */
 const LATEST_WEIGHT = 0.1;
-/** A save opens a batch if no other has returned during this last part of its time. Behind a pool, others do. */
-const SILENT_PART = 0.75;
-/** The last batch begins when the time left is less than this many batches take, so that one more can follow it. */
-const LAST_BATCHES = 3;
-
-/** The saves that have succeeded since the worker began to stop. */
-interface Stop {
-  readonly atMs: number;
-  /** When the worker gives up the keys that are still unsaved. */
-  readonly endMs: number;
-  saves: number;
-  savedAtMs: number;
-  /** What each of the latest saves has cost, ms. */
-  latestMs: number;
-  /** How long the latest batch took, ms. */
-  batchMs: number;
-}
 
 /** What a worker knows about the saves of `stateByKey`, across all its shards. */
 export class SaveRecord {
@@ -30,15 +13,12 @@ export class SaveRecord {
   hasSaved = false;
   /** Whether a stopping worker has only the time left that its saves need. */
   isLastCall = false;
-  /**
-   * Whether all saves must begin now, because the store answers in batches and the worker's time allows only two more.
-   * A saturated link can look the same. It then loses at most the saves of those two batches, in a stop that could not save all.
-   */
-  isLastBatch = false;
   /** The longest save that has succeeded since the worker began to stop, ms. */
   longestInStopMs = 0;
   readonly #clock: Clock;
-  #stop: Stop | null = null;
+  /** When the worker began to stop, how many saves have succeeded since, and what the latest have cost. */
+  #stop: { readonly atMs: number; saves: number; latestMs: number } | null = null;
+  #endMs = Infinity;
   #probesLeft: number | null = null;
   #probedAtMs = -Infinity;
 
@@ -64,9 +44,14 @@ export class SaveRecord {
     return saves === 0 ? null : Math.min(latestMs, (this.#clock.now() - atMs) / saves);
   }
 
+  /** The time until a stopping worker gives up the keys that are still unsaved, ms. */
+  get leftMs(): number {
+    return this.#endMs - this.#clock.now();
+  }
+
   noteStop(endMs: number): void {
-    const atMs = this.#clock.now();
-    this.#stop = { atMs, endMs, saves: 0, savedAtMs: atMs, latestMs: FIRST_MS_PER_SAVE, batchMs: 0 };
+    this.#endMs = endMs;
+    this.#stop = { atMs: this.#clock.now(), saves: 0, latestMs: FIRST_MS_PER_SAVE };
   }
 
   noteTrial(): void {
@@ -92,16 +77,5 @@ export class SaveRecord {
     this.#stop.saves++;
     this.#stop.latestMs += LATEST_WEIGHT * (tookMs / atOnce - this.#stop.latestMs);
     this.longestInStopMs = Math.max(this.longestInStopMs, tookMs);
-    this.#noteBatch(this.#stop, tookMs);
-  }
-
-  #noteBatch(stop: Stop, tookMs: number): void {
-    const nowMs = this.#clock.now();
-    const silentMs = nowMs - stop.savedAtMs;
-    stop.savedAtMs = nowMs;
-    if (silentMs <= SILENT_PART * tookMs) return;
-    // One long wait may be a pause of the store, so the shorter of two counts.
-    this.isLastBatch ||= stop.endMs - nowMs < LAST_BATCHES * Math.min(tookMs, stop.batchMs);
-    stop.batchMs = tookMs;
   }
 }

@@ -1,7 +1,8 @@
 import { FAILED_KEYS } from '../../../../placement/service/failed-keys.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import { BatchPeriod } from './batch-period.ts';
 
-/** How many saves may run at once: at first, and at most. */
+/** How many saves may run at once: at first, and after all doublings. */
 const CONCURRENCY = { first: 32, most: 1_024 };
 /** A quicker save is not measured, ms. It may have skipped an unchanged value, and a store that fast needs no higher limit. */
 const MEASURED_FROM_MS = 5;
@@ -11,6 +12,8 @@ const GAIN = 1.25;
 const TOGETHER_PART = 0.25;
 /** The limit is not raised after a round this long, unless it repeats a quick one, ms. Behind a pool, more saves would only queue. */
 const SLOW_ROUND_MS = 4_000;
+/** The limit is lifted once fewer than this many batches fit before the worker's end. */
+const LAST_BATCHES = 3;
 /** A save loses its slot once it has stalled for twice as long as the last one took, within these bounds, ms. */
 const STALL_MS = { least: 1_000, most: 10_000 };
 /** Saves whose trouble begins within this time probably share its cause, ms. */
@@ -36,9 +39,13 @@ function newRound(beganAtMs: number): Round {
  * No fixed limit suits all stores. Behind a pool of ten connections, a thousand saves would only queue, and delay every other
  * query. An object store takes a second for each save, and needs hundreds at once. So the limit doubles for as long as that
  * raises the rate of saves, like the slow start of TCP. It begins again when the queue has run empty.
+ *
+ * A store that answers in batches gets all the rest shortly before the worker must exit. If its time grows with the batch,
+ * that costs at most the saves of two batches, in a stop that could not have saved all.
  */
 export class SaveQueue {
   readonly #clock: Clock;
+  readonly #batchPeriod = new BatchPeriod();
   readonly #waiting = new Set<() => void>();
   readonly #running = new Set<() => void>();
   /** The saves that have failed or stall, each with the time since when. */
@@ -82,12 +89,6 @@ export class SaveQueue {
     if (this.#running.delete(save)) this.#startNext();
   }
 
-  /** Begins all waiting saves, and every further one until the queue has run empty. */
-  liftLimit(): void {
-    this.#limit = Infinity;
-    this.#startNext();
-  }
-
   /** Ends a save for good. */
   forget(save: () => void): void {
     this.#troubled.delete(save);
@@ -123,10 +124,13 @@ export class SaveQueue {
     if (stalledMs >= STALL_MS.most || (isPassed && isLate)) this.leave(save);
   }
 
-  noteSuccess(beganAtMs: number): void {
+  /** @param leftMs The time until the worker gives up its unsaved keys, if it is stopping. */
+  noteSuccess(beganAtMs: number, leftMs = Infinity): void {
     const nowMs = this.#clock.now();
     this.#lastSaved = { beganAtMs, atMs: nowMs };
     if (nowMs - beganAtMs < MEASURED_FROM_MS) return;
+    const batchMs = this.#batchPeriod.note(beganAtMs, nowMs);
+    if (batchMs !== null && leftMs < LAST_BATCHES * batchMs) this.#limit = Infinity;
     if (this.#round.saved === 0) this.#round.firstSavedAtMs = nowMs;
     if (++this.#round.saved >= this.#limit) this.#endRound(nowMs);
   }

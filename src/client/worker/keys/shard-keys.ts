@@ -205,9 +205,8 @@ export class ShardKeys<Value> implements KeyHome<Value> {
     const atOnce = queue?.running ?? 0;
     await unload?.(key.name, key.value, this.#describe(key, call, sequence));
     const tookMs = clock.now() - call.beganAtMs;
-    queue?.noteSuccess(call.beganAtMs);
+    queue?.noteSuccess(call.beganAtMs, saves?.leftMs);
     saves?.succeeded(tookMs, Math.max(1, atOnce, queue?.running ?? 0));
-    if (saves?.isLastBatch === true) queue?.liftLimit();
     if (saves?.isStopping === true && this.#owed.has(key) && tookMs >= this.#releaseMs)
       this.#barred.add(key.name);
   }

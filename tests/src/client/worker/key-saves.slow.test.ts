@@ -165,24 +165,49 @@ describe('a worker that closes', () => {
   });
 
   it.each([
-    [5_000, 1_000],
-    [5_000, 4_000],
-    [8_000, 300],
-  ])('loses nothing if its saves wait for a batch every %i ms, with %i keys', async (batchMs, keys) => {
+    { batchMs: 5_000, dueMs: 100, keys: 4_000, skips: false },
+    { batchMs: 5_000, dueMs: 2_500, keys: 1_500, skips: true },
+    { batchMs: 8_000, dueMs: 3_000, keys: 600, skips: false },
+    { batchMs: 8_000, dueMs: 5_400, keys: 600, skips: false },
+    { batchMs: 8_000, dueMs: 7_900, keys: 300, skips: false },
+  ])('loses nothing if its saves wait for batches: %o', async ({ batchMs, dueMs, keys, skips }) => {
     const service = await KeyedService.start({ keys, workers: 2, shards: 64 });
-    service.extraMs = () => batchMs - (service.clock.now() % batchMs);
+    const lastAtMs = service.clock.now() + dueMs - batchMs;
+    service.extraMs = (_worker, _call, key) =>
+      skips && /[02468]$/.test(key) ? 0 : batchMs - ((service.clock.now() - lastAtMs) % batchMs);
     await service.world.outcome(service.workers[0]!.close());
     expect([await service.workers[0]!.stopped, await service.countLost()]).toEqual([null, 0]);
   });
 
+  it('keeps its batches small while it has time for many', async () => {
+    const service = await KeyedService.start({ keys: 1_000 });
+    service.queryMs = 4_000;
+    const closed = service.workers[0]!.close();
+    await service.world.advance(17_000);
+    expect(service.mostSavesAtOnce).toBe(32);
+    await service.world.outcome(closed);
+    expect(service.stored.size).toBe(1_000);
+  });
+
   it.each([
-    ['is too slow for all keys', 1_500, 0],
-    ['has paused once', 20, 14_000],
-  ])('does not flood a pool that %s', async (_, queryMs, pauseMs) => {
+    ['is too slow for all keys', 1_500, []],
+    ['has paused once', 20, [[0, 14_000]]],
+    [
+      'has paused twice',
+      50,
+      [
+        [0, 8_000],
+        [9_000, 17_000],
+      ],
+    ],
+  ])('does not flood a pool that %s', async (_, queryMs, pauses) => {
     const service = await KeyedService.start({ keys: 1_000, pool: 10 });
-    const endMs = service.clock.now() + pauseMs;
+    const beganAtMs = service.clock.now();
     service.queryMs = queryMs;
-    service.extraMs = () => Math.max(0, endMs - service.clock.now());
+    service.extraMs = () => {
+      const atMs = service.clock.now() - beganAtMs;
+      return Math.max(0, ...pauses.map(([fromMs, toMs]) => (atMs >= fromMs ? toMs - atMs : 0)));
+    };
     await service.world.outcome(service.workers[0]!.close());
     expect(service.mostSavesAtOnce).toBeLessThanOrEqual(128);
   });
