@@ -1,5 +1,5 @@
 // Finds out whether the loads of a suspected worker fail for the worker or for their keys. One shard with
-// failing keys moves. If keys of that shard fail on its new owner too, no other shard moves.
+// failing keys moves. If keys of that shard fail on its new owner too, no other shard moves until further keys fail.
 import { hasFailingHandlers, type WorkerKeyLoads } from '../../../../placement/model/index.ts';
 import {
   comparableFailures,
@@ -23,8 +23,8 @@ const PLANNER_MS = 2_000;
  * - `leaving` and `moved`: the shard goes to another worker, and is watched there
  * - `proven`: the shard works there, so the suspect is at fault
  * - `blamed`: the suspect has been damped for that. The proof holds until it loads a key, so its next damping needs no experiment
- * - `refuted`: the shard fails there too. That holds until those failures are old, or later successes outweigh them.
- *   If the suspect is only slow, it holds while the new owner does not outpace the suspect
+ * - `refuted`: the shard fails there too. That holds until those failures are old, later successes outweigh them, or further
+ *   keys fail on the suspect. If the suspect is only slow, it holds while the new owner does not outpace the suspect
  * - `over`: nothing was proven, and the worker lacks a shard. A layout is due once it is no longer suspected
  */
 export function followKeyLoadExperiments(
@@ -54,8 +54,11 @@ export function followKeyLoadExperiments(
     const isSick = (loads: WorkerKeyLoads): boolean =>
       suspects.includes(loads) && (loads.failed?.recent?.shards.length ?? 0) > 1;
     const others = all.filter((loads) => loads !== own && loads.resource === own.resource && !isSick(loads));
-    const step = conclude(facts, experiment, own, others);
-    return { ...experiment, step, sinceMs: step === 'over' ? nowMs : experiment.sinceMs };
+    const isReopened = suspects.includes(own) && failsFurtherKeys(own, experiment);
+    const concluded = conclude(facts, experiment, own, others);
+    const step = concluded === 'refuted' && isReopened ? 'over' : concluded;
+    const failedKeys = Math.min(experiment.failedKeys ?? Infinity, own.failed?.keys ?? 0);
+    return { ...experiment, step, failedKeys, sinceMs: step === 'over' ? nowMs : experiment.sinceMs };
   });
   return [...followed, ...begun];
 }
@@ -111,6 +114,14 @@ function failsToo({ failed }: WorkerKeyLoads, { number }: Experiment, suspect: W
   const others = comparableFailures(failed, suspect.failed);
   if (others?.shards.includes(number) !== true) return false;
   return FAILED_KEYS.ratio * others.keys >= keys / Math.max(1, shards.length);
+}
+
+/**
+ * Whether the suspect's run of failed keys has grown since the shard left. A busy bad key is the likeliest to be tested, and
+ * does not explain that every new key fails. Slow loads also make a run grow, but their times are compared instead.
+ */
+function failsFurtherKeys(suspect: WorkerKeyLoads, { failedKeys = Infinity }: Experiment): boolean {
+  return suspect.overdue === undefined && (suspect.failed?.keys ?? 0) >= failedKeys + FAILED_KEYS.few;
 }
 
 function begin(

@@ -48,3 +48,19 @@ it('a stray bad key in an empty shard does not get a worker blamed for the bad k
   await service.world.advance(25_000);
   expect((await service.world.call('history.list', { event: 'damping_began' })).items).toEqual([]);
 });
+
+it.each([1, 3])('%i busy bad keys do not shield a worker that has lost its store', async (count) => {
+  const service = await KeyedService.start({
+    keys: 100,
+    workers: 2,
+    shards: SHARDS,
+    more: { unload: undefined },
+  });
+  service.trouble = (worker, key) => (worker === 'w1' || key.startsWith('bad') ? 'refuses' : null);
+  const shards = service.workers[0]!.shards().slice(0, count);
+  for (const [key] of shards.map(({ shard }) => keysIn(shard, 'bad'))) service.callEvery(10, () => key!);
+  let next = 0;
+  service.callEvery(213, () => `new-${next++}`);
+  await service.world.advance(15_000 + 5_000 * count);
+  expect(service.shares).toEqual([0, SHARDS]);
+});
