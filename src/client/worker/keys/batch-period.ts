@@ -1,8 +1,9 @@
-/** A span counts as silent if no save has returned during this last part of it. */
+/** A save opens a batch if no other has returned during the last 95% of its wait. */
 const SILENT_PART = 0.95;
 
 /**
  * Recognises a store that answers in batches, as a writer on a timer does: its saves return together, and none in between.
+ * A store with a constant latency and no pool matches too, and gains as much from a large batch.
  * Behind a pool, a save sees others return while it waits. One long silence may be a pause of the store, so it takes two in a row.
  */
 export class BatchPeriod {

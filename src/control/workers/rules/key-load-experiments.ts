@@ -54,7 +54,7 @@ export function followKeyLoadExperiments(
     const isSick = (loads: WorkerKeyLoads): boolean =>
       suspects.includes(loads) && (loads.failed?.recent?.shards.length ?? 0) > 1;
     const others = all.filter((loads) => loads !== own && loads.resource === own.resource && !isSick(loads));
-    const isReopened = suspects.includes(own) && failsFurtherKeys(own, experiment);
+    const isReopened = suspects.includes(own) && failsFurtherKeys(own, experiment, earlier);
     const concluded = conclude(facts, experiment, own, others);
     const step = concluded === 'refuted' && isReopened ? 'over' : concluded;
     const failedKeys = Math.min(experiment.failedKeys ?? Infinity, own.failed?.keys ?? 0);
@@ -119,9 +119,17 @@ function failsToo({ failed }: WorkerKeyLoads, { number }: Experiment, suspect: W
 /**
  * Whether the suspect's run of failed keys has grown since the shard left. A busy bad key is the likeliest to be tested, and
  * does not explain that every new key fails. Slow loads also make a run grow, but their times are compared instead.
+ * Each experiment costs a move and may blame a sound worker, so each further one of a suspicion needs twice as many keys.
  */
-function failsFurtherKeys(suspect: WorkerKeyLoads, { failedKeys = Infinity }: Experiment): boolean {
-  return suspect.overdue === undefined && (suspect.failed?.keys ?? 0) >= failedKeys + FAILED_KEYS.few;
+function failsFurtherKeys(
+  suspect: WorkerKeyLoads,
+  { failedKeys = Infinity }: Experiment,
+  all: readonly Experiment[],
+): boolean {
+  const ended = all.filter((each) => concerns(each, suspect) && each.step === 'over').length;
+  return (
+    suspect.overdue === undefined && (suspect.failed?.keys ?? 0) >= failedKeys + FAILED_KEYS.few * 2 ** ended
+  );
 }
 
 function begin(

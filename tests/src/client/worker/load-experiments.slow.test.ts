@@ -64,3 +64,15 @@ it.each([1, 3])('%i busy bad keys do not shield a worker that has lost its store
   await service.world.advance(15_000 + 5_000 * count);
   expect(service.shares).toEqual([0, SHARDS]);
 });
+
+it('ever more busy bad keys of a sound worker cost few moves, and no damping', async () => {
+  const service = await start(100);
+  service.trouble = (_worker, key) => (key.startsWith('bad') ? 'refuses' : null);
+  const bad = service.workers[0]!.shards().map(({ shard }) => keysIn(shard, 'bad'));
+  for (const key of [0, 1].flatMap((n) => bad.map((keys) => keys[n]!))) {
+    service.callEvery(500, () => key);
+    await service.world.advance(1_000);
+    expect(service.shares[0]).toBeGreaterThanOrEqual(SHARDS / 2 - 3);
+  }
+  expect((await service.world.call('history.list', { event: 'damping_began' })).items).toEqual([]);
+});
