@@ -29,8 +29,6 @@ interface Kinds {
     sinceMs: number;
     /** Whether the worker was suspected only because its peers outpace it. */
     isOnlySlow?: true;
-    /** The shortest run of failed keys that the worker has reported since the shard left it. */
-    failedKeys?: number;
   };
   /** The last experiment on a slow worker of the resource began at `atMs`, and has proven nothing. The next one waits. */
   experimentWait: {

@@ -17,7 +17,7 @@ import type { BrokerRow } from '../../../state/index.ts';
 import type { Facts } from '../facts.ts';
 import { ofKind, type Incident, type Ruling } from '../incidents.ts';
 import { backOff, damps } from './handler-failures.ts';
-import { followKeyLoadExperiments, isProven, shardOf } from './key-load-experiments.ts';
+import { followKeyLoadExperiments, isProven, shardOf, withTestedKeys } from './key-load-experiments.ts';
 import { followExperimentWaits, waitsForExperiment } from './experiment-waits.ts';
 
 /**
@@ -43,19 +43,20 @@ export interface KeyLoadRuling extends Ruling {
 export function judgeKeyLoads(
   facts: Facts,
   earlier: readonly Incident[],
-  all: readonly WorkerKeyLoads[],
+  reported: readonly WorkerKeyLoads[],
 ): KeyLoadRuling {
   const { state, nowMs } = facts;
+  const before = {
+    waits: ofKind(earlier, 'experimentWait'),
+    experiments: ofKind(earlier, 'keyLoadExperiment'),
+  };
+  const all = reported.map((loads) => withTestedKeys(loads, before.experiments));
   const workerOf = ({ broker }: WorkerKeyLoads): BrokerRow => state.brokers.get(broker)!;
   const rates = followFailureRates(ofKind(earlier, 'failureRates')[0]?.rates ?? new Map(), all, nowMs);
   const failsMore = (loads: WorkerKeyLoads): boolean => failsMoreOften(rates, loads, nowMs);
   const suspects = damps(state) ? suspectedKeyLoads(all, state.brokers, nowMs, failsMore) : [];
   // A worker that has never loaded a key needs no experiment. Its shards have just worked on their last owners.
   const testable = suspects.filter((loads) => hasLoaded(loads) && !hasFailingHandlers(workerOf(loads)));
-  const before = {
-    waits: ofKind(earlier, 'experimentWait'),
-    experiments: ofKind(earlier, 'keyLoadExperiment'),
-  };
   const toTest = testable.filter((loads) => !waitsForExperiment(loads, before, nowMs));
   const experiments = followKeyLoadExperiments(facts, before.experiments, toTest, all);
   const incidents = [

@@ -1,5 +1,5 @@
 // Finds out whether the loads of a suspected worker fail for the worker or for their keys. One shard with
-// failing keys moves. If keys of that shard fail on its new owner too, no other shard moves until further keys fail.
+// failing keys moves. If several keys of that shard fail on its new owner too, no other shard moves.
 import { hasFailingHandlers, type WorkerKeyLoads } from '../../../../placement/model/index.ts';
 import {
   comparableFailures,
@@ -23,9 +23,9 @@ const PLANNER_MS = 2_000;
  * - `leaving` and `moved`: the shard goes to another worker, and is watched there
  * - `proven`: the shard works there, so the suspect is at fault
  * - `blamed`: the suspect has been damped for that. The proof holds until it loads a key, so its next damping needs no experiment
- * - `refuted`: the shard fails there too. That holds until those failures are old, later successes outweigh them, or further
- *   keys fail on the suspect. If the suspect is only slow, it holds while the new owner does not outpace the suspect
- * - `over`: nothing was proven, and the worker lacks a shard. A layout is due once it is no longer suspected
+ * - `refuted`: the shard fails there too. That holds until those failures are old, or later successes outweigh them.
+ *   If the suspect is only slow, it holds while the new owner does not outpace the suspect
+ * - `over`: nothing was proven, and the worker lacks a shard. Another is tested while it is suspected, and then a layout is due
  */
 export function followKeyLoadExperiments(
   facts: Facts,
@@ -54,13 +54,25 @@ export function followKeyLoadExperiments(
     const isSick = (loads: WorkerKeyLoads): boolean =>
       suspects.includes(loads) && (loads.failed?.recent?.shards.length ?? 0) > 1;
     const others = all.filter((loads) => loads !== own && loads.resource === own.resource && !isSick(loads));
-    const isReopened = suspects.includes(own) && failsFurtherKeys(own, experiment, earlier);
-    const concluded = conclude(facts, experiment, own, others);
-    const step = concluded === 'refuted' && isReopened ? 'over' : concluded;
-    const failedKeys = Math.min(experiment.failedKeys ?? Infinity, own.failed?.keys ?? 0);
-    return { ...experiment, step, failedKeys, sinceMs: step === 'over' ? nowMs : experiment.sinceMs };
+    const isOpen = suspects.includes(own) && hasMetBadKey(facts, experiment, own, others);
+    const step = isOpen ? 'over' : conclude(facts, experiment, own, others);
+    return { ...experiment, step, sinceMs: step === 'over' ? nowMs : experiment.sinceMs };
   });
   return [...followed, ...begun];
+}
+
+/**
+ * Returns the loads with the run of failed keys that has made the worker a suspect, if that run has gone on since its shard
+ * left. The worker forgets the keys of that shard, so the experiment could otherwise end the suspicion that it is to test.
+ */
+export function withTestedKeys(loads: WorkerKeyLoads, experiments: readonly Experiment[]): WorkerKeyLoads {
+  const moved = experiments.find(
+    (each) => concerns(each, loads) && (each.step === 'moved' || each.step === 'proven'),
+  );
+  if (moved === undefined || moved.isOnlySlow || !hasJustFailed(loads)) return loads;
+  const { keys, firstAtMs, atMs } = loads.failed;
+  const goesOn = keys >= FAILED_KEYS.few && firstAtMs < moved.sinceMs && moved.sinceMs < atMs;
+  return goesOn ? { ...loads, failed: { ...loads.failed, keys: Math.max(keys, FAILED_KEYS.many) } } : loads;
 }
 
 export function isProven(experiments: readonly Experiment[], loads: WorkerKeyLoads): boolean {
@@ -110,26 +122,34 @@ function conclude(
 
 /** Whether the moved shard fails on this other worker much as it did on the suspect. A stray bad key is not enough. */
 function failsToo({ failed }: WorkerKeyLoads, { number }: Experiment, suspect: WorkerKeyLoads): boolean {
-  const { keys = 0, shards = [] } = comparableFailures(suspect.failed, suspect.failed) ?? {};
   const others = comparableFailures(failed, suspect.failed);
   if (others?.shards.includes(number) !== true) return false;
-  return FAILED_KEYS.ratio * others.keys >= keys / Math.max(1, shards.length);
+  return FAILED_KEYS.ratio * others.keys >= failedKeysPerShard(suspect, suspect);
 }
 
 /**
- * Whether the suspect's run of failed keys has grown since the shard left. A busy bad key is the likeliest to be tested, and
- * does not explain that every new key fails. Slow loads also make a run grow, but their times are compared instead.
- * Each experiment costs a move and may blame a sound worker, so each further one of a suspicion needs twice as many keys.
+ * Whether only a key or two of the moved shard fail on its new owner. They do not explain the failures that remain on the suspect.
+ * A sound suspect sheds bad keys with each such move, which ends the suspicion. Slow workers are compared by their times instead.
  */
-function failsFurtherKeys(
+function hasMetBadKey(
+  { nowMs }: Facts,
+  experiment: Experiment,
   suspect: WorkerKeyLoads,
-  { failedKeys = Infinity }: Experiment,
-  all: readonly Experiment[],
+  others: readonly WorkerKeyLoads[],
 ): boolean {
-  const ended = all.filter((each) => concerns(each, suspect) && each.step === 'over').length;
-  return (
-    suspect.overdue === undefined && (suspect.failed?.keys ?? 0) >= failedKeys + FAILED_KEYS.few * 2 ** ended
-  );
+  if (
+    experiment.step !== 'refuted' ||
+    suspect.overdue !== undefined ||
+    nowMs - experiment.sinceMs < PLANNER_MS
+  )
+    return false;
+  const owner = others.find((loads) => failsToo(loads, experiment, suspect));
+  return owner !== undefined && failedKeysPerShard(owner, suspect) < FAILED_KEYS.few;
+}
+
+function failedKeysPerShard({ failed }: WorkerKeyLoads, suspect: WorkerKeyLoads): number {
+  const { keys = 0, shards = [] } = comparableFailures(failed, suspect.failed) ?? {};
+  return keys / Math.max(1, shards.length);
 }
 
 function begin(

@@ -76,3 +76,30 @@ it('ever more busy bad keys of a sound worker cost few moves, and no damping', a
   }
   expect((await service.world.call('history.list', { event: 'damping_began' })).items).toEqual([]);
 });
+
+it.each([
+  { users: 10, badShards: 0 },
+  { users: 13, badShards: 1 },
+  { users: 16, badShards: 5 },
+])(
+  'a worker without its store loses its shards if the same few users keep trying: %o',
+  async ({ users, badShards }) => {
+    const service = await KeyedService.start({
+      keys: 100,
+      workers: 2,
+      shards: SHARDS,
+      more: { unload: undefined },
+    });
+    service.trouble = (worker, key) => (worker === 'w1' || key.startsWith('bad') ? 'refuses' : null);
+    const shards = service.workers[0]!.shards()
+      .slice(0, users)
+      .map(({ shard }) => shard);
+    for (const [key] of shards.slice(users - badShards).map((shard) => keysIn(shard, 'bad')))
+      service.callEvery(20, () => key!);
+    for (const [key] of shards.map((shard) => keysIn(shard, 'user'))) service.callEvery(1_003, () => key!);
+    const others = keysIn(service.workers[1]!.shards()[0]!.shard, 'other');
+    service.callEvery(300, () => others.pop()!);
+    await service.world.advance(12_000 + 5_000 * badShards);
+    expect((await service.world.call('history.list', { event: 'damping_began' })).items).toHaveLength(1);
+  },
+);
