@@ -9,12 +9,28 @@ const CODES = new Set([
   'PROTOCOL_CONNECTION_LOST', // The driver `mysql2` has lost its connection.
   '57014', // PostgreSQL has cancelled the query, as it does at `statement_timeout`.
 ]);
-/** The errors of `pg` and of Redis drivers that have no code. Only the start counts, since a message may quote a key. */
+const NAMES = new Set([
+  'TimeoutError',
+  'MongoNetworkError',
+  'MongoNetworkTimeoutError',
+  'MongoServerSelectionError',
+  'MongoPoolClearedError',
+]);
+/** The errors of `pg`, `mysql2`, `ioredis` and `redis` that have no code. Only the start counts, since a message may quote a key. */
 const MESSAGES = [
   'Connection terminated',
   'timeout exceeded when trying to connect',
   'Query read timeout',
+  'Client has encountered a connection error',
+  'Client was closed',
+  "Can't add new command when connection is in closed state",
   'Command timed out',
+  'Connection is closed',
+  'Reached the max retries per request limit',
+  "Stream isn't writeable",
+  'The client is closed',
+  'The client is offline',
+  'Socket closed unexpectedly',
 ];
 /** Knex puts the query before the driver's message. */
 const QUERY_OF_KNEX = /^\s*(select|insert|update|with)\b.* - /is;
@@ -32,7 +48,7 @@ export function isStoreAway(thrown: unknown, causesLeft = MOST_CAUSES): boolean 
   const message = String(fieldOf(thrown, 'message')).replace(QUERY_OF_KNEX, '');
   return (
     CODES.has(code) ||
-    fieldOf(thrown, 'name') === 'TimeoutError' ||
+    NAMES.has(String(fieldOf(thrown, 'name'))) ||
     (fieldOf(thrown, 'severity') === 'FATAL' && code !== NO_SUCH_DATABASE) ||
     MESSAGES.some((start) => message.startsWith(start)) ||
     (causesLeft > 0 && isStoreAway(fieldOf(thrown, 'cause'), causesLeft - 1))
