@@ -1,5 +1,5 @@
-/** A save opens a batch if no other has returned during the last 95% of its wait. */
-const SILENT_PART = 0.95;
+/** Saves have returned together if they did so within this fraction of their time. */
+export const TOGETHER_PART = 0.25;
 
 /**
  * Recognises a store that answers in batches, as a writer on a timer does: its saves return together, and none in between.
@@ -8,15 +8,18 @@ const SILENT_PART = 0.95;
  */
 export class BatchPeriod {
   #savedAtMs = -Infinity;
-  #batch = { atMs: -Infinity, tookMs: 0 };
+  /** The latest batch, until a save that began after it returns outside a batch. */
+  #batch: { readonly atMs: number; readonly tookMs: number } | null = null;
 
   /** Notes a successful save. Returns how long a batch takes if the save opens a further one, and otherwise `null`. */
   note(beganAtMs: number, nowMs: number): number | null {
     const [silentMs, tookMs, previous] = [nowMs - this.#savedAtMs, nowMs - beganAtMs, this.#batch];
     this.#savedAtMs = nowMs;
-    if (silentMs <= SILENT_PART * tookMs) return null;
+    if (silentMs <= (1 - TOGETHER_PART) * tookMs) {
+      if (previous !== null && beganAtMs >= previous.atMs) this.#batch = null;
+      return null;
+    }
     this.#batch = { atMs: nowMs, tookMs };
-    const isInARow = silentMs > SILENT_PART * (nowMs - previous.atMs);
-    return isInARow ? Math.min(tookMs, previous.tookMs) : null;
+    return previous && Math.min(tookMs, previous.tookMs);
   }
 }

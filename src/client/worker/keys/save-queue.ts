@@ -1,6 +1,6 @@
 import { FAILED_KEYS } from '../../../../placement/service/failed-keys.ts';
 import type { Clock } from '../../../platform/clock.ts';
-import { BatchPeriod } from './batch-period.ts';
+import { BatchPeriod, TOGETHER_PART } from './batch-period.ts';
 
 /** How many saves may run at once: at first, and after all doublings. */
 const CONCURRENCY = { first: 32, most: 1_024 };
@@ -8,8 +8,6 @@ const CONCURRENCY = { first: 32, most: 1_024 };
 const MEASURED_FROM_MS = 5;
 /** The limit is doubled again only if the last doubling has raised the rate by this factor. */
 const GAIN = 1.25;
-/** The saves of a round have returned together if they did so within this fraction of its time. */
-const TOGETHER_PART = 0.25;
 /** The limit is not raised after a round this long, unless it repeats a quick one, ms. Behind a pool, more saves would only queue. */
 const SLOW_ROUND_MS = 4_000;
 /** The limit is lifted once fewer than this many batches fit before the worker's end. */

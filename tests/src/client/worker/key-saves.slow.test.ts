@@ -179,6 +179,14 @@ describe('a worker that closes', () => {
     expect([await service.workers[0]!.stopped, await service.countLost()]).toEqual([null, 0]);
   });
 
+  it('loses nothing if the saves of each batch return over half a second', async () => {
+    const service = await KeyedService.start({ keys: 600 });
+    service.extraMs = (_worker, _call, key) =>
+      5_000 - (service.clock.now() % 5_000) + 55 * Number(key.at(-1));
+    await service.world.outcome(service.workers[0]!.close());
+    expect(service.stored.size).toBe(600);
+  });
+
   it('keeps its batches small while it has time for many', async () => {
     const service = await KeyedService.start({ keys: 1_000 });
     service.queryMs = 4_000;
