@@ -27,7 +27,9 @@ export interface Workspace {
  * test can pass on the old code.
  */
 export function prepareWorkspace(release: string, directory: string): Workspace {
-  const folder = join(directory, 'evenkeel');
+  // Vitest cuts the length of this path off its own, and takes any import that begins with the rest for one of its files.
+  // With a rest of "st", that is `stream`. The padding leaves no rest.
+  const folder = join(directory, '_'.repeat(ROOT.length), 'evenkeel');
   const isCopied = (path: string): boolean => {
     const top = relative(release, path).split('/')[0]!;
     // The folders of the sources also hold pages of the manual, whose commands some tests run.
