@@ -23,12 +23,15 @@ type Failures = NonNullable<WorkerKeyLoads['failed']>;
 
 /**
  * Returns the recent failures of a worker that compare with those of a suspect. If most of the suspect's are certain, only
- * certain ones count, because all workers may have many missing documents besides.
+ * certain ones count, because all workers may have many missing documents besides. Likewise, corrupt values
+ * say nothing about a suspect whose store does not answer.
  */
 export function comparableFailures(
   failed: Failures | undefined,
   suspect: Failures | undefined,
 ): Failures['recent'] {
+  const isMostlyUnanswered = 2 * (suspect?.unanswered?.keys ?? 0) > (suspect?.recent?.keys ?? 0);
+  if (isMostlyUnanswered && failed?.unanswered !== undefined) return failed.unanswered;
   return (isMostlyCertain(suspect) ? failed?.certain : undefined) ?? failed?.recent;
 }
 

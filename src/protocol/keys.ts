@@ -56,6 +56,8 @@ export interface KeyLoadsMessage {
     readonly recent?: FailedKeysMessage;
     /** The same, for the failures that cannot be a missing document. */
     readonly certain?: FailedKeysMessage;
+    /** The same, for the loads that are late, or have not reached their store. */
+    readonly unanswered?: FailedKeysMessage;
     /** Whether a caller is known to have suffered from a load since the last success. */
     readonly failsCallers?: boolean;
     /** If `shard` has values to save: the number of a shard that fails like it, and has none. */

@@ -98,6 +98,8 @@ export interface WorkerKeyLoads {
     readonly recent?: { readonly keys: number; readonly shards: readonly number[] };
     /** The same, for the failures that cannot be a missing document. */
     readonly certain?: { readonly keys: number; readonly shards: readonly number[] };
+    /** The same, for the loads that are late, or have not reached their store. */
+    readonly unanswered?: { readonly keys: number; readonly shards: readonly number[] };
     /** Whether a caller is known to have suffered since the last success. Workers of 0.6.0 do not say. */
     readonly failsCallers?: boolean;
     /** If `shard` has values to save: the number of a shard that fails like it, and has none. */

@@ -379,6 +379,7 @@ function readKeyLoadCounts(f: Fields): NonNullable<KeyLoadsMessage['counts']> {
 
 function readFailedKeyLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
   const [recent, certain] = [readFailedKeys(f, 'recent'), readFailedKeys(f, 'certain')];
+  const unanswered = readFailedKeys(f, 'unanswered');
   const failsCallers = optional(f, 'failsCallers', boolean);
   const emptyShard = optional(f, 'emptyShard', integer);
   return {
@@ -389,6 +390,7 @@ function readFailedKeyLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
     error: readError(f) ?? '',
     ...(recent && { recent }),
     ...(certain && { certain }),
+    ...(unanswered && { unanswered }),
     ...(failsCallers !== null && { failsCallers }),
     ...(emptyShard !== null && { emptyShard }),
   };

@@ -5,6 +5,7 @@ export function asOld({ resource, loaded, failed }: KeyLoadsMessage) {
   const {
     recent: _recent,
     certain: _certain,
+    unanswered: _unanswered,
     failsCallers: _failsCallers,
     emptyShard: _empty,
     ...rest

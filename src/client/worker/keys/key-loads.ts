@@ -51,7 +51,8 @@ interface KeyLoad extends TimedKeyLoad {
  * so there an answer that the document is missing excuses the failure.
  *
  * A failure is *certain* if the load is late, its store is away, or its request has failed. Certain failures are also
- * counted apart, since the missing documents of the other workers would hide them.
+ * counted apart, since the missing documents of the other workers would hide them. So are those that the store has
+ * left *unanswered*, since corrupt values would hide them.
  */
 export class KeyLoadTracker {
   /** Whether the cluster compares the times of loads. If not, an overdue value must not count as a success, or it would hide a slow worker. */
@@ -68,6 +69,7 @@ export class KeyLoadTracker {
   readonly #failedKeys = new Map<string, KeyLoad>();
   readonly #recent = new RecentFailures();
   readonly #certain = new RecentFailures();
+  readonly #unanswered = new RecentFailures();
   readonly #shards = new FailingShards();
   readonly #pace = new KeyLoadPace();
   readonly #times = new KeyLoadTimes();
@@ -149,7 +151,8 @@ export class KeyLoadTracker {
     const load = this.#late.get(key);
     if (load === undefined) return;
     this.#shards.failed(load.shard);
-    for (const failures of [this.#recent, this.#certain]) failures.failed(key, load.shard, this.#clock.now());
+    for (const failures of [this.#recent, this.#certain, this.#unanswered])
+      failures.failed(key, load.shard, this.#clock.now());
   }
 
   /** Records the end of a request for a key. */
@@ -227,6 +230,7 @@ export class KeyLoadTracker {
       error,
       recent: this.#recent.report(this.#clock.now()),
       certain: this.#certain.report(this.#clock.now()),
+      unanswered: this.#unanswered.report(this.#clock.now()),
       failsCallers: this.#hasFailedCaller || inARow.some(hangs),
       ...(emptyShard !== undefined && { emptyShard }),
     };
@@ -245,7 +249,8 @@ export class KeyLoadTracker {
     // A backlog that grows still yields values, but too late to show that the store works. Their callers get them all the same.
     if (isOverdue && (!this.isCompared || (this.hasLoaded && this.#pace.isFallingBehind))) return;
     this.#hasLoadedInTime ||= !isOverdue;
-    for (const failures of [this.#recent, this.#certain]) failures.succeeded(load.key, load.shard);
+    for (const failures of [this.#recent, this.#certain, this.#unanswered])
+      failures.succeeded(load.key, load.shard);
     this.#failedKeys.clear();
     this.#hasFailedCaller = false;
     this.#lastSuccess = { atMs, tookMs: atMs - load.beganAtMs };
@@ -261,9 +266,9 @@ export class KeyLoadTracker {
       this.#failedKeys.set(key, load);
     this.#shards.failed(shard);
     this.#recent.failed(key, shard, this.#clock.now());
-    const isLate = load.error === null || this.#hasTimedOut(load);
-    if (isLate || load.isUnreachable || answer === 'failed')
-      this.#certain.failed(key, shard, this.#clock.now());
+    const isUnanswered = load.error === null || this.#hasTimedOut(load) || load.isUnreachable;
+    if (isUnanswered) this.#unanswered.failed(key, shard, this.#clock.now());
+    if (isUnanswered || answer === 'failed') this.#certain.failed(key, shard, this.#clock.now());
   }
 
   /** Whether a load that has not succeeded has cost the caller its answer. A missing document costs nothing. */

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { comparableFailures } from '../../../../placement/service/index.ts';
 import { KeyLoadTracker } from '../../../../src/client/worker/keys/key-loads.ts';
 import { VirtualClock } from '../../../support/fakes/virtual-clock.ts';
 
@@ -273,4 +274,19 @@ it('callers who join hanging loads displace a stray failure as the choice of an 
   expect(emptyShard()).toBe(0);
   for (const key of keys) tracker.asked(key);
   expect(emptyShard()).toBeUndefined();
+});
+
+it('corrupt rows compare with those of another worker, but not with its lost connection', () => {
+  const failing = (message: string) => {
+    const { tracker, begin, failed } = track();
+    for (const key of ['a', 'b', 'c']) {
+      begin(key).failed(new Error(message), true);
+      tracker.answered(key, 'failed');
+    }
+    return failed();
+  };
+  const [corrupt, cutOff] = [failing('not JSON'), failing('Connection terminated')];
+  expect(comparableFailures(corrupt, cutOff)?.keys).toBe(0);
+  expect(comparableFailures(corrupt, corrupt)?.keys).toBe(3);
+  expect(comparableFailures(cutOff, cutOff)?.keys).toBe(3);
 });
