@@ -30,13 +30,25 @@ export function comparableFailures(
   failed: Failures | undefined,
   suspect: Failures | undefined,
 ): Failures['recent'] {
-  const isMostlyUnanswered = 2 * (suspect?.unanswered?.keys ?? 0) > (suspect?.recent?.keys ?? 0);
-  if (isMostlyUnanswered && failed?.unanswered !== undefined) return failed.unanswered;
+  if (isMostlyUnanswered(suspect) && failed?.unanswered !== undefined) return failed.unanswered;
   return (isMostlyCertain(suspect) ? failed?.certain : undefined) ?? failed?.recent;
 }
 
 export function isMostlyCertain(failed: Failures | undefined): boolean {
   return 2 * (failed?.certain?.keys ?? 0) > (failed?.recent?.keys ?? 0);
+}
+
+function isMostlyUnanswered(failed: Failures | undefined): boolean {
+  return 2 * (failed?.unanswered?.keys ?? 0) > (failed?.recent?.keys ?? 0);
+}
+
+/**
+ * Whether the peer has failures, but its store has answered them all, unlike the suspect's. Such failures are ignored, since the
+ * suspect's tested shard may have brought them. That needs a suspect that has loaded a key, because any other gets no experiment.
+ */
+function failsOtherwise({ failed }: WorkerKeyLoads, suspect: WorkerKeyLoads): boolean {
+  const isAnswered = failed?.unanswered?.keys === 0 && (failed.recent?.keys ?? 0) > 0;
+  return isAnswered && hasLoaded(suspect) && isMostlyUnanswered(suspect.failed);
 }
 
 export function hasLoaded({ loadedAtMs }: WorkerKeyLoads): boolean {
@@ -118,7 +130,8 @@ function isSuspected(
   const { keys, firstAtMs, atMs } = own.failed;
   const failsForMs = nowMs - firstAtMs;
   const quietFromMs = Math.min(firstAtMs, nowMs - TIMES.recoveringMs);
-  const isQuiet = ({ failed }: WorkerKeyLoads): boolean => failed === undefined || failed.atMs < quietFromMs;
+  const isQuiet = (peer: WorkerKeyLoads): boolean =>
+    peer.failed === undefined || peer.failed.atMs < quietFromMs || failsOtherwise(peer, own);
   const arePeersQuiet = peers.every(isQuiet);
   if (!arePeersQuiet && keys < FAILED_KEYS.many) return false;
   const ownKeys = comparableFailures(own.failed, own.failed)?.keys ?? keys;
@@ -126,7 +139,9 @@ function isSuspected(
     FAILED_KEYS.ratio * Math.max(1, comparableFailures(failed, own.failed)?.keys ?? Infinity) <= ownKeys;
   const failsLess = (peer: WorkerKeyLoads): boolean =>
     failsMore || peer.counts === undefined || isQuiet(peer) || hasFewFailures(peer);
-  const sound = peers.filter((peer) => !keepsFailing(peer, nowMs) && failsLess(peer));
+  const sound = peers.filter(
+    (peer) => failsOtherwise(peer, own) || (!keepsFailing(peer, nowMs) && failsLess(peer)),
+  );
   if (2 * sound.length < peers.length) return false;
   // If loads are slow for all workers, a late load may still succeed. So the failures must have lasted
   // twice as long as the witness's last load took.

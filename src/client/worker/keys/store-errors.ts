@@ -7,6 +7,7 @@ const CODES = new Set([
   'EAI_AGAIN', // The name server has not answered.
   'CONNECTION_CLOSED', // The driver `postgres` has lost its connection.
   'PROTOCOL_CONNECTION_LOST', // The driver `mysql2` has lost its connection.
+  '25P02', // A session of PostgreSQL is stuck in an aborted transaction, and refuses every query.
   '57014', // PostgreSQL has cancelled the query, as it does at `statement_timeout`.
 ]);
 const NAMES = new Set([

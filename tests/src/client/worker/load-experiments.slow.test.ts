@@ -103,3 +103,19 @@ it.each([
     expect((await service.world.call('history.list', { event: 'damping_began' })).items).toHaveLength(1);
   },
 );
+
+it('the corrupt rows of the tested shard do not spoil the only witness of a lost connection', async () => {
+  const service = await KeyedService.start({
+    keys: 100,
+    workers: 2,
+    shards: SHARDS,
+    more: { unload: undefined },
+  });
+  service.trouble = (worker, key) => (worker === 'w1' || key.startsWith('bad') ? 'refuses' : null);
+  service.errorOf = (worker) => new Error(worker === 'w1' ? 'Connection terminated' : 'not JSON');
+  const shards = service.workers[0]!.shards().map(({ shard }) => shard);
+  for (const key of keysIn(shards[0], 'bad').slice(0, 12)) service.callEvery(20, () => key);
+  for (const [key] of shards.map((shard) => keysIn(shard, 'user'))) service.callEvery(1_003, () => key!);
+  await service.world.advance(15_000);
+  expect(service.shares).toEqual([0, SHARDS]);
+});

@@ -37,6 +37,7 @@ it.each([
   Object.assign(new Error('the database system is starting up'), { code: '57P03', severity: 'FATAL' }),
   new Error('cannot load', { cause: new Error('Connection terminated unexpectedly') }),
   new Error('Query read timeout'),
+  Object.assign(new Error('current transaction is aborted'), { code: '25P02' }),
   new Error('Client has encountered a connection error and is not queryable'),
   new Error("Can't add new command when connection is in closed state"),
   new Error('Reached the max retries per request limit (which is 20).'),
