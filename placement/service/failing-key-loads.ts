@@ -43,12 +43,16 @@ function isMostlyUnanswered(failed: Failures | undefined): boolean {
 }
 
 /**
- * Whether the peer has failures, but its store has answered them all, unlike the suspect's. Such failures are ignored, since the
- * suspect's tested shard may have brought them. That needs a suspect that has loaded a key, because any other gets no experiment.
+ * Whether the peer fails only in shards that came from the suspect, and not for want of an answer as the suspect does. Such failures
+ * are ignored, or an experiment would spoil its own witness. A suspect that has never loaded a key gets no experiment.
  */
-function failsOtherwise({ failed }: WorkerKeyLoads, suspect: WorkerKeyLoads): boolean {
-  const isAnswered = failed?.unanswered?.keys === 0 && (failed.recent?.keys ?? 0) > 0;
-  return isAnswered && hasLoaded(suspect) && isMostlyUnanswered(suspect.failed);
+function hasOnlyInheritedBadKeys({ failed }: WorkerKeyLoads, suspect: WorkerKeyLoads): boolean {
+  if (failed?.unanswered?.keys !== 0 || !hasLoaded(suspect) || !isMostlyUnanswered(suspect.failed))
+    return false;
+  const shards = failed.recent?.shards ?? [];
+  return (
+    shards.length > 0 && shards.every((shard) => suspect.failed?.recent?.shards.includes(shard) === true)
+  );
 }
 
 export function hasLoaded({ loadedAtMs }: WorkerKeyLoads): boolean {
@@ -131,7 +135,7 @@ function isSuspected(
   const failsForMs = nowMs - firstAtMs;
   const quietFromMs = Math.min(firstAtMs, nowMs - TIMES.recoveringMs);
   const isQuiet = (peer: WorkerKeyLoads): boolean =>
-    peer.failed === undefined || peer.failed.atMs < quietFromMs || failsOtherwise(peer, own);
+    peer.failed === undefined || peer.failed.atMs < quietFromMs || hasOnlyInheritedBadKeys(peer, own);
   const arePeersQuiet = peers.every(isQuiet);
   if (!arePeersQuiet && keys < FAILED_KEYS.many) return false;
   const ownKeys = comparableFailures(own.failed, own.failed)?.keys ?? keys;
@@ -140,7 +144,7 @@ function isSuspected(
   const failsLess = (peer: WorkerKeyLoads): boolean =>
     failsMore || peer.counts === undefined || isQuiet(peer) || hasFewFailures(peer);
   const sound = peers.filter(
-    (peer) => failsOtherwise(peer, own) || (!keepsFailing(peer, nowMs) && failsLess(peer)),
+    (peer) => hasOnlyInheritedBadKeys(peer, own) || (!keepsFailing(peer, nowMs) && failsLess(peer)),
   );
   if (2 * sound.length < peers.length) return false;
   // If loads are slow for all workers, a late load may still succeed. So the failures must have lasted

@@ -55,3 +55,16 @@ it('a peer of 0.6.0, which reports no counts, is a witness unless it keeps faili
   };
   expect([isSuspected(1), isSuspected(10)]).toEqual([true, false]);
 });
+
+it.each([
+  ['a shard that came from the suspect', [0], true],
+  ['shards of its own, as in an outage with other errors', [0, 7], false],
+])('whether a peer is a witness if its keys keep failing in %s', (_, shards, isWitness) => {
+  const report = (broker: string, recent: object, unanswered = recent) => ({
+    ...{ ...common, broker, loadedAtMs: [4_000], counts: { shards: 4, failed: 12, certain: 12 } },
+    failed: { ...failure, keys: 12, recent, unanswered },
+  });
+  const own = report('w1', { keys: 12, shards: [0, 1] });
+  const peer = report('w2', { keys: 12, shards }, { keys: 0, shards: [] });
+  expect(suspectedKeyLoads([own, peer], new Map(), 10_000).includes(own)).toBe(isWitness);
+});
