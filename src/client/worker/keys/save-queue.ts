@@ -38,7 +38,7 @@ function newRound(beganAtMs: number): Round {
  * query. An object store takes a second for each save, and needs hundreds at once. So the limit doubles for as long as that
  * raises the rate of saves, like the slow start of TCP. It begins again when the queue has run empty.
  *
- * A store that answers in batches gets all the rest shortly before the worker must exit. If it cannot take so many,
+ * A store that answers in batches gets all the rest shortly before the worker must exit. If it cannot take them,
  * that costs at most the saves of the two batches that would have fitted.
  */
 export class SaveQueue {
