@@ -24,7 +24,8 @@ const PLANNER_MS = 2_000;
  * - `proven`: the shard works there, so the suspect is at fault
  * - `blamed`: the suspect has been damped for that. The proof holds until it loads a key, so its next damping needs no experiment
  * - `refuted`: the shard fails there too. That holds until those failures are old, or later successes outweigh them.
- *   If the suspect is only slow, it holds while the new owner does not outpace the suspect
+ *   If the suspect is only slow, it holds while the new owner does not outpace the suspect.
+ *   It ends early if only a key or two fail there, and the worker is still suspected
  * - `over`: nothing was proven, and the worker lacks a shard. Another is tested while it is suspected, and then a layout is due
  */
 export function followKeyLoadExperiments(
@@ -54,8 +55,8 @@ export function followKeyLoadExperiments(
     const isSick = (loads: WorkerKeyLoads): boolean =>
       suspects.includes(loads) && (loads.failed?.recent?.shards.length ?? 0) > 1;
     const others = all.filter((loads) => loads !== own && loads.resource === own.resource && !isSick(loads));
-    const isOpen = suspects.includes(own) && hasMetBadKey(facts, experiment, own, others);
-    const step = isOpen ? 'over' : conclude(facts, experiment, own, others);
+    const needsAnotherShard = suspects.includes(own) && hasMetBadKey(facts, experiment, own, others);
+    const step = needsAnotherShard ? 'over' : conclude(facts, experiment, own, others);
     return { ...experiment, step, sinceMs: step === 'over' ? nowMs : experiment.sinceMs };
   });
   return [...followed, ...begun];

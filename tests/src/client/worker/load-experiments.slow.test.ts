@@ -9,6 +9,18 @@ const start = (keys: number) =>
 const keysIn = (shard: number, prefix: string) =>
   Array.from({ length: 20_000 }, (_, n) => `${prefix}-${n}`).filter((key) => shardOf(key, SHARDS) === shard);
 
+/** Starts a service without saves. All loads fail on w1, and those of bad keys fail everywhere. */
+async function startWithSickWorker() {
+  const service = await KeyedService.start({
+    keys: 100,
+    workers: 2,
+    shards: SHARDS,
+    more: { unload: undefined },
+  });
+  service.trouble = (worker, key) => (worker === 'w1' || key.startsWith('bad') ? 'refuses' : null);
+  return service;
+}
+
 it.each(['a', 'b', 'c', 'd'])(
   'a worker without its store soon loses its few empty shards (keys %s)',
   async (prefix) => {
@@ -50,13 +62,7 @@ it('a stray bad key in an empty shard does not get a worker blamed for the bad k
 });
 
 it.each([1, 3])('%i busy bad keys do not shield a worker that has lost its store', async (count) => {
-  const service = await KeyedService.start({
-    keys: 100,
-    workers: 2,
-    shards: SHARDS,
-    more: { unload: undefined },
-  });
-  service.trouble = (worker, key) => (worker === 'w1' || key.startsWith('bad') ? 'refuses' : null);
+  const service = await startWithSickWorker();
   const shards = service.workers[0]!.shards().slice(0, count);
   for (const [key] of shards.map(({ shard }) => keysIn(shard, 'bad'))) service.callEvery(10, () => key!);
   let next = 0;
@@ -84,13 +90,7 @@ it.each([
 ])(
   'a worker without its store loses its shards if the same few users keep trying: %o',
   async ({ users, badShards }) => {
-    const service = await KeyedService.start({
-      keys: 100,
-      workers: 2,
-      shards: SHARDS,
-      more: { unload: undefined },
-    });
-    service.trouble = (worker, key) => (worker === 'w1' || key.startsWith('bad') ? 'refuses' : null);
+    const service = await startWithSickWorker();
     const shards = service.workers[0]!.shards()
       .slice(0, users)
       .map(({ shard }) => shard);
@@ -105,13 +105,7 @@ it.each([
 );
 
 it('the corrupt rows of the tested shard do not spoil the only witness of a lost connection', async () => {
-  const service = await KeyedService.start({
-    keys: 100,
-    workers: 2,
-    shards: SHARDS,
-    more: { unload: undefined },
-  });
-  service.trouble = (worker, key) => (worker === 'w1' || key.startsWith('bad') ? 'refuses' : null);
+  const service = await startWithSickWorker();
   service.errorOf = (worker) => new Error(worker === 'w1' ? 'Connection terminated' : 'not JSON');
   const shards = service.workers[0]!.shards().map(({ shard }) => shard);
   for (const key of keysIn(shards[0], 'bad').slice(0, 12)) service.callEvery(20, () => key);
