@@ -43,13 +43,15 @@ function isMostlyUnanswered(failed: Failures | undefined): boolean {
 }
 
 /**
- * Whether the peer fails only in shards that came from the suspect, and not for want of an answer as the suspect does. Such failures
- * are ignored, or an experiment would spoil its own witness. A suspect that has never loaded a key gets no experiment.
+ * Whether the peer fails in the tested shard, or only in shards that came from the suspect, and never for want of an answer
+ * as the suspect does. Such failures are ignored, or an experiment would spoil its own witness.
+ * A suspect that has never loaded a key gets no experiment.
  */
-function hasOnlyInheritedBadKeys({ failed }: WorkerKeyLoads, suspect: WorkerKeyLoads): boolean {
+function hasInheritedBadKeys({ failed }: WorkerKeyLoads, suspect: WorkerKeyLoads): boolean {
   if (failed?.unanswered?.keys !== 0 || !hasLoaded(suspect) || !isMostlyUnanswered(suspect.failed))
     return false;
   const shards = failed.recent?.shards ?? [];
+  if (suspect.testedShard !== undefined && shards.includes(suspect.testedShard)) return true;
   return (
     shards.length > 0 && shards.every((shard) => suspect.failed?.recent?.shards.includes(shard) === true)
   );
@@ -135,7 +137,7 @@ function isSuspected(
   const failsForMs = nowMs - firstAtMs;
   const quietFromMs = Math.min(firstAtMs, nowMs - TIMES.recoveringMs);
   const isQuiet = (peer: WorkerKeyLoads): boolean =>
-    peer.failed === undefined || peer.failed.atMs < quietFromMs || hasOnlyInheritedBadKeys(peer, own);
+    peer.failed === undefined || peer.failed.atMs < quietFromMs || hasInheritedBadKeys(peer, own);
   const arePeersQuiet = peers.every(isQuiet);
   if (!arePeersQuiet && keys < FAILED_KEYS.many) return false;
   const ownKeys = comparableFailures(own.failed, own.failed)?.keys ?? keys;
@@ -144,7 +146,7 @@ function isSuspected(
   const failsLess = (peer: WorkerKeyLoads): boolean =>
     failsMore || peer.counts === undefined || isQuiet(peer) || hasFewFailures(peer);
   const sound = peers.filter(
-    (peer) => hasOnlyInheritedBadKeys(peer, own) || (!keepsFailing(peer, nowMs) && failsLess(peer)),
+    (peer) => hasInheritedBadKeys(peer, own) || (!keepsFailing(peer, nowMs) && failsLess(peer)),
   );
   if (2 * sound.length < peers.length) return false;
   // If loads are slow for all workers, a late load may still succeed. So the failures must have lasted

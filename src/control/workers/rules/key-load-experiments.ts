@@ -24,8 +24,8 @@ const PLANNER_MS = 2_000;
  * - `proven`: the shard works there, so the suspect is at fault
  * - `blamed`: the suspect has been damped for that. The proof holds until it loads a key, so its next damping needs no experiment
  * - `refuted`: the shard fails there too. That holds until those failures are old, or later successes outweigh them.
- *   If the suspect is only slow, it holds while the new owner does not outpace the suspect.
- *   It ends early if only a key or two fail there, and the worker is still suspected
+ *   It ends early if only a key or two fail there, and the worker is still suspected.
+ *   If the suspect is only slow, it holds while the new owner does not outpace the suspect
  * - `over`: nothing was proven, and the worker lacks a shard. Another is tested while it is suspected, and then a layout is due
  */
 export function followKeyLoadExperiments(
@@ -73,7 +73,9 @@ export function withTestedKeys(loads: WorkerKeyLoads, experiments: readonly Expe
   if (moved === undefined || moved.isOnlySlow || !hasJustFailed(loads)) return loads;
   const { keys, firstAtMs, atMs } = loads.failed;
   const goesOn = keys >= FAILED_KEYS.few && firstAtMs < moved.sinceMs && moved.sinceMs < atMs;
-  return goesOn ? { ...loads, failed: { ...loads.failed, keys: Math.max(keys, FAILED_KEYS.many) } } : loads;
+  if (!goesOn) return loads;
+  const failed = { ...loads.failed, keys: Math.max(keys, FAILED_KEYS.many) };
+  return { ...loads, failed, testedShard: moved.number };
 }
 
 export function isProven(experiments: readonly Experiment[], loads: WorkerKeyLoads): boolean {

@@ -6,15 +6,15 @@ import { KeyedService } from '../../../support/worlds/keyed-service.ts';
 const SHARDS = 32;
 const start = (keys: number) =>
   KeyedService.start({ keys, workers: 2, shards: SHARDS, more: { idleMs: 600_000 } });
-const keysIn = (shard: number, prefix: string) =>
-  Array.from({ length: 20_000 }, (_, n) => `${prefix}-${n}`).filter((key) => shardOf(key, SHARDS) === shard);
+const keysIn = (shard: number, prefix: string, shards = SHARDS) =>
+  Array.from({ length: 20_000 }, (_, n) => `${prefix}-${n}`).filter((key) => shardOf(key, shards) === shard);
 
 /** Starts a service without saves. All loads fail on w1, and those of bad keys fail everywhere. */
-async function startWithSickWorker() {
+async function startWithSickWorker(shards = SHARDS) {
   const service = await KeyedService.start({
     keys: 100,
     workers: 2,
-    shards: SHARDS,
+    shards,
     more: { unload: undefined },
   });
   service.trouble = (worker, key) => (worker === 'w1' || key.startsWith('bad') ? 'refuses' : null);
@@ -104,12 +104,25 @@ it.each([
   },
 );
 
-it('the corrupt rows of the tested shard do not spoil the only witness of a lost connection', async () => {
-  const service = await startWithSickWorker();
-  service.errorOf = (worker) => new Error(worker === 'w1' ? 'Connection terminated' : 'not JSON');
-  const shards = service.workers[0]!.shards().map(({ shard }) => shard);
-  for (const key of keysIn(shards[0], 'bad').slice(0, 12)) service.callEvery(20, () => key);
-  for (const [key] of shards.map((shard) => keysIn(shard, 'user'))) service.callEvery(1_003, () => key!);
-  await service.world.advance(15_000);
-  expect(service.shares).toEqual([0, SHARDS]);
-});
+it.each([
+  { count: SHARDS, ownBadKeys: 0 },
+  { count: SHARDS, ownBadKeys: 1 },
+  { count: 256, ownBadKeys: 0 },
+])(
+  'the corrupt rows of the tested shard do not spoil the only witness of a lost connection: %o',
+  async ({ count, ownBadKeys }) => {
+    const service = await startWithSickWorker(count);
+    service.errorOf = (worker) => new Error(worker === 'w1' ? 'Connection terminated' : 'not JSON');
+    const [sick, sound] = service.workers.map((worker) => worker.shards().map(({ shard }) => shard));
+    for (const key of keysIn(sick[0], 'bad', count).slice(0, 12)) service.callEvery(20, () => key);
+    for (const [key] of sick.map((shard) => keysIn(shard, 'user', count)))
+      service.callEvery(1_003, () => key!);
+    for (const key of keysIn(sound[0], 'bad', count).slice(0, ownBadKeys)) {
+      const good = keysIn(sound[1], 'other', count);
+      service.callEvery(1_000, () => key);
+      service.callEvery(700, () => good.pop()!);
+    }
+    await service.world.advance(15_000);
+    expect(service.shares).toEqual([0, count]);
+  },
+);
