@@ -43,7 +43,7 @@ function isMostlyUnanswered(failed: Failures | undefined): boolean {
 }
 
 /**
- * Whether the peer fails in the tested shard, or only in shards that came from the suspect, and never for want of an answer
+ * Whether the peer fails in a tested shard, or only in shards that came from the suspect, and never for want of an answer
  * as the suspect does. Such failures are ignored, or an experiment would spoil its own witness.
  * A suspect that has never loaded a key gets no experiment.
  */
@@ -51,7 +51,7 @@ function hasInheritedBadKeys({ failed }: WorkerKeyLoads, suspect: WorkerKeyLoads
   if (failed?.unanswered?.keys !== 0 || !hasLoaded(suspect) || !isMostlyUnanswered(suspect.failed))
     return false;
   const shards = failed.recent?.shards ?? [];
-  if (suspect.testedShard !== undefined && shards.includes(suspect.testedShard)) return true;
+  if (suspect.testedShards?.some((shard) => shards.includes(shard)) === true) return true;
   return (
     shards.length > 0 && shards.every((shard) => suspect.failed?.recent?.shards.includes(shard) === true)
   );

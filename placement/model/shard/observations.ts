@@ -77,8 +77,8 @@ export interface WorkerKeyLoads {
   };
   /** Whether `failed` describes those keys, because the worker's peers would load them sooner. */
   readonly isOnlySlow?: true;
-  /** The number of the shard that the worker has given away as a test, while its other keys go on failing. */
-  readonly testedShard?: number;
+  /** The numbers of the shards that the worker gives away, or has given away, as a test. */
+  readonly testedShards?: readonly number[];
   /**
    * How many shards the worker owns, how many keys have failed since it started, and how many of those were certain.
    * A key that keeps failing counts once in 5 s. Workers of 0.6.0 do not say.

@@ -17,7 +17,13 @@ import type { BrokerRow } from '../../../state/index.ts';
 import type { Facts } from '../facts.ts';
 import { ofKind, type Incident, type Ruling } from '../incidents.ts';
 import { backOff, damps } from './handler-failures.ts';
-import { followKeyLoadExperiments, isProven, shardOf, withTestedKeys } from './key-load-experiments.ts';
+import {
+  followKeyLoadExperiments,
+  isProven,
+  shardOf,
+  withTestedKeys,
+  withTestedShards,
+} from './key-load-experiments.ts';
 import { followExperimentWaits, waitsForExperiment } from './experiment-waits.ts';
 
 /**
@@ -50,7 +56,9 @@ export function judgeKeyLoads(
     waits: ofKind(earlier, 'experimentWait'),
     experiments: ofKind(earlier, 'keyLoadExperiment'),
   };
-  const all = reported.map((loads) => withTestedKeys(loads, before.experiments));
+  const all = reported
+    .map((loads) => withTestedKeys(loads, before.experiments))
+    .map((loads) => withTestedShards(loads, before.experiments));
   const workerOf = ({ broker }: WorkerKeyLoads): BrokerRow => state.brokers.get(broker)!;
   const rates = followFailureRates(ofKind(earlier, 'failureRates')[0]?.rates ?? new Map(), all, nowMs);
   const failsMore = (loads: WorkerKeyLoads): boolean => failsMoreOften(rates, loads, nowMs);

@@ -46,7 +46,9 @@ export function followKeyLoadExperiments(
     if (hasFailingHandlers(state.brokers.get(own.broker)!))
       return experiment.step === 'proven' ? { ...experiment, step: 'blamed', sinceMs: nowMs } : [];
     if (experiment.step === 'over') {
-      if (suspects.includes(own)) return { ...experiment, sinceMs: nowMs };
+      // The layout waits for the next test, since it would bring that shard back too.
+      const isTested = earlier.some((each) => concerns(each, own) && each.step === 'moved');
+      if (isTested || suspects.includes(own)) return { ...experiment, sinceMs: nowMs };
       return nowMs - experiment.sinceMs < PLANNER_MS ? experiment : [];
     }
     if (experiment.step === 'leaving')
@@ -73,9 +75,12 @@ export function withTestedKeys(loads: WorkerKeyLoads, experiments: readonly Expe
   if (moved === undefined || moved.isOnlySlow || !hasJustFailed(loads)) return loads;
   const { keys, firstAtMs, atMs } = loads.failed;
   const goesOn = keys >= FAILED_KEYS.few && firstAtMs < moved.sinceMs && moved.sinceMs < atMs;
-  if (!goesOn) return loads;
-  const failed = { ...loads.failed, keys: Math.max(keys, FAILED_KEYS.many) };
-  return { ...loads, failed, testedShard: moved.number };
+  return goesOn ? { ...loads, failed: { ...loads.failed, keys: Math.max(keys, FAILED_KEYS.many) } } : loads;
+}
+
+export function withTestedShards(loads: WorkerKeyLoads, experiments: readonly Experiment[]): WorkerKeyLoads {
+  const testedShards = experiments.filter((each) => concerns(each, loads)).map(({ number }) => number);
+  return testedShards.length > 0 ? { ...loads, testedShards } : loads;
 }
 
 export function isProven(experiments: readonly Experiment[], loads: WorkerKeyLoads): boolean {

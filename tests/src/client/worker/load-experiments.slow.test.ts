@@ -126,3 +126,13 @@ it.each([
     expect(service.shares).toEqual([0, count]);
   },
 );
+
+it('a tested shard with nothing but corrupt rows does not spoil the witness of the next test', async () => {
+  const service = await startWithSickWorker(256);
+  service.errorOf = (worker) => new Error(worker === 'w1' ? 'Connection terminated' : 'not JSON');
+  const [corrupt, ...others] = service.workers[0]!.shards().map(({ shard }) => shard);
+  for (const key of keysIn(corrupt, 'bad', 256).slice(0, 12)) service.callEvery(20, () => key);
+  for (const [key] of others.map((shard) => keysIn(shard, 'user', 256))) service.callEvery(1_003, () => key!);
+  await service.world.advance(25_000);
+  expect(service.shares).toEqual([0, 256]);
+});
