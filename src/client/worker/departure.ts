@@ -1,3 +1,4 @@
+import { FAILED_KEYS } from '../../../placement/service/failed-keys.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { FIRST_MS_PER_SAVE, type SaveRecord } from './save-record.ts';
@@ -38,6 +39,9 @@ interface Options {
  *
  * Neither may cost a save. So the store always has work, and at the *last call* all shards leave together:
  * that is when the time left is just what their requests and saves need.
+ *
+ * The turns also end when many saves fail or stall, since a change that is taken during an outage may be lost at the exit.
+ * A store that only pauses looks the same. That loses nothing: the callers of the later shards just wait longer.
  */
 export class Departure {
   /** The ids of the shards that the cluster should not move yet. */
@@ -63,7 +67,7 @@ export class Departure {
     return takesTurns || [...shards.values()].some(({ pendingSaves }) => pendingSaves?.isStuck === true);
   }
 
-  /** Ends the turns, because the worker serves no shard any more. */
+  /** Ends the turns, so that all shards may leave. */
   letAllGo(): void {
     this.later.clear();
   }
@@ -86,17 +90,19 @@ export class Departure {
     const { clock, saves, shards, handOverMs, endMs, onChange } = this.#options;
     const [nowMs, before] = [clock.now(), this.later.size];
     const msPerSave = saves.msPerSave ?? FIRST_MS_PER_SAVE;
-    let [neededMs, backlogMs] = [0, 0];
+    let [neededMs, backlogMs, troubledKeys] = [0, 0, 0];
     for (const [id, { savableKeys, isSaving, pendingSaves }] of shards) {
       // The keys of a stuck shard count too, since the store may yet take them.
       if (pendingSaves?.isStuck === true) neededMs += (savableKeys + pendingSaves.keys) * msPerSave;
       else neededMs += savableKeys * (saves.msPerSave ?? 0);
       const isExpected = nowMs - (this.#letGoAtMs.get(id) ?? -Infinity) < EXPECTED_MS;
       if (isSaving || isExpected) backlogMs += savableKeys * msPerSave;
+      if (isSaving && pendingSaves !== null) troubledKeys += Math.max(0, pendingSaves.keys - savableKeys);
     }
     saves.isLastCall = endMs - nowMs <= neededMs + handOverMs + SPARE_MS;
     // Until a save is measured, the turns are a guess. They end if they only wait for requests.
     if (saves.msPerSave === null && this.#waitsOnlyForRequests()) this.letAllGo();
+    if (troubledKeys >= FAILED_KEYS.many) this.letAllGo();
     for (const id of this.later) {
       if (backlogMs >= BACKLOG_MS && !saves.isLastCall) break;
       this.later.delete(id);

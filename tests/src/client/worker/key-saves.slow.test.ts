@@ -165,6 +165,29 @@ describe('a worker that closes', () => {
   });
 
   it.each([
+    ['hangs', 0, false],
+    ['hangs', 1_500, false],
+    ['hangs', 0, true],
+    ['refuses', 0, false],
+    ['refuses', 1_500, false],
+  ] as const)(
+    'soon takes no more changes if its store %s from %i ms into the stop (skips some values: %s)',
+    async (trouble, fromMs, skips) => {
+      const service = await KeyedService.start({ keys: 2_000, pool: 2, workers: 2, shards: 32 });
+      const [{ world }, w1] = [service, service.workers[0]!];
+      service.queryMs = 20;
+      const closed = w1.close();
+      await world.advance(fromMs);
+      service.trouble = (_worker, key) => (skips && /[02468]$/.test(key) ? null : trouble);
+      await world.advance(2_500);
+      expect(service.keys.filter((key) => w1.owns('jobs', key) !== null)).toHaveLength(0);
+      service.trouble = () => null;
+      await world.outcome(closed);
+      expect(await service.countLost()).toBe(0);
+    },
+  );
+
+  it.each([
     { batchMs: 5_000, dueMs: 100, keys: 4_000, skips: false },
     { batchMs: 5_000, dueMs: 2_500, keys: 1_500, skips: true },
     { batchMs: 8_000, dueMs: 3_000, keys: 600, skips: false },
