@@ -47,7 +47,9 @@ export function followKeyLoadExperiments(
       return experiment.step === 'proven' ? { ...experiment, step: 'blamed', sinceMs: nowMs } : [];
     if (experiment.step === 'over') {
       // The layout waits for the next test, since it would bring that shard back too.
-      const isTested = earlier.some((each) => concerns(each, own) && each.step === 'moved');
+      const isTested = earlier.some(
+        (each) => concerns(each, own) && (each.step === 'leaving' || each.step === 'moved'),
+      );
       if (isTested || suspects.includes(own)) return { ...experiment, sinceMs: nowMs };
       return nowMs - experiment.sinceMs < PLANNER_MS ? experiment : [];
     }
