@@ -41,7 +41,7 @@ interface Options {
  * that is when the time left is just what their requests and saves need.
  *
  * The turns also end when many saves fail or stall, since a change that is taken during an outage may be lost at the exit.
- * A store that only pauses looks the same. That loses nothing: the callers of the later shards just wait longer.
+ * A store that pauses, is very slow or refuses one tenant looks the same. That loses no change, but callers wait longer.
  */
 export class Departure {
   /** The ids of the shards that the cluster should not move yet. */
