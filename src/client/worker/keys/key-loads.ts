@@ -8,6 +8,7 @@ import type { RequestOutcome } from '../request-counts.ts';
 import { FailingShards } from './failing-shards.ts';
 import { KeyLoadPace } from './key-load-pace.ts';
 import { KeyLoadTimes, type TimedKeyLoad } from './key-load-times.ts';
+import { MissingDocuments } from './missing-documents.ts';
 import { MOST_FAILED_KEYS, RecentFailures } from './recent-failures.ts';
 import { isStoreAway } from './store-errors.ts';
 
@@ -38,6 +39,8 @@ interface KeyLoad extends TimedKeyLoad {
   error: string | null;
   /** Whether that error is one of a connection or a time limit, and so does not mean that a document is missing. */
   isUnreachable: boolean;
+  /** Whether the route has said that the document is missing, and the error allows for that. */
+  seemsMissing: boolean;
   thrownAfterMs: number | null;
 }
 
@@ -48,7 +51,7 @@ interface KeyLoad extends TimedKeyLoad {
  * A load that throws looks the same for a store that is down and for a document that does not exist. A good
  * answer proves nothing, since GraphQL puts its errors into such answers, and some routes say 404 for any error. So
  * the failure counts, and an experiment decides. A worker that has never loaded a key in time may be blamed without an experiment,
- * so there an answer that the document is missing excuses the failure.
+ * so there an answer that the document is missing excuses the first few failures.
  *
  * A failure is *certain* if the load is late, its store is away, or its request has failed. Certain failures are also
  * counted apart, since the missing documents of the other workers would hide them. So are those that the store has
@@ -70,6 +73,7 @@ export class KeyLoadTracker {
   readonly #recent = new RecentFailures();
   readonly #certain = new RecentFailures();
   readonly #unanswered = new RecentFailures();
+  readonly #missing = new MissingDocuments();
   readonly #shards = new FailingShards();
   readonly #pace = new KeyLoadPace();
   readonly #times = new KeyLoadTimes();
@@ -110,7 +114,8 @@ export class KeyLoadTracker {
     if (this.hasLoaded || this.#firstLoadAtMs === null) return false;
     this.#noteLateLoads();
     const isTooEarly = this.#clock.now() - this.#firstLoadAtMs < TIMES.verdictMs;
-    return isTooEarly || this.#failedKeys.size >= FAILED_KEYS.few;
+    const failed = [...this.#failedKeys.values()].filter(({ seemsMissing }) => !seemsMissing);
+    return isTooEarly || failed.length >= FAILED_KEYS.few;
   }
 
   /** Records the start of a load. Returns the functions that record how it ends. A value is unwanted once its shard has left. */
@@ -126,6 +131,7 @@ export class KeyLoadTracker {
       beganAtMs: this.#clock.now(),
       error: null,
       isUnreachable: false,
+      seemsMissing: false,
       thrownAfterMs: null,
     };
     this.#pace.count('begun', load.beganAtMs);
@@ -161,7 +167,9 @@ export class KeyLoadTracker {
     const awaited = load ?? this.#failedKeys.get(key);
     if (awaited !== undefined && this.#failsCaller(awaited, answer)) this.#hasFailedCaller = true;
     if (load === undefined || load.error === null) return;
-    if (answer === 'missing' && !this.hasLoadedInTime && !load.isUnreachable) this.#pending.delete(key);
+    load.seemsMissing = answer === 'missing' && !load.isUnreachable;
+    const mayBeExcused = load.seemsMissing && !this.hasLoadedInTime;
+    if (mayBeExcused && this.#missing.excuse(key, load.shard, this.#clock.now())) this.#pending.delete(key);
     else this.#failed(load, load.error, answer);
   }
 

@@ -23,6 +23,23 @@ it('an answer of 404 excuses a failed load only until the worker has loaded a ke
   expect(failed()).toMatchObject({ keys: 1, failsCallers: false });
 });
 
+it.each([
+  { what: 'many keys at once', keys: 20, apartMs: 500, failedKeys: 11 },
+  { what: 'a few busy keys', keys: 9, apartMs: 500, failedKeys: undefined },
+  { what: 'a stray key now and then', keys: 20, apartMs: 4_000, failedKeys: undefined },
+])(
+  'answers of 404 count only if many come together, and never hold a trial: $what',
+  async ({ keys, apartMs, failedKeys }) => {
+    const { clock, tracker, begin, failed } = track();
+    for (let n = 0; n < 20; n++) {
+      begin(`k${n % keys}`).failed(new Error('column "total" does not exist'), true);
+      tracker.answered(`k${n % keys}`, 'missing');
+      await clock.advance(apartMs);
+    }
+    expect([failed()?.keys, tracker.isInDoubt]).toEqual([failedKeys, false]);
+  },
+);
+
 it('a success outweighs one recent failure of its own shard', () => {
   const { begin, failed } = track();
   for (const key of ['a', 'b']) begin(key).failed(new Error('bad key'), false);
