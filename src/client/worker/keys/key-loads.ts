@@ -51,7 +51,7 @@ interface KeyLoad extends TimedKeyLoad {
  * A load that throws looks the same for a store that is down and for a document that does not exist. A good
  * answer proves nothing, since GraphQL puts its errors into such answers, and some routes say 404 for any error. So
  * the failure counts, and an experiment decides. A worker that has never loaded a key in time may be blamed without an experiment,
- * so there an answer that the document is missing excuses the first few failures.
+ * so there an answer that the document is missing excuses a few failures.
  *
  * A failure is *certain* if the load is late, its store is away, or its request has failed. Certain failures are also
  * counted apart, since the missing documents of the other workers would hide them. So are those that the store has
@@ -179,6 +179,7 @@ export class KeyLoadTracker {
    */
   noteBlame(): void {
     if (this.hasTried) this.#latePart = 1;
+    if (this.#lastFailure?.load.seemsMissing === true) this.#missing.disbelieve();
   }
 
   /** Forgets the pending and failed loads of a shard that has left this worker or is restarting. */
@@ -270,8 +271,9 @@ export class KeyLoadTracker {
     if (this.#pending.get(key) === load) this.#pending.delete(key);
     if (beganAtMs >= (this.#lastFailure?.load.beganAtMs ?? -Infinity)) this.#lastFailure = { load, error };
     const isAfterSuccess = beganAtMs >= (this.#lastSuccess?.atMs ?? -Infinity);
-    if (isAfterSuccess && !this.#failedKeys.has(key) && this.#failedKeys.size < MOST_FAILED_KEYS)
-      this.#failedKeys.set(key, load);
+    const first = this.#failedKeys.get(key);
+    if (first !== undefined) first.seemsMissing &&= load.seemsMissing;
+    else if (isAfterSuccess && this.#failedKeys.size < MOST_FAILED_KEYS) this.#failedKeys.set(key, load);
     this.#shards.failed(shard);
     this.#recent.failed(key, shard, this.#clock.now());
     const isUnanswered = load.error === null || this.#hasTimedOut(load) || load.isUnreachable;

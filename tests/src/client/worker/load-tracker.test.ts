@@ -40,6 +40,34 @@ it.each([
   },
 );
 
+function trackAfterManyMissing() {
+  const tracked = track();
+  const miss = (key: string) => {
+    tracked.begin(key).failed(new Error('no such cart'), true);
+    tracked.tracker.answered(key, 'missing');
+  };
+  for (let n = 0; n < 12; n++) miss(`k${n}`);
+  return { ...tracked, miss };
+}
+
+it.each([false, true])(
+  'a stray 404 long after many counts only if they got the worker blamed: %s',
+  async (isBlamed) => {
+    const { clock, tracker, miss, failed } = trackAfterManyMissing();
+    if (isBlamed) tracker.noteBlame();
+    await clock.advance(60_000);
+    miss('stray');
+    expect(failed()?.agoMs).toBe(isBlamed ? 0 : 60_000);
+  },
+);
+
+it('keys that were missing hold a trial once they fail otherwise', async () => {
+  const { clock, tracker, begin } = trackAfterManyMissing();
+  for (const key of ['k9', 'k10', 'k11']) begin(key).failed(new Error('Connection terminated'), false);
+  await clock.advance(6_000);
+  expect(tracker.isInDoubt).toBe(true);
+});
+
 it('a success outweighs one recent failure of its own shard', () => {
   const { begin, failed } = track();
   for (const key of ['a', 'b']) begin(key).failed(new Error('bad key'), false);
