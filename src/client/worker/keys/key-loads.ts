@@ -10,7 +10,7 @@ import { KeyLoadPace } from './key-load-pace.ts';
 import { KeyLoadTimes, type TimedKeyLoad } from './key-load-times.ts';
 import { MissingDocuments } from './missing-documents.ts';
 import { MOST_FAILED_KEYS, RecentFailures } from './recent-failures.ts';
-import { isStoreAway } from './store-errors.ts';
+import { isMistake, isStoreAway } from './store-errors.ts';
 
 /** A caller who has waited this long for a load suffers, unless `loadMs` gives another time, ms. */
 const SLOW_MS = 10_000;
@@ -37,8 +37,10 @@ interface KeyLoad extends TimedKeyLoad {
   readonly isAwaited: () => boolean;
   /** What the load has thrown. */
   error: string | null;
-  /** Whether that error is one of a connection or a time limit, and so does not mean that a document is missing. */
+  /** Whether that error is one of a connection or a time limit. */
   isUnreachable: boolean;
+  /** Whether that error cannot mean that a document is missing. */
+  isCertain: boolean;
   /** Whether the route has said that the document is missing, and the error allows for that. */
   seemsMissing: boolean;
   thrownAfterMs: number | null;
@@ -53,8 +55,8 @@ interface KeyLoad extends TimedKeyLoad {
  * the failure counts, and an experiment decides. A worker that has never loaded a key in time may be blamed without an experiment,
  * so there an answer that the document is missing excuses a few failures.
  *
- * A failure is *certain* if the load is late, its store is away, or its request has failed. Certain failures are also
- * counted apart, since the missing documents of the other workers would hide them. So are those that the store has
+ * A failure is *certain* if the load is late, its store is away, its error shows a mistake, or its request has failed.
+ * Certain failures are also counted apart, since the missing documents of the other workers would hide them. So are those that the store has
  * left *unanswered*, since corrupt values would hide them.
  */
 export class KeyLoadTracker {
@@ -131,6 +133,7 @@ export class KeyLoadTracker {
       beganAtMs: this.#clock.now(),
       error: null,
       isUnreachable: false,
+      isCertain: false,
       seemsMissing: false,
       thrownAfterMs: null,
     };
@@ -145,6 +148,7 @@ export class KeyLoadTracker {
         this.#pace.count('ended', this.#clock.now());
         load.error = firstLineOf(describeThrown(cause));
         load.isUnreachable = isStoreAway(cause);
+        load.isCertain = load.isUnreachable || isMistake(cause);
         load.thrownAfterMs = this.#agoMs(load.beganAtMs);
         if (!hasRequest && this.#failsCaller(load)) this.#hasFailedCaller = true;
         if (!hasRequest || this.#pending.get(key) !== load) this.#failed(load, load.error);
@@ -167,7 +171,7 @@ export class KeyLoadTracker {
     const awaited = load ?? this.#failedKeys.get(key);
     if (awaited !== undefined && this.#failsCaller(awaited, answer)) this.#hasFailedCaller = true;
     if (load === undefined || load.error === null) return;
-    load.seemsMissing = answer === 'missing' && !load.isUnreachable;
+    load.seemsMissing = answer === 'missing' && !load.isCertain;
     const mayBeExcused = load.seemsMissing && !this.hasLoadedInTime;
     if (mayBeExcused && this.#missing.excuse(key, load.shard, this.#clock.now())) this.#pending.delete(key);
     else this.#failed(load, load.error, answer);
@@ -278,12 +282,13 @@ export class KeyLoadTracker {
     this.#recent.failed(key, shard, this.#clock.now());
     const isUnanswered = load.error === null || this.#hasTimedOut(load) || load.isUnreachable;
     if (isUnanswered) this.#unanswered.failed(key, shard, this.#clock.now());
-    if (isUnanswered || answer === 'failed') this.#certain.failed(key, shard, this.#clock.now());
+    if (isUnanswered || load.isCertain || answer === 'failed')
+      this.#certain.failed(key, shard, this.#clock.now());
   }
 
   /** Whether a load that has not succeeded has cost the caller its answer. A missing document costs nothing. */
   #failsCaller(load: KeyLoad, answer?: RequestOutcome): boolean {
-    return answer === 'failed' || load.isUnreachable || (answer !== 'missing' && this.#hasTimedOut(load));
+    return answer === 'failed' || load.isCertain || (answer !== 'missing' && this.#hasTimedOut(load));
   }
 
   #hasTimedOut({ thrownAfterMs, beganAtMs, limitMs }: KeyLoad): boolean {

@@ -37,6 +37,8 @@ const MESSAGES = [
 const QUERY_OF_KNEX = /^\s*(select|insert|update|with)\b.* - /is;
 /** PostgreSQL's code for a database that does not exist. With a database for each tenant, that is a missing document. */
 const NO_SUCH_DATABASE = '3D000';
+/** PostgreSQL's codes for an unknown column and an unknown function. An unknown table may be that of a missing tenant. */
+const WRONG_QUERY = new Set(['42703', '42883']);
 /** A driver, a query builder and the program may each wrap an error. The limit also ends a circle of causes. */
 const MOST_CAUSES = 4;
 
@@ -53,5 +55,14 @@ export function isStoreAway(thrown: unknown, causesLeft = MOST_CAUSES): boolean 
     (fieldOf(thrown, 'severity') === 'FATAL' && code !== NO_SUCH_DATABASE) ||
     MESSAGES.some((start) => message.startsWith(start)) ||
     (causesLeft > 0 && isStoreAway(fieldOf(thrown, 'cause'), causesLeft - 1))
+  );
+}
+
+/** Whether the error, or one of its causes, shows a mistake in the program, such as a query that needs a forgotten migration. */
+export function isMistake(thrown: unknown, causesLeft = MOST_CAUSES): boolean {
+  return (
+    WRONG_QUERY.has(String(fieldOf(thrown, 'code'))) ||
+    fieldOf(thrown, 'name') === 'ReferenceError' ||
+    (causesLeft > 0 && isMistake(fieldOf(thrown, 'cause'), causesLeft - 1))
   );
 }

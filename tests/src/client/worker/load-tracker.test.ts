@@ -32,7 +32,7 @@ it.each([
   async ({ keys, apartMs, failedKeys }) => {
     const { clock, tracker, begin, failed } = track();
     for (let n = 0; n < 20; n++) {
-      begin(`k${n % keys}`).failed(new Error('column "total" does not exist'), true);
+      begin(`k${n % keys}`).failed(new Error('access denied'), true);
       tracker.answered(`k${n % keys}`, 'missing');
       await clock.advance(apartMs);
     }
@@ -114,6 +114,17 @@ it.each([
   begin('b').failed(Object.assign(new Error('no such file'), { code: 'ENOENT' }), true);
   tracker.answered('b', answer);
   expect(failed()).toMatchObject({ recent: { keys: 1 }, certain: { keys } });
+});
+
+it.each([
+  Object.assign(new Error('column "total" does not exist'), { code: '42703' }),
+  new Error('no cart', { cause: { code: '42883' } }),
+  new ReferenceError('pool is not defined'),
+])('an answer of 404 does not excuse a mistake in load: $message', (error) => {
+  const { tracker, begin, failed } = track();
+  begin('a').failed(error, true);
+  tracker.answered('a', 'missing');
+  expect(failed()).toMatchObject({ certain: { keys: 1 }, unanswered: { keys: 0 }, failsCallers: true });
 });
 
 it('a tenant whose database does not exist is a missing document', () => {
