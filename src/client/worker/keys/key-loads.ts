@@ -39,8 +39,8 @@ interface KeyLoad extends TimedKeyLoad {
   error: string | null;
   /** Whether that error is one of a connection or a time limit. */
   isUnreachable: boolean;
-  /** Whether that error cannot mean that a document is missing. */
-  isCertain: boolean;
+  /** Whether that error is a known fault of the store or the program, and so cannot mean that a document is missing. */
+  isKnownFault: boolean;
   /** Whether the route has said that the document is missing, and the error allows for that. */
   seemsMissing: boolean;
   thrownAfterMs: number | null;
@@ -133,7 +133,7 @@ export class KeyLoadTracker {
       beganAtMs: this.#clock.now(),
       error: null,
       isUnreachable: false,
-      isCertain: false,
+      isKnownFault: false,
       seemsMissing: false,
       thrownAfterMs: null,
     };
@@ -148,7 +148,7 @@ export class KeyLoadTracker {
         this.#pace.count('ended', this.#clock.now());
         load.error = firstLineOf(describeThrown(cause));
         load.isUnreachable = isStoreAway(cause);
-        load.isCertain = load.isUnreachable || isMistake(cause);
+        load.isKnownFault = load.isUnreachable || isMistake(cause);
         load.thrownAfterMs = this.#agoMs(load.beganAtMs);
         if (!hasRequest && this.#failsCaller(load)) this.#hasFailedCaller = true;
         if (!hasRequest || this.#pending.get(key) !== load) this.#failed(load, load.error);
@@ -171,7 +171,7 @@ export class KeyLoadTracker {
     const awaited = load ?? this.#failedKeys.get(key);
     if (awaited !== undefined && this.#failsCaller(awaited, answer)) this.#hasFailedCaller = true;
     if (load === undefined || load.error === null) return;
-    load.seemsMissing = answer === 'missing' && !load.isCertain;
+    load.seemsMissing = answer === 'missing' && !load.isKnownFault;
     const mayBeExcused = load.seemsMissing && !this.hasLoadedInTime;
     if (mayBeExcused && this.#missing.excuse(key, load.shard, this.#clock.now())) this.#pending.delete(key);
     else this.#failed(load, load.error, answer);
@@ -276,19 +276,20 @@ export class KeyLoadTracker {
     if (beganAtMs >= (this.#lastFailure?.load.beganAtMs ?? -Infinity)) this.#lastFailure = { load, error };
     const isAfterSuccess = beganAtMs >= (this.#lastSuccess?.atMs ?? -Infinity);
     const first = this.#failedKeys.get(key);
+    // A key seems missing only while every failure of it says so.
     if (first !== undefined) first.seemsMissing &&= load.seemsMissing;
     else if (isAfterSuccess && this.#failedKeys.size < MOST_FAILED_KEYS) this.#failedKeys.set(key, load);
     this.#shards.failed(shard);
     this.#recent.failed(key, shard, this.#clock.now());
     const isUnanswered = load.error === null || this.#hasTimedOut(load) || load.isUnreachable;
     if (isUnanswered) this.#unanswered.failed(key, shard, this.#clock.now());
-    if (isUnanswered || load.isCertain || answer === 'failed')
+    if (isUnanswered || load.isKnownFault || answer === 'failed')
       this.#certain.failed(key, shard, this.#clock.now());
   }
 
   /** Whether a load that has not succeeded has cost the caller its answer. A missing document costs nothing. */
   #failsCaller(load: KeyLoad, answer?: RequestOutcome): boolean {
-    return answer === 'failed' || load.isCertain || (answer !== 'missing' && this.#hasTimedOut(load));
+    return answer === 'failed' || load.isKnownFault || (answer !== 'missing' && this.#hasTimedOut(load));
   }
 
   #hasTimedOut({ thrownAfterMs, beganAtMs, limitMs }: KeyLoad): boolean {

@@ -19,6 +19,6 @@ export class MissingDocuments {
   /** Notes a failed load with such an answer, and returns whether it is excused. */
   excuse(key: string, shard: number, nowMs: number): boolean {
     this.#recent.failed(key, shard, nowMs);
-    return this.#isBelieved && this.#recent.report(nowMs).keys < FAILED_KEYS.many;
+    return this.#isBelieved && this.#recent.count(nowMs) < FAILED_KEYS.many;
   }
 }

@@ -37,9 +37,18 @@ export class RecentFailures {
       if (failure.shard === shard) return void this.#keys.delete(other);
   }
 
+  /** Forgets the old failures, and returns how many keys are left. */
+  count(nowMs: number): number {
+    for (const [key, { atMs }] of this.#keys) {
+      if (nowMs - atMs < TIMES.lastRetryMs) break;
+      this.#keys.delete(key);
+    }
+    return this.#keys.size;
+  }
+
   report(nowMs: number): FailedKeysMessage {
-    for (const [key, { atMs }] of this.#keys) if (nowMs - atMs >= TIMES.lastRetryMs) this.#keys.delete(key);
+    const keys = this.count(nowMs);
     const shards = new Set([...this.#keys.values()].reverse().map(({ shard }) => shard));
-    return { keys: this.#keys.size, shards: [...shards].slice(0, MAX_FAILED_SHARDS) };
+    return { keys, shards: [...shards].slice(0, MAX_FAILED_SHARDS) };
   }
 }

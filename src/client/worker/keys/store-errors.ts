@@ -46,23 +46,27 @@ const MOST_CAUSES = 4;
  * Whether the error, or one of its causes, says that the connection to a store has failed, or that the store has not
  * answered in time. PostgreSQL refuses or ends a session with the severity `FATAL`.
  */
-export function isStoreAway(thrown: unknown, causesLeft = MOST_CAUSES): boolean {
-  const code = String(fieldOf(thrown, 'code'));
-  const message = String(fieldOf(thrown, 'message')).replace(QUERY_OF_KNEX, '');
-  return (
-    CODES.has(code) ||
-    NAMES.has(String(fieldOf(thrown, 'name'))) ||
-    (fieldOf(thrown, 'severity') === 'FATAL' && code !== NO_SUCH_DATABASE) ||
-    MESSAGES.some((start) => message.startsWith(start)) ||
-    (causesLeft > 0 && isStoreAway(fieldOf(thrown, 'cause'), causesLeft - 1))
-  );
+export function isStoreAway(thrown: unknown): boolean {
+  return withCauses(thrown).some((error) => {
+    const code = String(fieldOf(error, 'code'));
+    const message = String(fieldOf(error, 'message')).replace(QUERY_OF_KNEX, '');
+    return (
+      CODES.has(code) ||
+      NAMES.has(String(fieldOf(error, 'name'))) ||
+      (fieldOf(error, 'severity') === 'FATAL' && code !== NO_SUCH_DATABASE) ||
+      MESSAGES.some((start) => message.startsWith(start))
+    );
+  });
 }
 
 /** Whether the error, or one of its causes, shows a mistake in the program, such as a query that needs a forgotten migration. */
-export function isMistake(thrown: unknown, causesLeft = MOST_CAUSES): boolean {
-  return (
-    WRONG_QUERY.has(String(fieldOf(thrown, 'code'))) ||
-    fieldOf(thrown, 'name') === 'ReferenceError' ||
-    (causesLeft > 0 && isMistake(fieldOf(thrown, 'cause'), causesLeft - 1))
+export function isMistake(thrown: unknown): boolean {
+  return withCauses(thrown).some(
+    (error) => WRONG_QUERY.has(String(fieldOf(error, 'code'))) || fieldOf(error, 'name') === 'ReferenceError',
   );
+}
+
+function withCauses(thrown: unknown, causesLeft = MOST_CAUSES): unknown[] {
+  const cause = causesLeft > 0 ? fieldOf(thrown, 'cause') : undefined;
+  return cause === undefined ? [thrown] : [thrown, ...withCauses(cause, causesLeft - 1)];
 }
