@@ -5,6 +5,7 @@ import { Server as NetServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { nextTurn } from '../../platform/slices.ts';
 import { sleep } from '../../platform/waits.ts';
 import { TracedEmit } from './traced-emit.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
@@ -15,6 +16,10 @@ const RECHECK_MS = 50;
  * would otherwise keep it open.
  */
 const MAX_ACCEPT_TURNS = 1_000;
+/** A turn of the event loop that takes longer than this has done other work since it looked for connections, ms. */
+const IDLE_TURN_MS = 0.1;
+/** How long a closing server waits for an idle turn, ms. A busy process may never have one. */
+const IDLE_WAIT_MS = 50;
 
 /** A request or an upgrade that no listener of the server has seen yet. */
 export type Arrival = {
@@ -114,15 +119,20 @@ export class ServerFront {
   }
 
   /**
-   * Waits until a turn of the event loop brings no new connection. The kernel resets connections that are
-   * still queued when a server closes.
+   * Waits until an idle turn of the event loop brings no new connection. The kernel resets connections that
+   * are still queued when a server closes, and it goes on queueing them while a turn does other work.
    */
   async #acceptQueued(): Promise<void> {
+    const idleByMs = this.#clock.now() + IDLE_WAIT_MS;
     let quietTurns = 0;
     const accepted = (): void => void (quietTurns = 0);
     this.#server.on('connection', accepted);
-    for (let turns = 0; quietTurns < 2 && turns < MAX_ACCEPT_TURNS; turns++, quietTurns++)
-      await new Promise<void>((resolve) => this.#clock.defer(resolve));
+    for (let turns = 0; quietTurns < 2 && turns < MAX_ACCEPT_TURNS; turns++, quietTurns++) {
+      const beganAtMs = this.#clock.now();
+      await nextTurn(this.#clock);
+      const nowMs = this.#clock.now();
+      if (nowMs - beganAtMs > IDLE_TURN_MS && nowMs < idleByMs) quietTurns = 0;
+    }
     this.#server.off('connection', accepted);
   }
 }
