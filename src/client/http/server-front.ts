@@ -16,7 +16,7 @@ const RECHECK_MS = 50;
  * would otherwise keep it open.
  */
 const MAX_ACCEPT_TURNS = 1_000;
-/** A turn of the event loop that takes longer than this has done other work since it looked for connections, ms. */
+/** A turn of the event loop that takes longer than this may have done other work since it looked for connections, ms. */
 const IDLE_TURN_MS = 0.1;
 /** How long a closing server waits for an idle turn, ms. A busy process may never have one. */
 const IDLE_WAIT_MS = 50;
@@ -130,8 +130,8 @@ export class ServerFront {
     for (let turns = 0; quietTurns < 2 && turns < MAX_ACCEPT_TURNS; turns++, quietTurns++) {
       const beganAtMs = this.#clock.now();
       await nextTurn(this.#clock);
-      const nowMs = this.#clock.now();
-      if (nowMs - beganAtMs > IDLE_TURN_MS && nowMs < idleByMs) quietTurns = 0;
+      // The turn that crosses the limit is not the last, since it is likely to be a long one.
+      if (beganAtMs < idleByMs && this.#clock.now() - beganAtMs > IDLE_TURN_MS) quietTurns = 0;
     }
     this.#server.off('connection', accepted);
   }

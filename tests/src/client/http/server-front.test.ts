@@ -28,7 +28,7 @@ function clockOfTurns(work: (turn: number) => number) {
   return { ...createSystemClock(), now: () => nowMs, defer };
 }
 
-it('a closing server accepts a connection that has arrived while it was busy', async () => {
+it.each([5, 500])('a closing server accepts a connection that has arrived in a turn of %i ms', async (ms) => {
   const server = createServer();
   const accepted = vi.fn();
   await once(server.on('connection', accepted).listen(0, '127.0.0.1'), 'listening');
@@ -36,16 +36,16 @@ it('a closing server accepts a connection that has arrived while it was busy', a
   const clock = clockOfTurns((turn) => {
     if (turn !== 2) return 0;
     execFileSync(process.execPath, ['-e', `net.connect(${port}, '127.0.0.1', process.exit)`]);
-    return 5;
+    return ms;
   });
   await new ServerFront('test', server, clock).close(100_000);
   expect(accepted).toHaveBeenCalledOnce();
 });
 
-it('a server that is always busy stops listening after 50 ms', async () => {
+it('a server that is always busy stops listening after 50 ms and one more turn', async () => {
   const server = createServer();
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const clock = clockOfTurns(() => 10);
   await new ServerFront('test', server, clock).close(100_000);
-  expect([server.listening, clock.now()]).toEqual([false, 50]);
+  expect([server.listening, clock.now()]).toEqual([false, 60]);
 });
