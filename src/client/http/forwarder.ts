@@ -64,7 +64,8 @@ export class Forwarder {
       onChange: () => {
         for (const listener of listeners) listener();
         for (const [hop, { resource, target }] of this.#hops)
-          if (watch.routes.isSuperseded(resource, target)) hop.superseded();
+          if (watch.routes.isSuperseded(resource, target))
+            hop.superseded({ isOwnerStopping: watch.routes.isStopping(target) });
       },
       onError({ code, message, data, retriable }, times) {
         // Retriable errors are not reported here, since the worker itself reports that the nodes are
@@ -103,7 +104,7 @@ export class Forwarder {
         throw new EvenkeelError('unavailable', 'the shard has not started');
       const origin = this.#originOf(target);
       const agent = forwarding.agent ?? this.#agents[origin.protocol];
-      const hop = new Hop(caller, { origin, agent, clock, waitMs: endMs - clock.now() });
+      const hop = new Hop(caller, { origin, agent, clock, idempotent, waitMs: endMs - clock.now() });
       this.#hops.set(hop, { resource, target });
       if (this.#isStopped) hop.endIfEndless();
       try {

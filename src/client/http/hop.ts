@@ -25,11 +25,17 @@ const CONNECT_MS = 3_000;
  * on its way.
  */
 const SILENCE_MS = 1_000;
+/**
+ * The same for an owner that is stopping, ms. It saves its other shards meanwhile, so it may be slow to read a
+ * request. Only its refusal lets that request go to the new owner, unless the request is idempotent.
+ */
+const REFUSAL_MS = 10_000;
 
 interface HopOptions {
   readonly origin: Origin;
   readonly agent: Agent;
   readonly clock: Clock;
+  readonly idempotent: boolean | undefined;
   /** How long the owner may let the request wait before the work begins, ms. */
   readonly waitMs: number;
 }
@@ -42,6 +48,7 @@ export class Hop {
   readonly #owner: ClientRequest;
   readonly #silence: ResettableTimer;
   #isSent = false;
+  #isAnswered = false;
   #mayLast = true;
   /** Ends the hop. It is set once the hop is a tunnel or an event stream, which would not end by itself. */
   #endStream: (() => void) | null = null;
@@ -91,6 +98,7 @@ export class Hop {
     });
     try {
       const { answer, upgraded } = await this.#send();
+      this.#isAnswered = true;
       if (answer.headers[REFUSED_HEADER] === this.#mark) throw refusalIn(answer.resume());
       if (upgraded !== null) this.#tunnel(answer, upgraded.socket, upgraded.head);
       else this.#relay(answer);
@@ -107,15 +115,17 @@ export class Hop {
    * Called when the shard has a newer owner. The hop is then cut off once the old owner goes silent, since a
    * frozen owner would keep the caller waiting for ever.
    */
-  superseded(): void {
+  superseded({ isOwnerStopping = false } = {}): void {
     if (this.#silence.isSet) return;
+    const needsRefusal = this.#isSent && !this.#isAnswered && this.#options.idempotent !== true;
+    const limitMs = isOwnerStopping && needsRefusal ? REFUSAL_MS : SILENCE_MS;
     const bytesRead = (): number => this.#owner.socket?.bytesRead ?? 0;
     const before = bytesRead();
     this.#silence.set(() => {
       if (this.#endStream !== null) this.#endStream();
       else if (bytesRead() > before || this.#caller.stream.writableNeedDrain) this.superseded();
       else this.#owner.destroy(new Error('it has lost the shard, and is silent'));
-    }, SILENCE_MS);
+    }, limitMs);
   }
 
   /** Ends a tunnel or an event stream, now or as soon as it opens. */

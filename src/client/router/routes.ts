@@ -34,7 +34,9 @@ export interface Target {
 }
 
 /** A broker as routes need it. All shards that the broker leads share one such object. */
-interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'>, ShardOwner {}
+interface Leader extends Pick<Target, 'leader' | 'address' | 'addresses'>, ShardOwner {
+  readonly isStopping: boolean;
+}
 
 /**
  * The routes of one resource. They are two arrays indexed by shard number, which takes less memory than an
@@ -84,6 +86,12 @@ export class Routes {
     const table = this.#tables.get(resource);
     if (table === undefined || (table.epochs[shard] ?? 0) <= epoch) return false;
     return table.leaders[shard]?.current?.leader !== leader || !table.causes.has(shard);
+  }
+
+  /** Whether the target's worker is handing its shards over before it stops, and has not been declared down. */
+  isStopping({ leader }: Target): boolean {
+    const broker = this.#brokers.get(leader)?.current;
+    return broker?.presence === 'up' && broker.isStopping;
   }
 
   /** Returns why the shard of a key is not being served normally, as far as the rows show, or `null`. */
@@ -216,5 +224,11 @@ function causeIn(
 function leaderOf(broker: WatchedBroker): Leader {
   const { id, addresses } = broker;
   const address = addresses[SERVICE_ADDRESS] ?? addresses['data'] ?? Object.values(addresses)[0] ?? '';
-  return { leader: id, address, addresses, ...shardOwnerOf(broker) };
+  return {
+    leader: id,
+    address,
+    addresses,
+    isStopping: broker.shutdown === 'stopping',
+    ...shardOwnerOf(broker),
+  };
 }

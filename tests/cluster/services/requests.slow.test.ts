@@ -248,6 +248,34 @@ describe('work that has begun', () => {
   });
 });
 
+describe('a request that a stopping owner has not read when its shard gets a new one', () => {
+  async function askDuringStop(idempotent: boolean) {
+    const { service, w1, w2 } = await startHttpService();
+    const backlog = blocked();
+    service.options = { idempotent, timeoutMs: 60_000 };
+    service.before = async ({ id }) => id === 'w1' && backlog.pass();
+    const answer = w2.ask('x');
+    await once(w1.server, 'request');
+    await w1.worker.close();
+    return { service, backlog, answer };
+  }
+
+  it('waits for the refusal, and runs once', async () => {
+    const { service, backlog, answer } = await askDuringStop(false);
+    await sleep(2_000);
+    backlog.release();
+    expect([(await answer).status, service.runs.length]).toEqual([200, 1]);
+  });
+
+  it.each([
+    { idempotent: false, status: 502 },
+    { idempotent: true, status: 200 },
+  ])('ends if that owner stays silent: %j', async ({ idempotent, status }) => {
+    const { answer } = await askDuringStop(idempotent);
+    expect((await answer).status).toBe(status);
+  });
+});
+
 describe('100 MB', () => {
   /** A stream that counts what is taken from it. */
   function source() {
