@@ -115,23 +115,28 @@ export class Hop {
    * Called when the shard has a newer owner. The hop is then cut off once the old owner goes silent, since a
    * frozen owner would keep the caller waiting for ever.
    */
-  superseded({ isOwnerStopping = false } = {}): void {
+  superseded({ isOwnerStopping }: { readonly isOwnerStopping: boolean }): void {
     if (this.#silence.isSet) return;
-    const needsRefusal = this.#isSent && !this.#isAnswered && this.#options.idempotent !== true;
-    const limitMs = isOwnerStopping && needsRefusal ? REFUSAL_MS : SILENCE_MS;
-    const bytesRead = (): number => this.#owner.socket?.bytesRead ?? 0;
-    const before = bytesRead();
-    this.#silence.set(() => {
-      if (this.#endStream !== null) this.#endStream();
-      else if (bytesRead() > before || this.#caller.stream.writableNeedDrain) this.superseded();
-      else this.#owner.destroy(new Error('it has lost the shard, and is silent'));
-    }, limitMs);
+    const { clock, idempotent } = this.#options;
+    this.#cutWhenSilent(clock.now() + (isOwnerStopping && idempotent !== true ? REFUSAL_MS : 0));
   }
 
   /** Ends a tunnel or an event stream, now or as soon as it opens. */
   endIfEndless(): void {
     this.#mayLast = false;
     this.#endStream?.();
+  }
+
+  #cutWhenSilent(refusalByMs: number): void {
+    const bytesRead = (): number => this.#owner.socket?.bytesRead ?? 0;
+    const before = bytesRead();
+    this.#silence.set(() => {
+      const isFlowing = bytesRead() > before || this.#caller.stream.writableNeedDrain;
+      const mayBeRefused = this.#isSent && !this.#isAnswered && this.#options.clock.now() < refusalByMs;
+      if (this.#endStream !== null) this.#endStream();
+      else if (isFlowing || mayBeRefused) this.#cutWhenSilent(refusalByMs);
+      else this.#owner.destroy(new Error('it has lost the shard, and is silent'));
+    }, SILENCE_MS);
   }
 
   #send(): Promise<{ answer: IncomingMessage; upgraded: Caller['upgrade'] }> {

@@ -88,10 +88,9 @@ export class Routes {
     return table.leaders[shard]?.current?.leader !== leader || !table.causes.has(shard);
   }
 
-  /** Whether the target's worker is handing its shards over before it stops, and has not been declared down. */
+  /** Whether the target's worker has announced a stop. The cluster forgets that if it declares the worker down. */
   isStopping({ leader }: Target): boolean {
-    const broker = this.#brokers.get(leader)?.current;
-    return broker?.presence === 'up' && broker.isStopping;
+    return this.#brokers.get(leader)?.current?.isStopping === true;
   }
 
   /** Returns why the shard of a key is not being served normally, as far as the rows show, or `null`. */
@@ -228,7 +227,7 @@ function leaderOf(broker: WatchedBroker): Leader {
     leader: id,
     address,
     addresses,
-    isStopping: broker.shutdown === 'stopping',
+    isStopping: broker.shutdown !== undefined,
     ...shardOwnerOf(broker),
   };
 }
