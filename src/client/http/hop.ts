@@ -26,8 +26,8 @@ const CONNECT_MS = 3_000;
  */
 const SILENCE_MS = 1_000;
 /**
- * The same for an owner that is stopping, ms. It saves its other shards meanwhile, so it may be slow to read a
- * request. Only its refusal lets that request go to the new owner, unless the request is idempotent.
+ * How long a former owner that is stopping may take to begin its answer, ms. It saves its other shards meanwhile, so it may be
+ * slow to read a request. Only its refusal lets that request go to the new owner, unless the request is idempotent.
  */
 const REFUSAL_MS = 10_000;
 

@@ -88,7 +88,7 @@ export class Routes {
     return table.leaders[shard]?.current?.leader !== leader || !table.causes.has(shard);
   }
 
-  /** Whether the target's worker has announced a stop. The cluster forgets that if it declares the worker down. */
+  /** Whether the target's worker has announced a stop. The cluster forgets that once the worker is down for its silence. */
   isStopping({ leader }: Target): boolean {
     return this.#brokers.get(leader)?.current?.isStopping === true;
   }
