@@ -10,6 +10,8 @@ const BACKLOG_MS = 2_000;
 const EXPECTED_MS = 1_000;
 /** The time that the last call leaves beyond the requests and the saves, ms. */
 const SPARE_MS = 1_000;
+/** The nodes count as away if they answer no heartbeat for this long after a turn was announced, ms. */
+const ANSWER_MS = 500;
 
 /** A shard of the stopping worker. */
 interface Leaving {
@@ -29,6 +31,9 @@ interface Options {
   readonly endMs: number;
   /** Whether the shards leave in turn. A hand-over that takes long before its saves must not wait for others. */
   readonly takesTurns: boolean;
+  readonly isConnected: () => boolean;
+  /** Called when `isAlone` has changed. */
+  readonly onAloneChange: () => void;
   /** Called when the cluster should hear at once which shards may leave. */
   readonly onChange: () => void;
 }
@@ -42,6 +47,9 @@ interface Options {
  *
  * The turns also end when many saves fail or stall, since a change that is taken during an outage may be lost at the exit.
  * A store that pauses, is very slow or refuses one tenant looks the same. That loses no change, but callers wait longer.
+ *
+ * Only the nodes can begin a turn. So the turns end when they are away, and all shards begin to save while the lease lasts.
+ * An election or a lack of CPU looks the same. Callers then wait longer, and a shard may be activated once more before it moves.
  */
 export class Departure {
   /** The ids of the shards that the cluster should not move yet. */
@@ -49,6 +57,11 @@ export class Departure {
   readonly #options: Options;
   readonly #timer: ResettableTimer;
   readonly #letGoAtMs = new Map<string, number>();
+  /** Whether any shard has had to wait for its turn. */
+  readonly #hasTurns: boolean;
+  /** When the first turn was announced that the nodes have not answered yet. */
+  #announcedAtMs = Infinity;
+  #isAlone = false;
 
   constructor(options: Options) {
     this.#options = options;
@@ -57,6 +70,13 @@ export class Departure {
     for (const [id, { savableKeys }] of options.shards)
       if (options.takesTurns && savableKeys > 0) this.later.add(id);
     this.#review();
+    this.#hasTurns = this.later.size > 0;
+    this.#timer.set(() => this.#tick(), REVIEW_MS);
+  }
+
+  /** Whether the worker must save its shards without being told to. Those that stay are served again once the nodes answer. */
+  get isAlone(): boolean {
+    return this.#isAlone;
   }
 
   /** Whether shards are still leaving in turn, or are served while their saves are stuck. */
@@ -72,8 +92,27 @@ export class Departure {
     this.later.clear();
   }
 
+  noteAnswer(): void {
+    this.#announcedAtMs = Infinity;
+    this.#setAlone(false);
+  }
+
   stop(): void {
     this.#timer.clear();
+  }
+
+  #tick(): void {
+    const { clock, saves, isConnected, onChange } = this.#options;
+    this.#timer.set(() => this.#tick(), REVIEW_MS);
+    const areNodesAway = !isConnected() || clock.now() - this.#announcedAtMs >= ANSWER_MS;
+    if (this.#hasTurns && areNodesAway) this.#setAlone(true);
+    if (!saves.isLastCall && this.#review()) onChange();
+  }
+
+  #setAlone(isAlone: boolean): void {
+    if (isAlone === this.#isAlone) return;
+    this.#isAlone = isAlone;
+    this.#options.onAloneChange();
   }
 
   /** Whether the store idles while a shard is slow to end its requests. Each further turn would pay that wait again. */
@@ -87,7 +126,7 @@ export class Departure {
 
   /** Lets more shards go if it is time, and returns whether the cluster must hear of that. */
   #review(): boolean {
-    const { clock, saves, shards, handOverMs, endMs, onChange } = this.#options;
+    const { clock, saves, shards, handOverMs, endMs } = this.#options;
     const [nowMs, before] = [clock.now(), this.later.size];
     const msPerSave = saves.msPerSave ?? FIRST_MS_PER_SAVE;
     let [neededMs, backlogMs, troubledKeys] = [0, 0, 0];
@@ -102,14 +141,14 @@ export class Departure {
     saves.isLastCall = endMs - nowMs <= neededMs + handOverMs + SPARE_MS;
     // Until a save is measured, the turns are a guess. They end if they only wait for requests.
     if (saves.msPerSave === null && this.#waitsOnlyForRequests()) this.letAllGo();
-    if (troubledKeys >= FAILED_KEYS.many) this.letAllGo();
+    if (this.#isAlone || troubledKeys >= FAILED_KEYS.many) this.letAllGo();
     for (const id of this.later) {
       if (backlogMs >= BACKLOG_MS && !saves.isLastCall) break;
       this.later.delete(id);
       this.#letGoAtMs.set(id, nowMs);
       backlogMs += shards.get(id)!.savableKeys * msPerSave;
     }
-    if (!saves.isLastCall) this.#timer.set(() => this.#review() && onChange(), REVIEW_MS);
+    if (this.later.size < before) this.#announcedAtMs = Math.min(this.#announcedAtMs, nowMs);
     return saves.isLastCall || this.later.size < before;
   }
 }

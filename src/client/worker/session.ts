@@ -378,6 +378,7 @@ export class WorkerSession<Name extends string, State> {
       this.#client.leaseLeftMs - leaseMs * LEASE_RESERVE.atOnce,
     );
     this.#update([]);
+    this.#shards.leaseRenewed();
   }
 
   #expiring(lateMs: number): void {

@@ -270,6 +270,8 @@ export class WorkerShards<Name extends string, State> {
     this.#departure = new Departure({
       ...{ clock, handOverMs, endMs, saves: this.#saves, shards: this.#runners },
       takesTurns: mayTakeTurns && this.#preparations === null,
+      isConnected: () => client.isReady,
+      onAloneChange: () => this.update(this.#permission, 'all'),
       onChange: () => client.beatNow(),
     });
     // The cluster must know which shards stay before it hears of the stop.
@@ -286,6 +288,10 @@ export class WorkerShards<Name extends string, State> {
 
   stop(): void {
     this.#departure?.stop();
+  }
+
+  leaseRenewed(): void {
+    this.#departure?.noteAnswer();
   }
 
   /** Sends what could not be sent while the worker had no connection. */
@@ -321,7 +327,8 @@ export class WorkerShards<Name extends string, State> {
     // A closing worker takes on no new ownership, but goes on with one that it has served before, and with a
     // shard whose move was called off for its saves.
     const isKept = runner !== undefined && (runner.hasServed(row.epoch) || runner.pendingSaves !== null);
-    const mayStart = !this.#isQuiescing && (!this.#isClosing || isKept);
+    const mustSave = this.#isQuiescing || this.#departure?.isAlone === true;
+    const mayStart = !mustSave && (!this.#isClosing || isKept);
     if (row.state === 'active' && mayStart) this.#ensureRunner(row, table).serve(row.epoch);
     else runner?.serve(null);
   }
