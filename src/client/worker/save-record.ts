@@ -1,4 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
+import { sleep } from '../../platform/waits.ts';
 
 /** How many values a new release unloads early to show that it can, and the pause between them, ms. */
 const PROBES = { most: 3, apartMs: 1_000 };
@@ -6,6 +7,7 @@ const PROBES = { most: 3, apartMs: 1_000 };
 export const FIRST_MS_PER_SAVE = 20;
 /** The weight of the latest save in `msPerSave`. */
 const LATEST_WEIGHT = 0.1;
+const RECHECK_MS = 50;
 
 /** What a worker knows about the saves of `stateByKey`, across all its shards. */
 export class SaveRecord {
@@ -16,6 +18,9 @@ export class SaveRecord {
   /** The longest save that has succeeded since the worker began to stop, ms. */
   longestInStopMs = 0;
   readonly #clock: Clock;
+  /** The keys that were lost with their shards, and whose current `unload` is still open. */
+  readonly #lateKeys = new Set<object>();
+  #lostAtMs = -Infinity;
   /** When the worker began to stop, how many saves have succeeded since, and what the latest have cost. */
   #stop: { readonly atMs: number; saves: number; latestMs: number } | null = null;
   #endMs = Infinity;
@@ -52,6 +57,22 @@ export class SaveRecord {
   noteStop(endMs: number): void {
     this.#endMs = endMs;
     this.#stop = { atMs: this.#clock.now(), saves: 0, latestMs: FIRST_MS_PER_SAVE };
+  }
+
+  noteLost(key: object): void {
+    this.#lateKeys.add(key);
+    this.#lostAtMs = this.#clock.now();
+  }
+
+  noteGone(key: object): void {
+    this.#lateKeys.delete(key);
+  }
+
+  /** Waits for the saves that were open when their shards were lost, until `limitMs` after the last loss, but not beyond the end of the stop. */
+  async awaitLateSaves(limitMs: number): Promise<void> {
+    const endMs = Math.min(this.#endMs, this.#lostAtMs + limitMs);
+    while (this.isStopping && this.#lateKeys.size > 0 && this.#clock.now() < endMs)
+      await sleep(this.#clock, RECHECK_MS);
   }
 
   noteTrial(): void {

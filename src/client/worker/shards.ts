@@ -128,14 +128,16 @@ export class WorkerShards<Name extends string, State> {
     return this.#options.monitor.openOwnerships === 0;
   }
 
-  /** Resolves once `isIdle` holds. Only one caller may wait at a time. */
-  idle(): Promise<void> {
-    return new Promise((resolve) => {
+  /** Resolves once `isIdle` holds, and late saves have had their time. Only one caller may wait at a time. */
+  async idle(): Promise<void> {
+    await new Promise<void>((resolve) => {
       this.#onIdle = () => {
         if (this.isIdle) resolve();
       };
       this.#onIdle();
     });
+    // The program closes its store next. That would drop the saves in its pool, which may hold the only copy of a change.
+    await this.#saves.awaitLateSaves(this.#options.handOverMs + this.#options.saveMs);
   }
 
   /** How many of the worker's resources it serves only with a lease. */

@@ -175,6 +175,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   /** Forgets all values without a save, because another worker may own the shard. */
   drop(): void {
     this.#stopUse();
+    for (const key of this.unsaved) this.holder.scope?.host.saves.noteLost(key);
     for (const key of this.#keys.values()) key.drop();
   }
 
@@ -246,6 +247,7 @@ export class ShardKeys<Value> implements KeyHome<Value> {
 
   onGone(key: Key<Value>): void {
     if (key.isGone && this.#keys.get(key.name) === key) this.#keys.delete(key.name);
+    if (key.isGone) this.holder.scope?.host.saves.noteGone(key);
     this.#owed.delete(key);
     if (this.#owed.isEmpty) this.#closing?.resolve();
   }

@@ -45,3 +45,27 @@ describe('a worker whose shards leave in turn', () => {
     expect([await service.countLost(), service.errors]).toEqual([0, []]);
   });
 });
+
+describe('a stopping worker whose lease ends while saves are open', () => {
+  async function stopAlone(effect: 'hangs' | null, afterMs = 0) {
+    const service = await KeyedService.start({ keys: 60, pool: 1 });
+    const beganAtMs = service.clock.now();
+    [service.queryMs, service.trouble] = [100, () => effect];
+    for (const { process } of service.world.nodes) process.kill();
+    await service.world.advance(afterMs);
+    const closed = service.workers[0]!.close();
+    return service.world.outcome(closed.then(() => [service.stored.size, service.clock.now() - beganAtMs]));
+  }
+
+  it.each([0, 4_000])('waits for them, if it stops %i ms after the nodes', async (afterMs) => {
+    const [saved, tookMs] = await stopAlone(null, afterMs);
+    expect(saved).toBe(60);
+    expect(tookMs).toBeLessThan(7_000 + afterMs);
+  });
+
+  it('gives up those that hang after handOverMs and saveMs', async () => {
+    const [, tookMs] = await stopAlone('hangs');
+    expect(tookMs).toBeGreaterThan(10_000);
+    expect(tookMs).toBeLessThan(15_000);
+  });
+});
