@@ -34,6 +34,7 @@ const { values } = parseArgs({
   },
 });
 
+const LISTED_ERRORS = 5;
 const RELEASES = values.release.map((folder) => resolve(folder));
 const SYSTEMS: Readonly<Record<string, string>> = {
   evenkeel: 'evenkeel',
@@ -112,6 +113,14 @@ function cellsOf({ levelMs, gapMs, requests, failed, moves, fewestMoves, note }:
   ];
 }
 
+/** Lists the most frequent errors of a scene, so that a rare failure can be traced without playing it again. */
+function describeErrors({ errors = {} }: Result): string[] {
+  return Object.entries(errors)
+    .sort(([, a], [, b]) => b - a)
+    .slice(0, LISTED_ERRORS)
+    .map(([error, requests]) => `${requests} failed: ${error}`);
+}
+
 const row = (...cells: string[]): string => `| ${cells.join(' | ')} |`;
 const results: { system: string; scene: string; result: Result }[] = [];
 
@@ -142,6 +151,7 @@ async function play(system: string): Promise<void> {
   child.on('message', ({ scene, result }: { scene: string; result: Result }) => {
     results.push({ system, scene, result });
     console.error(`${system}, ${scene}: ${cellsOf(result).join('; ')}`);
+    for (const line of describeErrors(result)) console.error(`  ${line}`);
   });
   const [status] = (await once(child, 'close')) as [number | null];
   process.off('exit', cleanUp);

@@ -59,7 +59,7 @@ async function startSite(keys: number, shards: number): Promise<Site> {
         { timeoutMs: REQUEST_MS },
       );
       const text = await body.text();
-      if (statusCode !== 200) throw new Error(text);
+      if (statusCode !== 200) throw new Error(`status ${statusCode} ${text}`);
       acknowledged.set(key, (acknowledged.get(key) ?? 0) + 1);
       return text;
     },

@@ -40,6 +40,8 @@ export interface Result {
   readonly gapMs: number;
   readonly requests: number;
   readonly failed: number;
+  /** How many requests have failed with each error. Absent if the scene does not record that. */
+  readonly errors?: Readonly<Record<string, number>>;
   readonly moves: number;
   readonly fewestMoves: number;
   /** What else the scene has found. */

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { describeThrown } from '../../../src/platform/thrown.ts';
 import type { System } from './system.ts';
 
 /** All keys together get at most this many requests a second. */
@@ -12,11 +13,13 @@ interface Counts {
   failed: number;
   /** How often another worker has answered for a key. */
   moves: number;
+  /** How many requests have failed with each error. */
+  readonly errors: Record<string, number>;
 }
 
 /** A caller for each key, which sends one request at a time. All figures of a scene come from their answers. */
 export class Traffic {
-  counts: Counts = { requests: 0, failed: 0, moves: 0 };
+  counts: Counts = { requests: 0, failed: 0, moves: 0, errors: {} };
   /** By key: the worker that has answered last. */
   readonly owners = new Map<string, string>();
   readonly failedKeys = new Set<string>();
@@ -57,7 +60,7 @@ export class Traffic {
   }
 
   reset(): void {
-    this.counts = { requests: 0, failed: 0, moves: 0 };
+    this.counts = { requests: 0, failed: 0, moves: 0, errors: {} };
     this.#gapMs = 0;
     this.failedKeys.clear();
   }
@@ -66,14 +69,20 @@ export class Traffic {
     while (this.#isOn) {
       const sinceMs = this.#waitingSinceMs.get(key) ?? performance.now();
       this.#waitingSinceMs.set(key, sinceMs);
-      const owner = await this.#system.request(key).catch(() => null);
+      await this.#system.request(key).then(
+        (owner) => this.#answered(key, owner, performance.now() - sinceMs),
+        (error: unknown) => this.#failed(key, describeThrown(error)),
+      );
       this.counts.requests++;
-      if (owner === null) {
-        this.counts.failed++;
-        this.failedKeys.add(key);
-      } else this.#answered(key, owner, performance.now() - sinceMs);
       await sleep(pauseMs);
     }
+  }
+
+  #failed(key: string, error: string): void {
+    const { errors } = this.counts;
+    errors[error] = (errors[error] ?? 0) + 1;
+    this.counts.failed++;
+    this.failedKeys.add(key);
   }
 
   #answered(key: string, owner: string, waitedMs: number): void {
