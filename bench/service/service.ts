@@ -177,7 +177,7 @@ function printTable(): void {
 Settings that are not the default:
 
 - evenkeel: \`send\` has \`idempotent: true\` and \`timeoutMs: ${REQUEST_MS}\`. Workers have \`timeoutMs: ${JOIN_MS}\` and a \`release\`, and those of the deploy have \`onPrepare\`.
-- evenkeel on Postgres: \`send\` is not idempotent, and \`stateByKey\` has \`idleMs: 600000\`. In the backlog, each load also sleeps in Postgres for 120 ms.
+- evenkeel on Postgres: \`send\` is not idempotent, and \`stateByKey\` has \`idleMs: 600000\`. In a rollout, the callers have at most 64 connections to a worker. In the backlog, each load also sleeps in Postgres for 120 ms.
 - Effect cluster: \`shardsPerGroup: ${options.shards}\`.
 - Effect cluster, tuned: also ${tuned.join(', ')}.`);
 }

@@ -95,6 +95,12 @@ export class Service {
     return this.#traffic.failedKeys.size;
   }
 
+  /** Whether every key has had an answer, and none is waiting long for the next. */
+  get servesAllKeys(): boolean {
+    const { owners, waitingMs } = this.#traffic;
+    return owners.size === this.system.keys.length && waitingMs < LONG_WAIT_MS;
+  }
+
   /** Counts the time until level from now on. */
   startClock(): void {
     this.#beganAtMs = performance.now();
@@ -118,7 +124,7 @@ export class Service {
     const counts = this.members.flatMap(({ ids }) => ids).map((id) => this.shardsOf({ ids: [id] }));
     const shards = this.system.keys.length;
     return (
-      this.#traffic.waitingMs < LONG_WAIT_MS &&
+      this.servesAllKeys &&
       counts.reduce((sum, count) => sum + count, 0) === shards &&
       Math.min(...counts) >= Math.floor(shards / counts.length)
     );

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
-import { request } from 'undici';
+import { Agent, request } from 'undici';
 import type * as Client from '../../../src/client/index.ts';
 import { Cluster, until } from '../../../tests/support/processes/cluster.ts';
 import { built } from '../built.ts';
@@ -15,6 +15,11 @@ const { connectRouter } = await built<typeof Client>('src/client/index.js');
 
 const STORE_KEYS = { pauses: 5_000, loadsHang: 240 };
 const PAUSE_MS = 3_000;
+/**
+ * The most connections from the callers of a rollout to one worker. Without a limit, callers that fall behind open a
+ * connection for each waiting request. That stalls their own process for seconds, which would count as a gap of the service.
+ */
+const ROLLOUT_CONNECTIONS = 64;
 /** Ten connections need 30 s for these loads. Callers ask again after `retryMs`, until `limitMs` is over. */
 const BACKLOG = { keys: 2_500, loadMs: 120, retryMs: 1_000, limitMs: 70_000 };
 /** Releases that start closer together than this need no trial, ms. */
@@ -32,7 +37,7 @@ interface Site {
   countLost(): Promise<number>;
 }
 
-async function startSite(keys: number, shards: number): Promise<Site> {
+async function startSite(keys: number, shards: number, dispatcher: Agent): Promise<Site> {
   const [cluster, postgres] = await Promise.all([Cluster.start(), Postgres.create()]);
   await cluster.leader();
   const { endpoints } = cluster;
@@ -55,7 +60,7 @@ async function startSite(keys: number, shards: number): Promise<Site> {
       const { statusCode, body } = await router.send(
         'counts',
         key,
-        ({ address }, signal) => request(`${address}/${key}`, { method: 'POST', signal }),
+        ({ address }, signal) => request(`${address}/${key}`, { method: 'POST', signal, dispatcher }),
         { timeoutMs: REQUEST_MS },
       );
       const text = await body.text();
@@ -112,13 +117,15 @@ async function playRollout(
   scene: keyof typeof STORE_KEYS,
   { workers, shards, limitMs }: Options,
 ): Promise<Result> {
-  const site = await startSite(STORE_KEYS[scene], shards);
+  const site = await startSite(STORE_KEYS[scene], shards, new Agent({ connections: ROLLOUT_CONNECTIONS }));
   const service = new Service(site.system, limitMs);
   try {
     const fault = scene === 'loadsHang' ? 'hangs' : undefined;
     const fresh = await service.prepare(workers, { release: 'v2', fault });
     await service.join(await service.prepare(workers));
     await sleep(WARM_UP_MS);
+    // On a busy machine the first loads can outlast the warm-up. Their waits and failures are not those of the rollout.
+    await until('an answer for every key', async () => service.servesAllKeys);
     let paused: Promise<void> | undefined;
     const pauseOnce = (): void => void (paused ??= site.postgres.pause(PAUSE_MS));
     let replaced = 0;
@@ -138,7 +145,7 @@ async function playRollout(
 
 /** Kills one of two workers, and then asks for many of its keys at once, as its callers do when they reconnect. */
 async function playBacklog({ shards, limitMs }: Options): Promise<Result> {
-  const site = await startSite(0, shards);
+  const site = await startSite(0, shards, new Agent());
   const service = new Service(site.system, limitMs);
   try {
     await service.join(await service.prepare(2, { loadMs: BACKLOG.loadMs }));
