@@ -21,6 +21,7 @@ export const COMMITS = {
   '0.4.0': '9737ed5c',
   '0.5.0': 'd69622e9',
   '0.6.0': 'ba65d845',
+  '0.7.0': '43655707',
 } as const;
 export type Release = keyof typeof COMMITS;
 /** The folder `unreleased` exists only while the sources write a format that no release has. */
@@ -33,7 +34,7 @@ export const SETS_OF_NEWEST_FORMATS: readonly FixtureSet[] = [
   ...(existsSync(fixturePath('unreleased', '.')) ? (['unreleased'] as const) : []),
 ];
 /** The sets from 0.7.0 on, which have the scenes `checkpointed` and `kafka-shared-rate`. */
-export const SETS_WITH_CHECKPOINT = SETS_OF_NEWEST_FORMATS.slice(SETS_OF_NEWEST_FORMATS.indexOf('0.6.0') + 1);
+export const SETS_WITH_CHECKPOINT = SETS_OF_NEWEST_FORMATS.slice(SETS_OF_NEWEST_FORMATS.indexOf('0.7.0'));
 /**
  * The scenes that every release has. 0.2.0 adds `restored`, 0.3.0 `mid-deploy` and `kafka-run`, 0.4.0 `stranded`, and 0.6.0
  * `compacted`.
