@@ -16,6 +16,7 @@ import {
   WORKER_DEATHS,
   SLOW_LAYOUTS,
   DISKS_FILL,
+  LATE_DAMAGE,
   NODES_OVERLOADED,
   OPERATOR_MISTAKES,
   QUORUM_RESTORED,
@@ -33,6 +34,7 @@ import { playService } from './services/run.ts';
 import { playStoreTrouble } from './stores/run.ts';
 import { playBursts } from './streams/bursts.ts';
 import { playFilling } from './streams/filling.ts';
+import { playLateDamage } from './streams/late-damage.ts';
 import { playStreams } from './streams/run.ts';
 import { IMPORT_MS } from './targets/server-operations.ts';
 import type { Member, SimTarget } from './targets/target.ts';
@@ -55,6 +57,7 @@ const STREAM_RUNS = [
   [APPEND_BURSTS, playBursts],
   [DISKS_FILL, playFilling],
   [SICK_BROKER, playSickBroker],
+  [LATE_DAMAGE, playLateDamage],
 ] as const;
 
 /** The shortest run. */

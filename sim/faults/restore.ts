@@ -21,6 +21,8 @@ export const APPEND_BURSTS = 'appendBursts';
 export const DISKS_FILL = 'brokerDisksFill';
 /** One broker of three that is dead, full or behind a slow link (`sim/streams/sick.ts`). */
 export const SICK_BROKER = 'sickBroker';
+/** A broker that is left alone in sync before its check has found damage (`sim/streams/late-damage.ts`). */
+export const LATE_DAMAGE = 'lateDamage';
 /** One trouble of a service, with containment and without (`sim/containment/`). */
 export const CONTAINMENT_COMPARED = 'containmentCompared';
 /** Workers that die, or only seem to (`sim/services/deaths.ts`). */
@@ -38,6 +40,7 @@ const OWN_RUNS = [
   APPEND_BURSTS,
   DISKS_FILL,
   SICK_BROKER,
+  LATE_DAMAGE,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
   SLOW_LAYOUTS,

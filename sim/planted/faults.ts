@@ -1109,4 +1109,18 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
       },
     ],
   },
+  {
+    name: 'unchecked-broker-acknowledges-alone',
+    fault: 'a broker that may be damaged acknowledges records as the only copy in sync',
+    target: 'server',
+    seeds: 10,
+    only: 'lateDamage',
+    edits: [
+      {
+        file: 'src/client/kit/led-shard.ts',
+        find: 'else this.#acknowledgeUpTo(acknowledged);',
+        replace: 'this.#acknowledgeUpTo(acknowledged);',
+      },
+    ],
+  },
 ];

@@ -96,13 +96,14 @@ export class StreamSite {
     return this.brokers.get(this.nodes.node.state.assignments.get(shard)?.leader ?? '');
   }
 
-  async start(id: string): Promise<void> {
+  /** @param onStopped - called if the broker stops by itself. By default that fails the run. */
+  async start(id: string, onStopped = (error: Error): void => this.world.fail(error)): Promise<void> {
     const { copyRate, copyBytesPerSecond, maxShardBytes } = this.setting;
     const broker = new ReferenceBroker({
       ...{ id, clusterId: CLUSTER_ID, endpoints: ENDPOINTS, listen: `${id}:9001`, dataDir: 'data' },
       ...{ copyRate, copyBytesPerSecond, maxShardBytes, seedRecords: 0, log: SILENT_LOGGER },
       ...this.machines.begin(id),
-      onStopped: (error) => this.world.fail(error),
+      onStopped,
     });
     await broker.start();
     this.brokers.set(id, broker);

@@ -95,6 +95,7 @@ export type {
   LogId,
   LogStorage,
   NoteName,
+  RunningCheck,
   StoredRecord,
 } from './kit/storage/storage.ts';
 export { storageChecks, type StorageCheck, type StorageCheckOptions } from './kit/storage/checks.ts';

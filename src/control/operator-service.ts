@@ -70,6 +70,10 @@ export function serveOperators(
     ),
   );
   node.serve('broker.contacts', async () => brokerContacts(leaderTerm(), state));
+  node.serve('broker.awaitChecks', async ({ brokers }) => {
+    leaderTerm().reports.vitals.awaitChecks(brokers, leaderTerm().nowMs());
+    return {};
+  });
   node.serve('broker.evict', async ({ broker, force, request, by }) => {
     const { revision, value } = await leaderTerm().evict(
       { broker, force, unresponsive: null },

@@ -120,6 +120,8 @@ export interface HeartbeatParams extends SessionParams {
   readonly moreUnserved?: true;
   readonly freeBytes?: number;
   readonly diskSpace?: 'low' | 'full';
+  /** Set while the broker is checking the records that it found at its start. */
+  readonly checking?: true;
   readonly certificate?: CertificateMessage;
   /** How long the broker's process was paused, if that has cost it its lease, ms. */
   readonly stalledMs?: number;
@@ -128,8 +130,11 @@ export interface HeartbeatParams extends SessionParams {
   readonly unsaved?: UnsavedMessage;
 }
 
-/** What a broker's last heartbeat has said about its disk space and its certificate. */
-export type BrokerVitals = Pick<HeartbeatParams, 'broker' | 'freeBytes' | 'diskSpace' | 'certificate'>;
+/** What a broker's last heartbeat has said about its storage and its certificate. */
+export type BrokerVitals = Pick<
+  HeartbeatParams,
+  'broker' | 'freeBytes' | 'diskSpace' | 'checking' | 'certificate'
+>;
 
 export interface HeartbeatAnswer {
   readonly lifecycle: Lifecycle;
@@ -138,6 +143,7 @@ export interface HeartbeatAnswer {
   readonly term: number;
   readonly loadReportMs?: number;
   readonly leaseFromRevision?: number;
+  readonly checkAwaited?: boolean;
   readonly halted?: boolean;
   readonly comparesLoadTimes?: boolean;
   readonly cannotLoad?: boolean;

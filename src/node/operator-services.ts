@@ -255,6 +255,8 @@ export interface OperatorServices {
     readonly shard?: string;
   }) => Promise<Readonly<Record<string, readonly CatchUp[]>>>;
   'broker.contacts': (params: NoParams) => Promise<BrokerContacts>;
+  /** Asks these brokers to check their records at full speed. Leaders before release 0.8.0 lack this service. */
+  'broker.awaitChecks': (params: { readonly brokers: readonly string[] }) => Promise<NoParams>;
   'broker.evict': (
     params: EvictParams,
   ) => Promise<{ readonly revision: number; readonly loss: string | null }>;

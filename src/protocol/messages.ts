@@ -268,6 +268,8 @@ export interface BrokerAnswers {
     readonly loadReportMs?: number;
     /** A `revivable` worker whose lease has ended takes a new one only once its watch has reached this revision. */
     readonly leaseFromRevision?: number;
+    /** For a broker that is `checking`: whether an operator waits for that check, in order to stop another broker. */
+    readonly checkAwaited?: boolean;
     /** For a worker that counts requests: whether the rollout of its release is halted. */
     readonly halted?: boolean;
     /** Whether the cluster can tell a slow worker from a rush of loads. Nodes of 0.6.0 cannot. */

@@ -32,6 +32,14 @@ interface ShardHarm {
   readonly reason: Harm;
   readonly permanent: boolean;
   readonly forWorkers: boolean;
+  /** The broker that would be left alone with the shard before its check has ended. */
+  readonly awaits?: string;
+}
+
+interface CheckingBrokers {
+  readonly brokers: ReadonlySet<string>;
+  /** Called with a broker whose check keeps the other from stopping. */
+  readonly onAwaited?: (broker: string) => void;
 }
 
 /** The shards that would suffer the same harm. */
@@ -45,14 +53,16 @@ interface Tally extends ShardHarm {
  * Finds the shards that lose their last copy in sync, or their appends, if the broker stops now.
  *
  * @param silent - brokers that count as serving, but that the Raft leader does not hear.
+ * @param checks - the brokers that are checking their records. None of them can be left alone with a shard.
  */
 export async function stopObstacles(
   state: StateView,
   clock: Clock,
   id: string,
   silent: ReadonlySet<string>,
+  checks: CheckingBrokers = { brokers: new Set() },
 ): Promise<StopObstacle[]> {
-  const stop = describeStop(state, id, silent);
+  const stop = describeStop(state, id, silent, checks.brokers);
   const tallies = new Map<string, Tally>();
   await inSlices(state.assignments.list(), clock, (row) => {
     const harm = findHarm(row, stop);
@@ -61,6 +71,10 @@ export async function stopObstacles(
     const tally: Tally = tallies.get(key) ?? { ...harm, shards: [], absent: new Map() };
     tallies.set(key, tally);
     tally.shards.push(row.shard);
+    if (harm.awaits !== undefined) {
+      tally.absent.set(harm.awaits, 'is still checking its records after a start');
+      checks.onAwaited?.(harm.awaits);
+    }
     for (const other of row.replicas) {
       const why = stop.doubts.get(other) ?? (row.inSync.includes(other) ? null : 'is not in sync');
       if (other !== id && why !== null) tally.absent.set(other, why);
@@ -76,11 +90,17 @@ interface Stop {
   readonly resources: StateView['resources'];
   /** For each broker, why its copies cannot be relied on, or `null` if they can. */
   readonly doubts: ReadonlyMap<string, string | null>;
+  readonly checking: ReadonlySet<string>;
   /** The keys of the resources that another reliable worker serves. */
   readonly withOtherWorker: ReadonlySet<string>;
 }
 
-function describeStop(state: StateView, id: string, silent: ReadonlySet<string>): Stop {
+function describeStop(
+  state: StateView,
+  id: string,
+  silent: ReadonlySet<string>,
+  checking: ReadonlySet<string>,
+): Stop {
   const doubts = new Map([...state.brokers].map(([other, row]) => [other, whyUnreliable(row, silent)]));
   const others = [...state.brokers.values()].filter((row) => row.id !== id && doubts.get(row.id) === null);
   const served = others.flatMap(({ labels }) => namedResources(labels).map(({ resource }) => resource));
@@ -89,6 +109,7 @@ function describeStop(state: StateView, id: string, silent: ReadonlySet<string>)
     isDraining: state.brokers.get(id)?.drain === true,
     resources: new Map(state.resources),
     doubts,
+    checking,
     withOtherWorker: new Set(served),
   };
 }
@@ -102,11 +123,15 @@ function findHarm({ shard, inSync, move, aim }: AssignmentRow, stop: Stop): Shar
   // A worker keeps no records, so any other worker of the resource can take its shards.
   if (forWorkers && stop.withOtherWorker.has(resourceKey(resource))) return null;
   const { replicationFactor, minInSync = 1 } = resource;
-  const reliableCopies = inSync.filter((other) => other !== id && doubts.get(other) === null).length;
-  if (reliableCopies >= minInSync) return null;
+  const reliable = inSync.filter((other) => other !== id && doubts.get(other) === null);
+  if (reliable.length >= minInSync) {
+    const [awaits = ''] = reliable;
+    const isLeftAlone = reliable.length === 1 && stop.checking.has(awaits);
+    return isLeftAlone ? { reason: 'last_copy', permanent: false, forWorkers, awaits } : null;
+  }
   const isBeingReplaced = stop.isDraining || move?.drops === id || aim?.replicas.includes(id) === false;
   return {
-    reason: reliableCopies === 0 ? 'last_copy' : 'min_in_sync',
+    reason: reliable.length === 0 ? 'last_copy' : 'min_in_sync',
     permanent: replicationFactor <= minInSync && !isBeingReplaced && !forWorkers,
     forWorkers,
   };

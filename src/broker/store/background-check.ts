@@ -1,10 +1,10 @@
-import type { BrokerLog } from '../../client/kit/index.ts';
+import type { BrokerLog, RunningCheck } from '../../client/kit/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { isSystemRefusal } from '../../platform/disk/errors.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { RecordStore } from './record-store.ts';
 
-/** After each step the check rests this many times as long, so it uses a fifth of the time, and yields to a busy broker. */
+/** After each step the check rests this many times as long, so it uses a fifth of the time, unless it is hurried. */
 const REST_PER_STEP = 4;
 /** The longest rest, so that one pause of the machine does not put the check off for long, ms. */
 const MAX_REST_MS = 5_000;
@@ -26,12 +26,14 @@ interface BackgroundCheckOptions {
  *
  * Only a failed read or checksum stops the broker. The check has no time limit, and skips what is trimmed meanwhile.
  */
-export class BackgroundCheck {
+export class BackgroundCheck implements RunningCheck {
+  readonly passed: Promise<void>;
   readonly #options: BackgroundCheckOptions;
   readonly #timer: ResettableTimer;
   readonly #stopped = new AbortController();
   readonly #ended: Promise<void>;
   #wake = (): void => {};
+  #isHurried = false;
   #stepBeganMs: number;
   #loggedAtMs: number;
 
@@ -39,9 +41,20 @@ export class BackgroundCheck {
     this.#options = options;
     this.#timer = new ResettableTimer(options.clock);
     this.#stepBeganMs = this.#loggedAtMs = options.clock.now();
-    this.#ended = this.#run().catch(async (error: unknown) => {
+    const run = this.#run();
+    this.passed = new Promise((resolve) => void run.then(resolve, () => {}));
+    this.#ended = run.catch(async (error: unknown) => {
       if (error !== this.#stopped.signal.reason) await options.records.failRead(error);
     });
+  }
+
+  setHurried(isHurried: boolean): void {
+    if (isHurried === this.#isHurried) return;
+    this.#isHurried = isHurried;
+    if (!isHurried) return;
+    this.#options.log.info({}, 'checking older records at full speed, because something waits for the check');
+    this.#timer.clear();
+    this.#wake();
   }
 
   /** Resolves once the step that is under way has ended. */
@@ -74,7 +87,7 @@ export class BackgroundCheck {
   readonly #rest = async (leastMs = 0): Promise<void> => {
     const { clock } = this.#options;
     const restMs = leastMs + Math.min(MAX_REST_MS, REST_PER_STEP * (clock.now() - this.#stepBeganMs));
-    if (!this.#stopped.signal.aborted)
+    if (!this.#stopped.signal.aborted && !this.#isHurried)
       await new Promise<void>((resolve) => this.#timer.set((this.#wake = resolve), restMs));
     this.#stopped.signal.throwIfAborted();
     this.#stepBeganMs = clock.now();

@@ -8,6 +8,7 @@ import type {
   LogId,
   LogStorage,
   NoteName,
+  RunningCheck,
   StoredPosition,
   StoreOwner,
 } from '../../client/kit/index.ts';
@@ -151,6 +152,10 @@ export class DirectoryStorage implements BrokerStorage {
 
   freeing(): Promise<void> | null {
     return this.#relief.underWay;
+  }
+
+  runningCheck(): RunningCheck | null {
+    return this.#check;
   }
 
   health(): DiskHealth {

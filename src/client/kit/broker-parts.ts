@@ -19,6 +19,7 @@ import { Reporter } from './reporter.ts';
 import { stalledAmong, type ServedShards } from './served-shards.ts';
 import { ShardKeeper } from './shard-keeper.ts';
 import { SpaceReporter } from './space-reporter.ts';
+import { StartCheck } from './start-check.ts';
 import type { LogId } from './storage/storage.ts';
 import { adaptStoreCount, type Store } from './storage/store.ts';
 import { StoreUpkeep } from './store-upkeep.ts';
@@ -60,6 +61,7 @@ export class BrokerParts {
   readonly #copyReporter: CopyReporter;
   readonly #confirmer: Confirmer;
   readonly #upkeep: StoreUpkeep;
+  readonly #check: StartCheck;
   /** A timer that runs while the broker has no lease. */
   readonly #withoutLease: ResettableTimer;
   readonly #unfit = new Set<string>();
@@ -80,6 +82,7 @@ export class BrokerParts {
     this.#awake = new AwakeClock(clock);
     this.#withoutLease = new ResettableTimer(clock);
     this.#discards = new Discards(client, store, options);
+    this.#check = new StartCheck(storage.runningCheck?.() ?? null, () => this.keeper.led.values(), fail);
     this.keeper = this.#newKeeper();
     const { led, reads } = this.keeper;
     this.#reporter = new Reporter(client, clock, led);
@@ -126,7 +129,7 @@ export class BrokerParts {
   #newClient(): BrokerClient {
     const { clusterId, net, controlNet = net, clock, random, endpoints, token } = this.#options;
     const { store, address } = this.#owner;
-    const space = new SpaceReporter(this.#options);
+    const space = new SpaceReporter(this.#options, () => this.#upkeep.reportFull());
     return new BrokerClient({
       net: controlNet,
       clock,
@@ -138,6 +141,7 @@ export class BrokerParts {
       reportDeath: this.#options.reportDeath ?? true,
       unserved: () => stalledAmong(this.keeper.led, space.fullForMs()),
       diskSpace: () => space.report(),
+      checking: () => this.#check.isRunning,
       certificate: () => this.#owner.port.certificate,
       freeBytes: () => this.#options.storage.freeBytes?.() ?? null,
       registration: buildRegistration(this.#options, address),
@@ -172,6 +176,7 @@ export class BrokerParts {
       copyBytesPerSecond: this.#options.copyBytesPerSecond,
       space: () => this.#options.storage.space?.(),
       freeing: () => this.#options.storage.freeing?.() ?? null,
+      check: this.#check,
       onUnfit: (broker) => this.#warnOfUnfit(broker),
       incarnation: () => (client.isViewCurrent ? client.incarnation : null),
       onChange: (shard) => this.#reporter.changed(shard),
@@ -194,13 +199,14 @@ export class BrokerParts {
         this.keeper.update(update);
         this.#upkeep.checkId();
       },
-      onHeartbeat: ({ term, loadReportMs }) => {
+      onHeartbeat: ({ term, loadReportMs, checkAwaited = false }) => {
         this.#reporter.beat(term !== this.#term);
         this.#copyReporter.beat(term !== this.#term);
         this.#confirmer.beat();
         this.loads.beat(loadReportMs);
         this.#discards.beat();
         this.#upkeep.beat();
+        this.#check.beat(checkAwaited);
         this.#term = term;
         this.#withoutLease.set(this.#endBlockedAppends, this.client.leaseLeftMs);
         if (this.client.hasLease()) onLease?.();

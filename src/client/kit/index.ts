@@ -17,6 +17,7 @@ export type {
   LogId,
   LogStorage,
   NoteName,
+  RunningCheck,
   StoredRecord,
 } from './storage/storage.ts';
 export { SerialQueue } from './storage/serial-queue.ts';

@@ -34,6 +34,8 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
   readonly isDiskFull?: (() => boolean) | undefined;
   /** Returns what writes must wait for while the storage frees space, or `null`. */
   readonly freeing?: (() => Promise<void> | null) | undefined;
+  /** The check that the storage still runs after the start. */
+  readonly check?: { readonly isRunning: boolean; hurry(): void } | undefined;
   readonly self: string;
   readonly row: WatchedAssignment;
   /** This broker's leadership of the shard in the previous epoch, if it led then. */
@@ -60,6 +62,7 @@ export class LedShard {
   readonly #reads: Leader['reads'];
   readonly #onUnfit: LedShardOptions['onUnfit'];
   readonly #isDiskFull: LedShardOptions['isDiskFull'];
+  readonly #check: LedShardOptions['check'];
   #row: WatchedAssignment;
   /**
    * The end of the log when the epoch began. Earlier leaders acknowledged some of those records, but this
@@ -89,6 +92,7 @@ export class LedShard {
     };
     this.#onUnfit = options.onUnfit;
     this.#isDiskFull = options.isDiskFull;
+    this.#check = options.check;
     this.#pacer = new Pacer(clock);
     this.#appends = new AppendQueue(
       row.name ?? row.shard,
@@ -156,6 +160,21 @@ export class LedShard {
   }
 
   /**
+   * Whether the shard acknowledges nothing until the storage's check has passed, because the records would be
+   * on this disk alone. A shard with a single copy does not wait, even while it moves.
+   */
+  get waitsForCheck(): boolean {
+    if (this.#check?.isRunning !== true || requiredCopies(this.#state).length > 1) return false;
+    const { replicas, move } = this.#row;
+    return replicas.length - Number(move?.copied === true) > 1;
+  }
+
+  /** Acknowledges what has waited for the storage's check. */
+  checkPassed(): void {
+    this.#answerWaiters();
+  }
+
+  /**
    * The offset below which every record is on the disk of every in-sync copy, and on at least `minInSync`
    * copies.
    */
@@ -171,9 +190,10 @@ export class LedShard {
   get readableEnd(): number {
     if (this.#isBehind) throw this.#behind();
     if (this.acknowledged < this.#opened.end) {
+      const what = this.waitsForCheck ? 'is still checking its records' : 'is not ready yet';
       throw (
         this.#tooFew() ??
-        new EvenkeelError('unavailable', `${this.#row.shard} has a new leader that is not ready yet; retry`)
+        new EvenkeelError('unavailable', `${this.#row.shard} has a new leader that ${what}; retry`)
       );
     }
     return this.acknowledged;
@@ -518,10 +538,15 @@ export class LedShard {
       return;
     }
     const { acknowledged } = this.#state;
-    if (acknowledged > this.#acknowledged) this.#progressAtMs = this.#clock.now();
-    this.#acknowledged = acknowledged;
-    this.#appends.acknowledge(acknowledged);
+    if (this.waitsForCheck) this.#check?.hurry();
+    else this.#acknowledgeUpTo(acknowledged);
     this.#pacer.update(acknowledged === this.#state.end, requiredCopies(this.#state));
+  }
+
+  #acknowledgeUpTo(end: number): void {
+    if (end > this.#acknowledged) this.#progressAtMs = this.#clock.now();
+    this.#acknowledged = end;
+    this.#appends.acknowledge(end);
   }
 
   /** Rejects the appends that wait for their copies, with `outcome_unknown`. */

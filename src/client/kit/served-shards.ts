@@ -11,6 +11,8 @@ import type { LedShard } from './led-shard.ts';
  */
 const BLOCKED_MS = 2_000;
 
+const CHECK_IS_AWAITED = 'the only copy in sync is still checking its records after a start';
+
 /** What a running broker knows of its shards. */
 interface Running {
   readonly client: BrokerClient;
@@ -133,9 +135,10 @@ export function* stalledAmong(
   led: ReadonlyMap<string, LedShard>,
   fullForMs: number | null = null,
 ): Iterable<UnservedShard> {
-  for (const [shard, { stalledForMs: forMs }] of led) {
+  for (const [shard, { stalledForMs: forMs, waitsForCheck }] of led) {
     if (fullForMs !== null)
       yield { shard, cause: 'appends_stall', forMs: fullForMs, error: 'the disk is full' };
-    else if (forMs >= BLOCKED_MS) yield { shard, cause: 'appends_stall', forMs };
+    else if (forMs >= BLOCKED_MS)
+      yield { shard, cause: 'appends_stall', forMs, ...(waitsForCheck && { error: CHECK_IS_AWAITED }) };
   }
 }

@@ -15,6 +15,7 @@ import { LAST_RECORDS } from './storage/digest.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import type { ShardLogs } from './storage/shard-logs.ts';
 import { refusesAppends } from './storage/space.ts';
+import type { StartCheck } from './start-check.ts';
 import type { DiskSpace } from './storage/storage.ts';
 
 export interface ShardKeeperOptions {
@@ -32,6 +33,8 @@ export interface ShardKeeperOptions {
   readonly space?: () => DiskSpace | undefined;
   /** Returns what appends must wait for while the storage frees space, or `null`. */
   readonly freeing?: () => Promise<void> | null;
+  /** The check that the storage still runs after the start. Without it, the storage counts as checked. */
+  readonly check?: Pick<StartCheck, 'isRunning' | 'hurry'>;
   /** Called when another broker cannot copy a trimmed log, because its storage or release cannot trim. */
   readonly onUnfit?: (broker: string) => void;
   /**
@@ -229,6 +232,7 @@ export class ShardKeeper {
         onUnfit: this.#options.onUnfit,
         isDiskFull: () => refusesAppends(this.#options.space?.()),
         freeing: this.#options.freeing,
+        check: this.#options.check,
         onChange: () => onChange(shard),
         onFailure,
       });

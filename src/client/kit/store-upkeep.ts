@@ -3,14 +3,11 @@ import type { SyncTimes } from '../../platform/disk/sync-times.ts';
 import type { BrokerClient } from '../session/broker-client.ts';
 import { REPLICA_LAG_MS } from './in-sync.ts';
 import type { LedShard } from './led-shard.ts';
-import { judgeSpace, refusesAppends } from './storage/space.ts';
 import type { BrokerStorage } from './storage/storage.ts';
 import type { Store } from './storage/store.ts';
 
 /** A broker that was full gets leaderships again after this long with room, ms. Each change moves its leaderships. */
 const ROOM_MS = 30_000;
-/** A disk must be full for this long before the leaderships move, ms. A compaction takes space for a moment. */
-const FULL_MS = 1_000;
 
 interface StoreUpkeepOptions {
   readonly clock: Clock;
@@ -33,7 +30,6 @@ export class StoreUpkeep {
   /** The incarnation in which the store last took a new id. */
   #renewedAfter = 0;
   #isTidying = false;
-  #fullSinceMs: number | null = null;
   #fullAtMs = -Infinity;
 
   constructor(options: StoreUpkeepOptions) {
@@ -65,14 +61,22 @@ export class StoreUpkeep {
   }
 
   /**
+   * Reports a full disk as slow. Every release answers that by giving the broker no new copies, and by moving its
+   * leaderships to copies in sync on sound disks.
+   */
+  reportFull(): void {
+    const { id, client, clock } = this.#options;
+    this.#fullAtMs = clock.now();
+    // A failure is ignored, since the next heartbeat sends the report again.
+    if (client.view.brokers.get(id)?.disk === undefined) client.reportDisk('slow').catch(() => {});
+  }
+
+  /**
    * Reports the disk's health. A hanging read for a follower blocks appends, so it counts as a failed disk
-   * whatever the storage says. A full disk is reported as slow, which every release answers by moving the
-   * broker's leaderships to copies in sync on sound disks.
+   * whatever the storage says.
    */
   #reportDisk(): void {
     const { client, clock, storage, reads } = this.#options;
-    this.#fullSinceMs = refusesAppends(judgeSpace(storage)) ? (this.#fullSinceMs ?? clock.now()) : null;
-    if (clock.now() - (this.#fullSinceMs ?? Infinity) >= FULL_MS) this.#fullAtMs = clock.now();
     const own = storage.health?.() ?? 'ok';
     const health = own === 'ok' && clock.now() - this.#fullAtMs < ROOM_MS ? 'slow' : own;
     const hangs = reads.takeLongestMs() > REPLICA_LAG_MS;

@@ -51,6 +51,8 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly freeBytes?: (() => number | null) | undefined;
   /** Called before each heartbeat. `low`: the disk will soon be full. `full`: the broker refuses appends. Both fail `cluster health`. */
   readonly diskSpace?: (() => 'low' | 'full' | null) | undefined;
+  /** Called before each heartbeat. Returns whether the broker is still checking the records that it found at its start. */
+  readonly checking?: (() => boolean) | undefined;
   /** Called before each heartbeat. Returns the state of the certificate on the broker's own port, or `null` if it has none. */
   readonly certificate?: (() => CertificateMessage | null) | undefined;
   /**
@@ -88,6 +90,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   unserved: FUNCTION,
   freeBytes: FUNCTION,
   diskSpace: FUNCTION,
+  checking: FUNCTION,
   certificate: FUNCTION,
   requests: FUNCTION,
   keyLoads: FUNCTION,

@@ -430,9 +430,13 @@ function spaceFields(bytes: number | null | undefined): { freeBytes?: number } {
   return Number.isSafeInteger(freeBytes) ? { freeBytes } : {};
 }
 
-function vitalFields(given: Pick<BrokerClientOptions, 'diskSpace' | 'certificate'>): object {
+function vitalFields(given: Pick<BrokerClientOptions, 'diskSpace' | 'certificate' | 'checking'>): object {
   const [diskSpace, certificate] = [given.diskSpace?.(), given.certificate?.()];
-  return { ...(diskSpace && { diskSpace }), ...(certificate && { certificate }) };
+  return {
+    ...(diskSpace && { diskSpace }),
+    ...(certificate && { certificate }),
+    ...(given.checking?.() === true && { checking: true }),
+  };
 }
 
 function keyFields(given: Pick<BrokerClientOptions, 'keyLoads' | 'unsaved'>): object {

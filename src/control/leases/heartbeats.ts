@@ -65,7 +65,7 @@ function grantLease(
   leaderTerm: LeaderTerm,
   state: StateView,
   timings: BrokerTimings,
-  { broker, incarnation, requests }: HeartbeatParams,
+  { broker, incarnation, requests, checking }: HeartbeatParams,
 ): HeartbeatAnswer {
   const row = currentRow(state, broker, incarnation);
   if (!leaderTerm.leases.liveness.mayLease(broker)) {
@@ -80,6 +80,7 @@ function grantLease(
     ...(heartbeatMs > timings.heartbeatMs && { heartbeatMs }),
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
+    ...(checking && { checkAwaited: leaderTerm.reports.vitals.isCheckAwaited(broker, leaderTerm.nowMs()) }),
     ...(requests && { halted: leaderTerm.workers.isHalted(row), comparesLoadTimes: true }),
     ...(requests && leaderTerm.workers.cannotLoad(row) && { cannotLoad: true }),
     ...(requests && leaderTerm.workers.cannotSave(row) && { cannotSave: true }),

@@ -2,25 +2,41 @@ import type { Reports } from '../../../placement/model/index.ts';
 import type { BrokerVitals, HeartbeatParams } from '../../node/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 
-/** What each broker has last said about the things that it can run out of: disk space, and the life of its certificate. */
+/** A broker's check counts as awaited for this long after `can-stop` has last refused because of it, ms. */
+const AWAITED_MS = 10_000;
+
+/** What each broker has last said about its disk space, the check of its records, and its certificate. */
 export class Vitals {
   readonly #reported = new Map<string, BrokerVitals & { readonly incarnation: number }>();
+  readonly #awaitedUntilMs = new Map<string, number>();
 
-  note({ broker, incarnation, freeBytes, diskSpace, certificate }: HeartbeatParams): void {
+  note({ broker, incarnation, freeBytes, diskSpace, checking, certificate }: HeartbeatParams): void {
     // Store nothing for a broker that reports no figure. Workers never report any, and a fleet has thousands
     // of workers.
-    if ((freeBytes ?? diskSpace ?? certificate) === undefined) return this.forget(broker);
+    if ((freeBytes ?? diskSpace ?? checking ?? certificate) === undefined) return this.forget(broker);
     this.#reported.set(broker, {
       broker,
       incarnation,
       ...(freeBytes !== undefined && { freeBytes }),
       ...(diskSpace !== undefined && { diskSpace }),
+      ...(checking && { checking }),
       ...(certificate !== undefined && { certificate }),
     });
   }
 
   forget(broker: string): void {
     this.#reported.delete(broker);
+    this.#awaitedUntilMs.delete(broker);
+  }
+
+  /** Notes that an operator waits for the checks of these brokers. Their heartbeats then tell them to hurry. */
+  awaitChecks(brokers: readonly string[], nowMs: number): void {
+    for (const broker of brokers)
+      if (this.#reported.has(broker)) this.#awaitedUntilMs.set(broker, nowMs + AWAITED_MS);
+  }
+
+  isCheckAwaited(broker: string, nowMs: number): boolean {
+    return nowMs < (this.#awaitedUntilMs.get(broker) ?? 0);
   }
 
   forPlanner(brokers: ReadonlyMap<string, BrokerRow>): Pick<Reports, 'fullDisks'> {

@@ -263,6 +263,7 @@ function readHeartbeat(f: Fields): BrokerRequest {
     ...readUnsaved(f),
     ...(freeBytes !== null && { freeBytes }),
     ...(diskSpace !== null && { diskSpace }),
+    ...(optional(f, 'checking', boolean) === true && { checking: true }),
     ...readCertificate(f),
     ...(stalledMs !== null && { stalledMs }),
   };

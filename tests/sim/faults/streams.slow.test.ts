@@ -43,3 +43,11 @@ it.each(Array.from({ length: scaled(30) }, (_, n) => n + 1))(
     expect(result.failure).toBeNull();
   },
 );
+
+it.each(Array.from({ length: scaled(80) }, (_, n) => n + 1))(
+  'damage that a broker finds after its start costs no acknowledged record, in seed %i',
+  async (seed) => {
+    const result = await runPlan(drawPlan(seed, { brokers: true, only: ['lateDamage'] }), SERVER_TARGET);
+    expect(result.failure).toBeNull();
+  },
+);

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { resource } from '../../support/rows.ts';
 import { LoadedWorld } from '../../support/worlds/loaded-world.ts';
 
 const SHARD = 'stream:s/0';
@@ -86,4 +87,17 @@ it('a full leader does not count on another full copy', async () => {
   for (const id of [leader, replicas.find((each) => each !== leader)!]) w.disk(id).faults.freeBytes = 5 * MIB;
   await w.advance(25_000);
   expect(w.rows[0]!.leader).toBe(leader);
+});
+
+it('a broker gets no copy of a new stream from the moment that the cluster calls it full', async () => {
+  const w = await LoadedWorld.start(4, { replicationFactor: 3 });
+  w.disk('b1').faults.freeBytes = 5 * MIB;
+  const isNamed = async () =>
+    (await w.outcome(w.ask('cluster.concerns', {}))).vitals?.some(({ diskSpace }) => diskSpace === 'full');
+  while ((await isNamed()) !== true) await w.advance(5);
+  await w.write({ type: 'createResource', resource: resource('new', 12, { replicationFactor: 3 }) });
+  await w.advance(500);
+  const copies = w.rows.filter(({ shard }) => shard.includes('new')).flatMap(({ replicas }) => replicas);
+  expect(copies).toHaveLength(36);
+  expect(copies).not.toContain('b1');
 });

@@ -96,6 +96,14 @@ export type DiskSpace = 'ok' | 'low' | 'full' | 'exhausted';
  */
 export type NoteName = 'identity' | 'seen' | 'catalog';
 
+/** A check of the stored records that goes on after `open`, while the broker serves. */
+export interface RunningCheck {
+  /** Resolves once everything is found sound. If the check finds damage, call `fail` of `open` instead. */
+  readonly passed: Promise<void>;
+  /** Called with `true` while something waits for the check, which should then run at full speed. */
+  setHurried(isHurried: boolean): void;
+}
+
 /**
  * Where a replicated broker keeps its records. If a method of a log fails, the broker stops. `storageChecks` tests
  * an implementation.
@@ -150,4 +158,9 @@ export interface BrokerStorage {
    * otherwise. Appends wait for the promise, so let it resolve within seconds and never reject.
    */
   freeing?(): Promise<void> | null;
+  /**
+   * Called once after `open`. Returns the check of the records that `open` has not read, or `null` if none runs.
+   * Until it has passed, the broker acknowledges no record of a replicated shard alone.
+   */
+  runningCheck?(): RunningCheck | null;
 }

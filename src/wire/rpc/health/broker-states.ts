@@ -1,4 +1,4 @@
-import { compareStrings } from '../../../../placement/model/index.ts';
+import { compareStrings, isServing } from '../../../../placement/model/index.ts';
 import { evictionProblem } from '../../../command/index.ts';
 import type { Concerns } from '../../../node/index.ts';
 import { firstLines } from '../../../platform/text/lists.ts';
@@ -9,6 +9,9 @@ import type { Finding } from './table.ts';
 
 /** The most brokers named in one line. */
 const MAX_NAMED = 5;
+
+/** These facts are only noted: a check that has no other passes. */
+const HARMLESS: ReadonlySet<string> = new Set(['broker_stopping', 'broker_checking']);
 
 /** Returns the checks of evictions, brokers' disks and shutdowns. Each is listed only while it applies. */
 export function brokerStateChecks(state: StateView, concerns: Concerns | null): Finding[] {
@@ -27,12 +30,15 @@ export function brokerStateChecks(state: StateView, concerns: Concerns | null): 
       fact('broker_unresponsive', { broker }),
       `${broker} does not confirm or drain its shards, and is not evicted: ${why}`,
     ]),
-    storage: brokers
-      .filter(({ id, disk }) => disk === 'failed' || (disk === 'slow' && !full.has(id)))
-      .map(({ id, disk }) => [
-        fact('broker_disk', { broker: id, disk }),
-        `${id} reports a ${disk} disk and gets no leaderships: check the disk`,
-      ]),
+    storage: [
+      ...brokers
+        .filter(({ id, disk }) => disk === 'failed' || (disk === 'slow' && !full.has(id)))
+        .map(({ id, disk }): [Fact, string] => [
+          fact('broker_disk', { broker: id, disk }),
+          `${id} reports a ${disk} disk and gets no leaderships: check the disk`,
+        ]),
+      ...checkingNotes(state, concerns),
+    ],
     stopping: brokers
       .filter(({ shutdown }) => shutdown === 'stopping')
       .map(({ id }) => [
@@ -44,11 +50,22 @@ export function brokerStateChecks(state: StateView, concerns: Concerns | null): 
     .filter((name) => found[name].length > 0)
     .map((name) => ({
       name,
-      ok: name === 'stopping',
+      ok: found[name].every(([{ code }]) => HARMLESS.has(code)),
       detail: firstLines(
         found[name].map(([, text]) => text),
         MAX_NAMED,
       ).join('; '),
       facts: found[name].map(([each]) => each),
     }));
+}
+
+function checkingNotes({ brokers }: StateView, concerns: Concerns | null): [Fact, string][] {
+  return (concerns?.vitals ?? [])
+    .filter(({ broker, checking }) => checking === true && isServing(brokers.get(broker)))
+    .map(({ broker }) => broker)
+    .sort(compareStrings)
+    .map((broker) => [
+      fact('broker_checking', { broker }),
+      `${broker} is checking its records after a start, and until then acknowledges none as the only copy in sync of a replicated shard`,
+    ]);
 }

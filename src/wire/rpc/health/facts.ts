@@ -36,6 +36,7 @@ export const FACTS = {
   broker_evicted: ['broker'],
   broker_unresponsive: ['broker'],
   broker_disk: ['broker', 'disk'],
+  broker_checking: ['broker'],
   broker_disk_low: ['broker', 'freeBytes'],
   broker_disk_full: ['broker'],
   broker_certificate: ['broker', 'problem'],

@@ -24,6 +24,7 @@ export async function modeChecks(
   const loads = await countLoads(state, clock);
   const nowMs = concerns?.nowMs ?? null;
   const silent = new Set(concerns?.unheard.map(({ broker }) => broker));
+  const checking = new Set(concerns?.vitals?.flatMap((each) => (each.checking ? each.broker : [])));
   const modes: Line[] = [];
   const settings: Line[] = [];
   for (const broker of [...state.brokers.values()].sort((a, b) => compareStrings(a.id, b.id))) {
@@ -38,7 +39,7 @@ export async function modeChecks(
       const obstacles =
         ledAlone.count > 0
           ? [ledAloneText(id, ledAlone)]
-          : (await stopObstacles(state, clock, id, silent)).map(
+          : (await stopObstacles(state, clock, id, silent, { brokers: checking })).map(
               ({ detail }) => `do not stop ${id}: ${detail}`,
             );
       modes.push(

@@ -88,6 +88,7 @@ export const concernsSchema = z.object({
         broker: z.string(),
         freeBytes: z.number().exactOptional(),
         diskSpace: z.enum(['low', 'full']).exactOptional(),
+        checking: z.literal(true).exactOptional(),
         certificate: z
           .object({ expiresAtMs: z.number(), problem: z.string().exactOptional() })
           .exactOptional(),

@@ -59,6 +59,10 @@ const brokerItem = brokerRowSchema
       .enum(['low', 'full'])
       .optional()
       .describe('present if it is short of space; with `full` it refuses appends'),
+    checking: z
+      .literal(true)
+      .optional()
+      .describe('present while it checks the records that it found at its start'),
     certificateExpiresAtMs: counterSchema
       .optional()
       .describe('the end of the certificate on its own port, ms since 1970'),
@@ -88,7 +92,7 @@ async function viewer(
     );
     const load = loads.get(row.id) ?? emptyLoad();
     const contact = heard.get(row.id);
-    const { freeBytes, diskSpace, certificate } = contact?.vitals ?? {};
+    const { freeBytes, diskSpace, checking, certificate } = contact?.vitals ?? {};
     return {
       ...brokerRow(row),
       ...load,
@@ -101,6 +105,7 @@ async function viewer(
       ...(contact?.requests && { requests: contact.requests }),
       ...(freeBytes !== undefined && { freeBytes }),
       ...(diskSpace && { diskSpace }),
+      ...(checking && { checking }),
       ...(certificate && { certificateExpiresAtMs: certificate.expiresAtMs }),
       restoreAtMs: load.copies === 0 || policy.paused || isServing(row) ? null : replacedAtMs(row, policy),
     };
@@ -256,10 +261,16 @@ const canStop = defineRead({
     const silent = new Set(state.brokers.keys());
     for (const contact of brokers) if (contact.connected) silent.delete(contact.id);
     for (const { broker } of unheard) silent.add(broker);
+    const checking = new Set(brokers.flatMap((each) => (each.vitals?.checking ? each.id : [])));
+    const awaited = new Set<string>();
     const [obstacles, loads] = await Promise.all([
-      stopObstacles(state, clock, id, silent),
+      stopObstacles(state, clock, id, silent, {
+        brokers: checking,
+        onAwaited: (other) => awaited.add(other),
+      }),
       countLoads(state, clock),
     ]);
+    if (awaited.size > 0) await context.askLeader('broker.awaitChecks', { brokers: [...awaited] });
     return { revision, canStop: obstacles.length === 0, obstacles, leaders: loads.get(id)?.leaders ?? 0 };
   },
 });
