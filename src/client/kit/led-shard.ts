@@ -166,7 +166,8 @@ export class LedShard {
   get waitsForCheck(): boolean {
     if (this.#check?.isRunning !== true || requiredCopies(this.#state).length > 1) return false;
     const { replicas, move } = this.#row;
-    return replicas.length - Number(move?.copied === true) > 1;
+    const isReplacingCopy = move?.copied === true && move.drops !== null;
+    return replicas.length - Number(isReplacingCopy) > 1;
   }
 
   /** Acknowledges what has waited for the storage's check. */

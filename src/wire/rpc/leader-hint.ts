@@ -13,7 +13,7 @@ const OBSERVE_MS = 2_000;
 
 /** Asks the Raft leader for facts that a read can do without. Resolves with null if no leader replies soon. */
 export async function leaderHint<
-  K extends 'broker.contacts' | 'cluster.time' | 'cluster.lease' | 'shard.catchUps',
+  K extends 'broker.contacts' | 'cluster.time' | 'cluster.lease' | 'shard.catchUps' | 'broker.awaitChecks',
 >(context: RpcContext, service: K, params: ParamsOf<K> = {}): Promise<AnswerOf<K> | null> {
   const { node } = context;
   if (node.leadership().leaderId === null) return null;

@@ -10,7 +10,7 @@ import type { Finding } from './table.ts';
 /** The most brokers named in one line. */
 const MAX_NAMED = 5;
 
-/** These facts are only noted: a check that has no other passes. */
+/** A health check passes if it has only these facts. */
 const HARMLESS: ReadonlySet<string> = new Set(['broker_stopping', 'broker_checking']);
 
 /** Returns the checks of evictions, brokers' disks and shutdowns. Each is listed only while it applies. */

@@ -270,7 +270,7 @@ const canStop = defineRead({
       }),
       countLoads(state, clock),
     ]);
-    if (awaited.size > 0) await context.askLeader('broker.awaitChecks', { brokers: [...awaited] });
+    if (awaited.size > 0) await leaderHint(context, 'broker.awaitChecks', { brokers: [...awaited] });
     return { revision, canStop: obstacles.length === 0, obstacles, leaders: loads.get(id)?.leaders ?? 0 };
   },
 });
