@@ -131,6 +131,6 @@ function damaged(path: string, what: string): EvenkeelError {
   return new EvenkeelError(
     'corrupt',
     `the data directory ${path} is damaged: ${what}. Move it aside and start the broker with an empty one: it copies ` +
-      'its shards again from the other brokers',
+      'its shards again from the other brokers. If it had the only copy in sync of a shard, choose another with `evenkeel shard adopt`',
   );
 }
