@@ -51,6 +51,7 @@ export async function startCounters(
   const worker = await join({
     id,
     resources: { numbers: { shards: 256 } },
+    check: () => database.query('SELECT 1'),
     ...stateByKey({
       async load(key, { epoch }): Promise<Counter> {
         const { claim, count } = await fenced(CLAIM, [key, epoch]);

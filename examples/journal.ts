@@ -3,11 +3,17 @@
  * database. Files cannot refuse the late write of a paused worker: fenced-counter.ts shows how a database does.
  */
 import { createHash } from 'node:crypto';
-import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { accessSync, appendFileSync, constants, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 const DIRECTORY = process.env['JOURNAL_DIR'] ?? join(tmpdir(), 'evenkeel-journals');
+
+/** Throws unless this process can write to the directory. It is the `check` of the workers. */
+export function checkJournals(): void {
+  mkdirSync(DIRECTORY, { recursive: true });
+  accessSync(DIRECTORY, constants.W_OK);
+}
 
 export class Journal<Item> {
   readonly items: Item[];

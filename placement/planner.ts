@@ -1,11 +1,4 @@
-import {
-  besideStanding,
-  collectCauses,
-  overlooksExperiment,
-  overlooksLate,
-  replan,
-  type Replanned,
-} from './replan.ts';
+import { besideStanding, collectCauses, overlooksLate, replan, type Replanned } from './replan.ts';
 import { layout, PLACED, reasons, type ComputedLayout, type Reasons } from './layout/index.ts';
 import {
   awaitsColdStart,
@@ -306,10 +299,7 @@ function isDue(pass: Pass): boolean {
     standing === null
       ? 0
       : Math.min(decideSettling(pass.cluster, events, pass.nowMs).dueAtMs, standing.expiresAtMs ?? Infinity);
-  return (
-    pass.cluster.assignments.size > 0 &&
-    (pass.nowMs >= dueMs || overlooksLate(pass) || overlooksExperiment(pass))
-  );
+  return pass.cluster.assignments.size > 0 && (pass.nowMs >= dueMs || overlooksLate(pass));
 }
 
 /** Returns the cluster as it will be after the steps of this pass so far. */

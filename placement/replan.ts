@@ -47,7 +47,6 @@ export function collectCauses(pass: Pass): Cause[] {
   const { layout: standing, events } = cluster.facts;
   const noted = [...new Map(events.map(({ cause }) => [JSON.stringify(cause), cause])).values()];
   const expiresAtMs = standing?.expiresAtMs ?? Infinity;
-  if (overlooksExperiment(pass)) noted.push({ event: 'aim_missed' });
   if (nowMs < expiresAtMs && !overlooksLate(pass)) return noted;
   const lost = [...cluster.brokers.values()].flatMap((row) => {
     // A worker's shards have failed over long ago, so its loss must not replace the layout.
@@ -199,11 +198,6 @@ function recheckAtMs({ nowMs, policy }: Pass): number {
 export function overlooksLate(pass: Pass): boolean {
   const { facts, queue } = pass.cluster;
   return movesToLate(pass, queue) > 0 && (facts.layout?.expiresAtMs ?? Infinity) > recheckAtMs(pass);
-}
-
-/** Whether a shard has moved as an experiment that proved nothing. No event reports that the workers are uneven. */
-export function overlooksExperiment({ cluster, reports }: Pass): boolean {
-  return (cluster.facts.layout?.madeAtMs ?? Infinity) < (reports.experimentEndedAtMs ?? 0);
 }
 
 function movesToLate(pass: Pass, { lanes }: MoveQueue): number {

@@ -15,7 +15,7 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: carts }
   # A release that fails a few seconds after its trial stops the rollout too.
-  minReadySeconds: 10
+  minReadySeconds: 15
   strategy:
     rollingUpdate: { maxSurge: 25%, maxUnavailable: 0 }
   template:

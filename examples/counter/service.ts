@@ -7,7 +7,7 @@
  * Files cannot refuse the late write of a paused worker: ../fenced-counter.ts shows how a database does.
  */
 import { once } from 'node:events';
-import { appendFileSync, mkdirSync, statSync } from 'node:fs';
+import { accessSync, appendFileSync, constants, mkdirSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -27,6 +27,7 @@ const worker = await joinCluster({
   address: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
   resources: { counters: { shards: 256 } },
   ...stateByKey({ load: (key) => ({ count: statSync(fileOf(key), { throwIfNoEntry: false })?.size ?? 0 }) }),
+  check: () => accessSync(directory, constants.W_OK),
   onEvent(event) {
     if (event.type === 'activated') console.log(`${id} owns shard ${event.shard} at epoch ${event.epoch}`);
   },

@@ -5,7 +5,7 @@
  */
 import { joinCluster, stateByKey } from 'evenkeel/client';
 import Fastify from 'fastify';
-import { Journal } from '../journal.ts';
+import { checkJournals, Journal } from '../journal.ts';
 
 const port = Number(process.argv[2] ?? 8001);
 const app = Fastify();
@@ -19,6 +19,7 @@ const worker = await joinCluster({
   address: `http://127.0.0.1:${port}`,
   resources: { lists: { shards: 256 } },
   ...stateByKey({ load: (key) => new Journal('lists', key) }),
+  check: checkJournals,
 });
 
 app.all('/lists/:key', (request) => {

@@ -8,7 +8,7 @@ import { Hocuspocus } from '@hocuspocus/server';
 import { joinCluster } from 'evenkeel/client';
 import { WebSocketServer } from 'ws';
 import { applyUpdate, encodeSnapshot, snapshot } from 'yjs';
-import { Journal } from '../journal.ts';
+import { checkJournals, Journal } from '../journal.ts';
 
 const port = Number(process.argv[2] ?? 8001);
 const server = createServer((_, response) => response.writeHead(426).end());
@@ -45,6 +45,7 @@ const worker = await joinCluster({
   address: `http://127.0.0.1:${port}`,
   resources: { documents: { shards: 256 } },
   onActivate: createDocuments,
+  check: checkJournals,
 });
 
 new WebSocketServer({ server }).on('connection', (client, request) =>

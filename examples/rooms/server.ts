@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { joinCluster, stateByKey } from 'evenkeel/client';
 import { WebSocketServer } from 'ws';
-import { Journal } from '../journal.ts';
+import { checkJournals, Journal } from '../journal.ts';
 import { Room } from './rooms.ts';
 
 const port = Number(process.argv[2] ?? 8001);
@@ -22,6 +22,7 @@ const worker = await joinCluster({
   address: `http://127.0.0.1:${port}`,
   resources: { rooms: { shards: 256 } },
   ...stateByKey({ load: (name) => new Room(new Journal('rooms', name)) }),
+  check: checkJournals,
 });
 
 worker.serve(server, {

@@ -92,13 +92,13 @@ export interface Reports {
    * Default: none.
    */
   readonly cannotLoad?: ReadonlyMap<string, readonly string[]>;
-  /** By shard key, the worker that the shard should leave, to show whether its keys load elsewhere. Default: none. */
+  /** @deprecated It is ignored: no shard moves to test its loads. */
   readonly triedElsewhere?: ReadonlyMap<string, string>;
-  /** The workers whose latest loads have failed, while another is suspected. They are a last choice. Default: none. */
+  /** @deprecated It is ignored: failed loads make no worker a last choice. */
   readonly failLoads?: ReadonlySet<string>;
-  /** When an experiment with a shard last ended, cluster time in ms. An older layout is replaced. Default: 0. */
+  /** @deprecated It is ignored: no shard moves to test its loads. */
   readonly experimentEndedAtMs?: number;
-  /** The shards that a stopping worker serves until it has saved others. They stay for now. Default: none. */
+  /** The shards whose worker cannot save them yet, because it saves others first or its `check` fails. They stay for now. Default: none. */
   readonly savedLater?: ReadonlySet<string>;
   /**
    * The shards whose worker is saving their keys, and is making progress. The fence of such a shard has no

@@ -1,6 +1,5 @@
 /**
- * How many keys must fail in a row to count against a worker. `few` is enough on a worker that has never
- * loaded a key. `many` are needed if other keys have loaded there, or if other workers have failures too.
- * A worker fails far more keys than another if it fails `ratio` times as many.
+ * How many keys must fail in a row to be more than a few bad keys. `few` is enough on a worker that has never
+ * loaded a key, and `many` are needed on any other.
  */
-export const FAILED_KEYS = { few: 3, many: 10, ratio: 10 } as const;
+export const FAILED_KEYS = { few: 3, many: 10 } as const;

@@ -1,165 +1,68 @@
-// Distinguishes a worker that cannot load keys from a store that is down for all workers, and from a few bad
-// keys.
+// Finds the workers and releases that cannot load keys, by the rules in docs/guides/stores.md ("When a worker loses its shards").
 //
-// A worker is suspected if it has failed to load several keys in a row, while at least half of its peers have
-// far fewer failures. Keys are spread evenly, so a class of bad keys fails on all workers alike. One of those
-// peers must also have loaded a key between two of the failures, unless no peer has had any failure.
-// Where one report cannot show who fails more, `failure-rates.ts` compares the workers over time.
+// A failed load does not say whether the key, the worker or the store is at fault. So only two signs count. A worker
+// that has never loaded a key has next to nothing to lose, and a program's `check` does not depend on any key.
 import { isServing, releaseOf, type Broker, type WorkerKeyLoads } from '../model/index.ts';
 import { FAILED_KEYS } from './failed-keys.ts';
 import type { ServiceRelease } from './failing-requests.ts';
 import { TIMES } from './times.ts';
 
-/**
- * The margin for comparing the times of two workers, ms. Their heartbeats may take different times to arrive.
- */
-const MARGIN_MS = 500;
-/** For this long after it has joined, a worker is taken to load keys that the older workers have in memory, ms. */
-const WARMING_MS = 600_000;
-
-type Failing = WorkerKeyLoads & Required<Pick<WorkerKeyLoads, 'failed'>>;
-
-type Failures = NonNullable<WorkerKeyLoads['failed']>;
-
-/**
- * Returns the recent failures of a worker that compare with those of a suspect. If most of the suspect's are certain, only
- * certain ones count, because all workers may have many missing documents besides. Likewise, corrupt values
- * say nothing about a suspect whose store does not answer.
- */
-export function comparableFailures(
-  failed: Failures | undefined,
-  suspect: Failures | undefined,
-): Failures['recent'] {
-  if (isMostlyUnanswered(suspect) && failed?.unanswered !== undefined) return failed.unanswered;
-  return (isMostlyCertain(suspect) ? failed?.certain : undefined) ?? failed?.recent;
-}
-
-export function isMostlyCertain(failed: Failures | undefined): boolean {
-  return 2 * (failed?.certain?.keys ?? 0) > (failed?.recent?.keys ?? 0);
-}
-
-function isMostlyUnanswered(failed: Failures | undefined): boolean {
-  return 2 * (failed?.unanswered?.keys ?? 0) > (failed?.recent?.keys ?? 0);
-}
-
-/**
- * Whether the peer fails in a tested shard, or only in shards that came from the suspect, and never for want of an answer
- * as the suspect does. Such failures are ignored, or an experiment would spoil its own witness.
- * A suspect that has never loaded a key gets no experiment.
- */
-function hasInheritedBadKeys({ failed }: WorkerKeyLoads, suspect: WorkerKeyLoads): boolean {
-  if (failed?.unanswered?.keys !== 0 || !hasLoaded(suspect) || !isMostlyUnanswered(suspect.failed))
-    return false;
-  const shards = failed.recent?.shards ?? [];
-  if (suspect.testedShards?.some((shard) => shards.includes(shard)) === true) return true;
-  return (
-    shards.length > 0 && shards.every((shard) => suspect.failed?.recent?.shards.includes(shard) === true)
-  );
-}
+type Brokers = ReadonlyMap<string, Broker>;
 
 export function hasLoaded({ loadedAtMs }: WorkerKeyLoads): boolean {
   return loadedAtMs.length > 0;
 }
 
-/** Whether the worker's last load has failed. */
-export function hasJustFailed(loads: WorkerKeyLoads): loads is Failing {
-  return loads.failed !== undefined && loads.failed.atMs >= (loads.loadedAtMs.at(-1) ?? -Infinity);
+/** Whether the worker's `check` fails, and no load shows that the check merely waits behind a rush of loads. */
+export function isCutOffFromStore({ check }: WorkerKeyLoads): boolean {
+  return check?.error !== undefined && check.hasValues !== true;
+}
+
+/** Returns why a worker cannot load keys. Its `check` says that best, since it depends on no key. */
+export function keyLoadErrorOf({ check, failed }: WorkerKeyLoads): string | undefined {
+  return check?.error === undefined ? failed?.error : `check fails: ${check.error}`;
+}
+
+/** Whether the worker shows one of the two signs. */
+export function isSuspect(loads: WorkerKeyLoads): boolean {
+  return isCutOffFromStore(loads) || (!hasLoaded(loads) && (loads.failed?.keys ?? 0) >= FAILED_KEYS.few);
+}
+
+/** Whether half of the workers that have loaded a key still work, or only other releases have loaded one. */
+export function othersDoBetter(
+  suspect: WorkerKeyLoads,
+  all: readonly WorkerKeyLoads[],
+  brokers: Brokers,
+): boolean {
+  const proven = all.filter((loads) => loads.resource === suspect.resource && hasLoaded(loads));
+  if (proven.length === 0) return false;
+  const release = releaseOf(brokers.get(suspect.broker));
+  if (proven.every(({ broker }) => releaseOf(brokers.get(broker)) !== release)) return true;
+  return 2 * proven.filter((loads) => stillWorks(loads, suspect)).length >= proven.length;
+}
+
+/** Asks a worker's `check`. Without one, its last load must have succeeded, or some load since the suspect began to fail. */
+function stillWorks({ check, failed, loadedAtMs }: WorkerKeyLoads, suspect: WorkerKeyLoads): boolean {
+  if (check !== undefined) return check.error === undefined;
+  const sinceMs = suspect.failed?.keys ? suspect.failed.firstAtMs : Infinity;
+  return !failed?.keys || loadedAtMs.some((atMs) => atMs > sinceMs);
 }
 
 /**
- * Whether several keys in a row have recently failed on the worker. A worker that has loaded other keys needs
- * more failures, because a few may just be bad keys.
+ * Returns how long others must have done better before a suspect is at fault, ms. A worker that has loaded a key
+ * gets twice as long: after an outage for all, its `check` may be the last to pass.
  */
-export function keepsFailing(loads: WorkerKeyLoads, nowMs: number): boolean {
-  if (!hasJustFailed(loads)) return false;
-  const least = hasLoaded(loads) ? FAILED_KEYS.many : FAILED_KEYS.few;
-  return loads.failed.keys >= least && nowMs - loads.failed.atMs < TIMES.requestsCountMs;
+export function faultAfterMs(suspect: WorkerKeyLoads): number {
+  return hasLoaded(suspect) ? 2 * TIMES.verdictMs : TIMES.verdictMs;
 }
 
 /**
- * Whether the worker has never loaded a key, and has had to back off. This stays true after the worker's
- * shards have left.
+ * Whether the worker has been at fault, and has never had a success. The rows tell that by its back-off, so it stays
+ * true after its shards have left, and after an election.
  */
 export function hasOnlyFailed(loads: WorkerKeyLoads, worker: Broker | undefined): boolean {
-  return hasJustFailed(loads) && !hasLoaded(loads) && worker?.downsAtMs !== undefined;
-}
-
-/**
- * Returns the loads that seem to fail through the fault of their own worker.
- *
- * @param failsMoreOften - whether a comparison over time has shown that a worker fails more keys than its peers
- */
-export function suspectedKeyLoads(
-  all: readonly WorkerKeyLoads[],
-  brokers: ReadonlyMap<string, Broker>,
-  nowMs: number,
-  failsMoreOften: (loads: WorkerKeyLoads) => boolean = () => false,
-): WorkerKeyLoads[] {
-  return all.filter(hasJustFailed).filter((own) => {
-    if (!keepsFailing(own, nowMs)) return false;
-    // Only a peer that has loaded a key can be a witness. Any other peer says nothing about the store.
-    const peers = all.filter((other) => other !== own && other.resource === own.resource && hasLoaded(other));
-    // The rates of a worker of 0.6.0 are unknown, so its run of failures must be enough.
-    const failsMore = own.counts === undefined || failsMoreOften(own);
-    const comparable = failsMore ? peers : peers.filter((peer) => !isTooNew(peer, own, brokers, nowMs));
-    const isRelapse = hasOnlyFailed(own, brokers.get(own.broker));
-    return isSuspected(own, comparable, { nowMs, isRelapse, failsMore });
-  });
-}
-
-/**
- * Whether a peer may only seem to do better, because it has joined lately. It has had less time to meet bad keys, and its
- * first loads of good keys outweigh them. Neither matters if it has had a like share and no failure since the suspect began to fail.
- */
-function isTooNew(
-  peer: WorkerKeyLoads,
-  own: Failing,
-  brokers: ReadonlyMap<string, Broker>,
-  nowMs: number,
-): boolean {
-  const joinedAtMs = ({ broker }: WorkerKeyLoads): number => brokers.get(broker)?.registeredAtMs ?? 0;
-  const isNewer = joinedAtMs(peer) > Math.max(joinedAtMs(own) + TIMES.togetherMs, nowMs - WARMING_MS);
-  const hasLikeShare = 2 * (peer.counts?.shards ?? 0) >= (own.counts?.shards ?? 0);
-  const isCleanThroughout = Math.max(joinedAtMs(peer), peer.failed?.atMs ?? 0) < own.failed.firstAtMs;
-  return hasLoaded(own) && isNewer && !(hasLikeShare && isCleanThroughout);
-}
-
-function isSuspected(
-  own: Failing,
-  peers: readonly WorkerKeyLoads[],
-  {
-    nowMs,
-    isRelapse,
-    failsMore,
-  }: { readonly nowMs: number; readonly isRelapse: boolean; readonly failsMore: boolean },
-): boolean {
-  const { keys, firstAtMs, atMs } = own.failed;
-  const failsForMs = nowMs - firstAtMs;
-  const quietFromMs = Math.min(firstAtMs, nowMs - TIMES.recoveringMs);
-  const isQuiet = (peer: WorkerKeyLoads): boolean =>
-    peer.failed === undefined || peer.failed.atMs < quietFromMs || hasInheritedBadKeys(peer, own);
-  const arePeersQuiet = peers.every(isQuiet);
-  if (!arePeersQuiet && keys < FAILED_KEYS.many) return false;
-  const ownKeys = comparableFailures(own.failed, own.failed)?.keys ?? keys;
-  const hasFewFailures = ({ failed }: WorkerKeyLoads): boolean =>
-    FAILED_KEYS.ratio * Math.max(1, comparableFailures(failed, own.failed)?.keys ?? Infinity) <= ownKeys;
-  const failsLess = (peer: WorkerKeyLoads): boolean =>
-    failsMore || peer.counts === undefined || isQuiet(peer) || hasFewFailures(peer);
-  const sound = peers.filter(
-    (peer) => hasInheritedBadKeys(peer, own) || (!keepsFailing(peer, nowMs) && failsLess(peer)),
-  );
-  if (2 * sound.length < peers.length) return false;
-  // If loads are slow for all workers, a late load may still succeed. So the failures must have lasted
-  // twice as long as the witness's last load took.
-  const witnesses = sound.filter((peer) => failsForMs >= 2 * peer.tookMs);
-  const hasLoadedBetween = ({ loadedAtMs, tookMs }: WorkerKeyLoads): boolean =>
-    loadedAtMs.some((ms) => ms - tookMs > firstAtMs + MARGIN_MS && ms < atMs - MARGIN_MS);
-  if (witnesses.some(hasLoadedBetween)) return true;
-  if (!arePeersQuiet || witnesses.length === 0) return false;
-  if (isRelapse) return true;
-  // A peer's success after the last failure may mean that the store is back for all.
-  const isLatest = peers.every(({ loadedAtMs }) => loadedAtMs.every((ms) => ms < atMs));
-  return isLatest && failsForMs >= TIMES.verdictMs;
+  const hasFailed = loads.failed !== undefined || isCutOffFromStore(loads);
+  return hasFailed && !hasLoaded(loads) && worker?.downsAtMs !== undefined;
 }
 
 /**
@@ -169,7 +72,7 @@ function isSuspected(
  */
 export function releasesThatCannotLoad(
   all: readonly WorkerKeyLoads[],
-  brokers: ReadonlyMap<string, Broker>,
+  brokers: Brokers,
   failed = all.filter((loads) => hasOnlyFailed(loads, brokers.get(loads.broker))),
 ): ServiceRelease[] {
   if (failed.length === 0) return [];

@@ -158,8 +158,7 @@ export class Successors {
       hasFailedThere: row.failed?.on.includes(id) === true,
       failedMoves: pass.failures(row).find(({ to }) => to === id)?.times ?? 0,
       isLate: pass.isLate(id),
-      isFailing:
-        (row.failed !== undefined && this.#failing.has(id)) || pass.reports.failLoads?.has(id) === true,
+      isFailing: row.failed !== undefined && this.#failing.has(id),
       isFull: service.quotas.roomOn(id) === 0,
     });
   }

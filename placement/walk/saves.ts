@@ -15,7 +15,13 @@ export function whyUnsaved({ reports }: Pass, { shard, leader }: Assignment): st
  */
 export function waitsForSaves(pass: Pass, row: Assignment): boolean {
   const isLater = pass.reports.savedLater?.has(row.shard) === true;
-  const detail = isLater ? `${row.leader} is stopping, and saves other shards first` : whyUnsaved(pass, row);
+  const detail = isLater ? whySavedLater(pass, row) : whyUnsaved(pass, row);
   if (detail !== null) pass.wait(row, 'unsaved', detail);
   return detail !== null;
+}
+
+function whySavedLater({ cluster }: Pass, { leader }: Assignment): string {
+  return cluster.brokers.get(leader)?.shutdown === undefined
+    ? `the check of ${leader} fails, so it keeps the shard until it can save its keys`
+    : `${leader} is stopping, and saves other shards first`;
 }

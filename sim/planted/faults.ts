@@ -1048,8 +1048,8 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [
       {
         file: 'src/control/workers/rules/failing-key-loads.ts',
-        find: 'damps(state) ? suspectedKeyLoads(',
-        replace: '!damps(state) ? suspectedKeyLoads(',
+        find: 'damps(state) ? all.filter(isSuspect)',
+        replace: '!damps(state) ? all.filter(isSuspect)',
       },
     ],
   },

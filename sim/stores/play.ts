@@ -13,7 +13,7 @@ export const BAD_KEY = 'k0';
 const NODES = ['n1', 'n2', 'n3'];
 const WARM_UP_MS = 20_000;
 /** A rollout stops an old worker once the new one has been ready for this long, as `minReadySeconds` of the guide does. */
-const MIN_READY_MS = 10_000;
+const MIN_READY_MS = 15_000;
 const POLL_MS = 500;
 /** After the trouble, the moves have this long to end. It covers a back-off and the wait of a canary, ms. */
 const RECOVERY_MS = 300_000;

@@ -20,6 +20,8 @@ export interface StoreScene {
   readonly savesInUnload: boolean;
   readonly idleMs: number;
   readonly electionAtMs: number | null;
+  /** Whether the workers have a `check`, which goes through the same pool. */
+  readonly hasCheck: boolean;
 }
 
 export function drawStoreScene(random: SimRandom): StoreScene {
@@ -40,5 +42,6 @@ export function drawStoreScene(random: SimRandom): StoreScene {
     savesInUnload: random.chance(0.6),
     idleMs: random.pick([4_000, 60_000]),
     electionAtMs: random.chance(0.25) ? random.below(lastsMs) : null,
+    hasCheck: random.chance(0.5),
   };
 }

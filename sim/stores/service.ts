@@ -68,6 +68,7 @@ export async function startPod(site: Site, id: string, release: string, statedRe
     ...{ id, release: statedRelease, address: `http://${id}`, endpoints, clock, random, net, onError },
     timeoutMs: 30_000,
     resources: { [RESOURCE]: { shards: SHARDS } },
+    check: scene.hasCheck ? () => pool.check() : undefined,
     ...stateByKey<Cart>({
       ...{ clock, onError, idleMs: scene.idleMs },
       async load(key, call) {

@@ -37,6 +37,9 @@ export interface StoreTraits {
 }
 
 /** What the store has of one key. It refuses a query whose claim is older than the row's. */
+/** Stands for the key of a query that has none. No trouble of a key or tenant hits it. */
+const NO_KEY = 'no key';
+
 interface Row extends Pick<Claim, 'epoch' | 'sequence'> {
   readonly changes: Set<number>;
 }
@@ -48,6 +51,8 @@ export interface Pool {
   /** Replaces all changes of a key. */
   save(key: string, claim: Claim, changes: Iterable<number>): Promise<void>;
   add(key: string, claim: Claim, change: number): Promise<void>;
+  /** A query that concerns no key. */
+  check(): Promise<void>;
 }
 
 export class Store {
@@ -82,6 +87,7 @@ export class Store {
     return {
       load: (key, claim) => query(key, claim, (changes) => new Set(changes)),
       add: (key, claim, change) => query(key, claim, (changes) => void changes.add(change)),
+      check: () => query(NO_KEY, { epoch: 0, sequence: 0, signal: new AbortController().signal }, () => {}),
       save(key, claim, changes) {
         const sent = [...changes];
         return query(key, claim, (stored) => {

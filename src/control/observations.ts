@@ -51,23 +51,17 @@ export function observe(
     waits,
     ...(shard === undefined && {
       traffic: leaderTerm.workers.traffic.list(nowMs),
-      ...troubledKeys(leaderTerm, nowMs),
+      ...troubledKeys(leaderTerm),
     }),
   };
 }
 
-function troubledKeys(
-  { workers, reports }: LeaderTerm,
-  nowMs: number,
-): Pick<Observations, 'keyLoads' | 'stuckSaves'> {
-  const all = workers.keyLoads.list(nowMs);
+function troubledKeys({ workers, reports }: LeaderTerm): Pick<Observations, 'keyLoads' | 'stuckSaves'> {
+  const all = workers.keyLoads.list();
   const troubled = new Set(
-    all.filter(({ failed, overdue }) => (failed ?? overdue) !== undefined).map(({ resource }) => resource),
+    all.filter(({ failed, check }) => (failed ?? check?.error) !== undefined).map(({ resource }) => resource),
   );
-  // Only the last success is sent, because health needs no more.
-  const keyLoads = all
-    .filter(({ resource }) => troubled.has(resource))
-    .map((loads) => ({ ...loads, loadedAtMs: loads.loadedAtMs.slice(-1) }));
+  const keyLoads = all.filter(({ resource }) => troubled.has(resource));
   const stuckSaves = reports.unsaved.listStuck();
   return { ...(keyLoads.length > 0 && { keyLoads }), ...(stuckSaves.length > 0 && { stuckSaves }) };
 }

@@ -8,6 +8,7 @@ import type {
   LoadReportMessage,
   ShardResult,
   KeyLoadsMessage,
+  StoreCheckMessage,
   UnsavedMessage,
   UnservedMessage,
   CertificateMessage,
@@ -127,6 +128,7 @@ export interface HeartbeatParams extends SessionParams {
   readonly stalledMs?: number;
   readonly requests?: RequestCountsMessage;
   readonly keyLoads?: readonly KeyLoadsMessage[];
+  readonly storeCheck?: StoreCheckMessage;
   readonly unsaved?: UnsavedMessage;
 }
 
@@ -134,7 +136,10 @@ export interface HeartbeatParams extends SessionParams {
 export type BrokerVitals = Pick<
   HeartbeatParams,
   'broker' | 'freeBytes' | 'diskSpace' | 'checking' | 'certificate'
->;
+> & {
+  /** Why a worker's `check` fails, if it does. */
+  readonly checkError?: string;
+};
 
 export interface HeartbeatAnswer {
   readonly lifecycle: Lifecycle;
@@ -145,7 +150,6 @@ export interface HeartbeatAnswer {
   readonly leaseFromRevision?: number;
   readonly checkAwaited?: boolean;
   readonly halted?: boolean;
-  readonly comparesLoadTimes?: boolean;
   readonly cannotLoad?: boolean;
   readonly cannotSave?: boolean;
   readonly discardUnsaved?: readonly string[];

@@ -1,3 +1,6 @@
+/** A getter can make a chain of causes endless, so no more than this many are read. */
+const MOST_CAUSES = 16;
+
 /** Like `instanceof Error`, but also for an error of another context, as those of Node's modules are under Jest. */
 export function isError(thrown: unknown): thrown is Error {
   return thrown instanceof Error || Object.prototype.toString.call(thrown) === '[object Error]';
@@ -13,13 +16,21 @@ export function messageOf(thrown: unknown): string {
  * `fetch` and `AggregateError` say nothing useful without it.
  */
 export function describeThrown(thrown: unknown): string {
-  const [inner] =
-    thrown instanceof AggregateError ? (thrown.errors as unknown[]) : [fieldOf(thrown, 'cause')];
-  const [own, cause = ''] = [thrown, ...(inner === undefined ? [] : [inner])].map(textOf);
+  const [own, cause = ''] = causesOf(thrown).slice(0, 2).map(textOf);
   return own?.includes(cause) === true ? own : [own, cause].filter(Boolean).join(': ');
 }
 
-function textOf(thrown: unknown): string {
+/** Returns a thrown value, its cause, the cause of that, and so on. The cause of an `AggregateError` is its first error. */
+export function causesOf(thrown: unknown): unknown[] {
+  const chain = new Set([thrown]);
+  for (const each of chain) {
+    const [inner] = each instanceof AggregateError ? (each.errors as unknown[]) : [fieldOf(each, 'cause')];
+    if (inner !== undefined && chain.size < MOST_CAUSES) chain.add(inner);
+  }
+  return [...chain];
+}
+
+export function textOf(thrown: unknown): string {
   const message = fieldOf(thrown, 'message');
   return typeof message === 'string' ? message : String(thrown);
 }

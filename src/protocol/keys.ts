@@ -1,68 +1,43 @@
-// What a worker that keeps its state by key says in its heartbeats.
+// What a worker that keeps its state in a store says in its heartbeats.
 
-/** The most shards that a `FailedKeysMessage` names. */
-export const MAX_FAILED_SHARDS = 64;
-
-/** How many keys have failed in the last 30 s, less one for each later success in their shards; and those shards, the latest first. */
-export interface FailedKeysMessage {
-  readonly keys: number;
-  readonly shards: readonly number[];
-}
-
-/**
- * The recent successes and failures in loading one resource's keys on a worker. Times count back from the
- * heartbeat, ms.
- */
+/** The last success and the latest failures in loading one resource's keys on a worker. Times count back from the heartbeat, ms. */
 export interface KeyLoadsMessage {
   /** The resource's key, such as `stream:carts`. */
   readonly resource: string;
-  /**
-   * The last load that has succeeded: when it ended, and how long it took. `meanMs` is the mean time of the recent
-   * loads, each weighted by its time. `quickestMs` is present as long as every value has come after the time limit.
-   */
+  /** The last load that has succeeded. */
   readonly loaded?: {
+    /** When it ended. */
     readonly agoMs: number;
+    /** How long it took. */
     readonly tookMs: number;
-    readonly meanMs?: number;
-    readonly quickestMs?: number;
   };
-  /**
-   * How many keys of the worker's present shards have got their values only after the time limit, since a value last came
-   * in time; when the first of their loads began, and the number of its shard; and how long the store needs for a load at least.
-   */
-  readonly overdue?: {
-    readonly keys: number;
-    readonly firstAgoMs: number;
-    readonly shard: number;
-    readonly needsMs: number;
-  };
-  /**
-   * How many shards the worker owns, how many keys have failed since it started, and how many of those were certain.
-   * A key that keeps failing counts once in 5 s.
-   */
-  readonly counts?: { readonly shards: number; readonly failed: number; readonly certain: number };
-  /** The last load that has failed, or is late. */
+  /** The last load that has failed. */
   readonly failed?: {
-    /** When that load began. */
+    /** When it failed. */
     readonly agoMs: number;
-    /** The number of the failed key's shard. */
+    /** The number of its shard. */
     readonly shard: number;
     readonly error: string;
-    /** How many keys of the worker's present shards have failed since the last success. */
+    /**
+     * How many keys have failed, until the first success, and 0 from then on. Nodes of 0.7.0 would otherwise take the
+     * bad keys of a sound worker for its own fault.
+     */
     readonly keys: number;
-    /** How long ago the first of those failed loads began. */
+    /** How many keys have failed since the last success. Workers before 0.8.0 send that as `keys`. */
+    readonly inARow?: number;
+    /** When the first of those failed loads began. */
     readonly firstAgoMs: number;
-    /** The keys that have failed lately, for whatever cause. */
-    readonly recent?: FailedKeysMessage;
-    /** The same, for the failures that cannot be a missing document. */
-    readonly certain?: FailedKeysMessage;
-    /** The same, for the loads that are late, or have not reached their store. */
-    readonly unanswered?: FailedKeysMessage;
-    /** Whether a caller is known to have suffered from a load since the last success. */
+    /** Whether one of those keys has got a status from 500 on, or its load has taken the whole time limit. */
     readonly failsCallers?: boolean;
-    /** If `shard` has values to save: the number of a shard that fails like it, and has none. */
-    readonly emptyShard?: number;
   };
+}
+
+/** How a worker's `check` fares. The message is empty while the check passes. */
+export interface StoreCheckMessage {
+  /** Why the check has not passed for 5 s. */
+  readonly error?: string;
+  /** Set if a load has returned a value in that time all the same. */
+  readonly hasValues?: true;
 }
 
 /** The shards that a worker cannot give up yet, because their keys are not saved. */
@@ -78,6 +53,6 @@ export interface UnsavedMessage {
   readonly key?: string;
   /** Whether the worker's release is new, and has not saved any key there yet. */
   readonly isUnproven?: boolean;
-  /** The ids of the shards that a stopping worker serves until it has saved others. Their hand-overs wait. */
+  /** The ids of the shards that the worker cannot save yet, because it saves others first or its `check` fails. Their hand-overs wait. */
   readonly later?: readonly string[];
 }

@@ -272,7 +272,7 @@ export interface BrokerAnswers {
     readonly checkAwaited?: boolean;
     /** For a worker that counts requests: whether the rollout of its release is halted. */
     readonly halted?: boolean;
-    /** Whether the cluster can tell a slow worker from a rush of loads. Nodes of 0.6.0 cannot. */
+    /** @deprecated Only nodes of 0.7.0 send it, and workers ignore it. */
     readonly comparesLoadTimes?: boolean;
     /** Whether the cluster has found that this worker, or its release, cannot load keys. */
     readonly cannotLoad?: boolean;

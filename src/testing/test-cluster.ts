@@ -24,6 +24,8 @@ const DEFAULT_TIMEOUT_MS = 20_000;
 const POLL_MS = 10;
 /** The policy of a test cluster. It acts at once, however often a test kills a worker. */
 const POLICY = { settleMs: 0, dampForMs: 0, maxConcurrentHandovers: 1_000 };
+/** A worker loses its shards for its `check` only by being damped. So the first check that fails turns a short damping on. */
+const DAMPING = { dampForMs: 5_000 };
 
 /** The options of `startTestCluster`. */
 export interface TestClusterOptions {
@@ -138,7 +140,7 @@ class LocalCluster implements TestCluster {
   /** Whether `move` has paused placement, or is about to. */
   #isPaused = false;
   /** Resolves once the cluster's policy matches `#isPaused`. */
-  #pausing: Promise<unknown> = Promise.resolve();
+  #policyChanges: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
   constructor(parts: ClusterParts) {
@@ -155,6 +157,7 @@ class LocalCluster implements TestCluster {
     const host = { ...this.#connection, onStateChange: () => this.#pause(false) };
     const { session, control } = createTestWorker(options as WorkerOptions<Name, State>, host);
     this.#closers.push(() => control.kill());
+    session.onCheckFails = () => this.#startDamping();
     await session.join();
     this.#workers.set(options.id, control);
     return createWorker(options.id, session);
@@ -174,7 +177,7 @@ class LocalCluster implements TestCluster {
     const rowOf = async (): Promise<Row> => (await this.admin.call('shard.show', { shard: id })).assignment;
     await this.settled();
     this.#pause(true);
-    await this.#pausing;
+    await this.#policyChanges;
     if ((await rowOf()).leader !== to) await this.admin.call('move.start', { shard: id, to });
     await this.#until(`${id} did not move to ${to}`, async () => {
       const row = await rowOf();
@@ -203,7 +206,7 @@ class LocalCluster implements TestCluster {
 
   async #close(): Promise<void> {
     for (const close of this.#closers) close();
-    await this.#pausing;
+    await this.#policyChanges;
     this.admin.close();
     await this.#parts.node.stop();
   }
@@ -217,11 +220,16 @@ class LocalCluster implements TestCluster {
   #pause(paused: boolean): void {
     if (paused === this.#isPaused || this.#closing !== undefined) return;
     this.#isPaused = paused;
-    this.#pausing = this.#pausing.then(() => this.admin.call('placement.policy.set', { paused }));
+    this.#policyChanges = this.#policyChanges.then(() => this.admin.call('placement.policy.set', { paused }));
+  }
+
+  #startDamping(): void {
+    if (this.#closing !== undefined) return;
+    this.#policyChanges = this.#policyChanges.then(() => this.admin.call('placement.policy.set', DAMPING));
   }
 
   async #whyNotSettled(): Promise<string | null> {
-    await this.#pausing;
+    await this.#policyChanges;
     for (const [id, { isPresent, isServing }] of this.#workers)
       if (isPresent && !isServing) return `${id} has no lease, or is closing`;
     const { placement } = await this.admin.call('cluster.status');

@@ -64,13 +64,19 @@ export function modesOf(broker: Broker & { readonly copies?: number | undefined 
 
 /** Red if clients wait for the broker, amber if its shards are at risk, and neutral for planned work. */
 export function stateOf(broker: BrokerItem): { readonly text: string; readonly tone: Tone } {
-  const modes = [...(isSilent(broker) ? ['not connected'] : []), ...modesOf(broker)];
+  const failsCheck = broker.checkError !== undefined;
+  const modes = [
+    ...(isSilent(broker) ? ['not connected'] : []),
+    ...(failsCheck ? ['check fails'] : []),
+    ...modesOf(broker),
+  ];
   const text = modes.join(', ');
   if (modes.length === 0) return { text: 'live', tone: 'good' };
   if (isMissed(broker) && broker.leaders > 0) return { text, tone: 'bad' };
   return {
     text,
-    tone: isMissed(broker) || isSilent(broker) || broker.disk || broker.damping ? 'warn' : 'plain',
+    tone:
+      isMissed(broker) || isSilent(broker) || failsCheck || broker.disk || broker.damping ? 'warn' : 'plain',
   };
 }
 

@@ -59,7 +59,8 @@ export function Broker({ subject: id }: Route): JSX.Element {
 
 function leadOf(broker: BrokerItem): string {
   const what = isWorker(broker) ? `A worker of ${servicesOf(broker).map(shortName).join(', ')}` : 'A broker';
-  return broker.zone === null ? `${what}.` : `${what} in zone ${broker.zone}.`;
+  const where = broker.zone === null ? `${what}.` : `${what} in zone ${broker.zone}.`;
+  return broker.checkError === undefined ? where : `${where} Its check fails: ${broker.checkError}`;
 }
 
 function Figures(props: {

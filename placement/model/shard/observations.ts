@@ -54,58 +54,28 @@ export interface StuckSaves {
 export interface WorkerKeyLoads {
   readonly broker: string;
   readonly resource: string;
-  /**
-   * When the worker's latest successful loads ended, the oldest first. The list is empty if the worker has
-   * never loaded a key, or if it has only had overdue values and its peers do better.
-   */
+  /** When the last successful load ended, if one has. It is a list because nodes of 0.7.0 read it as one. */
   readonly loadedAtMs: readonly number[];
-  /** How long the last successful load took, ms. */
-  readonly tookMs: number;
-  /** The mean time of the recent loads, each weighted by its time, ms. For a worker of 0.6.0, it is an estimate. */
-  readonly meanMs?: number;
-  /** The time of the quickest load, as long as every value has come after the time limit, ms. */
-  readonly quickestMs?: number;
-  /**
-   * How many keys have got their values only after the time limit, since a value last came in time; when the first of
-   * their loads began, and the number of its shard; and how long the store needs for a load at least.
-   */
-  readonly overdue?: {
-    readonly keys: number;
-    readonly firstAtMs: number;
-    readonly shard: number;
-    readonly needsMs: number;
+  /** Present if the worker has a `check`. */
+  readonly check?: {
+    /** Why the check has not passed for 5 s. */
+    readonly error?: string;
+    /** Set if a load has returned a value in that time all the same. */
+    readonly hasValues?: true;
   };
-  /** Whether `failed` describes those keys, because the worker's peers would load them sooner. */
-  readonly isOnlySlow?: true;
-  /** The numbers of the shards that the worker gives away, or has given away, as a test. */
-  readonly testedShards?: readonly number[];
-  /**
-   * How many shards the worker owns, how many keys have failed since it started, and how many of those were certain.
-   * A key that keeps failing counts once in 5 s. Workers of 0.6.0 do not say.
-   */
-  readonly counts?: { readonly shards: number; readonly failed: number; readonly certain: number };
-  /** The last load that has failed, or is late. */
+  /** The last load that has failed. */
   readonly failed?: {
-    /** When that load began. */
+    /** When it failed. */
     readonly atMs: number;
-    /** The number of the shard that the failed key belongs to. */
+    /** The number of its shard. */
     readonly shard: number;
     readonly error: string;
-    /**
-     * How many keys have failed since the last success. `firstAtMs` is when the first of those loads began.
-     */
+    /** How many keys of the worker's present shards have failed since the last success. */
     readonly keys: number;
+    /** When the first of those loads began. */
     readonly firstAtMs: number;
-    /** The keys that have failed lately, whatever has succeeded between them. Workers of 0.6.0 do not say. */
-    readonly recent?: { readonly keys: number; readonly shards: readonly number[] };
-    /** The same, for the failures that cannot be a missing document. */
-    readonly certain?: { readonly keys: number; readonly shards: readonly number[] };
-    /** The same, for the loads that are late, or have not reached their store. */
-    readonly unanswered?: { readonly keys: number; readonly shards: readonly number[] };
     /** Whether a caller is known to have suffered since the last success. Workers of 0.6.0 do not say. */
     readonly failsCallers?: boolean;
-    /** If `shard` has values to save: the number of a shard that fails like it, and has none. */
-    readonly emptyShard?: number;
   };
 }
 

@@ -1,4 +1,4 @@
-import { compareShards, failsEverywhere, splitShard } from '../../model/index.ts';
+import { compareShards, failsEverywhere } from '../../model/index.ts';
 import { Successors } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
 import type { ServicePass } from '../service.ts';
@@ -28,24 +28,23 @@ export function* failingMoves(pass: ServicePass): Iterable<ServiceMove> {
 }
 
 /**
- * Yields a hand-over for each shard of a worker that cannot load keys, and for each shard that is to show
- * that. The callers of these shards fail, so no pause, approval or settle time delays the moves.
+ * Yields a hand-over for each shard of a worker that cannot load keys. The callers of these shards fail, so no
+ * pause, approval or settle time delays the moves.
  */
 export function* movesOffFailingKeyLoads(pass: ServicePass): Iterable<ServiceMove> {
-  const { cannotLoad, triedElsewhere } = pass.reports;
-  const tried = Array.from(triedElsewhere?.keys() ?? [], (shard) => splitShard(shard).resource);
-  for (const resource of new Set([...(cannotLoad?.keys() ?? []), ...tried])) {
+  for (const [resource, workers] of pass.reports.cannotLoad ?? []) {
     const successors = new Successors(pass);
     for (const row of pass.service(resource).movable()) {
       if (pass.ephemeralSlots.isSpent) return;
-      const isAtFault = cannotLoad?.get(resource)?.includes(row.leader) === true;
-      if (!isAtFault && triedElsewhere?.get(row.shard) !== row.leader) continue;
+      if (!workers.includes(row.leader)) continue;
       const to = successors.choose(row, undefined);
       if (to === undefined || !isInGoodStanding(pass.cluster.brokers.get(to)!)) continue;
-      const detail = isAtFault
-        ? `${row.leader} cannot load keys, and other workers can`
-        : `its keys fail to load on ${row.leader}, and may load on another worker`;
-      yield { row, to, rule: 'handler_failed', detail };
+      yield {
+        row,
+        to,
+        rule: 'handler_failed',
+        detail: `${row.leader} cannot load keys, and other workers can`,
+      };
     }
   }
 }

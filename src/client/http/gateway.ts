@@ -112,7 +112,6 @@ export class Gateway<Name extends string, State> {
       const result = exchange.run(() => work(shard));
       return (via === 'serve' ? result.then((value) => exchange.ended(value)) : result).then((value) => {
         if (response.statusCode >= 500) running.count('failed');
-        if (response.statusCode === 404 || response.statusCode === 410) running.count('missing');
         return value;
       });
     };

@@ -5,6 +5,7 @@ import type {
   Registration,
   KeyLoadsMessage,
   RequestCountsMessage,
+  StoreCheckMessage,
   UnsavedMessage,
   CertificateMessage,
 } from '../../protocol/index.ts';
@@ -65,6 +66,8 @@ export interface BrokerClientOptions extends ConnectionOptions {
    * each resource that has loaded any.
    */
   readonly keyLoads?: (() => readonly KeyLoadsMessage[]) | undefined;
+  /** Called before each heartbeat of a worker. Returns how its `check` fares, or `null` if it has none. */
+  readonly storeCheck?: (() => StoreCheckMessage | null) | undefined;
   /** Called before each heartbeat of a worker. Returns the shards whose keys are still to be saved, or `null`. */
   readonly unsaved?: (() => UnsavedMessage | null) | undefined;
   /**
@@ -94,6 +97,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   certificate: FUNCTION,
   requests: FUNCTION,
   keyLoads: FUNCTION,
+  storeCheck: FUNCTION,
   unsaved: FUNCTION,
   otherBrokers: { expected: 'true or false', accepts: (value) => typeof value === 'boolean' },
   encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },

@@ -439,7 +439,11 @@ function vitalFields(given: Pick<BrokerClientOptions, 'diskSpace' | 'certificate
   };
 }
 
-function keyFields(given: Pick<BrokerClientOptions, 'keyLoads' | 'unsaved'>): object {
-  const [keyLoads = [], unsaved] = [given.keyLoads?.(), given.unsaved?.()];
-  return { ...(keyLoads.length > 0 && { keyLoads }), ...(unsaved && { unsaved }) };
+function keyFields(given: Pick<BrokerClientOptions, 'keyLoads' | 'storeCheck' | 'unsaved'>): object {
+  const [keyLoads = [], storeCheck, unsaved] = [given.keyLoads?.(), given.storeCheck?.(), given.unsaved?.()];
+  return {
+    ...(keyLoads.length > 0 && { keyLoads }),
+    ...(storeCheck && { storeCheck }),
+    ...(unsaved && { unsaved }),
+  };
 }

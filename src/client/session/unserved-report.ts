@@ -1,3 +1,4 @@
+import { causesOf, isError, textOf } from '../../platform/thrown.ts';
 import type { ReportedCause } from '../../../placement/model/shard/condition.ts';
 import {
   MAX_ERROR_CHARS,
@@ -38,10 +39,25 @@ export function unservedFields(shards: Iterable<UnservedShard>): {
   return count === 0 ? {} : { unserved: [...groups.values()] };
 }
 
-export function firstLineOf(text: string): string {
+export function firstLineOf(text: string, mostChars = MAX_ERROR_CHARS): string {
   const [line = ''] = text.trimStart().split(/[\r\n]/, 1);
   // A cut must not leave half of a surrogate pair.
-  return line.length <= MAX_ERROR_CHARS
-    ? line
-    : `${line.slice(0, MAX_ERROR_CHARS - 1).replace(/[\ud800-\udbff]$/, '')}…`;
+  return line.length <= mostChars ? line : `${line.slice(0, mostChars - 1).replace(/[\ud800-\udbff]$/, '')}…`;
+}
+
+/**
+ * Returns what a program has thrown as one line that fits into a heartbeat. The line always has the innermost cause,
+ * because a query builder wraps the driver's error in one that is filled with SQL.
+ */
+export function errorLineOf(thrown: unknown): string {
+  const texts = causesOf(thrown).map(textOf);
+  const [own = '', ...causes] = texts.filter((text) => text.trim() !== '');
+  const cause = firstLineOf(causes.at(-1) ?? '', MAX_ERROR_CHARS / 2);
+  if (firstLineOf(own).includes(cause)) return firstLineOf(own) || nameOf(thrown);
+  return `${firstLineOf(own, MAX_ERROR_CHARS - cause.length - 2)}: ${cause}`;
+}
+
+/** Names an error without a message, as some drivers throw. */
+function nameOf(thrown: unknown): string {
+  return isError(thrown) ? thrown.constructor.name : 'an error without a message';
 }

@@ -146,6 +146,11 @@ export interface WorkerOptions<
    * waits for it. Its `signal` aborts when another worker may own the shard: then free the state, but do not save it.
    */
   readonly onDeactivate?: ((shard: ActiveShard<NoInfer<Name>, NoInfer<State>>) => unknown) | undefined;
+  /**
+   * Tests what this worker depends on, such as `() => pool.query('SELECT 1')`. It is called with each heartbeat, and passes
+   * unless it throws or returns `false`. A worker whose check keeps failing, while those of the others pass, loses its shards.
+   */
+  readonly check?: (() => unknown) | undefined;
   /** Gets each change of the worker's state, and of the shards that it owns. */
   readonly onEvent?: ((event: WorkerEvent<NoInfer<Name>>) => void) | undefined;
   /** Gets failed handlers, refusals and lost leases. By default they are written to standard error. */
@@ -189,6 +194,7 @@ const RULES: Rules<WorkerOptions> = {
   activateMs: wholeNumber(1, 3_600_000),
   onShard: FUNCTION,
   onDeactivate: FUNCTION,
+  check: FUNCTION,
   onEvent: FUNCTION,
   onError: FUNCTION,
   handOverMs: wholeNumber(0, MAX_TRAIT_MS),

@@ -3,11 +3,10 @@ import { MAX_FAILED_HOPS, type RequestCountsMessage } from '../../protocol/index
 /**
  * What became of a request.
  *
- * - `missing`: it has succeeded with the answer that its document does not exist.
  * - `thrown`: its work has failed, but the program may still give its caller a good answer.
  * - `skipped`: it says nothing about the worker, or is counted in another way.
  */
-export type RequestOutcome = 'succeeded' | 'missing' | 'failed' | 'thrown' | 'skipped';
+export type RequestOutcome = 'succeeded' | 'failed' | 'thrown' | 'skipped';
 
 /** Counts requests and hops for the next heartbeat. */
 export class RequestCounts {

@@ -5,7 +5,7 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { counted } from '../../platform/text/counted.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
-import { SERVICE_ADDRESS, type Registration } from '../../protocol/index.ts';
+import { SERVICE_ADDRESS, type Registration, type StoreCheckMessage } from '../../protocol/index.ts';
 import { tooLate } from '../begun.ts';
 import { BrokerClient } from '../session/broker-client.ts';
 import { resolveConnecting, type Connecting } from '../connecting/connection-options.ts';
@@ -31,6 +31,7 @@ import type { Outcome, ScopedWork } from './scopes.ts';
 import { Readiness } from './readiness.ts';
 import { createResource } from './resources.ts';
 import { WorkerShards, type Permission } from './shards.ts';
+import { StoreCheck } from './store-check.ts';
 import { timesOf } from './handler-times.ts';
 
 const DEFAULT_JOIN_MS = 10_000;
@@ -76,6 +77,8 @@ export class WorkerSession<Name extends string, State> {
    * registration.
    */
   addressConflict: EvenkeelError | null = null;
+  /** Called when the program's `check` begins to fail. */
+  onCheckFails = (): void => {};
   readonly #loads: LoadReporter;
   /**
    * Whether the program has ever called `addLoad`. A worker that measures nothing must not report its shards
@@ -94,6 +97,8 @@ export class WorkerSession<Name extends string, State> {
   #isCreating = false;
   #hadLease = false;
   #cannotLoadKeys = false;
+  readonly #check: StoreCheck | null;
+  #isCheckFailing = false;
   readonly #readiness = new Readiness();
 
   constructor(options: WorkerOptions<Name, State>) {
@@ -105,6 +110,7 @@ export class WorkerSession<Name extends string, State> {
     this.stopped = new Promise((resolve) => (this.#onStopped = resolve));
     this.#leaseTimer = new ResettableTimer(this.connecting.clock);
     this.#reserveTimer = new ResettableTimer(this.connecting.clock);
+    this.#check = options.check ? new StoreCheck(this.connecting.clock, options.check.bind(options)) : null;
     this.#client = new BrokerClient({
       ...this.connecting,
       random: options.random,
@@ -117,6 +123,7 @@ export class WorkerSession<Name extends string, State> {
       unserved: () => this.#shards.unserved(),
       requests: () => this.monitor.requests.take(),
       keyLoads: () => this.#shards.keyLoads(),
+      storeCheck: () => this.#runCheck(),
       unsaved: () => this.#shards.unsaved(),
       otherBrokers: false,
       handlers: {
@@ -129,7 +136,6 @@ export class WorkerSession<Name extends string, State> {
         onHeartbeat: ({ leaseMs, loadReportMs, discardUnsaved = [], ...verdict }) => {
           this.#readiness.noteVerdict(verdict);
           this.#noteKeyLoadVerdict(verdict.cannotLoad === true);
-          this.#shards.setKeyLoadsCompared(verdict.comparesLoadTimes === true);
           this.#shards.discardUnsaved(discardUnsaved);
           this.#renewed(leaseMs);
           if (this.#measuresLoad) this.#loads.beat(loadReportMs);
@@ -153,6 +159,7 @@ export class WorkerSession<Name extends string, State> {
       clock: this.connecting.clock,
       ...timesOf(options),
       handlers: options,
+      check: this.#check,
       monitor: this.monitor,
       onLeaseOver: () => this.#update('all'),
       isLeaseEnding: () => this.#reserveTimer.isSet && this.#client.hasLease(),
@@ -357,12 +364,27 @@ export class WorkerSession<Name extends string, State> {
     this.#shards.update(permission, shards);
   }
 
+  /** Calls the program's `check`, and returns what the next heartbeat says about it. The program hears of each new failure. */
+  #runCheck(): StoreCheckMessage | null {
+    if (this.#check === null) return null;
+    this.#check.run();
+    const report = this.#check.report(this.#shards.valueAtMs);
+    if (report.error !== undefined && !this.#isCheckFailing) {
+      const message = `the check of this worker fails: ${report.error}`;
+      this.monitor.report(new EvenkeelError('unavailable', message, { reason: 'check_fails' }));
+      this.onCheckFails();
+    }
+    this.#isCheckFailing = report.error !== undefined;
+    return report;
+  }
+
   #noteKeyLoadVerdict(cannotLoad: boolean): void {
     const isNews = cannotLoad && !this.#cannotLoadKeys;
     this.#cannotLoadKeys = cannotLoad;
     if (cannotLoad) this.#shards.giveUpKeyLoads();
     if (!isNews) return;
-    const why = this.#shards.keyLoadError ?? 'the logs of the other workers have the error';
+    const why =
+      this.#check?.error ?? this.#shards.keyLoadError ?? 'the logs of the other workers have the error';
     const message = `the cluster has found that this worker or its release cannot load keys, and keeps shards from it: ${why}`;
     this.monitor.report(new EvenkeelError('unavailable', message, { reason: 'cannot_load' }));
   }

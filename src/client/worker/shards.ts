@@ -26,6 +26,7 @@ import { ResourceRecord } from './resource-record.ts';
 import { SaveRecord } from './save-record.ts';
 import { ShardRunner } from './shard-runner.ts';
 import { StartQueue } from './start-queue.ts';
+import type { StoreCheck } from './store-check.ts';
 
 /** The fraction of an ending lease that requests may use. The rest is for the save. */
 const REQUESTS_PART = 1 / 8;
@@ -38,6 +39,8 @@ interface ShardsOptions<Name extends string, State> extends Omit<
   readonly resources: readonly WorkerResource<Name>[];
   readonly client: BrokerClient;
   readonly prepareMs: number;
+  /** The program's `check`, if it has one. */
+  readonly check: StoreCheck | null;
   /** Called when the lease turns out to be over. The callback must update the permission. */
   readonly onLeaseOver: () => void;
   /** Whether the lease is no longer being renewed, but enough of it is left to end shards gracefully. */
@@ -147,9 +150,9 @@ export class WorkerShards<Name extends string, State> {
     return needs.includes(false) ? 'some' : 'all';
   }
 
-  /** Whether the worker's release has passed its trial, or needs none. */
+  /** Whether the worker's `check` has passed once, and its release has passed its trial or needs none. */
   get hasPassed(): boolean {
-    return this.#own !== undefined && this.#own.untried !== true;
+    return this.#own !== undefined && this.#own.untried !== true && !this.#awaitsCheck;
   }
 
   /**
@@ -163,10 +166,10 @@ export class WorkerShards<Name extends string, State> {
     return [...assignments.values()].some(({ failed }) => failed?.on[0] === this.#options.id);
   }
 
-  /** Whether `stateByKey` has loaded a key in time for each resource for which it has tried, and for at least one. */
+  /** Whether `stateByKey` has loaded a key for each resource for which it has tried, and for at least one. */
   get hasLoadedKeys(): boolean {
     const tried = [...this.#tables.values()].filter(({ keyLoads }) => keyLoads.hasTried);
-    return tried.length > 0 && tried.every(({ keyLoads }) => keyLoads.hasLoadedInTime);
+    return tried.length > 0 && tried.every(({ keyLoads }) => keyLoads.hasLoaded);
   }
 
   get hasSavedKeys(): boolean {
@@ -176,6 +179,11 @@ export class WorkerShards<Name extends string, State> {
   /** Whether a closing worker should go on serving, because its shards wait for the saves of others. */
   get isDeparting(): boolean {
     return this.#departure?.isUnderWay === true;
+  }
+
+  /** When a load last returned a value, for any resource. */
+  get valueAtMs(): number {
+    return Math.max(...Array.from(this.#tables.values(), ({ keyLoads }) => keyLoads.valueAtMs));
   }
 
   /** Why the last load of a key has failed; `undefined` if none has. */
@@ -189,12 +197,10 @@ export class WorkerShards<Name extends string, State> {
    */
   giveUpKeyLoads(): void {
     for (const runner of this.#runners.values()) runner.giveUpKeyLoads();
-    for (const { keyLoads } of this.#tables.values()) keyLoads.noteBlame();
   }
 
-  /** Records whether the cluster compares the times of this worker's loads with those of its peers. */
-  setKeyLoadsCompared(isCompared: boolean): void {
-    for (const { keyLoads } of this.#tables.values()) keyLoads.isCompared = isCompared;
+  get #awaitsCheck(): boolean {
+    return this.#options.check?.hasPassed === false;
   }
 
   get #own(): WatchedBroker | undefined {
@@ -227,16 +233,15 @@ export class WorkerShards<Name extends string, State> {
   }
 
   keyLoads(): KeyLoadsMessage[] {
-    return [...new Set(this.#tables.values())].flatMap(({ key, keyLoads, runners }) => {
-      const countOwned = (): number =>
-        [...runners.values()].filter(({ ownership }) => ownership !== null).length;
-      const hasUnsaved = (shard: number): boolean => runners.get(shard)?.hasUnsaved === true;
-      return keyLoads.report(key, countOwned, hasUnsaved) ?? [];
-    });
+    return [...new Set(this.#tables.values())].flatMap(({ key, keyLoads }) => keyLoads.report(key) ?? []);
   }
 
   unsaved(): UnsavedMessage | null {
-    return unsavedReport(this.#pendingSaves(), this.#departure?.later ?? [], this.#saves);
+    return unsavedReport(
+      this.#pendingSaves(),
+      this.#departure?.later ?? this.#keptWithoutStore(),
+      this.#saves,
+    );
   }
 
   discardUnsaved(ids: readonly string[]): void {
@@ -306,6 +311,13 @@ export class WorkerShards<Name extends string, State> {
   *#pendingSaves(): Generator<[string, PendingSaves]> {
     for (const [shard, { pendingSaves }] of this.#runners)
       if (pendingSaves !== null) yield [shard, pendingSaves];
+  }
+
+  /** Returns the shards with unsaved values while the `check` fails. Their hand-over would only stall, and be called off. */
+  #keptWithoutStore(): string[] {
+    const { error, hasValues = false } = this.#options.check?.report(this.valueAtMs) ?? {};
+    if (error === undefined || hasValues) return [];
+    return [...this.#runners].flatMap(([id, { hasUnsaved }]) => (hasUnsaved ? id : []));
   }
 
   #follow(id: string): void {
@@ -452,7 +464,9 @@ export class WorkerShards<Name extends string, State> {
         keyLoads: table.keyLoads,
         saves: this.#saves,
         isInDoubt: () =>
-          table.keyLoads.isInDoubt || (this.#saves.isUnproven && this.#pendingSaves().next().done !== true),
+          this.#awaitsCheck ||
+          table.keyLoads.isInDoubt ||
+          (this.#saves.isUnproven && this.#pendingSaves().next().done !== true),
         activateMs,
         handlers,
         monitor,

@@ -81,7 +81,7 @@ function grantLease(
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
     ...(checking && { checkAwaited: leaderTerm.reports.vitals.isCheckAwaited(broker, leaderTerm.nowMs()) }),
-    ...(requests && { halted: leaderTerm.workers.isHalted(row), comparesLoadTimes: true }),
+    ...(requests && { halted: leaderTerm.workers.isHalted(row) }),
     ...(requests && leaderTerm.workers.cannotLoad(row) && { cannotLoad: true }),
     ...(requests && leaderTerm.workers.cannotSave(row) && { cannotSave: true }),
     ...(discardUnsaved && { discardUnsaved }),

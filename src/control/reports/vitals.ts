@@ -5,20 +5,31 @@ import type { BrokerRow } from '../../state/index.ts';
 /** A broker's check counts as awaited for this long after `can-stop` has last refused because of it, ms. */
 const AWAITED_MS = 10_000;
 
-/** What each broker has last said about its disk space, the check of its records, and its certificate. */
+/** What each broker has last said about its disk space, its checks and its certificate. */
 export class Vitals {
   readonly #reported = new Map<string, BrokerVitals & { readonly incarnation: number }>();
   readonly #awaitedUntilMs = new Map<string, number>();
 
-  note({ broker, incarnation, freeBytes, diskSpace, checking, certificate }: HeartbeatParams): void {
-    // Store nothing for a broker that reports no figure. Workers never report any, and a fleet has thousands
+  note({
+    broker,
+    incarnation,
+    freeBytes,
+    diskSpace,
+    checking,
+    certificate,
+    storeCheck,
+  }: HeartbeatParams): void {
+    const checkError = storeCheck?.error;
+    // Store nothing for a broker that reports no figure. Sound workers report none, and a fleet has thousands
     // of workers.
-    if ((freeBytes ?? diskSpace ?? checking ?? certificate) === undefined) return this.forget(broker);
+    if ((freeBytes ?? diskSpace ?? checking ?? certificate ?? checkError) === undefined)
+      return this.forget(broker);
     this.#reported.set(broker, {
       broker,
       incarnation,
       ...(freeBytes !== undefined && { freeBytes }),
       ...(diskSpace !== undefined && { diskSpace }),
+      ...(checkError !== undefined && { checkError }),
       ...(checking && { checking }),
       ...(certificate !== undefined && { certificate }),
     });

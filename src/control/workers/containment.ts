@@ -18,7 +18,6 @@ import { ofKind, type Incident, type Suspect } from './incidents.ts';
 import { judge, findOccasion, type Judgement, type Occasion } from './judge.ts';
 import { ReportedKeyLoads } from './key-loads.ts';
 import { Traffic } from './traffic.ts';
-import type { KeyLoadRuling } from './rules/failing-key-loads.ts';
 import { haltsAtElection, isHalted } from './rules/halted-rollouts.ts';
 
 /**
@@ -53,11 +52,7 @@ export class Containment {
    */
   #halts: readonly ServiceRelease[];
   #mayLeave: ReadonlySet<string> = new Set();
-  #keyLoadRuling: NonNullable<Judgement['loads']> = {
-    cannotLoad: [],
-    halted: [],
-    experiments: { triedElsewhere: new Map(), failLoads: new Set(), experimentEndedAtMs: 0 },
-  };
+  #keyLoadRuling: NonNullable<Judgement['loads']> = { cannotLoad: [], halted: [] };
   #cannotSave: readonly ServiceRelease[] = [];
   #dueAtMs = 0;
 
@@ -74,7 +69,7 @@ export class Containment {
    * Returns the planner's reports about failing workers. A shard counts as a suspect only from its second
    * crash; after one crash it fails over as usual.
    */
-  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad' | keyof KeyLoadRuling['experiments']> {
+  forPlanner(): Pick<Reports, 'mayLeave' | 'suspects' | 'cannotLoad'> {
     if (!this.#isOn) return {};
     const repeated = [...this.#suspects.values()].filter(({ crashes }) => crashes > 1);
     const cannotLoad = new Map<string, string[]>();
@@ -84,7 +79,6 @@ export class Containment {
       mayLeave: this.#mayLeave,
       suspects: new Map(repeated.map((each) => [each.shard, each])),
       cannotLoad,
-      ...this.#keyLoadRuling.experiments,
     };
   }
 
@@ -140,7 +134,7 @@ export class Containment {
       kind: 'tick',
       unserved,
       traffic: this.traffic.list(nowMs),
-      keyLoads: this.keyLoads.list(nowMs),
+      keyLoads: this.keyLoads.list(),
       stuckSaves: this.#term.reports.unsaved.listStuck(),
       isProposing: this.#proposals.isBusy,
     });
@@ -166,11 +160,7 @@ export class Containment {
       loads = this.#keyLoadRuling,
       cannotSave = this.#cannotSave,
     } = judgement;
-    const [now, was] = [loads.experiments, this.#keyLoadRuling.experiments];
-    const hasMoreToMove =
-      loads.cannotLoad.length > this.#keyLoadRuling.cannotLoad.length ||
-      now.experimentEndedAtMs > was.experimentEndedAtMs ||
-      [...now.triedElsewhere.keys()].some((shard) => !was.triedElsewhere.has(shard));
+    const hasMoreToMove = loads.cannotLoad.length > this.#keyLoadRuling.cannotLoad.length;
     this.#keyLoadRuling = loads;
     this.#cannotSave = cannotSave;
     for (const shard of [...cleared, ...suspected.map((each) => each.shard)]) this.#suspects.delete(shard);

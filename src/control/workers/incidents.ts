@@ -1,6 +1,6 @@
 // The incidents that the judge remembers about the failures of workers. Times are cluster time, ms.
 import type { Suspicion } from '../../../placement/model/index.ts';
-import type { FailureRates, ServiceRelease } from '../../../placement/service/index.ts';
+import type { ServiceRelease } from '../../../placement/service/index.ts';
 import type { CommandOf } from '../../command/index.ts';
 import type { BrokerRow } from '../../state/index.ts';
 
@@ -20,26 +20,8 @@ interface Kinds {
   activation: { shard: string; tookMs: number };
   /** A failing shard is moved away from `worker`, to find out whether the shard or the worker is at fault. */
   experiment: { shard: string; worker: BrokerRow; activationMs: number; worksSinceMs: number };
-  /** A shard whose keys fail to load is moved away from `worker`, for the same purpose. `sinceMs` is when the step began. */
-  keyLoadExperiment: {
-    worker: string;
-    resource: string;
-    number: number;
-    step: 'leaving' | 'moved' | 'proven' | 'blamed' | 'refuted' | 'over';
-    sinceMs: number;
-    /** Whether the worker was suspected only because its peers outpace it. */
-    isOnlySlow?: true;
-  };
-  /** The last experiment on a slow worker of the resource began at `atMs`, and has proven nothing. The next one waits. */
-  experimentWait: {
-    resource: string;
-    atMs: number;
-    waitMs: number;
-    /** When a worker of the resource last had overdue values. */
-    overdueAtMs: number;
-  };
-  /** A worker keeps failing to load keys, so its failures are compared with those of its peers. */
-  failureRates: { rates: FailureRates };
+  /** A worker's process is suspected of being unable to load a resource's keys, and others have done better since `sinceMs`. */
+  outdone: { id: string; sinceMs: number };
   /** A trial that no worker can end by a report, for the given reason. */
   idleTrial: { trial: string; reason: string; sinceMs: number };
   /**

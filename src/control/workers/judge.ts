@@ -42,7 +42,7 @@ export interface Judgement extends Ruling {
    * The workers that cannot load keys, and the releases that are halted for that. Only a tick sets this
    * field.
    */
-  readonly loads?: Pick<KeyLoadRuling, 'cannotLoad' | 'halted' | 'experiments'>;
+  readonly loads?: Pick<KeyLoadRuling, 'cannotLoad' | 'halted'>;
   /** The releases that are halted because they cannot save keys. Only a tick sets this field. */
   readonly cannotSave?: readonly ServiceRelease[];
 }
@@ -76,7 +76,7 @@ function judgeTick(
   incidents: readonly Incident[],
   { unserved, traffic, keyLoads = [], stuckSaves = [], isProposing }: Tick,
 ): Judgement {
-  const loads = judgeKeyLoads(facts, incidents, keyLoads);
+  const loads = judgeKeyLoads(facts, ofKind(incidents, 'outdone'), keyLoads);
   const cannotSave = releasesThatCannotSave(stuckSaves, facts.state.brokers);
   const byKeys = { halted: [...loads.halted, ...cannotSave], retried: loads.retried };
   const rollouts = judgeRollouts(facts, ofKind(incidents, 'halt'), traffic, byKeys);

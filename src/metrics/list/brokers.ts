@@ -89,6 +89,11 @@ export const BROKER_METRICS = [
     "When the certificate on the broker's own port expires",
     ({ certificate }) => certificate && certificate.expiresAtMs / 1_000,
   ),
+  perReport(
+    'broker_check_failing',
+    "1 if the worker's own `check` fails; `broker show` says why",
+    ({ checkError }) => Number(checkError !== undefined),
+  ),
   perBroker(
     'broker_disk_health',
     'What the broker reports about its disk: 0 ok, 1 slow, 2 failed',

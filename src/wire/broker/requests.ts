@@ -15,7 +15,6 @@ import { printable } from '../../platform/text/printable.ts';
 import { withoutSecrets } from '../../platform/text/secrets.ts';
 import {
   MAX_ERROR_CHARS,
-  MAX_FAILED_SHARDS,
   MAX_KEPT_SHARDS,
   MAX_UNSERVED_GROUPS,
   MAX_UNSERVED_SHARDS,
@@ -25,7 +24,6 @@ import {
   type HistoryPosition,
   type InventoryResource,
   type KeptMessage,
-  type FailedKeysMessage,
   type KeyLoadsMessage,
   type LoadReportMessage,
   type UnservedMessage,
@@ -260,6 +258,7 @@ function readHeartbeat(f: Fields): BrokerRequest {
     ...readUnserved(f),
     ...readRequestCounts(f),
     ...readKeyLoads(f),
+    ...readStoreCheck(f),
     ...readUnsaved(f),
     ...(freeBytes !== null && { freeBytes }),
     ...(diskSpace !== null && { diskSpace }),
@@ -343,67 +342,34 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
   if (resources === null) return {};
   const keyLoads = resources.map((each) => {
     const [loaded, failed] = [optional(each, 'loaded', map), optional(each, 'failed', map)];
-    const [counts, overdue] = [optional(each, 'counts', map), optional(each, 'overdue', map)];
     return {
       resource: string(each, 'resource'),
-      ...(loaded && { loaded: readLastKeyLoad(loaded) }),
+      ...(loaded && { loaded: { agoMs: integer(loaded, 'agoMs'), tookMs: integer(loaded, 'tookMs') } }),
       ...(failed && { failed: readFailedKeyLoads(failed) }),
-      ...(counts && { counts: readKeyLoadCounts(counts) }),
-      ...(overdue && { overdue: readOverdueKeys(overdue) }),
     };
   });
   return { keyLoads };
 }
 
-function readLastKeyLoad(f: Fields): NonNullable<KeyLoadsMessage['loaded']> {
-  const [meanMs, quickestMs] = [optional(f, 'meanMs', integer), optional(f, 'quickestMs', integer)];
-  return {
-    agoMs: integer(f, 'agoMs'),
-    tookMs: integer(f, 'tookMs'),
-    ...(meanMs !== null && { meanMs }),
-    ...(quickestMs !== null && { quickestMs }),
-  };
-}
-
-function readOverdueKeys(f: Fields): NonNullable<KeyLoadsMessage['overdue']> {
-  return {
-    keys: integer(f, 'keys'),
-    firstAgoMs: integer(f, 'firstAgoMs'),
-    shard: integer(f, 'shard'),
-    needsMs: integer(f, 'needsMs'),
-  };
-}
-
-function readKeyLoadCounts(f: Fields): NonNullable<KeyLoadsMessage['counts']> {
-  return { shards: integer(f, 'shards'), failed: integer(f, 'failed'), certain: integer(f, 'certain') };
-}
-
 function readFailedKeyLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
-  const [recent, certain] = [readFailedKeys(f, 'recent'), readFailedKeys(f, 'certain')];
-  const unanswered = readFailedKeys(f, 'unanswered');
+  const inARow = optional(f, 'inARow', integer);
   const failsCallers = optional(f, 'failsCallers', boolean);
-  const emptyShard = optional(f, 'emptyShard', integer);
   return {
     agoMs: integer(f, 'agoMs'),
     firstAgoMs: integer(f, 'firstAgoMs'),
     keys: integer(f, 'keys'),
     shard: integer(f, 'shard'),
     error: readError(f) ?? '',
-    ...(recent && { recent }),
-    ...(certain && { certain }),
-    ...(unanswered && { unanswered }),
+    ...(inARow !== null && { inARow }),
     ...(failsCallers !== null && { failsCallers }),
-    ...(emptyShard !== null && { emptyShard }),
   };
 }
 
-function readFailedKeys(f: Fields, name: string): FailedKeysMessage | null {
-  const failed = optional(f, name, map);
-  if (failed === null) return null;
-  const numbers = failed['shards'] ?? [];
-  if (!Array.isArray(numbers) || numbers.length > MAX_FAILED_SHARDS || !numbers.every(Number.isSafeInteger))
-    throw invalid(`${name}.shards`, `a list of at most ${MAX_FAILED_SHARDS} numbers of shards`);
-  return { keys: integer(failed, 'keys'), shards: numbers as number[] };
+function readStoreCheck(f: Fields): Pick<HeartbeatParams, 'storeCheck'> {
+  const check = optional(f, 'storeCheck', map);
+  if (check === null) return {};
+  const [error, hasValues] = [readError(check), optional(check, 'hasValues', boolean)];
+  return { storeCheck: { ...(error !== undefined && { error }), ...(hasValues === true && { hasValues }) } };
 }
 
 function readUnsaved(f: Fields): Pick<HeartbeatParams, 'unsaved'> {

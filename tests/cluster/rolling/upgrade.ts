@@ -24,6 +24,8 @@ export function earlier(release: Release) {
   return {
     isMissing,
     title: isMissing ? `${release} (skipped: a shallow clone lacks its commit)` : release,
+    /** Imports a source file of the release, or one of its tests' helpers. */
+    source: <Module>(path: string) => import(pathToFileURL(join(folder, path)).href) as Promise<Module>,
     main: () => built('src/main.js'),
     import: <Module>(path: string) => import(pathToFileURL(built(path)).href) as Promise<Module>,
   };

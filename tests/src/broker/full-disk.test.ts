@@ -19,7 +19,7 @@ async function oneShard(stream: { minInSync?: number } = {}) {
 }
 
 it('a leader whose disk is full refuses appends, serves reads, and goes on once it has room', async () => {
-  const { w, leader, append, leaveFree } = await oneShard();
+  const { w, leader, append, leaveFree } = await oneShard({ minInSync: 2 });
   await leaveFree(leader, 10);
   expect(await append()).toMatchObject({ error: { code: 'no_space', retriable: true } });
   expect(await w.outcome(w.request('read', SHARD, {}))).toMatchObject({ end: 1 });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { WorkerOptions } from '../../../src/client/index.ts';
+import { stateByKey, type WorkerOptions } from '../../../src/client/index.ts';
 import { buildTestCluster, type TestCluster } from '../../../src/testing/test-cluster.ts';
 import { ServerWorld } from '../../support/worlds/server-world.ts';
 
@@ -70,5 +70,26 @@ describe('a test cluster', () => {
     expect([await shares(w1, w2), w1.shards()[0]?.sure]).toEqual([[1, 2], false]);
     reconnect();
     expect(await shares(w1, w2)).toEqual([1, 1]);
+  });
+
+  it("runs a worker's check, and takes the shards from a worker whose check fails", async () => {
+    const cutOff = new Set<string>();
+    const joinWithCheck = (id: string) =>
+      world.outcome(
+        cluster.join({
+          ...{ id, resources: { jobs: { shards: 6 } }, random: world.process(id).random, onError: () => {} },
+          ...stateByKey({ load: () => 0, clock: world.process(id).clock }),
+          check: () => !cutOff.has(id),
+        }),
+      );
+    const workers = [await joinWithCheck('w1'), await joinWithCheck('w2')];
+    expect(await shares(...workers)).toEqual([3, 3]);
+    for (const key of 'abcdefghijkl') {
+      const owner = workers.find((worker) => worker.owns('jobs', key) !== null)!;
+      await world.outcome(owner.run('jobs', key, ({ state }) => state.use(key, () => {})));
+    }
+    cutOff.add('w1');
+    await world.advance(18_000);
+    expect(workers.map((worker) => worker.shards().length)).toEqual([0, 6]);
   });
 });

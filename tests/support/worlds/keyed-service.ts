@@ -3,6 +3,8 @@ import { Semaphore } from '../../../src/platform/semaphore.ts';
 import { sleep } from '../../../src/platform/waits.ts';
 import { ServiceWorld } from './service-world.ts';
 
+export const CHECK = '(check)';
+
 type Counter = { count: number };
 type Call = 'load' | 'unload';
 
@@ -14,6 +16,11 @@ interface Options {
   exclusive?: boolean;
   /** The connections of each worker. */
   pool?: number;
+  /** Whether the workers have a `check`. It is a load of the key `CHECK` to `trouble`, through the same pool. */
+  check?: boolean;
+  /** These replace the nodes and the library, as by those of another release. */
+  world?: ServiceWorld;
+  stateByKey?: typeof stateByKey;
   more?: Partial<StateByKeyOptions<Counter>>;
 }
 
@@ -49,7 +56,7 @@ export class KeyedService {
 
   static async start(options: Options) {
     const { workers = 1, shards = 8 } = options;
-    const service = new KeyedService(await ServiceWorld.start(), options);
+    const service = new KeyedService(options.world ?? (await ServiceWorld.start()), options);
     for (let n = 1; n <= workers; n++) await service.join(`w${n}`);
     await service.untilShares(Array(workers).fill(shards / workers));
     await service.world.outcome(Promise.all(service.keys.map((key) => service.add(key))));
@@ -68,7 +75,7 @@ export class KeyedService {
   }
 
   async join(id: string, release = 'v1') {
-    const { shards = 8, pool = Infinity, exclusive, more } = this.#options;
+    const { shards = 8, pool = Infinity, exclusive, check, more } = this.#options;
     const connections = new Semaphore(pool);
     const query = async (key: string, call: Call, signal: AbortSignal) => {
       let take = () => {};
@@ -84,7 +91,8 @@ export class KeyedService {
     const onError = ({ message }: Error) => void this.errors.push(message);
     const worker = await this.world.worker(id, {
       ...{ release, onError, resources: { jobs: { shards, exclusive } } },
-      ...stateByKey<Counter>({
+      ...(check && { check: () => query(CHECK, 'load', new AbortController().signal) }),
+      ...(this.#options.stateByKey ?? stateByKey)<Counter>({
         clock: this.clock,
         onError,
         load: async (key, { signal }) => {

@@ -65,7 +65,7 @@ export function brokerText(broker: BrokerItem, nowMs: number | null, wallMs: num
 }
 
 function vitalLines(
-  { freeBytes, diskSpace, checking, certificateExpiresAtMs: endMs }: BrokerItem,
+  { freeBytes, diskSpace, checking, checkError, certificateExpiresAtMs: endMs }: BrokerItem,
   wallMs: number,
 ): string[] {
   // A broker that has filled up needs a margin before it takes appends again, so it may have free space and still refuse them.
@@ -79,6 +79,7 @@ function vitalLines(
   return [
     ...(disk.length === 0 ? [] : [`disk: ${disk.join('; ')}`]),
     ...(checking ? ['records: still being checked after its start'] : []),
+    ...(checkError === undefined ? [] : [`its check fails: ${checkError}`]),
     ...(endMs === undefined
       ? []
       : [`certificate: ${endMs < wallMs ? 'expired at' : 'valid until'} ${new Date(endMs).toISOString()}`]),

@@ -1,7 +1,7 @@
 import { TIMES } from '../../../../placement/service/times.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { ResettableTimer } from '../../../platform/resettable-timer.ts';
-import { describeThrown } from '../../../platform/thrown.ts';
+import { errorLineOf } from '../../session/unserved-report.ts';
 import type { PendingSaves } from './key-scope.ts';
 import { PATIENCE_MS, type Key } from './key.ts';
 
@@ -52,7 +52,7 @@ export class OwedSaves<Value> {
     const keys = this.#counted;
     const worst = keys.find(({ failure }) => failure !== null) ?? keys.find(({ stalledMs }) => stalledMs > 0);
     if (keys[0] === undefined) return null;
-    const error = worst?.failure ? describeThrown(worst.failure.cause) : null;
+    const error = worst?.failure ? errorLineOf(worst.failure.cause) : null;
     return { keys: keys.length, isStuck: this.#isStuck, key: (worst ?? keys[0]).name, error };
   }
 

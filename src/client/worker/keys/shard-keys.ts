@@ -96,7 +96,6 @@ export class ShardKeys<Value> implements KeyHome<Value> {
       return null;
     }
     const key = this.#keys.get(name) ?? this.#add(name);
-    if (!key.hasValue) this.holder.scope?.host.loads.asked(name);
     const granted = key.wait(key.hasValue ? unloadMs : loadMs);
     if (this.isFrozen(key)) this.#endWaitsOnLeaving();
     return (await granted) ? key : null;
@@ -182,16 +181,15 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   async load(key: Key<Value>, call: Call, sequence: number): Promise<Value> {
     const { shard, scope } = this.holder;
     const { load, loadMs } = this.tools;
-    const isAwaited = (): boolean => key.demand > 0;
-    const record = scope?.host.loads.begin({ key: key.name, shard: shard.shard, limitMs: loadMs, isAwaited });
+    const record = scope?.host.loads.begin({ key: key.name, shard: shard.shard, limitMs: loadMs });
     // This yields first, so that the program's code does not run in the middle of a step of the key.
     await Promise.resolve();
     try {
       const value = await load(key.name, this.#describe(key, call, sequence));
-      record?.succeeded(!key.isGone);
+      record?.returned(!key.isGone);
       return value;
     } catch (cause) {
-      if (!key.isGone) record?.failed(cause, scope?.hasRequestFor(key.name) === true);
+      record?.threw(cause, !key.isGone);
       throw cause;
     }
   }

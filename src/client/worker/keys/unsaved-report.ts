@@ -7,7 +7,7 @@ import { keyText, type PendingSaves } from './key-scope.ts';
  * Returns what a heartbeat says about the shards whose keys are still to be saved, or `null` if there are
  * none. From its last call on, a stopping worker reports no shard as stuck, so that all hand-overs go on.
  *
- * @param later The shards that a stopping worker serves until it has saved others.
+ * @param later The shards that must stay for now: a stopping worker saves others first, or the worker's `check` fails.
  */
 export function unsavedReport(
   shards: Iterable<readonly [id: string, saves: PendingSaves]>,

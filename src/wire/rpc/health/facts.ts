@@ -50,6 +50,7 @@ export const FACTS = {
   requests_fail: ['resource', 'release', 'requests', 'failed'],
   worker_requests_fail: ['broker', 'requests', 'failed'],
   loads_fail: ['resource', 'broker', 'keys', 'error'],
+  check_failed: ['broker', 'error'],
   key_load_failed: ['shard', 'broker', 'error'],
   saves_stuck: ['broker', 'shards', 'shard', 'keys', 'key', 'error'],
   release_crashing: ['resource', 'release', 'broker'],

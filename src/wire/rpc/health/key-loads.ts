@@ -1,16 +1,16 @@
-// Says which loads of keys fail, and where the cause probably lies.
+// Says which loads of keys fail, and whose `check` fails.
 import {
   compareStrings,
   hasFailingHandlers,
   type WorkerKeyLoads,
 } from '../../../../placement/model/index.ts';
 import {
-  failsNearlyAll,
   FAILED_KEYS,
   hasLoaded,
   hasOnlyFailed,
-  keepsFailing,
-  OVERDUE_ERROR,
+  isCutOffFromStore,
+  isSuspect,
+  keyLoadErrorOf,
   releasesThatCannotLoad,
   TIMES,
 } from '../../../../placement/service/index.ts';
@@ -18,9 +18,6 @@ import { firstOf } from '../../../platform/text/lists.ts';
 import { serviceReleaseText } from '../../../views/deploys.ts';
 import { fact, type Fact } from './facts.ts';
 import type { Observed } from './service.ts';
-
-/** Callers suffer from a backlog of loads once they wait this long, ms. */
-const LONG_WAIT_MS = 10_000;
 
 /** A line of the check `requests`. A note does not fail the check. */
 export interface KeyLoadLine {
@@ -32,18 +29,19 @@ export interface KeyLoadLine {
 export function keyLoadLines({ state, observed }: Observed): KeyLoadLine[] {
   const all = (observed?.keyLoads ?? []).toSorted((a, b) => compareStrings(a.broker, b.broker));
   const nowMs = observed?.nowMs ?? state.timeMs;
-  const isBlamed = ({ broker }: WorkerKeyLoads): boolean => {
-    const worker = state.brokers.get(broker);
-    return worker !== undefined && hasFailingHandlers(worker);
+  const isAtFault = (loads: WorkerKeyLoads): boolean => {
+    const worker = state.brokers.get(loads.broker);
+    return (
+      hasOnlyFailed(loads, worker) || (worker !== undefined && isSuspect(loads) && hasFailingHandlers(worker))
+    );
   };
   // Loads that throw may be what a program wants, so they fail the check only if callers are known to suffer.
-  const failsCallers = ({ broker, failed }: WorkerKeyLoads): boolean => {
-    const traffic = observed?.traffic?.find((each) => each.broker === broker) ?? { requests: 0, failed: 0 };
-    return (failed?.failsCallers ?? traffic.failed > 0) || failsNearlyAll(traffic);
-  };
+  const failsCallers = ({ broker, failed }: WorkerKeyLoads): boolean =>
+    failed?.failsCallers ??
+    observed?.traffic?.some((each) => each.broker === broker && each.failed > 0) ??
+    false;
   const isSick = (loads: WorkerKeyLoads): boolean =>
-    (keepsFailing(loads, nowMs) && (failsCallers(loads) || isBlamed(loads))) ||
-    hasOnlyFailed(loads, state.brokers.get(loads.broker));
+    isCutOffFromStore(loads) || isAtFault(loads) || (keepsFailing(loads, nowMs) && failsCallers(loads));
   const halts = releasesThatCannotLoad(all, state.brokers).map((release) => ({
     text: `the rollout of ${serviceReleaseText(release)} is halted, because it cannot load keys: roll back, or deploy a fix`,
     facts: [fact('rollout_halted', release)],
@@ -52,17 +50,27 @@ export function keyLoadLines({ state, observed }: Observed): KeyLoadLine[] {
   const failures = resources.flatMap((resource) => {
     const own = all.filter((loads) => loads.resource === resource);
     const sick = own.filter(isSick);
-    const others = own.filter((loads) => !isSick(loads) && hasLoaded(loads));
-    if (sick.length === 0)
-      return backlogLine(resource, own, nowMs) ?? overdueLine(resource, own) ?? singleFailureNote(own, nowMs);
-    const isOwnFault = sick.every((loads) => isBlamed(loads) || !hasLoaded(loads));
-    return sickLine(resource, sick, others.length === 0 ? 'all' : isOwnFault ? 'own' : 'unknown');
+    if (sick.length === 0) return [...checkNote(own), ...singleFailureNote(own, nowMs)];
+    const haveOthersWorked = own.some((loads) => !isSick(loads) && (hasLoaded(loads) || passesCheck(loads)));
+    const isOwnFault = sick.every((loads) => isCutOffFromStore(loads) || !hasLoaded(loads));
+    return sickLine(resource, sick, !haveOthersWorked ? 'all' : isOwnFault ? 'own' : 'unknown');
   });
   return [...failures, ...halts];
 }
 
+function passesCheck({ check }: WorkerKeyLoads): boolean {
+  return check !== undefined && check.error === undefined;
+}
+
+/** Whether several keys in a row have recently failed on the worker. */
+function keepsFailing(loads: WorkerKeyLoads, nowMs: number): boolean {
+  const { keys = 0, atMs = -Infinity } = loads.failed ?? {};
+  const least = hasLoaded(loads) ? FAILED_KEYS.many : FAILED_KEYS.few;
+  return keys >= least && nowMs - atMs < TIMES.requestsCountMs;
+}
+
 /**
- * Returns the line about workers that keep failing to load keys.
+ * Returns the line about workers that cannot load keys.
  *
  * @param fault - whether `all` workers fail, or these fail by their `own` fault, or that is `unknown`
  */
@@ -72,54 +80,44 @@ function sickLine(
   fault: 'all' | 'own' | 'unknown',
 ): KeyLoadLine {
   const workers = firstOf(sick.map(({ broker }) => broker));
-  const error = sick[0]?.failed?.error;
+  const error = keyLoadErrorOf(sick[0]!);
   const text = {
     all: `no worker can load the keys of ${resource} (${error}): check their store`,
-    own: `${workers} cannot load keys of ${resource} (${error}): check the way from there to the store`,
+    own: `${workers} cannot load keys of ${resource} (${error}): read the log there, and check the way to the store`,
     unknown: `keys of ${resource} fail to load on ${workers} (${error}): check their store`,
   }[fault];
-  const facts = sick.map(({ broker, failed }) => fact('loads_fail', { resource, broker, ...failed }));
+  const facts = sick.map((loads) =>
+    fact('loads_fail', { ...loads, keys: loads.failed?.keys ?? 0, error: keyLoadErrorOf(loads) }),
+  );
   return { text, facts };
 }
 
-/** Returns the line about workers whose loads succeed, but only after a long wait, while many more are late. */
-function backlogLine(resource: string, loads: readonly WorkerKeyLoads[], nowMs: number): KeyLoadLine | null {
-  const slow = loads.filter(({ tookMs, loadedAtMs, failed }) => {
-    const isCurrent = nowMs - (loadedAtMs.at(-1) ?? -Infinity) < LONG_WAIT_MS;
-    return isCurrent && tookMs >= LONG_WAIT_MS && (failed?.certain?.keys ?? 0) >= FAILED_KEYS.many;
-  });
-  if (slow.length === 0) return null;
-  const seconds = Math.round(Math.max(...slow.map(({ tookMs }) => tookMs)) / 1_000);
-  const workers = firstOf(slow.map(({ broker }) => broker));
-  return {
-    text: `callers wait ${seconds} s for keys of ${resource} to load on ${workers}: check their store and its pool`,
-    facts: slow.map(({ broker, failed }) => fact('loads_fail', { resource, broker, ...failed })),
-  };
+/** Returns the note about workers whose `check` fails, although their loads return values. */
+function checkNote(loads: readonly WorkerKeyLoads[]): KeyLoadLine[] {
+  const failing = loads.filter(({ check }) => check?.error !== undefined);
+  if (failing.length === 0) return [];
+  const workers = firstOf(failing.map(({ broker }) => broker));
+  return [
+    {
+      text: `the check of ${workers} fails, although keys load there (${failing[0]?.check?.error})`,
+      isNote: true,
+      facts: failing.map(({ broker, check }) => fact('check_failed', { broker, ...check })),
+    },
+  ];
 }
 
-/** Returns the line about workers whose loads succeed, but only after their time limit. */
-function overdueLine(resource: string, loads: readonly WorkerKeyLoads[]): KeyLoadLine | null {
-  const slow = loads.filter(({ overdue }) => (overdue?.keys ?? 0) >= FAILED_KEYS.many);
-  if (slow.length === 0) return null;
-  const workers = firstOf(slow.map(({ broker }) => broker));
-  return {
-    text: `keys of ${resource} load only after their time limit on ${workers}: check their store and its pool`,
-    facts: slow.map(({ broker, overdue }) =>
-      fact('loads_fail', { resource, broker, error: OVERDUE_ERROR, ...overdue }),
-    ),
-  };
-}
-
-function singleFailureNote(loads: readonly WorkerKeyLoads[], nowMs: number): KeyLoadLine | [] {
+function singleFailureNote(loads: readonly WorkerKeyLoads[], nowMs: number): KeyLoadLine[] {
   const [last] = loads
     .flatMap(({ broker, resource, failed }) => (failed === undefined ? [] : { broker, resource, ...failed }))
     .filter(({ atMs }) => nowMs - atMs < TIMES.requestsCountMs)
     .sort((a, b) => b.atMs - a.atMs);
   if (last === undefined) return [];
   const shard = `${last.resource}/${last.shard}`;
-  return {
-    text: `a key of ${shard} has failed to load on ${last.broker} (${last.error})`,
-    isNote: true,
-    facts: [fact('key_load_failed', { ...last, shard })],
-  };
+  return [
+    {
+      text: `a key of ${shard} has failed to load on ${last.broker} (${last.error})`,
+      isNote: true,
+      facts: [fact('key_load_failed', { ...last, shard })],
+    },
+  ];
 }

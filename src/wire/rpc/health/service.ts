@@ -9,7 +9,7 @@ import {
   type ShardCause,
   type StuckSaves,
 } from '../../../../placement/model/index.ts';
-import { releasesThatCannotSave } from '../../../../placement/service/index.ts';
+import { keyLoadErrorOf, releasesThatCannotSave } from '../../../../placement/service/index.ts';
 import { counted } from '../../../platform/text/counted.ts';
 import { firstLines, firstOf } from '../../../platform/text/lists.ts';
 import type { StateView } from '../../../state/index.ts';
@@ -139,7 +139,7 @@ function workersCheck({ state, observed }: Observed, counts: readonly CauseCount
   const unused = counts.filter(({ cause }) => cause === 'scaled_to_zero');
   const stuck = observed?.stuckSaves ?? [];
   const halted = releasesThatCannotSave(stuck, state.brokers);
-  const keyLoadErrors = new Map(observed?.keyLoads?.map(({ broker, failed }) => [broker, failed?.error]));
+  const keyLoadErrors = new Map(observed?.keyLoads?.map((loads) => [loads.broker, keyLoadErrorOf(loads)]));
   for (const worker of sick) worker.error ??= keyLoadErrors.get(worker.broker) ?? null;
   const example = sick.find(({ error }) => error !== null);
   const problems = [

@@ -89,6 +89,7 @@ export const concernsSchema = z.object({
         freeBytes: z.number().exactOptional(),
         diskSpace: z.enum(['low', 'full']).exactOptional(),
         checking: z.literal(true).exactOptional(),
+        checkError: z.string().exactOptional(),
         certificate: z
           .object({ expiresAtMs: z.number(), problem: z.string().exactOptional() })
           .exactOptional(),

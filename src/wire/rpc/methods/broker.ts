@@ -63,6 +63,7 @@ const brokerItem = brokerRowSchema
       .literal(true)
       .optional()
       .describe('present while it checks the records that it found at its start'),
+    checkError: z.string().optional().describe("why a worker's `check` fails, if it does"),
     certificateExpiresAtMs: counterSchema
       .optional()
       .describe('the end of the certificate on its own port, ms since 1970'),
@@ -92,7 +93,7 @@ async function viewer(
     );
     const load = loads.get(row.id) ?? emptyLoad();
     const contact = heard.get(row.id);
-    const { freeBytes, diskSpace, checking, certificate } = contact?.vitals ?? {};
+    const { freeBytes, diskSpace, checking, checkError, certificate } = contact?.vitals ?? {};
     return {
       ...brokerRow(row),
       ...load,
@@ -106,6 +107,7 @@ async function viewer(
       ...(freeBytes !== undefined && { freeBytes }),
       ...(diskSpace && { diskSpace }),
       ...(checking && { checking }),
+      ...(checkError !== undefined && { checkError }),
       ...(certificate && { certificateExpiresAtMs: certificate.expiresAtMs }),
       restoreAtMs: load.copies === 0 || policy.paused || isServing(row) ? null : replacedAtMs(row, policy),
     };

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { shardOf } from '../../../../src/client/index.ts';
 import { KeyedService } from '../../../support/worlds/keyed-service.ts';
-
-const epochsOf = ({ workers }: KeyedService) => workers.map((w) => w.shards().map(({ epoch }) => epoch));
+import { epochsOf } from '../../../support/worlds/load-scenes.ts';
 
 describe.each(['refuses', 'hangs'] as const)('if the store %s', (effect) => {
   const error = effect === 'refuses' ? 'no database' : 'has not returned';
+  /** A load that hangs counts as failed only after 5 s. */
+  const noticeMs = effect === 'refuses' ? 0 : 5_000;
 
   it.each([
     ['load keys too', 1_000],
@@ -16,7 +16,7 @@ describe.each(['refuses', 'hangs'] as const)('if the store %s', (effect) => {
     service.callEvery(20);
     await service.join('w3');
     await service.untilShares([4, 4, 4]);
-    await service.world.advance(8_000);
+    await service.world.advance(8_000 + noticeMs);
     expect(service.shares).toEqual([6, 6, 0]);
     expect(await service.check('workers')).toMatchObject({
       ok: false,
@@ -33,21 +33,11 @@ describe.each(['refuses', 'hangs'] as const)('if the store %s', (effect) => {
     ]);
   });
 
-  it('a worker that loses it keeps only the shards whose keys it cannot save', async () => {
-    const service = await KeyedService.start({ keys: 1, workers: 2, shards: 12, more: { idleMs: 600_000 } });
-    const sick = service.workers.find((worker) => worker.owns('jobs', 'k0'))!;
-    service.trouble = (worker) => (worker === sick.id ? effect : null);
-    let next = 0;
-    service.callEvery(50, () => `new-${next++}`);
-    // Loads that hang also delay the experiment's hand-over, and saves that hang the verdict on them.
-    await service.world.advance(effect === 'hangs' ? 30_000 : 25_000);
-    expect([sick.shards().length, sick.owns('jobs', 'k0') !== null]).toEqual([1, true]);
-  });
-
   it('for all, nothing moves, and health says so', async () => {
     const service = await KeyedService.start({
       keys: 100,
       workers: 2,
+      check: true,
       more: { idleMs: 500, unload: undefined },
     });
     const before = epochsOf(service);
@@ -90,7 +80,7 @@ describe.each(['refuses', 'hangs'] as const)('if the store %s', (effect) => {
     await world.outcome(service.workers[0]!.close());
     fresh.push(await service.join('new2', 'v2'));
     service.callEvery(20);
-    await world.advance(10_000);
+    await world.advance(10_000 + noticeMs);
     expect([service.shares, fresh.map(({ ready }) => ready)]).toEqual([
       [0, 12, 0, 0],
       [false, false],
@@ -138,7 +128,7 @@ it('loads that are slow for all move nothing when a worker joins', async () => {
   expect(epochsOf(service)).toEqual(before);
 });
 
-it('a worker whose loads are slow, but end in time, keeps its shards at the second try', async () => {
+it('a worker whose loads are slow, but end in time, keeps its shards', async () => {
   const service = await KeyedService.start({ keys: 100, workers: 2, shards: 12, more: { idleMs: 1_000 } });
   service.extraMs = (worker, call) => (worker === 'w3' && call === 'load' ? 6_000 : 0);
   service.callEvery(50);
@@ -172,7 +162,7 @@ it('a tenant whose keys fail on all workers moves nothing', async () => {
   expect(epochsOf(service)).toEqual(before);
 });
 
-it('many bad keys of one worker cost one move, and no worker is damped', async () => {
+it('many bad keys of one worker move nothing, and no worker is damped', async () => {
   const service = await KeyedService.start({ keys: 20, workers: 3, shards: 12, more: { idleMs: 600_000 } });
   const fresh = Array.from({ length: 200 }, (_, n) => `new-${n}`);
   const bad = fresh.filter((key) => service.workers[0]!.owns('jobs', key)).slice(0, 20);
@@ -184,18 +174,7 @@ it('many bad keys of one worker cost one move, and no worker is damped', async (
   const moved = epochsOf(service)
     .flat()
     .filter((epoch) => !before.has(epoch));
-  expect([items, moved.length]).toEqual([[], 1]);
-});
-
-it('a worker that loses its store is damped once a shard of it has worked elsewhere', async () => {
-  const service = await KeyedService.start({ keys: 20, workers: 3, shards: 12, more: { unload: undefined } });
-  service.trouble = (worker) => (worker === 'w1' ? 'refuses' : null);
-  let next = 0;
-  service.callEvery(20, () => `new-${next++}`);
-  await service.world.advance(5_000);
-  expect(service.shares[0]).toBe(3);
-  await service.world.advance(5_000);
-  expect(service.shares).toEqual([0, 6, 6]);
+  expect([items, moved.length]).toEqual([[], 0]);
 });
 
 it.each([
@@ -239,55 +218,6 @@ it.each([
   expect([fresh.ready, (await service.check('requests'))?.ok]).toEqual([isReady, isReady]);
 });
 
-it.each([
-  ['w1', 'w2'],
-  ['w3', 'w6'],
-])('%s and %s lose their store together, and both lose their shards', async (...sick) => {
-  const service = await KeyedService.start({ keys: 60, workers: 6, shards: 24, more: { unload: undefined } });
-  service.trouble = (worker) => (sick.includes(worker) ? 'refuses' : null);
-  let next = 0;
-  service.callEvery(10, () => `new-${next++}`);
-  await service.world.advance(15_000);
-  expect(service.shares).toEqual(service.workers.map(({ id }) => (sick.includes(id) ? 0 : 6)));
-});
-
-it('a bad key in each shard does not excuse a worker that has lost its store', async () => {
-  const service = await KeyedService.start({ keys: 20, workers: 3, shards: 12, more: { unload: undefined } });
-  const fresh = Array.from({ length: 100 }, (_, n) => `bad-${n}`);
-  const bad = service.workers[0]!.shards().map(({ shard }) =>
-    fresh.find((key) => shardOf(key, 12) === shard)!,
-  );
-  service.trouble = (worker, key) => (worker === 'w1' || bad.includes(key) ? 'refuses' : null);
-  let next = 0;
-  service.callEvery(20, () => `new-${next++}`);
-  for (const key of bad) service.callEvery(1_000, () => key);
-  await service.world.advance(18_000);
-  expect(service.shares).toEqual([0, 6, 6]);
-});
-
-it('a worker whose store is back before the verdict gets its share again', async () => {
-  const service = await KeyedService.start({ keys: 20, workers: 3, shards: 12, more: { unload: undefined } });
-  service.trouble = (worker) => (worker === 'w1' ? 'refuses' : null);
-  let next = 0;
-  service.callEvery(20, () => `new-${next++}`);
-  await service.world.advance(5_000);
-  expect(service.shares[0]).toBe(3);
-  service.trouble = () => null;
-  await service.untilShares([4, 4, 4]);
-});
-
-it.each([5, 30])('one bad key in %i does not excuse a worker that has lost its store', async (every) => {
-  const service = await KeyedService.start({ keys: 20, workers: 3, shards: 63, more: { unload: undefined } });
-  let [next, sick] = [0, ''];
-  service.trouble = (worker, key) => (worker === sick || key.startsWith('bad') ? 'refuses' : null);
-  service.callEvery(20, () => `${++next % every === 0 ? 'bad' : 'new'}-${next}`);
-  await service.world.advance(30_000);
-  expect(service.shares).toEqual([21, 21, 21]);
-  sick = 'w1';
-  await service.world.advance(20_000);
-  expect(service.shares[0]).toBe(0);
-});
-
 describe('beside documents that are missing', () => {
   const unreachable = () =>
     new TypeError('fetch failed', { cause: Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }) });
@@ -310,28 +240,12 @@ describe('beside documents that are missing', () => {
     return service;
   }
 
-  it('a worker that loses its store loses its shards', async () => {
-    const service = await lookUp((worker) => worker === 'w1');
-    await service.world.advance(20_000);
-    expect(service.shares[0]).toBe(0);
-  });
-
   it('a tenant that no worker can reach gets no worker damped', async () => {
     const service = await lookUp((_, key) => key.startsWith('down'));
     let next = 0;
     service.callEvery(20, () => `down-${next++ % 300}`);
     await service.world.advance(90_000);
     expect((await service.world.call('history.list', { event: 'damping_began' })).items).toEqual([]);
-  });
-
-  it('a store that no worker can reach fails health, although loaded keys are served through run', async () => {
-    const service = await lookUp(() => true);
-    service.callEvery(100);
-    await service.world.advance(10_000);
-    expect(await service.check('requests')).toMatchObject({
-      ok: false,
-      detail: expect.stringMatching(/^no worker can load/),
-    });
   });
 });
 
@@ -364,14 +278,6 @@ describe('with 240 shards, and keys that fail on every worker', () => {
     await replaceFirstWorker(service);
     await world.advance(10_000);
     expect((await service.check('requests'))?.detail).toContain('is halted, because it cannot load keys');
-  });
-
-  it('a worker that loses its store loses its shards', async () => {
-    const { service, sick, world } = await withBadKeys(0.25);
-    await world.advance(30_000);
-    sick.add('w1');
-    await world.advance(18_000);
-    expect(service.shares).toEqual([0, 120, 120]);
   });
 
   it.each([0.25, 0.5, 0.75, 0.95])('nothing moves by chance if they are %f of the loads', async (share) => {
@@ -428,17 +334,6 @@ describe('while the workers have most good keys in memory', () => {
     const { items } = await world.call('history.list', { event: 'damping_began' });
     expect([items, service.shares]).toEqual([[], [60, 60, 60, 60]]);
   });
-
-  it('the only worker loses its store, and then its shards to one that joins', async () => {
-    const { service, sick, world } = await warm({ workers: 1, share: 0.02 });
-    let next = 0;
-    sick.add('w1');
-    service.callEvery(50, () => `new-${next++}`);
-    await world.advance(10_000);
-    await service.join('w2');
-    await world.advance(18_000);
-    expect(service.shares).toEqual([0, 240]);
-  });
 });
 
 describe('while callers wait for the same 60 keys, whose loads hang', () => {
@@ -455,22 +350,6 @@ describe('while callers wait for the same 60 keys, whose loads hang', () => {
     service.callEvery(30, () => `room-${next++ % 60}`);
     return service;
   }
-
-  it.each([false, true])('the oldest worker loses its shards; missing documents: %s', async (areMissing) => {
-    const service = await hangOn((worker) => worker === 'w1');
-    let next = 0;
-    if (areMissing) service.callEvery(2_000, () => `none-${next++}`);
-    await service.world.advance(30_000);
-    expect(service.shares).toEqual([0, 6, 6]);
-  });
-
-  it('a worker that is tried again loses its shards after one experiment', async () => {
-    const service = await hangOn((worker) => worker === 'w1');
-    await service.untilShares([0, 6, 6]);
-    await service.untilShares([4, 4, 4]);
-    await service.world.advance(30_000);
-    expect(service.shares).toEqual([0, 6, 6]);
-  });
 
   it('health fails for as long as the store is away', async () => {
     const service = await hangOn(() => true);

@@ -29,53 +29,6 @@ async function slowDown(isSlow: (worker: string) => boolean) {
   return service;
 }
 
-it('a worker whose store has become too slow for its callers loses its shards, until the store is quick again', async () => {
-  const service = await slowDown((worker) => worker === 'w1');
-  await service.world.advance(45_000);
-  expect(service.shares).toEqual([0, 12, 12]);
-  service.extraMs = () => 0;
-  await service.untilShares([8, 8, 8]);
-});
-
-it.each([
-  ['can load a little less than it is asked for', 10, 1, 1_000],
-  ['needs a little more than loadMs for each key', Infinity, 1, 2_300],
-  ['needs a little more than loadMs, where its peers need 300 ms,', Infinity, 300, 2_200],
-])('under loadMs, a worker that %s loses its shards', async (_, pool, queryMs, slowMs) => {
-  const service = await start(20, 2_000, pool);
-  service.queryMs = queryMs;
-  let next = 0;
-  service.callEvery(28, () => `new-${next++}`);
-  await service.world.advance(15_000);
-  service.extraMs = (worker) => (worker === 'w1' ? slowMs : 0);
-  await service.world.advance(25_000);
-  expect(service.shares).toEqual([0, 12, 12]);
-  expect((await service.check('workers'))?.ok).toBe(false);
-  service.extraMs = () => 0;
-  await service.untilShares([8, 8, 8]);
-});
-
-it('under loadMs, a worker whose loads take between one and three times as long loses its shards', async () => {
-  const service = await start(20, 2_000, Infinity);
-  service.queryMs = 150;
-  let [next, slow] = [0, 0];
-  service.callEvery(28, () => `new-${next++}`);
-  await service.world.advance(15_000);
-  service.extraMs = (worker) => (worker === 'w1' ? 2_000 + 400 * ((3 * slow++) % 10) : 0);
-  await service.world.advance(25_000);
-  expect(service.shares).toEqual([0, 12, 12]);
-});
-
-it('a worker whose store has been too slow from its start loses its shards', async () => {
-  const service = await start();
-  let next = 0;
-  service.callEvery(20, () => `new-${next++}`);
-  service.extraMs = (worker) => (worker === 'w4' ? 2_000 : 0);
-  await service.join('w4');
-  await service.world.advance(45_000);
-  expect(service.shares).toEqual([8, 8, 8, 0]);
-});
-
 it.each([
   [undefined, 0],
   [2_000, 0],
@@ -139,14 +92,14 @@ it('the busiest worker is not damped if one key in ten is slow on all workers', 
   expect(await dampingsOf(service)).toEqual([]);
 });
 
-it('after a pause of the store for all, a worker that has nothing more to load keeps its shards, and health passes', async () => {
+it('after a pause of the store for all, a worker that has nothing more to load keeps its shards, and health passes a minute later', async () => {
   const service = await start(20, undefined, 2);
   const [waiting, others] = newKeysOfFirstAndOthers(service);
   const endMs = service.clock.now() + 12_000;
   service.extraMs = () => Math.max(100, endMs - service.clock.now());
   service.callEvery(500, () => others.pop()!);
   for (const key of waiting.slice(0, 30)) void service.add(key);
-  await service.world.advance(30_000);
+  await service.world.advance(80_000);
   expect([service.shares, (await service.check('requests'))?.ok ?? true]).toEqual([[8, 8, 8], true]);
 });
 
@@ -171,7 +124,7 @@ it('health fails while every load of every worker takes longer than loadMs, and 
   for (let second = 0; second < 10; second++) {
     expect(await service.check('requests')).toMatchObject({
       ok: false,
-      detail: expect.stringMatching(/^keys of stream:jobs load only after their time limit on w1, w2, w3/),
+      detail: expect.stringMatching(/^no worker can load the keys of stream:jobs \(load has/),
     });
     await service.world.advance(1_000);
   }
@@ -180,43 +133,32 @@ it('health fails while every load of every worker takes longer than loadMs, and 
   expect([await dampingsOf(service), (await service.check('requests'))?.ok ?? true]).toEqual([[], true]);
 });
 
-it('a shard whose keys make every owner slow causes ever fewer moves, and once it is light again delays no blame', async () => {
+it('a shard whose keys make every owner slow moves nothing', async () => {
   const service = await start(20, 2_000);
   const [owned] = newKeysOfFirstAndOthers(service);
   const shardOf = (key: string) => service.workers[0]!.owns('jobs', key)?.shard;
   const heavy = owned.filter((key) => shardOf(key) === shardOf(owned[0]!));
   service.extraMs = (_worker, _call, key) => (key.startsWith('new') ? 1_500 : 0);
-  let [light, next, changes] = [0, 0, 0];
-  let isHeavy = true;
+  let [light, next] = [0, 0];
   service.callEvery(400, () => `light-${light++}`);
-  service.callEvery(135, () => (isHeavy ? heavy[next++]! : `light-${light++}`));
-  await service.world.advance(145_000);
-  for (let second = 0; second < 90; second++) {
-    const before = service.shares.join();
+  service.callEvery(135, () => heavy[next++]!);
+  for (let second = 0; second < 60; second++) {
     await service.world.advance(1_000);
-    if (service.shares.join() !== before) changes++;
+    expect(service.shares).toEqual([8, 8, 8]);
   }
-  // One experiment and its way back change the shares at most four times.
-  expect(changes).toBeLessThanOrEqual(4);
   expect(await dampingsOf(service)).toEqual([]);
-
-  isHeavy = false;
-  await service.world.advance(60_000);
-  service.extraMs = (worker) => (worker === 'w3' ? 2_300 : 0);
-  await service.world.advance(40_000);
-  expect(await dampingsOf(service)).toHaveLength(1);
 });
 
-it('health fails while a backlog makes callers wait 10 s, and passes once it is gone', async () => {
+it('health fails while a backlog makes callers wait 10 s, and passes a minute after it is gone', async () => {
   const service = await start();
   service.queryMs = 1_000;
   for (let n = 0; n < 750; n++) void service.add(`new-${n}`);
   await service.world.advance(15_000);
   expect(await service.check('requests')).toMatchObject({
     ok: false,
-    detail: expect.stringMatching(/^callers wait 1\d s for keys of stream:jobs to load on w1, w2, w3/),
+    detail: expect.stringMatching(/^no worker can load the keys of stream:jobs \(load has/),
   });
-  await service.world.advance(20_000);
+  await service.world.advance(75_000);
   expect([await dampingsOf(service), (await service.check('requests'))?.ok ?? true]).toEqual([[], true]);
 });
 
@@ -247,12 +189,6 @@ it.each([20, 80, 400])(
   },
 );
 
-it('a release whose loads take 12 s is rolled out if those of the last release do too', async () => {
-  const { service, fresh } = await deploySlowRelease(12_000, 600);
-  await service.world.advance(60_000);
-  expect([fresh.ready, await dampingsOf(service)]).toEqual([true, []]);
-});
-
 it('a pause of the store for all does not end the halt of a slow release', async () => {
   const { service, fresh } = await deploySlowRelease(10, 400);
   await service.world.advance(60_000);
@@ -276,23 +212,3 @@ it('a slow release halts although a few keys are as slow in the last release', a
   await service.world.advance(20_000);
   expect(fresh.ready).toBe(false);
 });
-
-it.each([28, 200, 500])(
-  'a worker that was too slow is not blamed again while the store is as slow for all, with a call every %i ms',
-  async (everyMs) => {
-    const service = await start(20, 2_000, Infinity);
-    let [next, pauseMs] = [0, 28];
-    const call = () => {
-      service.add(`new-${next++}`).catch(() => {});
-      service.clock.setTimeout(call, pauseMs);
-    };
-    call();
-    await service.world.advance(15_000);
-    service.extraMs = (worker) => (worker === 'w1' ? 2_500 : 0);
-    await service.untilShares([0, 12, 12]);
-    service.extraMs = () => 2_500;
-    pauseMs = everyMs;
-    await service.world.advance(150_000);
-    expect(await dampingsOf(service)).toHaveLength(1);
-  },
-);

@@ -22,18 +22,6 @@ const start = (keys: number, pool: number, loadMs?: number) =>
     more: { unload: undefined, idleMs: 600_000, ...(loadMs && { loadMs }) },
   });
 
-it('a slow worker among peers of 0.6.0 loses its shards', async () => {
-  const service = await start(20, Infinity, 2_000);
-  service.queryMs = 100;
-  let next = 0;
-  service.callEvery(28, () => `new-${next++}`);
-  await service.join('w4');
-  await service.world.advance(15_000);
-  service.extraMs = (worker) => (worker === 'w4' ? 3_000 : 0);
-  await service.world.advance(25_000);
-  expect(service.shares).toEqual([8, 8, 8, 0]);
-});
-
 it.each([undefined, 2_000])(
   'with loadMs %s, a new worker in a rush of large keys is not damped among peers of 0.6.0',
   async (loadMs) => {
