@@ -61,8 +61,10 @@ export function faultAfterMs(suspect: WorkerKeyLoads): number {
  * true after its shards have left, and after an election.
  */
 export function hasOnlyFailed(loads: WorkerKeyLoads, worker: Broker | undefined): boolean {
-  const hasFailed = loads.failed !== undefined || isCutOffFromStore(loads);
-  return hasFailed && !hasLoaded(loads) && worker?.downsAtMs !== undefined;
+  // A crash leaves a back-off too, so the worker must also have been a suspect.
+  const mostKeys = loads.failed === undefined ? 0 : (loads.failed.mostKeys ?? FAILED_KEYS.few);
+  const wasSuspect = mostKeys >= FAILED_KEYS.few || isCutOffFromStore(loads);
+  return wasSuspect && !hasLoaded(loads) && worker?.downsAtMs !== undefined;
 }
 
 /**

@@ -37,12 +37,12 @@ export interface StoreTraits {
 }
 
 /** What the store has of one key. It refuses a query whose claim is older than the row's. */
-/** Stands for the key of a query that has none. No trouble of a key or tenant hits it. */
-const NO_KEY = 'no key';
-
 interface Row extends Pick<Claim, 'epoch' | 'sequence'> {
   readonly changes: Set<number>;
 }
+
+/** Stands for the key of a query that has none. No trouble of a key or tenant hits it. */
+const NO_KEY = 'no key';
 
 /** The connections of one worker to the store. */
 export interface Pool {

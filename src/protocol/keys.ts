@@ -25,6 +25,8 @@ export interface KeyLoadsMessage {
     readonly keys: number;
     /** How many keys have failed since the last success. Workers before 0.8.0 send that as `keys`. */
     readonly inARow?: number;
+    /** Until the first success: the most keys that have failed in a row, also in shards that have left since. */
+    readonly mostKeys?: number;
     /** When the first of those failed loads began. */
     readonly firstAgoMs: number;
     /** Whether one of those keys has got a status from 500 on, or its load has taken the whole time limit. */

@@ -25,8 +25,8 @@ const BACKLOG = { keys: 2_500, loadMs: 120, retryMs: 1_000, limitMs: 70_000 };
 /** Releases that start closer together than this need no trial, ms. */
 const WARM_UP_MS = 12_000;
 /** A rollout stops an old worker once the new one has been ready for `MIN_READY_MS`. It gives up after `PROBE_MS`. */
-const MIN_READY_MS = 5_000;
-const PROBE_MS = 30_000;
+const MIN_READY_MS = 15_000;
+const PROBE_MS = 45_000;
 
 /** A cluster, a database, and what the callers were told. */
 interface Site {

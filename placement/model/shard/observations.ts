@@ -72,6 +72,8 @@ export interface WorkerKeyLoads {
     readonly error: string;
     /** How many keys of the worker's present shards have failed since the last success. */
     readonly keys: number;
+    /** The highest that `keys` has been, until the first success. Workers before 0.8.0 do not say. */
+    readonly mostKeys?: number;
     /** When the first of those loads began. */
     readonly firstAtMs: number;
     /** Whether a caller is known to have suffered since the last success. Workers of 0.6.0 do not say. */

@@ -352,7 +352,7 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
 }
 
 function readFailedKeyLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
-  const inARow = optional(f, 'inARow', integer);
+  const [inARow, mostKeys] = [optional(f, 'inARow', integer), optional(f, 'mostKeys', integer)];
   const failsCallers = optional(f, 'failsCallers', boolean);
   return {
     agoMs: integer(f, 'agoMs'),
@@ -361,6 +361,7 @@ function readFailedKeyLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
     shard: integer(f, 'shard'),
     error: readError(f) ?? '',
     ...(inARow !== null && { inARow }),
+    ...(mostKeys !== null && { mostKeys }),
     ...(failsCallers !== null && { failsCallers }),
   };
 }

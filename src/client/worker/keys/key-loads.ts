@@ -37,6 +37,7 @@ export class KeyLoadTracker {
   readonly #failed = new Map<string, KeyLoad>();
   #lastSuccess: { readonly atMs: number; readonly tookMs: number } | null = null;
   #lastFailure: { readonly atMs: number; readonly shard: number; readonly error: string } | null = null;
+  #mostFailedKeys = 0;
   #firstLoadAtMs: number | null = null;
   /** Whether a failed key has got a status from 500 on, or has taken its whole time, since the last success. */
   #hasFailedCaller = false;
@@ -124,6 +125,7 @@ export class KeyLoadTracker {
       firstAgoMs: this.#agoMs(Math.min(atMs, ...inARow.map(({ beganAtMs }) => beganAtMs))),
       keys: this.hasLoaded ? 0 : inARow.length,
       inARow: inARow.length,
+      ...(!this.hasLoaded && { mostKeys: this.#mostFailedKeys }),
       failsCallers: this.#hasFailedCaller || hangs,
     };
   }
@@ -145,6 +147,7 @@ export class KeyLoadTracker {
     this.#lastFailure = { atMs: this.#clock.now(), shard: load.shard, error };
     this.#hasFailedCaller ||= this.#isOverdue(load);
     if (this.#failed.size < MOST_FAILED_KEYS && !this.#failed.has(load.key)) this.#failed.set(load.key, load);
+    this.#mostFailedKeys = Math.max(this.#mostFailedKeys, this.#failed.size);
   }
 
   #failLateLoads(): void {

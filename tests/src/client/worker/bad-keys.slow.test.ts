@@ -45,3 +45,15 @@ it('ever more busy bad keys of a sound worker cost no move, and no damping', asy
   }
   expect((await service.world.call('history.list', { event: 'damping_began' })).items).toEqual([]);
 });
+
+it('one unknown id does not put a worker at fault that has replaced a crashed one', async () => {
+  const service = await start(40);
+  service.workers.pop()!.process.kill();
+  await service.world.advance(10_000);
+  const again = await service.join('w2');
+  await service.untilShares([16, 16]);
+  service.trouble = (_worker, key) => (key.startsWith('bad') ? 'refuses' : null);
+  service.add(keysIn(again.shards()[0]!.shard, 'bad')[0]!).catch(() => {});
+  await service.world.advance(3_000);
+  expect(await service.check('requests')).toMatchObject({ ok: true });
+});

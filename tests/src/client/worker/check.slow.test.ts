@@ -110,3 +110,16 @@ it.each(['refuses', 'hangs'] as const)(
     });
   },
 );
+
+it('an outage of one worker that ends before the verdict moves nothing', async () => {
+  const service = await KeyedService.start({ keys: 40, workers: 2, check: true });
+  const before = epochsOf(service);
+  service.trouble = (worker) => (worker === 'w1' ? 'refuses' : null);
+  await service.world.advance(13_000);
+  service.trouble = () => null;
+  await service.world.advance(30_000);
+  expect({ damped: await dampedIn(service), epochs: epochsOf(service) }).toEqual({
+    damped: [],
+    epochs: before,
+  });
+});
