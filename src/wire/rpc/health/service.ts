@@ -154,9 +154,12 @@ function workersCheck({ state, observed }: Observed, counts: readonly CauseCount
     ),
   ];
   if (sick.length > 0) {
+    // A restart would lose unsaved keys, and a worker that cannot load keys is tried again without one.
+    const needsRestart =
+      stuck.length === 0 && sick.some(({ broker }) => keyLoadErrors.get(broker) === undefined);
     const error = example ? ` (on ${example.broker}: ${example.error})` : '';
     problems.push(
-      `handlers have failed on ${firstOf(sick.map(({ broker }) => broker))}${error}: read the log of each${stuck.length > 0 ? '' : ', and restart it once it is mended'}`,
+      `handlers have failed on ${firstOf(sick.map(({ broker }) => broker))}${error}: read the log of each${needsRestart ? ', and restart it once it is mended' : ''}`,
     );
   }
   const notes = unused.map(({ resource }) => `${resource} has no workers, and none has crashed`);
