@@ -2,7 +2,7 @@
  * What the callers of a sharded service see when workers or nodes start, stop and fail, beside Effect cluster.
  *   npm run bench -- service [--effect DIR] [--release DIR]... [--jobs 1] [--away-s 60] [--limit-s 45]
  *     [--systems evenkeel,non-exclusive,effect,effect-tuned,brokers]
- *     [--scenes start,join,sigterm,crash,restart,kill,sigstop,deploy,away,database,throws,hangs,poison,node,pauses,loads-hang,backlog,forward]
+ *     [--scenes start,join,sigterm,crash,restart,kill,sigstop,deploy,away,database,throws,hangs,poison,node,pauses,loads-hang,backlog,forward,documents]
  *     [--workers 4] [--shards 24] [--crowd 200]
  * `--effect` names the folder in which Effect is installed, and `--jobs` says how many systems run side by side.
  * Each `--release` names another built checkout, which plays the scenes of evenkeel too.
@@ -14,6 +14,7 @@ import { mkdtempSync, rmSync, chmodSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { measureDocuments } from '../support/service/documents.ts';
 import { missingForEffect, TUNED } from '../support/service/effect.ts';
 import { measureForwarding } from '../support/service/forwarding.ts';
 import { DEPLOY } from '../support/service/scenes.ts';
@@ -85,7 +86,11 @@ function count(flag: Exclude<keyof typeof values, 'release'>, min = 1): number {
     : refuse(`--${flag} must be a whole number from ${min}`);
 }
 
-const scenes = chosen('scenes', { ...SCENES, forward: 'a table of its own' });
+const scenes = chosen('scenes', {
+  ...SCENES,
+  forward: 'a table of its own',
+  documents: 'a table of its own',
+});
 const options: Options = {
   scenes: scenes.filter((scene) => scene in SCENES),
   workers: count('workers', 2),
@@ -193,3 +198,4 @@ if (options.scenes.length > 0) {
   printTable();
 }
 if (scenes.includes('forward')) console.log(['', ...(await measureForwarding())].join('\n'));
+if (scenes.includes('documents')) console.log(['', ...(await measureDocuments())].join('\n'));

@@ -28,5 +28,8 @@ app.all('/lists/:key', (request, response) => {
 });
 
 const server = app.listen(port, '127.0.0.1');
-worker.serve(server, { resource: 'lists', key: ({ url }) => /^\/lists\/([^/?]+)/.exec(url)?.[1] });
+worker.serve(server, {
+  resource: 'lists',
+  key: ({ url }) => decodeURIComponent(/^\/lists\/([^/?]+)/.exec(url)?.[1] ?? '') || null,
+});
 worker.exitOnSignal();

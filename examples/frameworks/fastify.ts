@@ -27,6 +27,9 @@ app.all('/lists/:key', (request) => {
   return state.use(key, (list) => answer(list, request.method, request.body));
 });
 
-worker.serve(app.server, { resource: 'lists', key: ({ url }) => /^\/lists\/([^/?]+)/.exec(url)?.[1] });
+worker.serve(app.server, {
+  resource: 'lists',
+  key: ({ url }) => decodeURIComponent(/^\/lists\/([^/?]+)/.exec(url)?.[1] ?? '') || null,
+});
 worker.exitOnSignal();
 await app.listen({ port, host: '127.0.0.1' });

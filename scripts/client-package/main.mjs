@@ -11,7 +11,18 @@ import { writeTypes } from './types.mjs';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const PACKAGE = join(ROOT, 'dist', 'client');
-const TYPES = './types/src/client/index';
+/** The entries of the package. Each has its own bundles, which find each other through `process-wide.ts`. */
+const ENTRIES = [
+  { path: '.', name: 'index', source: 'src/client/index' },
+  { path: './postgres', name: 'postgres', source: 'src/client/postgres/index' },
+];
+const typesOf = ({ source }) => `./types/${source}.d.ts`;
+
+function exportOf(entry) {
+  const module = { types: `./${entry.name}.d.mts`, default: `./${entry.name}.mjs` };
+  // Bundlers take `module` even for `require`, because they cannot turn the other file into an ES module.
+  return { module, import: module, require: { types: typesOf(entry), default: `./${entry.name}.cjs` } };
+}
 
 function manifest() {
   const { version, license, author, keywords, engines, repository, bugs, homepage, dependencies } =
@@ -23,14 +34,10 @@ function manifest() {
     // Declarations of CommonJS can be imported from both kinds of module, so one set serves both.
     type: 'commonjs',
     main: './index.cjs',
-    types: `${TYPES}.d.ts`,
+    types: typesOf(ENTRIES[0]),
+    typesVersions: { '*': { postgres: [typesOf(ENTRIES[1])] } },
     exports: {
-      '.': {
-        // Bundlers take this even for `require`, because they cannot turn the other file into an ES module.
-        module: { types: './index.d.mts', default: './index.mjs' },
-        import: { types: './index.d.mts', default: './index.mjs' },
-        require: { types: `${TYPES}.d.ts`, default: './index.cjs' },
-      },
+      ...Object.fromEntries(ENTRIES.map((entry) => [entry.path, exportOf(entry)])),
       './package.json': './package.json',
     },
     // The client loads yaml only for a file of profiles that is not plain JSON.
@@ -51,7 +58,6 @@ function readme() {
   );
 }
 
-const source = { input: join(ROOT, 'src', 'client', 'index.ts'), transform: WITHOUT_NATIVE_WS };
 const outputTo = (file, format) => ({
   file: join(PACKAGE, file),
   format,
@@ -59,19 +65,29 @@ const outputTo = (file, format) => ({
   comments: false,
 });
 
+function bundlesOf({ name, source }) {
+  const common = { input: join(ROOT, `${source}.ts`), transform: WITHOUT_NATIVE_WS };
+  return [
+    {
+      ...common,
+      platform: 'neutral',
+      external: [/^node:/],
+      plugins: [esmExternalRequirePlugin({ external: builtinModules })],
+      output: outputTo(`${name}.mjs`, 'esm'),
+    },
+    { ...common, platform: 'node', output: { ...outputTo(`${name}.cjs`, 'cjs'), strict: true } },
+  ];
+}
+
 rmSync(PACKAGE, { recursive: true, force: true });
-const [{ output }] = await build([
-  {
-    ...source,
-    platform: 'neutral',
-    external: [/^node:/],
-    plugins: [esmExternalRequirePlugin({ external: builtinModules })],
-    output: outputTo('index.mjs', 'esm'),
-  },
-  { ...source, platform: 'node', output: { ...outputTo('index.cjs', 'cjs'), strict: true } },
-]);
-writeTypes(ROOT, join(PACKAGE, 'types'));
-writeFileSync(join(PACKAGE, 'index.d.mts'), `export * from '${TYPES}.js';\n`);
+const [{ output }] = await build(ENTRIES.flatMap(bundlesOf));
+writeTypes(
+  ROOT,
+  join(PACKAGE, 'types'),
+  ENTRIES.map(({ source }) => join(`${source}.d.ts`)),
+);
+for (const { name, source } of ENTRIES)
+  writeFileSync(join(PACKAGE, `${name}.d.mts`), `export * from './types/${source}.js';\n`);
 writeFileSync(join(PACKAGE, 'package.json'), `${JSON.stringify(manifest(), null, 2)}\n`);
 writeFileSync(join(PACKAGE, 'README.md'), readme());
 writeFileSync(join(PACKAGE, 'BUNDLED.txt'), licencesText(output));

@@ -4,7 +4,6 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CompilerState, ExtractorConfig } from '@microsoft/api-extractor';
 
-const ENTRY = join('src', 'client', 'index.d.ts');
 /** The client imports only `AdminMethods` from this file. */
 const SERVER = join('src', 'wire', 'index.d.ts');
 /** The compiler prints these types by their names. */
@@ -14,8 +13,8 @@ const RELATIVE_IMPORT = /(?<=(?:from |import\()['"])\.[^'"]*(?=\.[jt]s['"])/g;
 const NO_TRUNCATION = 1;
 const IN_TYPE_ALIAS = 2 ** 23;
 
-export function writeTypes(root, folder) {
-  const files = new Set([ENTRY]);
+export function writeTypes(root, folder, entries) {
+  const files = new Set(entries);
   // The loop also visits the files that it adds.
   for (const file of files) {
     const text = file === SERVER ? adminMethods(root) : readFileSync(join(root, 'dist', file), 'utf8');

@@ -103,6 +103,7 @@ describe('one part of the package', () => {
     ['evenkeel/raft', []],
     ['evenkeel/placement', []],
     ['evenkeel/client', ['msgpackr', 'ws']],
+    ['evenkeel/postgres', ['msgpackr', 'ws']],
     ['evenkeel/cluster-file', ['msgpackr', 'zod']],
   ])('%s runs with %j installed and nothing else', (part, packages) => {
     const alone = installed(join(directory, part.replace('/', '-')), packed, packages);

@@ -2,6 +2,7 @@ import { ReadStream } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { inPresentTurn } from '../worker/key-queues.ts';
 import type { ServedShard } from '../worker/options.ts';
 import type { RunningRequest } from '../worker/scopes.ts';
 import { NO_BODY } from './body.ts';
@@ -9,6 +10,7 @@ import { answer, ANSWERS, breakOff, callerOfUpgrade, hasLeft, onEnd, type Caller
 import { hasReturned, watchRoute } from './fastify-routes.ts';
 import { isEventStream } from './headers.ts';
 import { ResponseHead } from './response-head.ts';
+import { watchSilence } from './silence.ts';
 import { PATIENT_MS } from './socket-outcome.ts';
 
 /**
@@ -35,6 +37,8 @@ export interface ExchangeOptions {
   readonly handOverMs: number;
   /** Whether the next request for the same key waits until this one ends. */
   readonly keepsTurn: boolean;
+  /** Whether the request has its key's turn, for its whole response or only for its work. */
+  readonly isOrdered: boolean;
   /** Whether another worker has forwarded the request. */
   readonly isHop: boolean;
   /**
@@ -53,6 +57,8 @@ export interface ExchangeOptions {
   readonly isSaved: boolean;
   /** Called when the response is cut off, and the caller gets a failure in place of the route's answer. */
   readonly onCut: () => void;
+  /** Called when the caller of an ordered request is disconnected for its silence. */
+  readonly onSilent: () => void;
 }
 
 /**
@@ -92,6 +98,7 @@ export class Exchange {
     this.#atEnd = [
       options.running.scope.hold(() => (options.shard.signal.aborted ? this.#review() : this.#reviewSoon())),
     ];
+    if (options.isOrdered) this.#guardTurn();
   }
 
   /** Calls the work, and returns its result. The response, and so the exchange, may last longer. */
@@ -117,6 +124,18 @@ export class Exchange {
       this.#response.on('prefinish', this.#review);
       this.#atEnd?.push(onEnd(this.#caller, this.#review));
     }
+  }
+
+  /** Keeps the key's turn from being held for ever: by a caller who falls silent, or by a route that waits for its own turn. */
+  #guardTurn(): void {
+    const { clock, onSilent } = this.#options;
+    const { request } = this.#caller;
+    request.emit = inPresentTurn(request.emit.bind(request));
+    const disconnect = (): void => {
+      breakOff(this.#caller);
+      onSilent();
+    };
+    this.#atEnd?.push(watchSilence(clock, request, this.#response, disconnect));
   }
 
   #reviewSoon(): void {

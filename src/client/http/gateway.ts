@@ -27,6 +27,7 @@ import { Exchange } from './exchange.ts';
 import { Forwarder } from './forwarder.ts';
 import { HOP_HEADER, REFUSED_HEADER, waitOf } from './headers.ts';
 import { DEFAULT_KEPT_BODY_BYTES, type HandleOptions } from './options.ts';
+import { SILENT_MS } from './silence.ts';
 import { countSocketOutcome } from './socket-outcome.ts';
 import { parseOrigin } from './worker-address.ts';
 import { closeForRestart, isWebSocket } from './web-socket.ts';
@@ -104,10 +105,12 @@ export class Gateway<Name extends string, State> {
         isHop,
         handOverMs: this.#handOverMs,
         keepsTurn: via === 'serve' && options.ordered === true,
+        isOrdered: options.ordered === true,
         isSaved: this.#session.options.onDeactivate !== undefined,
         mustEndInTime: via === 'serve' || keepsState,
         trustsWork: via === 'handle',
         onCut: () => monitor.requestGivenUp(),
+        onSilent: () => this.report('a caller was disconnected', silentCaller()),
       });
       const result = exchange.run(() => work(shard));
       return (via === 'serve' ? result.then((value) => exchange.ended(value)) : result).then((value) => {
@@ -305,4 +308,9 @@ export class Gateway<Name extends string, State> {
     this.#forwarder?.close();
     this.#forwarder = null;
   }
+}
+
+function silentCaller(): EvenkeelError {
+  const message = `it had the turn of its key, and has neither sent its request nor read its answer for ${SILENT_MS} ms`;
+  return new EvenkeelError('deadline_exceeded', message, { reason: 'silent_caller' });
 }

@@ -155,7 +155,7 @@ export class Ownership<Name extends string, State> implements RequestScope {
   get keyScope(): KeyScope {
     const { keyLoads: loads, saves, handOverMs, saveMs, shards } = this.#host;
     return (this.#keyScope ??= new KeyScope({
-      ...{ place: this.#host, loads, saves, releaseMs: handOverMs + saveMs },
+      ...{ place: this.#host, shards, loads, saves, releaseMs: handOverMs + saveMs },
       saveSignal: this.#saving.signal,
       checkLease: () => this.checkLease(),
       hasKey: (key) => shardOf(key, shards) === this.shard.shard,
@@ -208,19 +208,12 @@ export class Ownership<Name extends string, State> implements RequestScope {
   }
 
   /** Like `run`, after the earlier calls of this method with the same key. Rejects with `overloaded` if too many wait. */
-  async runInOrder<T>(
+  runInOrder<T>(
     key: string,
     maxQueued: number,
     work: ScopedWork<Name, State, T>,
   ): Promise<Outcome<T> | null> {
-    const queues = (this.#queues ??= new KeyQueues());
-    const turn = queues.enter(key, maxQueued);
-    if (turn !== null) await turn;
-    try {
-      return await this.run(key, work);
-    } finally {
-      queues.leave(key);
-    }
+    return (this.#queues ??= new KeyQueues(this.#host.clock)).run(key, maxQueued, () => this.run(key, work));
   }
 
   hold(onAbort?: () => void): () => void {

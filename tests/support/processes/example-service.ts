@@ -22,10 +22,14 @@ export function runExample(file: string, args: readonly unknown[], env = {}): Pr
 }
 
 /** One node, and processes of an example behind a balancer that gives each connection to the next of `backends`. */
-export async function startExampleService(file: string) {
+export async function startExampleService(file: string, moreEnv = {}) {
   const cluster = await Cluster.start({ nodes: 1, flags: FLAGS });
   const admin = new AdminClient({ endpoints: cluster.endpoints });
-  const env = { EVENKEEL_ENDPOINTS: cluster.endpoints, JOURNAL_DIR: join(cluster.directory, 'journals') };
+  const env = {
+    EVENKEEL_ENDPOINTS: cluster.endpoints,
+    JOURNAL_DIR: join(cluster.directory, 'journals'),
+    ...moreEnv,
+  };
   const [ports, backends] = [await freePorts(5), new Map<number, Process>()];
   let turn = 0;
   const balancer = createServer((caller) => {

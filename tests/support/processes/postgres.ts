@@ -1,10 +1,19 @@
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import {
+  chownSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts, until } from './cluster.ts';
+import { findProgram } from './installed.ts';
 
 const DEBIAN = '/usr/lib/postgresql';
 
@@ -50,10 +59,7 @@ export class Postgres {
   async start(): Promise<void> {
     const address = ['-h', '127.0.0.1', '-p', String(this.port)];
     this.#server = spawn(program('postgres'), ['-D', this.#directory, '-k', '', ...address], this.#options);
-    await until('Postgres', async () => {
-      const [status] = (await once(spawn(program('pg_isready'), address, this.#options), 'exit')) as [number];
-      return status === 0;
-    });
+    await untilReady(this.port, this.#options);
   }
 
   /** SIGQUIT ends all processes of the server at once, without a checkpoint. */
@@ -76,6 +82,34 @@ export class Postgres {
     await this.crash();
     rmSync(this.#directory, { recursive: true, force: true });
   }
+}
+
+/** Starts PgBouncer in transaction mode, with fewer connections to the server than a default pool opens. */
+export async function startPgBouncer(postgres: Postgres) {
+  const [port = 0] = await freePorts(1);
+  const options = { ...account(), cwd: mkdtempSync(join(tmpdir(), 'pgbouncer-')), stdio: 'ignore' } as const;
+  if (options.uid !== undefined && options.gid !== undefined)
+    chownSync(options.cwd, options.uid, options.gid);
+  const settings = [
+    ...['[databases]', `* = host=127.0.0.1 port=${postgres.port} user=postgres`],
+    ...['[pgbouncer]', 'listen_addr = 127.0.0.1', `listen_port = ${port}`, 'unix_socket_dir ='],
+    ...['auth_type = any', 'pool_mode = transaction', 'default_pool_size = 3'],
+  ];
+  writeFileSync(join(options.cwd, 'pgbouncer.ini'), `${settings.join('\n')}\n`);
+  const server = spawn(findProgram('pgbouncer') ?? '', ['pgbouncer.ini'], options);
+  await untilReady(port, options);
+  const stop = (): void => {
+    server.kill('SIGKILL');
+    rmSync(options.cwd, { recursive: true, force: true });
+  };
+  return { port, stop };
+}
+
+async function untilReady(port: number, options: SpawnOptions): Promise<void> {
+  await until('Postgres', async () => {
+    const probe = spawn(program('pg_isready'), ['-h', '127.0.0.1', '-p', String(port)], options);
+    return (await once(probe, 'exit'))[0] === 0;
+  });
 }
 
 function program(name: string): string {

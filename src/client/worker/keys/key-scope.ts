@@ -49,6 +49,8 @@ export interface ShardValues {
 export interface KeyScopeHost {
   /** Identifies the shard on this worker. It is the same object for all ownerships of that shard. */
   readonly place: object;
+  /** How many shards the resource has. */
+  readonly shards: number;
   readonly loads: KeyLoadTracker;
   readonly saves: SaveRecord;
   /** The sum of `handOverMs` and `saveMs`. */
