@@ -56,7 +56,8 @@ export function callerOfUpgrade(request: IncomingMessage, socket: Duplex, head: 
 }
 
 export function hasLeft({ stream, request }: Caller): boolean {
-  return stream.destroyed || request.socket.destroyed;
+  // Node takes the socket from a request whose route stops reading it, although its type does not say so.
+  return stream.destroyed || (request.socket as Duplex | null)?.destroyed === true;
 }
 
 /**

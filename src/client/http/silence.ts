@@ -16,11 +16,14 @@ export function watchSilence(
   response: ServerResponse,
   onSilent: () => void,
 ): () => void {
+  // Node takes the socket from a request whose route stops reading it.
+  const { socket } = request;
   const timer = new ResettableTimer(clock);
   let [movedBytes, silentMs] = [-1, 0];
   const look = (): void => {
-    const { bytesRead, bytesWritten, writableLength } = request.socket;
-    const owesBody = !request.complete && request.readableLength < request.readableHighWaterMark;
+    const { bytesRead, bytesWritten, writableLength } = socket;
+    const isRead = !request.destroyed && request.readableLength < request.readableHighWaterMark;
+    const owesBody = isRead && !request.complete;
     const owesReading = response.socket !== null && writableLength > 0;
     const before = movedBytes;
     movedBytes = bytesRead + bytesWritten - writableLength;

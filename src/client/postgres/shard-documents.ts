@@ -45,6 +45,7 @@ export class ShardDocuments<Document> {
     this.host = keyScopeOf(shard)?.host;
     this.#parts = parts;
     this.#queues = new KeyQueues(parts.clock);
+    this.host?.saveSignal.addEventListener('abort', () => this.#queues.dissolve());
   }
 
   async read(key: string): Promise<Document | undefined> {
@@ -97,13 +98,24 @@ export class ShardDocuments<Document> {
     let last: { readonly version: string | undefined; readonly draft: Draft<T> } | undefined;
     for (let tries = 0; tries < MOST_TRIES; tries++) {
       const row = await this.#current(key, known);
-      // A write that was refused only for its token is repeated without the edit.
-      if (last === undefined || last.version !== row?.version)
-        last = { version: row?.version, draft: await this.#draft(key, row, edit) };
+      try {
+        // A write that was refused only for its token is repeated without the edit.
+        if (last === undefined || last.version !== row?.version)
+          last = { version: row?.version, draft: await this.#draft(key, row, edit) };
+      } catch (refusal) {
+        if (await this.#isOutdated(key, known, row)) continue;
+        throw refusal;
+      }
       if (await this.#store(key, known, row, last.draft.content)) return last.draft.result;
     }
     const message = `another program or cluster keeps writing this key of ${this.shard.resource}, so the change was not stored`;
     throw new EvenkeelError('conflict', message, { key });
+  }
+
+  /** An edit that throws sends no write, so only a read shows whether it has judged an old document. */
+  async #isOutdated(key: string, known: Known, row: Row | null): Promise<boolean> {
+    known.row = await this.#parts.rows.select(key).catch(() => row);
+    return known.row?.version !== row?.version;
   }
 
   #draft<T>(key: string, stored: Content | null, edit: Edit<Document, T>): Promise<Draft<T>> {

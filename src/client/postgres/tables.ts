@@ -34,8 +34,11 @@ const CREATE = `DO $$ BEGIN
   IF to_regclass('evenkeel_documents') IS NULL OR to_regclass('evenkeel_fences') IS NULL THEN ${TABLES_SQL} END IF;
 END $$`;
 
-/** The update changes nothing. It fails like a real one on a standby, or if the user may not write. */
-const INSPECT = `WITH nothing AS (UPDATE evenkeel_fences SET token = token WHERE false)
+const UNDEFINED_TABLE = '42P01';
+
+/** The updates change nothing. They fail like real ones on a standby, or if the user may not write. */
+const INSPECT = `WITH fences AS (UPDATE evenkeel_fences SET token = token WHERE false),
+  documents AS (UPDATE evenkeel_documents SET version = version WHERE false)
   SELECT obj_description('evenkeel_documents'::regclass, 'pg_class') AS comment`;
 
 /**
@@ -51,7 +54,12 @@ export async function createTables(pool: Pool): Promise<void> {
 
 /** Throws unless the tables exist, can be written, and have a format that this release knows. */
 export async function checkTables(pool: Pool): Promise<void> {
-  const [{ comment }] = (await pool.query(INSPECT)).rows as [{ comment: string | null }];
+  const { rows } = await pool.query(INSPECT).catch((cause: { code?: string }) => {
+    if (cause.code !== UNDEFINED_TABLE) throw cause;
+    const message = "the store's tables are missing: call createTables(pool), or run TABLES_SQL";
+    throw Object.assign(new EvenkeelError('not_found', message), { cause });
+  });
+  const [{ comment }] = rows as [{ comment: string | null }];
   const format = Number(/^evenkeel format (\d+)/.exec(comment ?? '')?.[1] ?? FORMAT);
   if (format <= FORMAT) return;
   const message = `the table evenkeel_documents has format ${format}, and this release knows only ${FORMAT}: upgrade evenkeel`;

@@ -110,6 +110,15 @@ describe('changes', () => {
     expect(await carts.read('k')).toEqual({ items: ['before', 'during'] });
   });
 
+  it('that wait behind an edit that hangs are refused once the shard is lost', async (context) => {
+    const { carts } = await start(context);
+    const state = await carts.stateOf('k');
+    void state.change('k', () => new Promise(() => {})).catch(() => {});
+    const waiting = state.change('k', () => {}).catch((error) => error.code);
+    await carts.cluster.kill('w1');
+    expect(await waiting).toBe('unavailable');
+  });
+
   it('are not acknowledged by a worker that has lost the shard during the write', async (context) => {
     const { carts } = await start(context);
     await carts.add('k', 'tea');
@@ -160,6 +169,19 @@ describe('rows', () => {
     await pool.query(`UPDATE evenkeel_documents SET version = DEFAULT, data = '{"items":["gift"]}'`);
     await carts.ownerOf('k').run('carts', 'k', ({ reload }) => reload());
     expect(await carts.read('k')).toEqual({ items: ['gift'] });
+  });
+
+  it('that another program has deleted do not keep an edit refusing', async (context) => {
+    const { carts, pool } = await start(context);
+    const open = () =>
+      carts.change('k', (_, { isNew }) => {
+        if (!isNew) throw new Error('exists already');
+      });
+    await open();
+    await expect(open()).rejects.toThrow('exists already');
+    await pool.query('DELETE FROM evenkeel_documents');
+    await open();
+    expect(await carts.stored()).toEqual({ k: [] });
   });
 
   it('are not made by reads, and not shared between resources', async (context) => {
@@ -295,7 +317,7 @@ describe('the tables', () => {
   it('are made once by workers that start together, as the manual prints them', async (context) => {
     const { pool } = await database(context);
     const { check } = postgresStore(pool);
-    await expect(check()).rejects.toThrow('does not exist');
+    await expect(check()).rejects.toThrow('call createTables');
     await Promise.all(range(8).map(() => createTables(pool)));
     await check();
     expect(textOf('../../../docs/reference/postgres.md')).toContain(TABLES_SQL);

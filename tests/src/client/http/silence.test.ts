@@ -46,3 +46,10 @@ it.each([0, 2 ** 24])(
     expect(await isSilentAfter(3 * SILENT_MS)).toBe(false);
   },
 );
+
+it('a route may stop reading the body, which takes the socket from its request', async () => {
+  const { caller, request, isSilentAfter } = await begin(10);
+  caller.write('x');
+  for await (const _ of request) break;
+  expect(await isSilentAfter(3 * SILENT_MS)).toBe(false);
+});
