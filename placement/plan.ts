@@ -16,7 +16,8 @@ import {
   type PlacementSnapshot,
   type Step,
 } from './model/index.ts';
-import { Planner } from './planner.ts';
+import { Planner, type Run } from './planner.ts';
+import { runStanding } from './standing.ts';
 import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from './walk/index.ts';
 
 /**
@@ -44,7 +45,16 @@ const isInFlight = (entry: QueuedMove): boolean => entry.index < 0;
 /** Like `plan`, for a `Cluster` that has already indexed the rows of the snapshot. */
 export function planCluster(cluster: Cluster, snapshot: PlacementSnapshot, reports: Reports): Plan {
   const pass = new Pass(cluster, snapshot.nowMs, reports);
-  const { result, queue, preview, explainer } = new Planner(pass.cluster).run(pass);
+  return describe(pass, new Planner(cluster).run(pass), snapshot);
+}
+
+/** Like `plan`, for the standing layout while the next one is computed. */
+export function standingPlan(snapshot: PlacementSnapshot, reports: Reports): Plan {
+  const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);
+  return describe(pass, runStanding(pass), snapshot);
+}
+
+function describe(pass: Pass, { result, queue, preview, explainer }: Run, snapshot: PlacementSnapshot): Plan {
   const { decided, steps, findings, hold, pending, nextDeadlineMs } = result;
   const entries = [...pass.cluster.queue.lanes.flying, ...(preview?.queue ?? queue).list()];
   // A previewed layout is not decided yet, so all of its moves wait for the end of the settle time.

@@ -66,6 +66,14 @@ interface Replanning {
   readonly memo: Memo;
 }
 
+/** A pass's result, the moves that are left, and their reasons. */
+export interface Run {
+  readonly result: PassResult;
+  readonly queue: MoveQueue;
+  readonly preview: Replanned | null;
+  readonly explainer: () => Reasons;
+}
+
 /** A layout for the current pass, and how it came about. */
 interface Candidate {
   readonly layout: ComputedLayout;
@@ -113,12 +121,7 @@ export class Planner {
    *
    * @internal
    */
-  run(pass: Pass): {
-    readonly result: PassResult;
-    readonly queue: MoveQueue;
-    readonly preview: Replanned | null;
-    readonly explainer: () => Reasons;
-  } {
+  run(pass: Pass): Run {
     const { cluster } = pass;
     const vacant = vacancies(pass);
     advanceMovesInFlight(pass, vacant);
@@ -336,7 +339,7 @@ function capCutsShare({ brokers, assignments, unserved }: Cluster): boolean {
   return live.some(({ maxShards, weight }) => maxShards !== null && maxShards * weights < led * weight);
 }
 
-function holdOn({ policy }: Pass, header: LayoutHeader | null, isSettling: boolean): Hold | null {
+export function holdOn({ policy }: Pass, header: LayoutHeader | null, isSettling: boolean): Hold | null {
   if (policy.paused) return 'paused';
   if (isSettling) return 'settling';
   return policy.approval === 'rebalance' && header?.approved !== true ? 'awaits_approval' : null;

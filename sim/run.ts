@@ -17,6 +17,7 @@ import {
   SLOW_LAYOUTS,
   DISKS_FILL,
   LATE_DAMAGE,
+  LATE_ORDERS,
   NODES_OVERLOADED,
   OPERATOR_MISTAKES,
   QUORUM_RESTORED,
@@ -49,6 +50,7 @@ import { SimWorld } from './world/world.ts';
 import { playSickBroker } from './streams/sick.ts';
 import { compareContainment } from './containment/compare.ts';
 import { playDeaths } from './services/deaths.ts';
+import { playLateOrders } from './streams/late-orders.ts';
 import { playSlowLayouts } from './services/slow-layouts.ts';
 
 /** The runs of brokers under load. Each returns how many records were acknowledged. */
@@ -58,6 +60,7 @@ const STREAM_RUNS = [
   [DISKS_FILL, playFilling],
   [SICK_BROKER, playSickBroker],
   [LATE_DAMAGE, playLateDamage],
+  [LATE_ORDERS, playLateOrders],
 ] as const;
 
 /** The shortest run. */

@@ -29,6 +29,8 @@ export const CONTAINMENT_COMPARED = 'containmentCompared';
 export const WORKER_DEATHS = 'workerDeaths';
 /** Layouts that take minutes (`sim/services/slow-layouts.ts`). */
 export const SLOW_LAYOUTS = 'slowLayouts';
+/** Orders that an operator gives during such layouts (`sim/streams/late-orders.ts`). */
+export const LATE_ORDERS = 'lateOrders';
 /** A service on `stateByKey` whose store refuses, hangs or is slow (`sim/stores/`). */
 export const STORE_TROUBLES = 'storeTroubles';
 const OWN_RUNS = [
@@ -44,6 +46,7 @@ const OWN_RUNS = [
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,
   SLOW_LAYOUTS,
+  LATE_ORDERS,
   STORE_TROUBLES,
 ];
 /** How long the nodes stay down for a restore, in ms. By then the founder's directory is written. */

@@ -1040,6 +1040,30 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     edits: [{ file: 'placement/walk/interim.ts', find: 'startUrgentHandOvers(pass, []);', replace: '' }],
   },
   {
+    name: 'late-steps-ignore-brokers',
+    fault: 'a late step is written although one of its brokers was cordoned or drained meanwhile',
+    target: 'server',
+    seeds: 30,
+    only: 'lateOrders',
+    edits: [
+      { file: 'src/control/passes/basis.ts', find: 'row.next.replicas.every(hasSameBroker) &&', replace: '' },
+    ],
+  },
+  {
+    name: 'late-steps-ignore-resources',
+    fault: 'a late step is written although its resource has changed meanwhile',
+    target: 'server',
+    seeds: 30,
+    only: 'lateOrders',
+    edits: [
+      {
+        file: 'src/control/passes/basis.ts',
+        find: 'hasSameResource(splitShard(row.shard).resource) &&',
+        replace: '',
+      },
+    ],
+  },
+  {
     name: 'failing-loads-ignored',
     fault: 'a worker that cannot load keys keeps its shards',
     target: 'server',

@@ -17,6 +17,20 @@ export function playSlowLayouts(world: SimWorld, seed: number): Promise<void> {
   return playOut(world, new SlowLayouts(world, new SimRandom(seed, 'slow layouts')).run(), 1_800_000);
 }
 
+/** Returns a planner whose layouts are made at once and come late, so that they are as old as those of a real search. */
+export function withLateLayouts(layoutMs: () => number): NonNullable<StreamSite['nodes']['planner']> {
+  return (state, _feed, clock): PlannerHost => {
+    const host = new InlinePlanner(state);
+    const plan = host.plan.bind(host);
+    host.plan = async (input) => {
+      const open = await plan(input);
+      if (open.summary.decided !== null) await sleep(clock, layoutMs());
+      return open;
+    };
+    return host;
+  };
+}
+
 class SlowLayouts {
   readonly #site: StreamSite;
   readonly #random: SimRandom;
@@ -28,17 +42,7 @@ class SlowLayouts {
   constructor(world: SimWorld, random: SimRandom) {
     this.#random = random;
     this.#site = new StreamSite(world, drawSetting(random));
-    this.#site.nodes.planner = (state, _feed, clock): PlannerHost => {
-      const host = new InlinePlanner(state);
-      const plan = host.plan.bind(host);
-      // The plan is made at once and comes late, so it is as old as that of a real search.
-      host.plan = async (input) => {
-        const open = await plan(input);
-        if (open.summary.decided !== null) await sleep(clock, this.#layoutMs);
-        return open;
-      };
-      return host;
-    };
+    this.#site.nodes.planner = withLateLayouts(() => this.#layoutMs);
   }
 
   async run(): Promise<void> {

@@ -25,8 +25,6 @@ export async function cancelAll(
   // If this is a retry of a request whose cancellation has ended since, cancel nothing more.
   const hasEnded = withCancellation(state.stops, scope) !== state.stops;
   if (revision <= before && hasEnded) return { revision, cancelled: [], refused: [] };
-  // Wait for a fresh pass, because a pass that began before the cancellation may still start moves.
-  await leaderTerm.passes.current();
   const cancelled: string[] = [];
   for (let round = 1; ; round++) {
     const { steps, refused } = await leaderTerm.passes.ask('cancelAll', scope);

@@ -67,6 +67,7 @@ export class LeaderTerm {
       nowMs: () => this.nowMs(),
       reports: (nowMs, shards) => this.#reportsAt(nowMs, shards),
       propose: async (command) => (await this.propose(command)).value,
+      betweenOrders: node.betweenOrders?.bind(node),
     };
     this.passes = new Passes(writing);
     this.reports = new TermReports(this, options, writing);

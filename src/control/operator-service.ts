@@ -56,7 +56,10 @@ export function serveOperators(
     leaseMs: leaderTerm().lease().leaseMs,
     failoverMs: failoverMsAt(leaderTerm().nowMs(), timings, state),
   }));
-  node.serve('placement.plan', async () => leaderTerm().passes.planNow());
+  node.serve('placement.plan', async () => {
+    const { value: plan, ...planning } = await leaderTerm().passes.reads.plan();
+    return { ...plan, ...planning };
+  });
   node.serve('placement.price', async (intent) => leaderTerm().passes.ask('preview', intent));
   node.serve('move.start', async (params) => startMove(leaderTerm(), state, params));
   node.serve('move.cancel', async (params) => cancelMove(leaderTerm(), state, params));
@@ -257,7 +260,7 @@ function refusal(result: RowResult | undefined): EvenkeelError {
 
 async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string): Promise<ExplainAnswer> {
   findShard(state, shard);
-  const answer = await leaderTerm.passes.ask('explain', shard);
+  const { value: answer, ...planning } = await leaderTerm.passes.reads.explain(shard);
   if (answer === null) throw notFound('shard', shard);
   const row = state.assignments.get(shard);
   const copies = row === undefined ? [] : [...leaderTerm.reports.recovery.copies(row).values()];
@@ -272,6 +275,7 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
     ...(copies.length > 0 && { copies: Object.fromEntries(copies.map(({ broker, end }) => [broker, end])) }),
     next: answer.next.map(({ step, role, from, to, reason, why }) => ({ step, role, from, to, reason, why })),
     waiting: answer.waiting.map(({ reason, detail }) => ({ reason, detail })),
+    ...planning,
   };
 }
 

@@ -1,10 +1,4 @@
-import {
-  splitShard,
-  WITHOUT_LAYOUT,
-  type AimRow,
-  type DecidedLayout,
-  type Step,
-} from '../../placement/model/index.ts';
+import { splitShard, type AimRow, type DecidedLayout, type Step } from '../../placement/model/index.ts';
 import { MAX_PLACEMENT_ENTRY_BYTES, type PlacementRow, type CommandOf } from '../command/index.ts';
 import type { StateView } from '../state/index.ts';
 import type { OpenPlan } from './planner/host.ts';
@@ -47,8 +41,7 @@ export function toPlacementRow(step: Step, state: StateView): PlacementRow | nul
  * Returns the entry with the deadlines of its new moves and fences counted from now. The planned times may be
  * too early, because a step can be written long after its pass began.
  */
-export function writtenAt(entry: PlanEntry, nowMs: number): PlanEntry {
-  if (entry.type !== 'placement') return entry;
+export function writtenAt(entry: PlacementCommand, nowMs: number): PlacementCommand {
   const rows = entry.rows.map((row) => {
     const { step, next } = row;
     const starts = step === 'stage' || step === 'join';
@@ -95,7 +88,6 @@ export async function* generateStepEntries(
   const batcher = new RowBatcher<PlacementRow>();
   for await (const slice of slices) {
     for (const step of slice) {
-      if (isOvertaken(step, state)) continue;
       const row = toPlacementRow(step, state);
       // Skip the step if its resource has been deleted since the plan was made.
       const full = row === null ? null : batcher.add(row);
@@ -104,12 +96,6 @@ export async function* generateStepEntries(
   }
   const rest = batcher.flush();
   if (rest !== null) yield { type: 'placement', rows: rest };
-}
-
-/** Whether a promotion comes too late, because the shard got a leader without a layout meanwhile. */
-function isOvertaken({ step, shard, from }: Step, state: StateView): boolean {
-  const row = step === 'promote' ? state.assignments.get(shard) : undefined;
-  return row?.decision?.rule === WITHOUT_LAYOUT && row.leader !== from;
 }
 
 /** Yields the entries that write a layout. The last entry has the header. */

@@ -32,10 +32,11 @@ function wantsNothing({ steps, decided, pending, left }: PlanSummary): boolean {
 
 /**
  * Returns how far the moves to the layout have come, according to a pass that has seen every change before
- * the call.
+ * the call. During a long layout, it reports on the standing one.
  */
 export async function reportProgress(leaderTerm: LeaderTerm, state: StateView): Promise<PlacementProgress> {
-  const { plan, layout } = await leaderTerm.passes.current();
+  const { value, ...planning } = await leaderTerm.passes.reads.summary();
+  const { plan, layout } = value;
   const { paused, level, movesInFlight } = reportStatus(leaderTerm, state);
   const { left, pending, bytesLeft = 0 } = plan;
   // A discarded layout's totals no longer apply, because only its drains and re-replications are left to do.
@@ -43,7 +44,8 @@ export async function reportProgress(leaderTerm: LeaderTerm, state: StateView): 
   const bytes = partOf(bytesLeft, planned?.copyBytes);
   return {
     paused,
-    level: level === true,
+    level: level === true && planning.planningForMs === undefined,
+    ...planning,
     layout,
     pending: pending && { because: pending.because, inMs: Math.max(0, pending.atMs - leaderTerm.nowMs()) },
     leaderMoves: partOf(left.leaderMoves, planned?.leaderMoves),

@@ -32,6 +32,8 @@ export interface ControlNode {
    *   `outcome_unknown` (the command may or may not take effect)
    */
   propose(command: Command, options: ProposeOptions): Promise<Proposed>;
+  /** Calls `work` at a moment at which every order in this leader's log is applied. A node without a log lacks it. */
+  betweenOrders?(work: () => void): void;
   /** Resolves once `state` holds every write acknowledged anywhere before the call (ReadIndex). */
   readBarrier(deadlineMs: number): Promise<void>;
   /**

@@ -84,6 +84,10 @@ export class LocalNode implements ControlNode {
     );
   }
 
+  betweenOrders(work: () => void): void {
+    this.#proposer.gate.betweenOrders(work);
+  }
+
   readBarrier(deadlineMs: number): Promise<void> {
     return this.#confirm(deadlineMs, true);
   }

@@ -85,7 +85,7 @@ export interface MoveAnswer {
   readonly zonesAfter: number;
 }
 
-export interface ExplainAnswer {
+export interface ExplainAnswer extends Pick<PlacementStatus, 'planningForMs'> {
   readonly revision: number;
   readonly shard: string;
   readonly assignment: Assignment | null;
@@ -145,7 +145,10 @@ export interface PlacementStatus {
 }
 
 /** How far the walk to the layout has come. `placement.status` of the admin RPC describes the fields. */
-export interface PlacementProgress extends Pick<PlacementStatus, 'paused' | 'movesInFlight'> {
+export interface PlacementProgress extends Pick<
+  PlacementStatus,
+  'paused' | 'movesInFlight' | 'planningForMs'
+> {
   readonly level: boolean;
   readonly layout: LayoutHeader | null;
   readonly pending: { readonly because: readonly Cause[]; readonly inMs: number } | null;
@@ -236,7 +239,9 @@ export interface BrokerContacts {
 export interface OperatorServices {
   'placement.status': (params: NoParams) => Promise<PlacementStatus>;
   'placement.progress': (params: NoParams) => Promise<PlacementProgress>;
-  'placement.plan': (params: NoParams) => Promise<Plan & { readonly revision: number }>;
+  'placement.plan': (
+    params: NoParams,
+  ) => Promise<Plan & Pick<PlacementStatus, 'planningForMs'> & { readonly revision: number }>;
   'placement.price': (params: Intent) => Promise<Preview>;
   'cluster.concerns': (params: NoParams) => Promise<Concerns>;
   /** Cluster time, whole ms. */

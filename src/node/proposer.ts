@@ -26,6 +26,7 @@ import { errorOf, Malformed, readResult, type CommandResult } from '../state/ind
 import type { ControlNode } from './control-node.ts';
 import type { DiskGuard } from './disk/guard.ts';
 import { fromRaft, NO_LEADER } from './errors.ts';
+import { OrderGate } from './order-gate.ts';
 import type { PeerCaller } from './peer-caller.ts';
 import { SilentLeader, unlessSilent, type LeadershipSource } from './silent-leader.ts';
 
@@ -48,6 +49,7 @@ export interface ProposerParts {
  * take effect once (hazard 34).
  */
 export class Proposer {
+  readonly gate = new OrderGate();
   readonly #node: ProposerParts['node'];
   readonly #raft: ProposerParts['raft'];
   readonly #peers: ProposerParts['peers'];
@@ -69,8 +71,11 @@ export class Proposer {
     checkCommand(command);
     const requirement = requirementOf(command);
     let data = this.#encode(command, requirement, options);
-    if (requirement.version > FIRST_CLUSTER_VERSION)
+    // Nothing else is awaited before the first try, because a checked step must enter the log at once.
+    if (requirement.version > FIRST_CLUSTER_VERSION && !hasReached(this.#node.state, requirement.version))
       await this.#checkVersion(requirement, options.deadlineMs);
+    // The leader writes a cancellation for an operator. Its other entries are no orders.
+    const isOrder = options.inTerm === undefined || command.type === 'cancelMoves';
     /** The reason why the outcome is unknown, if an earlier attempt may still take effect. */
     let unknown: SilentLeader | null = null;
     let backoff: Backoff | undefined;
@@ -85,7 +90,9 @@ export class Proposer {
         let result: CommandResult | null = null;
         try {
           if (local) this.#checkDisks(command, options.inTerm ?? null);
-          result = local ? await this.#proposeHere(data, tryMs) : await this.#forward(leaderId, data, tryMs);
+          result = await (local
+            ? this.#proposeHere(data, tryMs, isOrder)
+            : this.#forward(leaderId, data, tryMs));
         } catch (error) {
           if (!maySendAgain(error, options)) throw unknown ?? error;
           if (error instanceof SilentLeader) unknown = error;
@@ -123,13 +130,13 @@ export class Proposer {
       ...(by !== undefined && { by }),
       ...this.#limit,
     });
-    return encodeStored(await this.#proposeHere(entry, deadlineMs));
+    return encodeStored(await this.#proposeHere(entry, deadlineMs, true));
   }
 
   async #checkVersion(requirement: Requirement, deadlineMs: number): Promise<void> {
     const { state } = this.#node;
     // This member may lag behind, so it catches up before it refuses the command.
-    if (!hasReached(state, requirement.version)) await this.#node.readBarrier(deadlineMs);
+    await this.#node.readBarrier(deadlineMs);
     const refusal = versionRefusal(requirement, state.clusterVersion);
     if (refusal !== null) throw refusal;
   }
@@ -181,11 +188,12 @@ export class Proposer {
     return Math.max(0, Math.floor(this.#node.clock.wallNow()));
   }
 
-  async #proposeHere(entry: Uint8Array, deadlineMs: number): Promise<CommandResult> {
+  async #proposeHere(entry: Uint8Array, deadlineMs: number, isOrder: boolean): Promise<CommandResult> {
     const { clock, activity } = this.#node;
     const beganAtMs = clock.now();
+    const propose = (): ReturnType<RaftNode['propose']> => this.#raft.propose(entry, beganAtMs + deadlineMs);
     try {
-      const { result } = await this.#raft.propose(entry, beganAtMs + deadlineMs);
+      const { result } = await (isOrder ? this.gate.order(propose) : propose());
       activity.emit('committed', clock.now() - beganAtMs);
       return readResult(result, 'result');
     } catch (error) {

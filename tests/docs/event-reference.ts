@@ -11,6 +11,7 @@ export function layoutEvents(): string {
       settles ? 'after `settleMs`' : 'at once',
       list(
         Object.entries(EVENTS)
+          .filter(([name]) => name !== 'row_refused')
           .filter(([, event]) => event.replaces === replaces && event.settles === settles)
           .map(([name]) => name),
       ),

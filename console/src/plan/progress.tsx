@@ -81,6 +81,7 @@ function notesOf({
   layout,
   level,
   pending,
+  planningForMs,
   movesInFlight,
   timeLeftMs,
   waiting,
@@ -98,7 +99,10 @@ function notesOf({
         ]
       : []),
     ...(movesInFlight > 0 ? [`${counted(movesInFlight, 'move')} in flight, ${timeLeft}.`] : []),
-    ...(pending
+    ...(planningForMs === undefined
+      ? []
+      : [`The next layout has been computed for ${durationText(planningForMs)}.`]),
+    ...(pending && planningForMs === undefined
       ? [`The next layout comes in ${durationText(pending.inMs)}: ${causesText(pending.because)}.`]
       : []),
     ...waiting.map(({ count, detail }) => `${numberText(count)} waiting: ${detail}`),

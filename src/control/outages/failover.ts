@@ -1,12 +1,12 @@
 import { failover } from '../../../placement/index.ts';
 import { splitShard, type Step } from '../../../placement/model/index.ts';
-import type { RowResult } from '../../command/index.ts';
 import type { AssignmentRow } from '../../state/index.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import { isVacant, type UnservedShards } from './unserved-shards.ts';
 import { LAYOUT_PATIENCE_MS } from '../passes/interim-passes.ts';
 import type { PassesOptions } from '../passes/passes.ts';
-import { countRows } from '../passes/stats.ts';
+import { Basis } from '../passes/basis.ts';
+import { writeEntries } from '../passes/write.ts';
 import { ROWS_PER_ENTRY, generateStepEntries } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
 
@@ -14,7 +14,7 @@ import { factsOf } from '../planner/host.ts';
  * Ends the outages that the planner leaves for too long, because it is slow, busy or failing. A layout
  * chooses better leaders, so the planner has the first turn. This class runs on the main thread, in slices,
  * and does not depend on the planner's thread. If both decide a step for the same shard, the second step is
- * refused as stale.
+ * dropped.
  */
 export class Failover {
   readonly #options: Omit<PassesOptions, 'host'>;
@@ -82,12 +82,11 @@ export class Failover {
   }
 
   async #write(steps: readonly Step[]): Promise<void> {
-    const { state, propose, log } = this.#options;
-    for await (const entry of generateStepEntries([steps], state)) {
-      const totals = { accepted: 0, refused: 0 };
-      countRows(this.#options, entry, (await propose(entry)) as readonly RowResult[], totals);
-      log.warn(totals, 'the planner is late: shards got their leaders without it');
-    }
+    if (steps.length === 0) return;
+    const { state, log } = this.#options;
+    const entries = generateStepEntries([steps], state);
+    const totals = await writeEntries(entries, new Basis(state), this.#options, () => this.#closed);
+    log.warn(totals, 'the planner is late: shards got their leaders without it');
   }
 
   async *#slices<Item>(items: readonly Item[], size: number): AsyncGenerator<readonly Item[], void> {

@@ -1,13 +1,12 @@
 import { isService } from '../../../placement/model/index.ts';
 import type { Step } from '../../../placement/model/index.ts';
-import type { RowResult } from '../../command/index.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { unawaited } from '../../platform/unawaited.ts';
-import { generateStepEntries, writtenAt } from '../placement-rows.ts';
-import type { OpenPlan, PlannerHost } from '../planner/host.ts';
+import { generateStepEntries } from '../placement-rows.ts';
+import type { PlannerHost } from '../planner/host.ts';
 import type { PlanInput } from '../planner/messages.ts';
-import { countRows } from './stats.ts';
-import type { WriteOptions } from './write.ts';
+import { Basis } from './basis.ts';
+import { writeEntries, type WriteOptions } from './write.ts';
 
 /** How long urgent work waits for a layout, which chooses better, ms. */
 export const LAYOUT_PATIENCE_MS = 2_000;
@@ -24,14 +23,13 @@ export function patienceMs({ resources }: WriteOptions['state']): number {
 
 /**
  * Runs interim passes (`placement/walk/interim.ts`) for as long as one pass waits for its plan. It ends nothing: the late plan
- * is written when it comes, without its steps for the shards that an interim pass has changed.
+ * is written when it comes, without the steps that no longer hold.
  */
 export class InterimPasses {
   readonly #options: WriteOptions & { readonly host: PlannerHost };
   readonly #input: () => PlanInput;
   readonly #timer: ResettableTimer;
   readonly #beganAtMs: number;
-  readonly #written = new Set<string>();
   #notBeforeMs: number;
   #isWoken = true;
   #isOver = false;
@@ -56,15 +54,6 @@ export class InterimPasses {
     this.#isOver = true;
     this.#timer.clear();
     await this.#turn;
-  }
-
-  /** Leaves the overtaken steps out of the late plan. Their refusal would ask for another long layout. */
-  withoutOvertaken(open: OpenPlan): OpenPlan {
-    const written = this.#written;
-    async function* slices(): AsyncGenerator<readonly Step[], void> {
-      for await (const steps of open.slices) yield steps.filter(({ shard }) => !written.has(shard));
-    }
-    return written.size === 0 ? open : { ...open, slices: slices() };
   }
 
   #arm(inMs: number): void {
@@ -94,26 +83,24 @@ export class InterimPasses {
     if (Math.ceil(askedAtMs) < Math.floor(this.#notBeforeMs)) return 0;
     this.#isWoken = false;
     const allInMs = Math.floor(this.#beganAtMs + LAYOUT_PATIENCE_MS - askedAtMs);
-    const result = await host.interim?.(allInMs > 0 ? 'services' : 'all', this.#input);
+    let basis: Basis | undefined;
+    const result = await host.interim?.(allInMs > 0 ? 'services' : 'all', () => {
+      basis = new Basis(this.#options.state);
+      return this.#input();
+    });
     // The layout stands still during an interim pass. This rest leaves it half of the time, so that it ends.
     this.#notBeforeMs = clock.now() + (clock.now() - askedAtMs);
-    await this.#write(result?.steps ?? []);
+    if (result && basis) await this.#write(result.steps, basis);
     return Math.min(
       allInMs > 0 ? allInMs : Infinity,
       Math.max(1, (result?.nextDeadlineMs ?? Infinity) - nowMs()),
     );
   }
 
-  async #write(steps: readonly Step[]): Promise<void> {
-    const { clock, state, propose, pace, nowMs, log } = this.#options;
-    const totals = { accepted: 0, refused: 0 };
-    for await (const entry of generateStepEntries([steps], state)) {
-      if (this.#isOver) break;
-      const results = (await propose(writtenAt(entry, nowMs()))) as readonly RowResult[];
-      countRows(this.#options, entry, results, totals);
-      for (const { shard, result } of results) if (result === 'accepted') this.#written.add(shard);
-      await pace.giveWay();
-    }
+  async #write(steps: readonly Step[], basis: Basis): Promise<void> {
+    const { clock, state, log } = this.#options;
+    const entries = generateStepEntries([steps], state);
+    const totals = await writeEntries(entries, basis, this.#options, () => this.#isOver);
     if (totals.accepted > 0) log.info(totals, 'interim pass written, while a layout is computed');
     else if (totals.refused > 0) this.#notBeforeMs = clock.now() + SERVICE_PATIENCE_MS.least;
   }

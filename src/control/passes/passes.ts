@@ -1,5 +1,5 @@
 import type { Timer } from '../../platform/clock.ts';
-import type { LayoutHeader, Plan, Reports } from '../../../placement/model/index.ts';
+import type { LayoutHeader, Reports } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Concerns } from '../../node/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
@@ -8,11 +8,14 @@ import type { OpenPlan, PlannerHost } from '../planner/host.ts';
 import type { PlanInput } from '../planner/messages.ts';
 import type { PlannerAnswers, PlannerSubjects } from '../planner/questions.ts';
 import type { PlanSummary } from '../planner/plan-summary.ts';
-import { placesNewShards, type PlanEntry } from '../placement-rows.ts';
-import { InterimPasses, LAYOUT_PATIENCE_MS, patienceMs } from './interim-passes.ts';
+import { generateEntries, placesNewShards, type PlanEntry } from '../placement-rows.ts';
+import { Basis } from './basis.ts';
+import { InterimPasses, patienceMs } from './interim-passes.ts';
+import { LongLayout } from './long-layout.ts';
+import { PlanReads } from './plan-reads.ts';
 import { countLayout } from './stats.ts';
 import { TimeLeft } from './time-left.ts';
-import { writePlan, type WriteOptions } from './write.ts';
+import { writeEntries, type WriteOptions } from './write.ts';
 
 /**
  * Writing a pass with more steps than this takes long, so `current` returns that pass instead of waiting for
@@ -42,13 +45,12 @@ export interface LastPlan {
   readonly revision: number;
 }
 
-type FullPlan = Plan & { readonly revision: number };
-
 /**
  * Runs placement passes, one at a time. A pass makes a plan, writes it, and waits until every row is applied or
  * refused. The next pass starts when the state has changed or a deadline of the last plan has come.
  */
 export class Passes {
+  readonly reads: PlanReads;
   readonly #options: PassesOptions;
   #isDryRun = false;
   #closed = false;
@@ -66,17 +68,15 @@ export class Passes {
   #failing: { readonly sinceMs: number; readonly error: string } | null = null;
   #askedAtMs = Infinity;
   #interim: InterimPasses | null = null;
+  readonly #longLayout: LongLayout;
   readonly #timeLeft = new TimeLeft();
   /** Callers of `current` that wait for the next plan. */
   readonly #waiters: (() => void)[] = [];
-  /**
-   * The plan that callers of `planNow` are waiting for. It stays current until the state changes after the
-   * planner has read it.
-   */
-  #fullPlan: { readonly plan: Promise<FullPlan>; readonly isCurrent: () => boolean } | null = null;
 
   constructor(options: PassesOptions) {
     this.#options = options;
+    this.#longLayout = new LongLayout(options.clock);
+    this.reads = new PlanReads(options, this, this.#longLayout, this.#input);
   }
 
   /** The plan of the last pass; `null` before the first. */
@@ -97,10 +97,9 @@ export class Passes {
     return forMs > STUCK_AFTER_MS ? { forMs, error: null } : undefined;
   }
 
-  /** For how long the present pass has been computing its plan, ms; `null` unless that is unusually long. */
+  /** See `LongLayout.planningForMs`. */
   get planningForMs(): number | null {
-    const forMs = Math.round(this.#options.clock.now() - this.#askedAtMs);
-    return this.#interim !== null && forMs >= LAYOUT_PATIENCE_MS ? forMs : null;
+    return this.#longLayout.planningForMs;
   }
 
   /** The time until the layout is reached at the pace of the last moves, ms; `null` if that is not known. */
@@ -145,31 +144,6 @@ export class Passes {
     if (!this.#running) this.#arm(this.#notBeforeMs - this.#options.clock.now());
   }
 
-  /**
-   * Returns the plan that the next pass would write, with the revision of the state that the plan was made
-   * from. It writes nothing. Callers share a plan that is being made, unless that plan lacks a change from
-   * before their call.
-   */
-  async planNow(): Promise<FullPlan> {
-    const { state, host } = this.#options;
-    const shared = this.#fullPlan;
-    if (shared?.isCurrent() === true) return shared.plan;
-    let revision: number | undefined;
-    const plan = host
-      .fullPlan(() => {
-        revision = state.revision;
-        return this.#input();
-      })
-      .then((made) => ({ ...made, revision: revision ?? state.revision }));
-    this.#fullPlan = { plan, isCurrent: () => revision === undefined || revision === state.revision };
-    try {
-      return await plan;
-    } finally {
-      // A finished plan is not cached, because time and reports change a plan too.
-      if (this.#fullPlan?.plan === plan) this.#fullPlan = null;
-    }
-  }
-
   /** Returns the answer to an operator's question, from the same input that a pass uses. */
   ask<K extends keyof PlannerSubjects>(kind: K, subject: PlannerSubjects[K]): Promise<PlannerAnswers[K]> {
     return this.#options.host.ask(kind, subject, this.#input);
@@ -177,6 +151,7 @@ export class Passes {
 
   close(): void {
     this.#closed = true;
+    this.#longLayout.end();
     if (this.#interim !== null) unawaited(this.#interim.end());
     for (const resolve of this.#waiters.splice(0)) resolve();
     if (this.#timer !== null) this.#options.clock.clearTimeout(this.#timer);
@@ -246,10 +221,12 @@ export class Passes {
     const { state, log, clock } = this.#options;
     let { revision, layout } = state;
     let brokers: ReadonlySet<string> = new Set();
+    let basis: Basis | undefined;
     this.#askedAtMs = clock.now();
     const open = await this.#plan(() => {
       ({ revision, layout } = state);
       brokers = new Set(idsOfBrokersUp(state));
+      basis = new Basis(state);
       return this.#input();
     });
     const placingMs = Math.max(REPLAN_AFTER_MS, clock.now() - this.#askedAtMs);
@@ -279,8 +256,9 @@ export class Passes {
       layout?.discarded === false &&
       state.layout?.id === layout.id &&
       state.layout.discarded;
-    const { accepted, refused } = await writePlan(
-      open,
+    const { accepted, refused, overtaken } = await writeEntries(
+      generateEntries(open, state),
+      basis ?? new Basis(state),
       this.#options,
       (entry) => this.#closed || isOutdated(entry) || wasDiscarded(),
     );
@@ -291,8 +269,9 @@ export class Passes {
       countLayout(this.#options.stats, header);
       log.info({ id, because, leaderMoves, copies }, 'layout written');
     }
-    if (planned > 0) log.info({ planned, accepted, refused }, 'placement pass written');
-    return { planned, accepted };
+    if (planned > 0)
+      log.info({ planned, accepted, refused, ...(overtaken > 0 && { overtaken }) }, 'placement pass written');
+    return { planned: planned - overtaken, accepted };
   }
 
   /** Waits for the plan of a pass. If that takes long, interim passes do the urgent work meanwhile. */
@@ -300,14 +279,14 @@ export class Passes {
     const { host } = this.#options;
     if (this.#isDryRun) return host.plan(input);
     const interim = (this.#interim = new InterimPasses(this.#options, this.#input));
-    let open: OpenPlan;
+    this.#longLayout.begin();
     try {
-      open = await host.plan(input);
+      return await host.plan(input);
     } finally {
+      this.#longLayout.end();
       this.#interim = null;
       await interim.end();
     }
-    return interim.withoutOvertaken(open);
   }
 
   #note(last: LastPlan): void {

@@ -1,11 +1,14 @@
 import {
   Cluster,
   interimPass,
+  Pass,
   type Facts,
   type InterimResult,
   type InterimScope,
 } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
+import { standingPlan } from '../../../placement/plan.ts';
+import { runStanding } from '../../../placement/standing.ts';
 import type { AimRow, Plan, PlacementSnapshot, Step } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { summarizePass, type PlanSummary } from './plan-summary.ts';
@@ -41,6 +44,10 @@ export interface PlannerHost {
   interim?(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null>;
   /** Makes a plan with all its lists and levels, to show to an operator. */
   fullPlan(input: () => PlanInput): Promise<Plan>;
+  /** Like `fullPlan`, for the standing layout. It does not wait for a layout that is being computed. */
+  standingPlan(input: () => PlanInput): Promise<Plan>;
+  /** Returns the summary of that plan. */
+  standingSummary(input: () => PlanInput): Promise<PlanSummary>;
   /** Returns the answer to an operator's question, from the state and the input, both read at the same moment. */
   ask<K extends keyof PlannerSubjects>(
     kind: K,
@@ -54,7 +61,9 @@ export interface PlannerHost {
 }
 
 export function factsOf(state: StateView): Facts {
-  const { policy, firstRegisteredAtMs, layout, events, stops, clusterVersion } = state;
+  const { policy, firstRegisteredAtMs, layout, stops, clusterVersion } = state;
+  // A step is refused because something has overtaken it. If that change matters to the layout, it has an event of its own.
+  const events = state.events.filter(({ cause }) => cause.event !== 'row_refused');
   return { policy, firstRegisteredAtMs, layout, events, stops, clusterVersion };
 }
 
@@ -102,6 +111,18 @@ export class InlinePlanner implements PlannerHost {
   async fullPlan(input: () => PlanInput): Promise<Plan> {
     const { nowMs, reports } = input();
     return plan(takeSnapshot(this.#state, nowMs), reports);
+  }
+
+  async standingPlan(input: () => PlanInput): Promise<Plan> {
+    const { nowMs, reports } = input();
+    return standingPlan(takeSnapshot(this.#state, nowMs), reports);
+  }
+
+  async standingSummary(input: () => PlanInput): Promise<PlanSummary> {
+    const { nowMs, reports } = input();
+    return summarizePass(
+      runStanding(new Pass(new Cluster(takeSnapshot(this.#state, nowMs)), nowMs, reports)).result,
+    );
   }
 
   async ask<K extends keyof PlannerSubjects>(

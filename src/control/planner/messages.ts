@@ -68,9 +68,11 @@ export interface PlannerFacts {
  */
 export interface PlannerCalls {
   plan: { params: PlannerFacts; answer: { readonly plan: number; readonly summary: PlanSummary } };
-  /** The only call that the thread serves in the middle of `plan`. At any other time it returns `null`. */
+  /** It returns `null` unless a layout is being computed. */
   interim: { params: PlannerFacts & { readonly scope: InterimScope }; answer: InterimResult | null };
   fullPlan: { params: PlannerFacts; answer: { readonly plan: number; readonly rest: PlanRest } };
+  standingPlan: PlannerCalls['fullPlan'];
+  standingSummary: { params: PlannerFacts; answer: PlanSummary };
   question: { params: PlannerFacts & { readonly question: PlannerQuestion }; answer: unknown };
   /**
    * Takes the next rows of a plan's list. `left` is the number of rows that remain. Steps are sent as

@@ -17,6 +17,7 @@ import {
   type PlacementSnapshot,
   type Scope,
 } from '../../../placement/model/index.ts';
+import { standingPlan } from '../../../placement/plan.ts';
 import type { Intent, Preview } from '../../node/index.ts';
 
 /** The answers to operators' questions, by kind of question. */
@@ -28,6 +29,8 @@ export interface PlannerAnswers {
   abandon: string | null;
   /** `null` if the shard does not exist. */
   explain: Explanation | null;
+  /** Like `explain`, from the standing layout. */
+  explainStanding: Explanation | null;
   preview: Preview;
 }
 
@@ -38,6 +41,7 @@ export interface PlannerSubjects {
   cancelAll: Scope;
   abandon: string;
   explain: string;
+  explainStanding: string;
   preview: Intent;
 }
 
@@ -64,7 +68,14 @@ export function answerQuestion(
       return previewLayout(snapshot, reports, question.subject);
     case 'explain':
       return explainShard(snapshot, reports, question.subject);
+    case 'explainStanding':
+      return explainShard(snapshot, reports, question.subject, standingPlan(snapshot, reports));
   }
+}
+
+/** Whether the answer is itself a layout. The other questions are answered also in the middle of one. */
+export function needsLayout(kind: keyof PlannerSubjects): boolean {
+  return kind === 'explain' || kind === 'preview';
 }
 
 /** Joins a kind and its subject into one question. */

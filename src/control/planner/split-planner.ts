@@ -5,11 +5,12 @@ import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
 import type { OpenPlan, PlannerHost } from './host.ts';
 import type { PlanInput } from './messages.ts';
+import type { PlanSummary } from './plan-summary.ts';
 import type { PlannerAnswers, PlannerSubjects } from './questions.ts';
 import { WorkerPlanner, type WorkerPlannerOptions } from './worker-planner.ts';
 
-/** The questions that only read. Each of them needs a whole layout. */
-const READS: ReadonlySet<keyof PlannerSubjects> = new Set(['explain', 'preview']);
+/** The questions that only read. */
+const READS: ReadonlySet<keyof PlannerSubjects> = new Set(['explain', 'explainStanding', 'preview']);
 /**
  * The thread for reads ends after this long without a read. An open console reads the plan at least once a
  * minute, so it keeps the thread alive.
@@ -17,7 +18,7 @@ const READS: ReadonlySet<keyof PlannerSubjects> = new Set(['explain', 'preview']
 const IDLE_MS = 120_000;
 
 /**
- * Plans in two threads, because a layout takes seconds in a large cluster and cannot be interrupted. One
+ * Plans in two threads, because a layout takes seconds in a large cluster. One
  * thread makes the passes and decides operators' writes. The other thread answers reads, so that no reader
  * delays a pass or a failover. That thread needs its own copy of the state, and therefore runs only while
  * somebody reads.
@@ -51,6 +52,15 @@ export class SplitPlanner implements PlannerHost {
 
   fullPlan(input: () => PlanInput): Promise<Plan> {
     return this.#read((host) => host.fullPlan(input));
+  }
+
+  standingPlan(input: () => PlanInput): Promise<Plan> {
+    return this.#read((host) => host.standingPlan(input));
+  }
+
+  /** The summary is cheap, and is not worth the start of the other thread. */
+  standingSummary(input: () => PlanInput): Promise<PlanSummary> {
+    return this.#writes.standingSummary(input);
   }
 
   ask<K extends keyof PlannerSubjects>(

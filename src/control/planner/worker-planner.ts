@@ -9,7 +9,8 @@ import { unawaited } from '../../platform/unawaited.ts';
 import type { ControlLog } from '../options.ts';
 import { nextTurn } from '../../platform/slices.ts';
 import { factsOf, InlinePlanner, type OpenPlan, type PlannerHost } from './host.ts';
-import { makeQuestion, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
+import type { PlanSummary } from './plan-summary.ts';
+import { makeQuestion, needsLayout, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
 import { PlannerLink } from './link.ts';
 import type { PlanInput, PlanLists, PlannerCalls, PlannerFacts } from './messages.ts';
 import { unpackSteps, type PackedSteps } from './packed.ts';
@@ -37,6 +38,21 @@ interface Job {
 }
 
 /**
+ * The jobs of a lane run one at a time. The thread serves the other lanes in the middle of a layout, so an interim pass and
+ * an operator's question wait for neither a layout nor a queue of each other.
+ */
+type LaneName = 'layouts' | 'interim' | 'questions';
+
+interface Lane {
+  readonly jobs: Job[];
+  isBusy: boolean;
+}
+
+function newLane(): Lane {
+  return { jobs: [], isBusy: false };
+}
+
+/**
  * Makes plans in a worker thread, so that no pass blocks the thread that runs Raft. The worker keeps a copy
  * of the state, and gets the changes in small parts. A finished plan stays in the worker, and is read in
  * slices. Between two messages, the main thread does other work.
@@ -54,10 +70,7 @@ export class WorkerPlanner implements PlannerHost {
   /** The host that has taken over because too many threads have died, or `null`. */
   #successor: PlannerHost | null = null;
   #pumping = false;
-  readonly #jobs: Job[] = [];
-  /** The jobs that do not wait for the end of the one that runs. */
-  readonly #interruptions: Job[] = [];
-  #isBusy = false;
+  readonly #lanes: Record<LaneName, Lane> = { layouts: newLane(), interim: newLane(), questions: newLane() };
   #ended: Promise<void> = Promise.resolve();
 
   constructor(
@@ -91,20 +104,31 @@ export class WorkerPlanner implements PlannerHost {
     };
     // A pass goes ahead of the waiting questions, because a failover may need the pass, and each question may
     // visit every shard.
-    return this.#queue(input, work, 'first');
+    return this.#queue('layouts', input, work, 'first');
   }
 
   async interim(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null> {
     if (this.#link === null) return null;
-    return this.#queue(input, (link, facts) => link.ask('interim', { ...facts, scope }), 'now');
+    return this.#queue('interim', input, (link, facts) => link.ask('interim', { ...facts, scope }));
   }
 
   async fullPlan(input: () => PlanInput): Promise<Plan> {
     if (this.#successor !== null) return this.#successor.fullPlan(input);
-    return this.#queue(input, async (link, facts) => {
-      const { plan: id, rest } = await link.ask('fullPlan', facts);
-      return this.#readAll(link, id, rest);
-    });
+    return this.#queue('layouts', input, async (link, facts) =>
+      this.#readAll(link, await link.ask('fullPlan', facts)),
+    );
+  }
+
+  async standingPlan(input: () => PlanInput): Promise<Plan> {
+    if (this.#successor !== null) return this.#successor.standingPlan(input);
+    return this.#queue('questions', input, async (link, facts) =>
+      this.#readAll(link, await link.ask('standingPlan', facts)),
+    );
+  }
+
+  async standingSummary(input: () => PlanInput): Promise<PlanSummary> {
+    if (this.#successor !== null) return this.#successor.standingSummary(input);
+    return this.#queue('questions', input, (link, facts) => link.ask('standingSummary', facts));
   }
 
   async ask<K extends keyof PlannerSubjects>(
@@ -115,6 +139,7 @@ export class WorkerPlanner implements PlannerHost {
     if (this.#successor !== null) return this.#successor.ask(kind, subject, input);
     const question = makeQuestion(kind, subject);
     return this.#queue(
+      needsLayout(kind) ? 'layouts' : 'questions',
       input,
       (link, facts) => link.ask('question', { ...facts, question }) as Promise<PlannerAnswers[K]>,
     );
@@ -137,9 +162,10 @@ export class WorkerPlanner implements PlannerHost {
 
   /** Runs `work` once the thread's copy of the state is current and the jobs ahead of it are done. */
   #queue<T>(
+    lane: LaneName,
     input: () => PlanInput,
     work: (link: PlannerLink, facts: PlannerFacts) => Promise<T>,
-    turn: 'now' | 'first' | 'last' = 'last',
+    turn: 'first' | 'last' = 'last',
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.#link === null) {
@@ -155,9 +181,9 @@ export class WorkerPlanner implements PlannerHost {
           reject(error);
         }
       };
-      if (turn === 'now') this.#interruptions.push({ run, reject });
-      else if (turn === 'first') this.#jobs.unshift({ run, reject });
-      else this.#jobs.push({ run, reject });
+      const { jobs } = this.#lanes[lane];
+      if (turn === 'first') jobs.unshift({ run, reject });
+      else jobs.push({ run, reject });
       this.#pump();
     });
   }
@@ -178,26 +204,21 @@ export class WorkerPlanner implements PlannerHost {
         link.feed(part);
         this.#pump();
       } else {
-        if (!this.#isBusy) unawaited(this.#runNext(link));
-        for (const { run } of this.#interruptions.splice(0)) unawaited(run(link));
+        for (const lane of Object.values(this.#lanes)) unawaited(this.#runNext(lane, link));
       }
     });
   }
 
-  async #runNext(link: PlannerLink): Promise<void> {
-    const job = this.#jobs.shift();
+  async #runNext(lane: Lane, link: PlannerLink): Promise<void> {
+    const job = lane.isBusy ? undefined : lane.jobs.shift();
     if (job === undefined) return;
-    this.#isBusy = true;
+    lane.isBusy = true;
     await job.run(link);
-    this.#isBusy = false;
+    lane.isBusy = false;
     this.#pump();
   }
 
-  async #readAll(
-    link: PlannerLink,
-    id: number,
-    rest: PlannerCalls['fullPlan']['answer']['rest'],
-  ): Promise<Plan> {
+  async #readAll(link: PlannerLink, { plan: id, rest }: PlannerCalls['fullPlan']['answer']): Promise<Plan> {
     const all = async <K extends keyof PlanLists>(list: K): Promise<PlanLists[K][number][]> => {
       const found: PlanLists[K][number][] = [];
       for await (const rows of this.#read(link, id, list)) found.push(...rows);
@@ -267,6 +288,6 @@ export class WorkerPlanner implements PlannerHost {
   }
 
   #rejectJobs(error: Error): void {
-    for (const { reject } of [...this.#jobs.splice(0), ...this.#interruptions.splice(0)]) reject(error);
+    for (const { reject } of Object.values(this.#lanes).flatMap(({ jobs }) => jobs.splice(0))) reject(error);
   }
 }

@@ -1,9 +1,17 @@
 import { parentPort, receiveMessageOnPort, type MessagePort } from 'node:worker_threads';
-import { Cluster, interimPass } from '../../../placement/walk/index.ts';
+import { Cluster, interimPass, Pass } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
+import { standingPlan } from '../../../placement/plan.ts';
+import { runStanding } from '../../../placement/standing.ts';
 import { withPulses } from '../../../placement/layout/index.ts';
-import { resourceKey, type PlacementSnapshot, type Step } from '../../../placement/model/index.ts';
-import { answerQuestion } from './questions.ts';
+import {
+  resourceKey,
+  type PlacementSnapshot,
+  type Plan,
+  type Reports,
+  type Step,
+} from '../../../placement/model/index.ts';
+import { answerQuestion, needsLayout } from './questions.ts';
 import {
   COUNTS_PER_MESSAGE,
   STEPS_PER_MESSAGE,
@@ -54,11 +62,14 @@ class PlannerThread {
    * copy changes while they are read.
    */
   #pass: OpenPlan | null = null;
-  #full: OpenPlan | null = null;
+  readonly #shown: Record<'fullPlan' | 'standingPlan', OpenPlan | null> = {
+    fullPlan: null,
+    standingPlan: null,
+  };
   readonly #port: MessagePort;
   /** The messages that have come during a pass, whose rows must not change under it. */
   readonly #putOff: ToPlanner[] = [];
-  /** The rows of that pass with those messages applied, once an interim pass has needed them. */
+  /** The rows of that pass with those messages applied, once a call in its middle has needed them. */
   #present: Cluster | null = null;
   #listenAtMs = 0;
 
@@ -74,21 +85,25 @@ class PlannerThread {
     }
   }
 
-  /** Serves interim passes in the middle of a layout. That needs neither a further thread nor a copy of the rows. */
+  /** Serves the calls that need no layout in the middle of one. That needs neither a further thread nor a copy of the rows. */
   readonly #listen = (): void => {
     if (performance.now() < this.#listenAtMs) return;
+    let restMs = LISTEN_EVERY_MS;
     for (let next; (next = receiveMessageOnPort(this.#port)) !== undefined;) {
       const message = next.message as ToPlanner;
-      if (message.type === 'call' && message.call.call === 'interim') {
+      if (message.type === 'call' && !takesLayout(message.call)) {
         if (this.#present === null) this.#beginPresent();
+        const beganAtMs = performance.now();
         const answer = withPulses(null, () => this.#answer(message.id, message.call));
         this.#port.postMessage(answer, []);
+        // A stream of questions leaves the layout half of the time. Interim passes rest by themselves.
+        if (message.call.call !== 'interim') restMs += performance.now() - beganAtMs;
       } else {
         this.#putOff.push(message);
         this.#updatePresent(message);
       }
     }
-    this.#listenAtMs = performance.now() + LISTEN_EVERY_MS;
+    this.#listenAtMs = performance.now() + restMs;
   };
 
   #beginPresent(): void {
@@ -112,7 +127,9 @@ class PlannerThread {
         this.#write(this.#cluster, message.part);
         return null;
       case 'call':
-        return this.#answer(message.id, message.call);
+        return withPulses(takesLayout(message.call) ? this.#listen : null, () =>
+          this.#answer(message.id, message.call),
+        );
     }
   }
 
@@ -147,7 +164,11 @@ class PlannerThread {
       case 'interim':
         return this.#planInterim(params);
       case 'fullPlan':
-        return this.#planInFull(params);
+        return this.#show(call, params, plan);
+      case 'standingPlan':
+        return this.#show(call, params, standingPlan);
+      case 'standingSummary':
+        return this.#summarizeStanding(params);
       case 'question':
         return answerQuestion(this.#snapshot(params), params.input.reports, params.question);
       case 'rows':
@@ -158,7 +179,7 @@ class PlannerThread {
   #planPass({ input, facts }: PlannerFacts): PlannerCalls['plan']['answer'] {
     this.#pass = null;
     this.#cluster.facts = facts;
-    const result = withPulses(this.#listen, () => this.#planner.pass(input.nowMs, input.reports));
+    const result = this.#planner.pass(input.nowMs, input.reports);
     const { steps, decided } = result;
     const id = ++this.#lastId;
     this.#pass = { id, lists: { steps: openList(inWriteOrder(steps)), aims: openList(decided?.aims ?? []) } };
@@ -177,9 +198,20 @@ class PlannerThread {
     return { steps: steps.slice(0, MAX_INTERIM_STEPS), nextDeadlineMs };
   }
 
-  #planInFull(facts: PlannerFacts): PlannerCalls['fullPlan']['answer'] {
-    this.#full = null;
-    const made = plan(this.#snapshot(facts), facts.input.reports);
+  #summarizeStanding({ input, facts }: PlannerFacts): PlannerCalls['standingSummary']['answer'] {
+    const cluster = this.#present ?? this.#cluster;
+    cluster.facts = facts;
+    return summarizePass(runStanding(new Pass(cluster, input.nowMs, input.reports)).result);
+  }
+
+  /** Makes a plan with all its lists, for an operator. */
+  #show(
+    kind: 'fullPlan' | 'standingPlan',
+    facts: PlannerFacts,
+    make: (snapshot: PlacementSnapshot, reports: Reports) => Plan,
+  ): PlannerCalls['fullPlan']['answer'] {
+    this.#shown[kind] = null;
+    const made = make(this.#snapshot(facts), facts.input.reports);
     const { layout, pending, minimumLeaderMoves, nextDeadlineMs } = made;
     const { leaders, ...levels } = made.levels;
     const id = ++this.#lastId;
@@ -195,21 +227,25 @@ class PlannerThread {
         Math.ceil(COUNTS_PER_MESSAGE / Math.max(1, this.#cluster.brokers.size)),
       ),
     };
-    this.#full = { id, lists };
+    this.#shown[kind] = { id, lists };
     return { plan: id, rest: { layout, pending, minimumLeaderMoves, nextDeadlineMs, levels } };
   }
 
   #snapshot({ input, facts }: PlannerFacts): PlacementSnapshot {
-    return { ...this.#cluster.snapshotAt(input.nowMs), ...facts };
+    return { ...(this.#present ?? this.#cluster).snapshotAt(input.nowMs), ...facts };
   }
 
   #read({ plan: id, list }: PlannerCalls['rows']['params']): PlannerCalls['rows']['answer'] {
-    const open = [this.#pass, this.#full].find((one) => one?.id === id)?.lists[list];
+    const open = [this.#pass, ...Object.values(this.#shown)].find((one) => one?.id === id)?.lists[list];
     if (open === undefined) throw new Error('a newer plan has replaced this one');
     const { rows, rowsPerMessage } = open;
     const slice = rows.splice(Math.max(0, rows.length - rowsPerMessage)).reverse();
     return { rows: list === 'steps' ? packSteps(slice as Step[]) : slice, left: rows.length };
   }
+}
+
+function takesLayout({ call, params }: PlannerCall): boolean {
+  return call === 'question' ? needsLayout(params.question.kind) : call === 'plan' || call === 'fullPlan';
 }
 
 function openList(rows: readonly unknown[], rowsPerMessage = STEPS_PER_MESSAGE): OpenList {

@@ -59,6 +59,7 @@ export class Caller {
     let isAuthorized = false;
     let freeSlot: (() => void) | undefined;
     let context: CallContext | undefined;
+    let isDryRun = false;
     let ending: 'ok' | ErrorCode = 'ok';
     try {
       // 1. Authorize. This step audits its own denials.
@@ -72,6 +73,7 @@ export class Caller {
       freeSlot = this.#slots.take(client, method.name);
       // 3. Parse.
       const params = method.parse(raw);
+      isDryRun = 'dryRun' in params && params.dryRun === true;
       // 4. Start the deadline.
       context = new CallContext(this, options, params);
       // 5. Handle. Only a call that has to wait gets a timer.
@@ -88,7 +90,7 @@ export class Caller {
       if (method.kind === 'write') authorization.record(audited, 'ok', result.revision);
       return reply;
     } catch (thrown) {
-      const error = this.#explain(method, thrown);
+      const error = this.#explain(method, thrown, isDryRun);
       ending = error.code;
       if (isAuthorized && (method.kind === 'write' || ending === 'unauthenticated'))
         authorization.record(audited, ending);
@@ -116,8 +118,8 @@ export class Caller {
     return { code: ERRORS[error.code].rpc, message: withoutSecrets(error.message), data };
   }
 
-  #explain(method: RpcMethod, error: unknown): EvenkeelError {
-    if (error instanceof EvenkeelError) return withOutcome(method, error);
+  #explain(method: RpcMethod, error: unknown, isDryRun: boolean): EvenkeelError {
+    if (error instanceof EvenkeelError) return isDryRun ? error : withOutcome(method, error);
     this.fault(error, method.name);
     const text = `${method.name} failed with an internal error: look for it in the log of this node`;
     return new EvenkeelError('internal', text);

@@ -26,7 +26,8 @@ it('through a deploy, kill -9 and crashes of the database, no change is lost or 
   const { postgres, pool, env } = await database(context);
   const service = await startExampleService('postgres/carts.ts', env);
   const history: Call[] = [];
-  let [next, isOver] = [0, false];
+  let next = 0;
+  const end = new AbortController();
   async function call(client: string, key: string, input: Call['input']) {
     const calledAt = performance.now();
     const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: `[${input}]` };
@@ -37,7 +38,7 @@ it('through a deploy, kill -9 and crashes of the database, no change is lost or 
     await sleep(output === null ? 300 : 30);
   }
   const callers = Array.from({ length: CALLERS }, async (_, client) => {
-    while (!isOver)
+    while (!end.signal.aborted)
       await call(`c${client}`, KEYS[(++next >> 2) % KEYS.length]!, next % 3 === 0 ? null : next);
   });
   const answered = () => history.filter(({ returned }) => returned !== null).length;
@@ -58,7 +59,7 @@ it('through a deploy, kill -9 and crashes of the database, no change is lost or 
     await trouble();
     await moreAnswers();
   }
-  isOver = true;
+  end.abort();
   await Promise.all(callers);
 
   for (const key of KEYS) {

@@ -115,7 +115,7 @@ describe('changes', () => {
     const state = await carts.stateOf('k');
     void state.change('k', () => new Promise(() => {})).catch(() => {});
     const waiting = state.change('k', () => {}).catch((error) => error.code);
-    await carts.cluster.kill('w1');
+    carts.cluster.kill('w1');
     expect(await waiting).toBe('unavailable');
   });
 
@@ -132,13 +132,13 @@ describe('changes', () => {
 
 describe.for(['the same owner', 'the next owner'])('a late write undoes nothing of %s', (who) => {
   it.for([
-    { before: ['tea'], then: 'add', stored: { k: ['tea', 'later'] } },
-    { before: ['tea'], then: 'delete', stored: {} },
-    { before: ['tea'], then: 'delete, add', stored: { k: ['later'] } },
-    { before: [], then: 'add', stored: { k: ['later'] } },
-    { before: [], then: 'add, delete', stored: {} },
-    { before: [], then: 'delete', stored: {} },
-  ])('%j', async ({ before, then, stored }, context) => {
+    { before: ['tea'], later: 'add', stored: { k: ['tea', 'later'] } },
+    { before: ['tea'], later: 'delete', stored: {} },
+    { before: ['tea'], later: 'delete, add', stored: { k: ['later'] } },
+    { before: [], later: 'add', stored: { k: ['later'] } },
+    { before: [], later: 'add, delete', stored: {} },
+    { before: [], later: 'delete', stored: {} },
+  ])('%j', async ({ before, later, stored }, context) => {
     const { carts } = await start(context);
     for (const item of before) await carts.add('k', item);
     const land = carts.loseNextWrite();
@@ -147,7 +147,8 @@ describe.for(['the same owner', 'the next owner'])('a late write undoes nothing 
       await carts.join('w2');
       await carts.cluster.move('carts', 'k', 'w2');
     }
-    for (const step of then.split(', ')) await (step === 'add' ? carts.add('k', 'later') : carts.delete('k'));
+    for (const step of later.split(', '))
+      await (step === 'add' ? carts.add('k', 'later') : carts.delete('k'));
     await land();
     expect(await carts.stored()).toEqual(stored);
   });
@@ -258,6 +259,7 @@ describe('an alarm', () => {
         cart.items.push('rung');
         if (timesMs.push(Date.now()) < 3) throw new Error('no mail server');
       },
+      // oxlint-disable-next-line typescript/no-misused-promises -- A program in JavaScript may pass an async function.
       onError: () => Promise.reject(new Error('no logger')),
     });
     await carts.change('k', (_, change) => change.setAlarm(0));

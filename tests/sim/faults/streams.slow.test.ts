@@ -51,3 +51,11 @@ it.each(Array.from({ length: scaled(80) }, (_, n) => n + 1))(
     expect(result.failure).toBeNull();
   },
 );
+
+it.each(Array.from({ length: scaled(100) }, (_, n) => n + 1))(
+  'no late step breaks an order, and no command waits for a layout, in seed %i',
+  async (seed) => {
+    const result = await runPlan(drawPlan(seed, { brokers: true, only: ['lateOrders'] }), SERVER_TARGET);
+    expect(result.failure).toBeNull();
+  },
+);

@@ -44,11 +44,9 @@ describe('cancelling all moves of a scope', () => {
     ]);
   });
 
-  it('looks for moves in flight only after a pass has seen the cancellation', async () => {
-    l.planningMs = 100;
+  it('looks for moves in flight without waiting for a pass', async () => {
+    l.planningMs = 100_000;
     await cancel();
-    expect(l.questions).toEqual([]);
-    await l.advance(100);
     expect(l.questions).toHaveLength(1);
   });
 

@@ -148,7 +148,7 @@ describe('a pass that reads its plan in slices', () => {
     expect(w.taken).toBeGreaterThan(0);
     expect(w.taken).toBeLessThanOrEqual(MOST_STEPS_TAKEN);
     expect(w.passes.last?.plan).toBe(w.summary);
-    expect(decisions(inWriteOrder((await w.passes.planNow()).steps))).toEqual(decisions(w.steps));
+    expect(decisions(inWriteOrder((await w.passes.reads.planNow()).steps))).toEqual(decisions(w.steps));
     w.answer();
     await w.advance(50);
     expect(shards(w.written)).toEqual(shards(w.steps));
@@ -209,7 +209,7 @@ describe('a pass that reads its plan in slices', () => {
     const { state } = w.fixture;
     const { revision } = state;
     w.onPlanned = () => w.fixture.write({ type: 'setDrain', broker: 'b00', drain: true });
-    const made = await w.passes.planNow();
+    const made = await w.passes.reads.planNow();
     expect({ ...made, steps: inWriteOrder(made.steps) }).toMatchObject({
       revision,
       steps: decisions(w.steps),
@@ -222,13 +222,13 @@ describe('a pass that reads its plan in slices', () => {
     w.onPlanned = () => void made++;
     const { state } = w.fixture;
     const before = state.revision;
-    const asked = [w.passes.planNow(), w.passes.planNow()];
+    const asked = [w.passes.reads.planNow(), w.passes.reads.planNow()];
     w.fixture.write({ type: 'setDrain', broker: 'b00', drain: true });
-    asked.push(w.passes.planNow(), w.passes.planNow());
+    asked.push(w.passes.reads.planNow(), w.passes.reads.planNow());
     const revisions = (await Promise.all(asked)).map(({ revision }) => revision);
     expect(revisions).toEqual([before, before, state.revision, state.revision]);
     expect(made).toBe(2);
-    await w.passes.planNow();
+    await w.passes.reads.planNow();
     expect(made).toBe(3);
   });
 });

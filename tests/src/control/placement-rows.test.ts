@@ -6,7 +6,7 @@ import {
   MAX_PLACEMENT_ENTRY_BYTES,
   type PlacementRow,
 } from '../../../src/command/index.ts';
-import { WITHOUT_LAYOUT, type AimRow, type Cause } from '../../../placement/index.ts';
+import { type AimRow, type Cause } from '../../../placement/index.ts';
 import {
   generateEntries,
   ROWS_PER_ENTRY,
@@ -132,18 +132,4 @@ describe('the entries of a pass', () => {
       { rows: [{ shard: S0, resourceRevision: 7, rule: 'test', detail: 'by the test' }] },
     ]);
   });
-
-  it.each([
-    ['promote', 'b1', WITHOUT_LAYOUT, 0],
-    ['promote', 'b2', WITHOUT_LAYOUT, 1],
-    ['promote', 'b1', 'layout', 1],
-    ['stage', 'b1', WITHOUT_LAYOUT, 1],
-  ] as const)(
-    'with a step %s from %s, after b2 came to lead by the rule %s, are %i',
-    async (step, from, rule, count) => {
-      const decision = { step: 'promote', reason: 'new', rule, detail: '', revision: 1 } as const;
-      const promote = (state: HandState) => state.shard(S0, ['b2', 'b1'], { decision });
-      expect(await entries({ writes: [stepOf(S0, { step, from })] }, promote)).toHaveLength(count);
-    },
-  );
 });

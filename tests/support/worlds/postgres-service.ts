@@ -29,7 +29,8 @@ export function usePostgres() {
       `test${++databases}`,
     ];
     const admin = new pg.Pool(to);
-    await admin.query(`CREATE DATABASE ${database}`).finally(() => admin.end());
+    await admin.query(`CREATE DATABASE ${database}`);
+    await admin.end();
     const pool = new pg.Pool({ ...to, database }).on('error', () => {});
     onTestFinished(() => pool.end());
     const env = { PGHOST: to.host, PGPORT: String(to.port), PGUSER: to.user, PGDATABASE: database };

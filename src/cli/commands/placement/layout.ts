@@ -8,7 +8,7 @@ import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts'
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
-import { laterLines, layoutText } from './plan-text.ts';
+import { laterLines, layoutText, planningText } from './plan-text.ts';
 import { barText } from '../../framework/output/progress.ts';
 import { withWait } from '../../framework/wait/wait.ts';
 import { progressText, waitIfAsked, workOf } from '../../framework/wait/placed.ts';
@@ -77,7 +77,8 @@ function statusText(status: Status, withBar: boolean): string {
       timeLeftMs === null ? 'the time left is not known' : `about ${durationText(timeLeftMs)} to go`;
     lines.push(`${counted(movesInFlight, 'move')} in flight, ${time}`);
   }
-  if (pending !== null)
+  if (status.planningForMs !== undefined) lines.push(planningText(status.planningForMs));
+  else if (pending !== null)
     lines.push(`next layout in ${durationText(pending.inMs)} (${causesText(pending.because)})`);
   lines.push(...status.waiting.map(({ reason, count, detail }) => `${count} waiting, ${reason}: ${detail}`));
   for (const { leftMs, ...stop } of status.stops ?? [])

@@ -46,6 +46,10 @@ const STEP_COLUMNS: readonly Column<Step>[] = [
   ...WHY,
 ];
 
+export function planningText(forMs: number): string {
+  return `the next layout has been computed for ${durationText(forMs)}: this shows the standing one`;
+}
+
 /** Returns a line with the layout's id, its cause and its size, and below it the price of its copies. */
 export function layoutText(layout: LayoutHeader, name = `layout ${layout.id}`): string {
   return [headline(layout, name), ...priceLines(layout).map((line) => `  ${line}`)].join('\n');
@@ -114,15 +118,22 @@ export function laterLines(later: readonly DueRow[] = []): string[] {
 
 /** Returns a plan for people: the layout, every move to come, their totals, the next pass, what waits, and what is due. */
 export function planText(
-  plan: Plan & { readonly totals: MoveTotals; readonly paused: boolean; readonly later: readonly DueRow[] },
+  plan: Plan & {
+    readonly totals: MoveTotals;
+    readonly paused: boolean;
+    readonly later: readonly DueRow[];
+    readonly planningForMs?: number;
+  },
   wide: boolean,
 ): string {
-  const { layout, pending, moves, steps, totals, paused } = plan;
+  const { layout, pending, moves, steps, totals, paused, planningForMs } = plan;
+  const isPreview = pending !== null && planningForMs === undefined;
   const head = [
     ...(paused ? [WAITS.paused] : []),
-    ...(layout === null ? [] : [layoutText(layout, pending === null ? undefined : 'preview')]),
+    ...(layout === null ? [] : [layoutText(layout, isPreview ? 'preview' : undefined)]),
     ...(isFinished(plan) ? ['this layout is finished: none of its moves is left'] : []),
-    ...(pending === null ? [] : [WAITS.settling]),
+    ...(isPreview ? [WAITS.settling] : []),
+    ...(planningForMs === undefined ? [] : [planningText(planningForMs)]),
   ];
   const moved = { leaderMoves: 'LEADER MOVES', copies: 'COPIES', drops: 'DROPS' };
   const flow = {

@@ -83,8 +83,7 @@ function untilStill(session: Session, scope: Scope): Promise<void> {
   return waitUntil(session, {
     until: 'the moves in flight have finished',
     async check() {
-      // `placement.status` returns only after the passes that began before the pause, so no further move can
-      // start.
+      // A node of 0.7.0 may still start the moves of a pass that began before the pause. Its status waits for that pass.
       await session.client.call('placement.status');
       const { items } = await session.client.call('move.list');
       moving = items

@@ -32,6 +32,7 @@ import { conditionCountsSchema } from '../schemas/conditions.ts';
 import {
   conflictRowSchema,
   laterSchema,
+  planningSchema,
   plannedMoveSchema,
   stepSchema,
   totalsSchema,
@@ -258,6 +259,7 @@ const plan = defineRead({
       })
       .describe('leaderships, copies and bytes by broker'),
     paused: z.boolean().describe('whether placement is paused'),
+    planningForMs: planningSchema,
   },
   http: { verb: 'GET', path: '/placement/plan' },
   async handler(context, { omitZeros }) {

@@ -38,7 +38,7 @@ import {
 import { conditionSchema } from '../schemas/conditions.ts';
 import { deprecatedOffsetFields } from '../schemas/deprecated.ts';
 import { defineRead, defineWrite } from '../method.ts';
-import { plannedMoveSchema, stepSchema, waitSchema } from '../schemas/plan.ts';
+import { plannedMoveSchema, planningSchema, stepSchema, waitSchema } from '../schemas/plan.ts';
 import { mapInSlices, inSlices, inTurns } from '../../../platform/slices.ts';
 import type { Scope } from '../scope.ts';
 
@@ -372,6 +372,7 @@ const explain = defineRead({
       .array(stepSchema.pick({ step: true, role: true, from: true, to: true, reason: true, why: true }))
       .describe('the steps that the next pass would write for it'),
     waiting: z.array(waitSchema).describe('what it waits for'),
+    planningForMs: planningSchema,
     history: z.array(historyRowSchema).describe(`its last ${EXPLAINED_EVENTS} events, the oldest first`),
   },
   http: { verb: 'GET', path: '/shard-assignments/{shard}/explain' },

@@ -32,6 +32,10 @@ export const plannedMoveSchema = stepRowSchema
   })
   .meta({ id: 'PlannedMove' });
 
+export const planningSchema = counterSchema
+  .exactOptional()
+  .describe('for how long the next layout has been computed, if this answer shows the standing one instead');
+
 export const waitSchema = z.object({
   reason: z.string().describe('a stable code'),
   detail: z.string().describe('the same for people, with ids and numbers'),

@@ -10,7 +10,10 @@ async function begin(length: number) {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const caller = connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {});
-  onTestFinished(() => void (caller.destroy(), server.close().closeAllConnections()));
+  onTestFinished(() => {
+    caller.destroy();
+    server.close().closeAllConnections();
+  });
   caller.write(`POST / HTTP/1.1\r\nhost: a\r\ncontent-length: ${length}\r\n\r\n`);
   const [request, response] = (await once(server, 'request')) as [IncomingMessage, ServerResponse];
   const [clock, onSilent] = [new VirtualClock(), vi.fn()];

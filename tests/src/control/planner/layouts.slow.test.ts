@@ -121,14 +121,15 @@ describe('a layout', () => {
     expect([live.h.state.layout?.id, live.aimed]).toEqual([2, []]);
   });
 
-  it('is checked again after a refused row, and stays if it is as good as a new one', async () => {
+  it('stays with its approval after a refused row, for which no layout is computed', async () => {
     const live = await atRest({ approval: 'rebalance' });
     live.h.ok({ type: 'approveLayout', id: 1 });
     const entries = await live.decide();
     for (const entry of [...entries, ...entries]) live.h.ok(entry);
     expect(live.h.state.events.map(({ cause }) => cause)).toContainEqual({ event: 'row_refused' });
+    expect((await live.decide()).filter(({ type }) => type === 'layout')).toEqual([]);
     await live.walk();
-    expect(live.h.state).toMatchObject({ events: [], layout: { id: 1, approved: true } });
+    expect(live.h.state).toMatchObject({ layout: { id: 1, approved: true } });
     expect(live.aimed).toEqual([]);
   });
 

@@ -35,7 +35,7 @@ describe('WorkerPlanner', () => {
     expect(await wholePlan(worker)).toEqual(await wholePlan(inline));
   });
 
-  it('serves an interim pass from the present rows in the middle of a layout, which stays the same', async () => {
+  it('serves an interim pass and a question from the present rows in the middle of a layout, which stays the same', async () => {
     const f = new Fixture();
     const ids = brokersOf(6);
     f.importAll(ids, 1_100, (i) => [ids[i % 2]?.id ?? '', ids[2 + (i % 4)]?.id ?? '']);
@@ -58,10 +58,15 @@ describe('WorkerPlanner', () => {
     const late = await sent((read) => host.plan(read));
     f.write({ type: 'createResource', resource: resource('more', 6, { replicationFactor: 3 }) });
     const interim = await sent((read) => host.interim('all', read));
+    const asked = await sent((read) => host.ask('explainStanding', 'stream:more/0', read));
     Atomics.store(gate, 0, 1);
     Atomics.notify(gate, 0);
     expect((await interim.answer)?.steps.map(({ step }) => step)).toEqual(Array(6).fill('place'));
+    const first = await Promise.race([late.answer, asked.answer]);
+    expect(first).toEqual(await inline.ask('explainStanding', 'stream:more/0', input));
     expect(await readAll(await late.answer)).toEqual(before);
+    expect(plain(await host.standingPlan(input))).toEqual(plain(await inline.standingPlan(input)));
+    expect(await host.standingSummary(input)).toEqual(await inline.standingSummary(input));
     expect(await host.interim('all', input)).toBeNull();
     expect(await wholePlan(host)).toEqual(await wholePlan(inline));
   });

@@ -182,6 +182,17 @@ describe('an error response', () => {
     expect((await admin.call('resource.create', params)).error?.data).toMatchObject({ outcome: 'unknown' });
   });
 
+  it('does not say so of a dry run', async () => {
+    admin.node.askLeader = () => new Promise(() => undefined);
+    const { error } = await admin.call('move.start', {
+      shard: 's/0',
+      to: 'b1',
+      dryRun: true,
+      deadlineMs: 20,
+    });
+    expect([error?.data['code'], error?.data['outcome']]).toEqual(['deadline_exceeded', undefined]);
+  });
+
   it('leaves other nodes the time to return an error of their own before the deadline', async () => {
     await admin.call('resource.create', { name: 's', shards: 1, deadlineMs: 500 });
     expect(admin.node.proposed[0]?.options.deadlineMs).toBeLessThanOrEqual(490);
