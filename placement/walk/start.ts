@@ -129,11 +129,17 @@ export function obstacleTo(pass: Pass, entry: QueuedMove, hold: Hold | null): Wa
   const stop = pass.stopped.by(entry);
   if (stop !== undefined) return stopWait(stop);
   if (hold === 'paused' || (hold !== null && isOptional(entry.reason))) return hold;
+  // The factor has been lowered since the layout was made, and the next one will not want this copy.
+  if (hold === 'settling' && entry.adds && aimsAboveFactor(pass, entry.row)) return hold;
   if (to !== null && !hasSlot(pass, entry, to)) return 'slot';
   return (
     obstacleInShard(pass, entry) ??
     (to === null ? obstacleToDrop(pass, entry, hold) : obstacleAtDestination(pass, entry, to))
   );
+}
+
+function aimsAboveFactor({ cluster }: Pass, { shard, aim }: Assignment): boolean {
+  return (aim?.replicas.length ?? 0) > cluster.resourceOf(shard).replicationFactor;
 }
 
 /** Returns what the shard itself must finish before any move of it can start, or `null`. */

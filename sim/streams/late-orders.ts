@@ -34,6 +34,12 @@ function findBroken(state: StateView, before: AssignmentRow | null, row: Assignm
   if (drops && isShort) return 'it loses a copy that its factor wants';
   if ((drops || row.move !== null) && state.policy.paused) return 'it moves during a pause';
   if (row.move === null) return null;
+  if (
+    row.move.reason === 'restore' &&
+    row.move.drops === null &&
+    before.replicas.length >= resource.replicationFactor
+  )
+    return 'it gets a copy that its factor does not want';
   if (isOptional(row.move.reason) && state.layout?.discarded === true) return 'it makes a discarded move';
   return scopeFinder(state.stops)(row.shard, row.move) === undefined ? null : 'it makes a stopped move';
 }
@@ -53,7 +59,7 @@ class LateOrders {
     const [site, random] = [this.#site, this.#random];
     const { admin, nodes, world } = site;
     await nodes.formEmpty();
-    await admin.call('placement.policy.set', { settleMs: 0, dampForMs: 0 });
+    await admin.call('placement.policy.set', { settleMs: random.pick([0, 10_000]), dampForMs: 0 });
     for (const id of BROKERS) await site.start(id);
     await admin.call('broker.set', { id: 'b1', labels: { disk: 'hdd' } });
     await admin.call('resource.create', { name: 'old', shards: 12, replicationFactor: 3 });

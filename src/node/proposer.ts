@@ -74,7 +74,7 @@ export class Proposer {
     // Nothing else is awaited before the first try, because a checked step must enter the log at once.
     if (requirement.version > FIRST_CLUSTER_VERSION && !hasReached(this.#node.state, requirement.version))
       await this.#checkVersion(requirement, options.deadlineMs);
-    // The leader writes a cancellation for an operator. Its other entries are no orders.
+    // The leader writes a cancellation for an operator. Its other orders change rows, which the members check.
     const isOrder = options.inTerm === undefined || command.type === 'cancelMoves';
     /** The reason why the outcome is unknown, if an earlier attempt may still take effect. */
     let unknown: SilentLeader | null = null;

@@ -48,8 +48,15 @@ export async function notePreview(
     ...changes.flatMap(({ before, after }) => (before === null ? (after ?? []) : [])),
   ];
   const isLarge = resources.reduce((sum, { shards }) => sum + shards, 0) > MAX_SHARDS_UNASKED;
-  const lines = isLarge
-    ? ['`evenkeel placement plan` will show the moves and conflicts']
-    : previewLines((await withPreview(callDryRun)).price);
+  const lines =
+    isLarge || (await isPlanning(client))
+      ? ['`evenkeel placement plan` will show the moves and conflicts']
+      : previewLines((await withPreview(callDryRun)).price);
   for (const line of lines) environment.note(`${line}\n`);
+}
+
+/** Whether a long layout is being computed. A preview would take as long, and the order would wait for it. */
+async function isPlanning(client: Session['client']): Promise<boolean> {
+  const status = await client.call('cluster.status').catch(unlessDenied);
+  return status?.placement.planningForMs !== undefined;
 }
