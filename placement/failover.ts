@@ -1,4 +1,5 @@
 import { BrokerTable } from './layout/index.ts';
+import type { LeaderCounts } from './leader-counts.ts';
 import {
   compareShards,
   hashText,
@@ -19,6 +20,18 @@ const WHY = byRule(WITHOUT_LAYOUT, 'it had no leader, and no layout came in time
  * @param snapshot All brokers, but only the shards in question and their resources.
  */
 export function failover(snapshot: PlacementSnapshot, reports: Reports): readonly Step[] {
+  return failoverBy(snapshot, reports, null);
+}
+
+/**
+ * Like `failover`. With the `leaders` of the whole cluster, each shard goes to the copy whose broker leads the fewest shards of its
+ * resource, and then the fewest in all. The promotions are added to those counts.
+ */
+export function failoverBy(
+  snapshot: PlacementSnapshot,
+  reports: Reports,
+  leaders: LeaderCounts | null,
+): readonly Step[] {
   const cluster = new Cluster(snapshot);
   const pass = new Pass(cluster, snapshot.nowMs, reports);
   const promoted = new Map<string, number>();
@@ -29,13 +42,20 @@ export function failover(snapshot: PlacementSnapshot, reports: Reports): readonl
       cluster.resourceOf(row.shard),
       pass.policy,
     );
+    const withOneMore = (b: number, count: number): number =>
+      pool.id(b) === row.aim?.leader ? 0 : (count + 1) / pool.weight[b]!;
+    const own = (b: number): number =>
+      leaders === null ? 0 : withOneMore(b, leaders.beside(row.shard, pool.id(b)));
     const load = (b: number): number =>
-      pool.id(b) === row.aim?.leader ? 0 : ((promoted.get(pool.id(b)) ?? 0) + 1) / pool.weight[b]!;
+      withOneMore(b, leaders?.total(pool.id(b)) ?? promoted.get(pool.id(b)) ?? 0);
     const score = (b: number): number => scoreOf(hashText(row.shard), pool.hash[b]!);
     const to = pool.id(
-      pool.best([...able.keys()]).sort((a, b) => load(a) - load(b) || score(b) - score(a))[0]!,
+      pool
+        .best([...able.keys()])
+        .sort((a, b) => own(a) - own(b) || load(a) - load(b) || score(b) - score(a))[0]!,
     );
     promote(pass, row, { to, keeps: row.replicas }, WHY);
+    leaders?.add({ shard: row.shard, leader: to });
     promoted.set(to, (promoted.get(to) ?? 0) + 1);
   }
   for (const row of cluster.moving) {

@@ -69,7 +69,7 @@ export class LeaderTerm {
       propose: async (command) => (await this.propose(command)).value,
       betweenOrders: node.betweenOrders?.bind(node),
     };
-    this.passes = new Passes(writing);
+    this.passes = new Passes({ ...writing, serveFirst: () => this.outages.serveFirst() });
     this.reports = new TermReports(this, options, writing);
     this.outages = new Outages(this, options, writing);
     this.workers = new Containment(this, options);
@@ -132,12 +132,13 @@ export class LeaderTerm {
     request?: { readonly session: number; readonly n: number },
     by?: string,
   ): Promise<Proposed> {
-    return this.#options.node.propose(command, {
+    const applied = this.#options.node.propose(command, {
       deadlineMs: WRITE_DEADLINE_MS,
       inTerm: this.term,
       ...(request === undefined ? {} : { request }),
       ...(by === undefined ? {} : { by }),
     });
+    return this.outages.backlog.watch(applied);
   }
 
   /**

@@ -84,8 +84,9 @@ export async function* generateEntries(
 export async function* generateStepEntries(
   slices: AsyncIterable<readonly Step[]> | Iterable<readonly Step[]>,
   state: StateView,
+  mostRows = ROWS_PER_ENTRY,
 ): AsyncGenerator<PlacementCommand, void> {
-  const batcher = new RowBatcher<PlacementRow>();
+  const batcher = new RowBatcher<PlacementRow>(0, mostRows);
   for await (const slice of slices) {
     for (const step of slice) {
       const row = toPlacementRow(step, state);
@@ -114,14 +115,16 @@ async function* generateLayoutEntries(
   yield { type: 'layout', part, aims: batcher.flush() ?? [], last };
 }
 
-/** Groups rows into entries, in order. No entry exceeds `ROWS_PER_ENTRY` or 256 KiB. */
+/** Groups rows into entries, in order. No entry exceeds its number of rows, or 256 KiB. */
 export class RowBatcher<Row extends object> {
   readonly #mostBytes: number;
+  readonly #mostRows: number;
   #rows: Row[] = [];
   #bytes = 0;
 
   /** @param reservedBytes - the space in each entry that is needed for something other than rows */
-  constructor(reservedBytes = 0) {
+  constructor(reservedBytes = 0, mostRows = ROWS_PER_ENTRY) {
+    this.#mostRows = mostRows;
     this.#mostBytes = MAX_PLACEMENT_ENTRY_BYTES - ENTRY_OVERHEAD_BYTES - reservedBytes;
   }
 
@@ -129,7 +132,7 @@ export class RowBatcher<Row extends object> {
   add(row: Row): Row[] | null {
     const bytes = encodedBytesAtMost(row);
     const full =
-      this.#rows.length === ROWS_PER_ENTRY || this.#bytes + bytes > this.#mostBytes ? this.flush() : null;
+      this.#rows.length === this.#mostRows || this.#bytes + bytes > this.#mostBytes ? this.flush() : null;
     this.#rows.push(row);
     this.#bytes += bytes;
     return full;

@@ -1,30 +1,52 @@
-import { failover } from '../../../placement/index.ts';
+import { failoverBy } from '../../../placement/failover.ts';
+import { LeaderCounts } from '../../../placement/leader-counts.ts';
 import { splitShard, type Step } from '../../../placement/model/index.ts';
-import type { AssignmentRow } from '../../state/index.ts';
-import { nextTurn } from '../../platform/slices.ts';
+import type { AssignmentRow, StateView } from '../../state/index.ts';
+import { inSlices, nextTurn } from '../../platform/slices.ts';
 import { isVacant, type UnservedShards } from './unserved-shards.ts';
 import { LAYOUT_PATIENCE_MS } from '../passes/interim-passes.ts';
 import type { PassesOptions } from '../passes/passes.ts';
 import { Basis } from '../passes/basis.ts';
 import { writeEntries } from '../passes/write.ts';
-import { ROWS_PER_ENTRY, generateStepEntries } from '../placement-rows.ts';
+import { generateStepEntries, type PlacementCommand } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
 
+/** The layout of a cluster with more shards takes longer than a failover may. */
+const LARGE_SHARDS = 5_000;
+/** How many shards are decided at once. */
+const SHARDS_PER_SLICE = 500;
+/** How many rows are counted before other work gets a turn. */
+const COUNTS_PER_SLICE = 10_000;
+
+export function isLarge({ assignments }: StateView): boolean {
+  return assignments.size > LARGE_SHARDS;
+}
+
+/** Services are laid out alone, which is quick in any cluster. */
+function patienceFor(shard: string, state: StateView): number {
+  const isDurable = state.resources.get(splitShard(shard).resource)?.durable === true;
+  return isDurable && isLarge(state) ? 0 : LAYOUT_PATIENCE_MS;
+}
+
 /**
- * Ends the outages that the planner leaves for too long, because it is slow, busy or failing. A layout
- * chooses better leaders, so the planner has the first turn. This class runs on the main thread, in slices,
- * and does not depend on the planner's thread. If both decide a step for the same shard, the second step is
- * dropped.
+ * Gives shards a leader without a layout. In a small cluster the planner has the first turn, because a layout chooses
+ * better, and this class ends only the outages that the planner leaves for too long. A large cluster is served first, and
+ * balanced afterwards. This class runs on the main thread, in slices, and does not depend on the planner's thread.
  */
 export class Failover {
   readonly #options: Omit<PassesOptions, 'host'>;
   readonly #unserved: UnservedShards;
-  #running = false;
+  #round: Promise<void> | null = null;
+  /** The leaders of a large cluster, for as long as one round after another promotes. */
+  #leaders: LeaderCounts | null = null;
+  /** What the slice that is being written was decided on. */
+  #basis: Basis;
   #closed = false;
 
   constructor(options: Omit<PassesOptions, 'host'>, unserved: UnservedShards) {
     this.#options = options;
     this.#unserved = unserved;
+    this.#basis = new Basis(options.state);
   }
 
   close(): void {
@@ -36,20 +58,53 @@ export class Failover {
    *
    * @param unconfirmed - the shards whose leader has not confirmed in time
    */
-  async tick(unconfirmed: ReadonlyMap<string, unknown>): Promise<void> {
-    const { log } = this.#options;
-    if (this.#running) return;
-    this.#running = true;
+  tick(unconfirmed: ReadonlyMap<string, unknown>): Promise<void> {
+    return (this.#round ??= this.#run(unconfirmed).finally(() => (this.#round = null)));
+  }
+
+  async #run(unconfirmed: ReadonlyMap<string, unknown>): Promise<void> {
+    const { state, log } = this.#options;
+    let hasPromoted = false;
     try {
       await this.#unserved.scan();
       const shards = new Set([...this.#unserved.vacant().map(({ shard }) => shard), ...unconfirmed.keys()]);
-      for await (const some of this.#slices([...shards], ROWS_PER_ENTRY)) {
-        await this.#write(this.#overdueSteps(some, unconfirmed));
+      if (shards.size > 0) {
+        const entries = this.#entries([...shards], unconfirmed);
+        const basis: Pick<Basis, 'holding'> = { holding: (rows) => this.#basis.holding(rows) };
+        const totals = await writeEntries(entries, basis, this.#options, () => this.#closed);
+        hasPromoted = totals.accepted > 0;
+        if (isLarge(state) && hasPromoted) log.info(totals, 'shards got their leaders before a layout');
+        else if (totals.accepted + totals.refused > 0)
+          log.warn(totals, 'the planner is late: shards got their leaders without it');
       }
     } catch (error) {
       if (!this.#closed) log.warn({ error: String(error) }, 'a failover failed and will be retried');
     }
-    this.#running = false;
+    if (!hasPromoted) this.#leaders = null;
+  }
+
+  /** Decides each slice when the log is ready for it. */
+  async *#entries(
+    shards: readonly string[],
+    unconfirmed: ReadonlyMap<string, unknown>,
+  ): AsyncGenerator<PlacementCommand, void> {
+    const { state, clock } = this.#options;
+    for (let at = 0; at < shards.length && !this.#closed; at += SHARDS_PER_SLICE) {
+      if (at > 0) await nextTurn(clock);
+      const slice = shards.slice(at, at + SHARDS_PER_SLICE);
+      if (isLarge(state) && this.#leaders === null) {
+        // The count reads every row, so it is made only if a shard can be promoted.
+        if (this.#overdueSteps(slice, unconfirmed).length === 0) continue;
+        const leaders = new LeaderCounts();
+        await inSlices(state.assignments.list(), clock, (row) => leaders.add(row), COUNTS_PER_SLICE);
+        this.#leaders = leaders;
+      }
+      yield* generateStepEntries(
+        [this.#overdueSteps(slice, unconfirmed)],
+        state,
+        isLarge(state) ? SHARDS_PER_SLICE : undefined,
+      );
+    }
   }
 
   #overdueSteps(shards: readonly string[], unconfirmed: ReadonlyMap<string, unknown>): Step[] {
@@ -62,11 +117,12 @@ export class Failover {
       return isVacant(state, row) || unconfirmed.has(shard) ? [{ outage, row }] : [];
     });
     if (open.length === 0) return [];
+    this.#basis = new Basis(state);
     const steps = new Map(this.#decide(open.map(({ row }) => row)).map((step) => [step.shard, step]));
     return open.flatMap(({ outage }) => {
       const step = steps.get(outage.shard);
       if (step === undefined) return [];
-      outage.failoverAtMs ??= nowMs + LAYOUT_PATIENCE_MS;
+      outage.failoverAtMs ??= nowMs + patienceFor(outage.shard, state);
       return outage.failoverAtMs <= nowMs ? [step] : [];
     });
   }
@@ -78,21 +134,10 @@ export class Failover {
     const keys = new Set(shards.map((shard) => splitShard(shard).resource));
     const resources = [...keys].flatMap((key) => state.resources.get(key) ?? []);
     const brokers = [...state.brokers.values()];
-    return failover({ ...factsOf(state), nowMs, brokers, resources, assignments }, reports(nowMs, shards));
-  }
-
-  async #write(steps: readonly Step[]): Promise<void> {
-    if (steps.length === 0) return;
-    const { state, log } = this.#options;
-    const entries = generateStepEntries([steps], state);
-    const totals = await writeEntries(entries, new Basis(state), this.#options, () => this.#closed);
-    log.warn(totals, 'the planner is late: shards got their leaders without it');
-  }
-
-  async *#slices<Item>(items: readonly Item[], size: number): AsyncGenerator<readonly Item[], void> {
-    for (let at = 0; at < items.length && !this.#closed; at += size) {
-      if (at > 0) await nextTurn(this.#options.clock);
-      yield items.slice(at, at + size);
-    }
+    return failoverBy(
+      { ...factsOf(state), nowMs, brokers, resources, assignments },
+      reports(nowMs, shards),
+      this.#leaders,
+    );
   }
 }

@@ -4,16 +4,19 @@ import type { Leases } from '../leases/leases.ts';
 import type { ControlOptions } from '../options.ts';
 import type { PassesOptions } from '../passes/passes.ts';
 import type { TermReports } from '../reports/term-reports.ts';
+import { Backlog } from './backlog.ts';
 import { CrashWaits } from './crash-waits.ts';
 import { Failover } from './failover.ts';
 import { LostConnections } from './lost-connections.ts';
 import { Returns } from './returns.ts';
+import { serveFirst } from './serve-first.ts';
 import { Unresponsive } from './unresponsive.ts';
 import { UnservedShards } from './unserved-shards.ts';
 
 interface Term {
   readonly leases: Leases;
   readonly reports: TermReports;
+  readonly isOver: boolean;
   nowMs(): number;
   declare(broker: string, incarnation: number, lifecycle: 'down'): Promise<void>;
 }
@@ -26,8 +29,10 @@ export class Outages {
   readonly unserved: UnservedShards;
   readonly unresponsive: Unresponsive;
   readonly lostConnections: LostConnections;
+  readonly backlog: Backlog;
   readonly returns = new Returns();
   readonly failover: Failover;
+  readonly serveFirst: () => Promise<void> | null;
   readonly #crashWaits: CrashWaits;
   readonly #term: Term;
   readonly #state: StateView;
@@ -37,8 +42,12 @@ export class Outages {
     this.#term = term;
     this.#state = state;
     this.unserved = new UnservedShards(state, clock, () => term.nowMs());
+    this.backlog = new Backlog(() => term.nowMs());
     this.unresponsive = new Unresponsive(state, liveness, term.reports.shards, timings);
     this.failover = new Failover(writing, this.unserved);
+    const { unserved, failover } = this;
+    this.serveFirst = () =>
+      serveFirst({ state, clock, liveness, unserved, failover, isOver: () => term.isOver });
     this.#crashWaits = new CrashWaits(state, timings.expiryMs);
     this.lostConnections = new LostConnections({ state, liveness, clock }, (broker, incarnation) => {
       log.info({ broker, incarnation }, 'declaring a broker down whose connection has closed');
@@ -56,9 +65,13 @@ export class Outages {
     this.unserved.note(row, { restarted: this.#term.leases.restartLoops.has(row.shard) });
   }
 
-  /** Returns the shards whose leader has not confirmed in time. The next pass gives them another leader. */
+  /**
+   * Returns the shards whose leader has not confirmed in time. The next pass gives them another leader. That time
+   * starts again after a backlog of the nodes.
+   */
   overdue(): Map<string, Served> {
-    return this.unserved.unconfirmed(this.#term.leases.liveness.patience * this.#state.policy.fenceTimeoutMs);
+    const limitMs = this.#term.leases.liveness.patience * this.#state.policy.fenceTimeoutMs;
+    return this.backlog.clearForMs < limitMs ? new Map() : this.unserved.unconfirmed(limitMs);
   }
 
   forPlanner(nowMs: number): Pick<Reports, 'unconfirmed' | 'late' | 'awaitedUntilMs' | 'backsOffUntilMs'> {

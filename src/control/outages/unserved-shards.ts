@@ -57,11 +57,26 @@ export class UnservedShards {
    * forces the next scan.
    */
   #absent: string | null = null;
+  #changedAtMs = -Infinity;
 
   constructor(state: StateView, clock: Clock, nowMs: () => number) {
     this.#state = state;
     this.#clock = clock;
     this.#nowMs = nowMs;
+  }
+
+  /** How many shards wait for a promotion and for a confirmation, and for how long none of the unserved shards has changed. */
+  get progress(): { vacant: number; opening: number; stillForMs: number } {
+    return {
+      vacant: this.#vacant.size,
+      opening: this.#askedAtMs.size,
+      stillForMs: this.#nowMs() - this.#changedAtMs,
+    };
+  }
+
+  /** Whether a broker has gone or returned since the last scan. */
+  get needsScan(): boolean {
+    return this.#listAbsent() !== this.#absent;
   }
 
   get(shard: string): Unserved | undefined {
@@ -87,16 +102,17 @@ export class UnservedShards {
     const cause = this.#diagnose(row);
     if (cause === null) return this.forget(shard);
     const known = this.#all.get(shard);
+    const nowMs = (this.#changedAtMs = this.#nowMs());
     const isAsked = state === 'assigning' && !waitsForDisks(row) && cause !== 'parked';
     if (!isAsked || (known?.epoch !== epoch && !restarted)) this.#askedAtMs.delete(shard);
-    if (isAsked && !this.#askedAtMs.has(shard)) this.#askedAtMs.set(shard, this.#nowMs());
+    if (isAsked && !this.#askedAtMs.has(shard)) this.#askedAtMs.set(shard, nowMs);
     const same = known?.cause === cause ? known : undefined;
     // Each restart of a leader opens a new epoch, but counts as the same outage.
     const isSameOutage = same?.epoch === epoch || (same?.leader === leader && isAsked);
     const failoverAtMs = (isSameOutage ? same?.failoverAtMs : null) ?? null;
     const isOpening = state !== 'active' && cause !== 'parked';
     // The wait keeps its start, so that an owner that crashes again and again gets no more time to confirm.
-    const sinceMs = (isOpening && known?.isOpening === true ? known : same)?.sinceMs ?? this.#nowMs();
+    const sinceMs = (isOpening && known?.isOpening === true ? known : same)?.sinceMs ?? nowMs;
     const entry = { shard, leader, epoch, cause, sinceMs, isOpening, failoverAtMs };
     if (sinceMs !== known?.sinceMs) this.#all.delete(shard);
     this.#all.set(shard, entry);
@@ -106,6 +122,7 @@ export class UnservedShards {
 
   forget(shard: string): void {
     if (!this.#all.delete(shard)) return;
+    this.#changedAtMs = this.#nowMs();
     this.#askedAtMs.delete(shard);
     this.#vacant.delete(shard);
   }
@@ -120,8 +137,8 @@ export class UnservedShards {
    * the rows that name the broker.
    */
   async scan(): Promise<void> {
-    const { brokers, copies, assignments } = this.#state;
-    const absent = [...copies.keys()].filter((id) => !isServing(brokers.get(id))).join();
+    const { assignments } = this.#state;
+    const absent = this.#listAbsent();
     if (absent === this.#absent) return;
     this.#absent = absent;
     const note = ({ shard }: AssignmentRow): void => {
@@ -144,6 +161,11 @@ export class UnservedShards {
       if (row?.state === 'assigning') found.set(shard, row.served);
     }
     return found;
+  }
+
+  #listAbsent(): string {
+    const { brokers, copies } = this.#state;
+    return [...copies.keys()].filter((id) => !isServing(brokers.get(id))).join();
   }
 
   #diagnose(row: AssignmentRow): ShardCause | null {

@@ -33,6 +33,7 @@ export class InterimPasses {
   #notBeforeMs: number;
   #isWoken = true;
   #isOver = false;
+  #isBeforeLayout = false;
   #turn: Promise<void> | null = null;
 
   constructor(options: WriteOptions & { readonly host: PlannerHost }, input: () => PlanInput) {
@@ -47,6 +48,13 @@ export class InterimPasses {
   wake(): void {
     if (!this.#isWoken && this.#turn === null) this.#arm(0);
     this.#isWoken = true;
+  }
+
+  /** Waits for work that goes before the layout. Services are served meanwhile. */
+  async beside(work: Promise<void>): Promise<void> {
+    this.#isBeforeLayout = true;
+    await work;
+    this.#isBeforeLayout = false;
   }
 
   /** Resolves once the steps that are being written are applied or refused. */
@@ -84,10 +92,14 @@ export class InterimPasses {
     this.#isWoken = false;
     const allInMs = Math.floor(this.#beganAtMs + LAYOUT_PATIENCE_MS - askedAtMs);
     let basis: Basis | undefined;
-    const result = await host.interim?.(allInMs > 0 ? 'services' : 'all', () => {
-      basis = new Basis(this.#options.state);
-      return this.#input();
-    });
+    const result = await host.interim?.(
+      allInMs > 0 ? 'services' : 'all',
+      () => {
+        basis = new Basis(this.#options.state);
+        return this.#input();
+      },
+      { isBeforeLayout: this.#isBeforeLayout },
+    );
     // The layout stands still during an interim pass. This rest leaves it half of the time, so that it ends.
     this.#notBeforeMs = clock.now() + (clock.now() - askedAtMs);
     if (result && basis) await this.#write(result.steps, basis);

@@ -33,6 +33,8 @@ const REPLAN_AFTER_MS = 3_000;
 
 export interface PassesOptions extends WriteOptions {
   readonly host: PlannerHost;
+  /** See `outages/serve-first.ts`. */
+  readonly serveFirst?: () => Promise<void> | null;
   /** With `shards`, the reports may leave other shards out. That keeps each slice of a large failover cheap. */
   readonly reports: (nowMs: number, shards?: readonly string[]) => Reports;
 }
@@ -248,11 +250,10 @@ export class Passes {
       const now = idsOfBrokersUp(state);
       return now.length !== brokers.size || now.some((id) => !brokers.has(id));
     };
-    // A layout of services takes over the approval of the streams' aims, which must not outlive a discard.
-    const inheritsApproval =
-      header?.approved === true && header.id !== layout?.id && state.policy.approval !== 'none';
+    // A new layout would bring back the moves that an operator has discarded meanwhile, so it is made again.
     const wasDiscarded = (): boolean =>
-      inheritsApproval &&
+      header !== undefined &&
+      header.id !== layout?.id &&
       layout?.discarded === false &&
       state.layout?.id === layout.id &&
       state.layout.discarded;
@@ -281,6 +282,8 @@ export class Passes {
     const interim = (this.#interim = new InterimPasses(this.#options, this.#input));
     this.#longLayout.begin();
     try {
+      const failover = this.#options.serveFirst?.() ?? null;
+      if (failover !== null) await interim.beside(failover);
       return await host.plan(input);
     } finally {
       this.#longLayout.end();

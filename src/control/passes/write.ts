@@ -27,7 +27,7 @@ export interface WriteOptions {
  */
 export async function writeEntries(
   entries: AsyncIterable<PlanEntry>,
-  basis: Basis,
+  basis: Pick<Basis, 'holding'>,
   options: WriteOptions,
   endsBefore: (entry: PlanEntry) => boolean,
 ): Promise<Record<keyof Totals | 'overtaken', number>> {

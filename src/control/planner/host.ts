@@ -13,7 +13,7 @@ import type { AimRow, Plan, PlacementSnapshot, Step } from '../../../placement/m
 import type { StateView } from '../../state/index.ts';
 import { summarizePass, type PlanSummary } from './plan-summary.ts';
 import { answerQuestion, makeQuestion, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
-import { STEPS_PER_MESSAGE, type PlanInput } from './messages.ts';
+import { STEPS_PER_MESSAGE, type InterimMoment, type PlanInput } from './messages.ts';
 import { inWriteOrder } from './write-order.ts';
 
 /** A plan whose steps are read in slices, because there may be a million steps. */
@@ -40,8 +40,8 @@ export interface PlannerHost {
    * a time. Rejects if the host stops first.
    */
   plan(input: () => PlanInput): Promise<OpenPlan>;
-  /** Decides an interim pass while `plan` is under way, from the present state. `null`: that plan is finished. */
-  interim?(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null>;
+  /** Decides an interim pass while `plan` is under way or held back, from the present state. `null`: that plan is finished. */
+  interim?(scope: InterimScope, input: () => PlanInput, when?: InterimMoment): Promise<InterimResult | null>;
   /** Makes a plan with all its lists and levels, to show to an operator. */
   fullPlan(input: () => PlanInput): Promise<Plan>;
   /** Like `fullPlan`, for the standing layout. It does not wait for a layout that is being computed. */

@@ -56,6 +56,11 @@ export interface StatePart {
 /** A `StatePart` on its way to the thread, with its assignments packed by `packAssignments`. */
 export type PackedPart = Omit<StatePart, 'assignments'> & { readonly assignments: string };
 
+export interface InterimMoment {
+  /** Whether the layout has not begun, because a failover goes first. */
+  readonly isBeforeLayout?: boolean;
+}
+
 /** The planner's input besides the rows. */
 export interface PlannerFacts {
   readonly input: PlanInput;
@@ -68,8 +73,11 @@ export interface PlannerFacts {
  */
 export interface PlannerCalls {
   plan: { params: PlannerFacts; answer: { readonly plan: number; readonly summary: PlanSummary } };
-  /** It returns `null` unless a layout is being computed. */
-  interim: { params: PlannerFacts & { readonly scope: InterimScope }; answer: InterimResult | null };
+  /** It returns `null` unless a layout is being computed or held back. */
+  interim: {
+    params: PlannerFacts & InterimMoment & { readonly scope: InterimScope };
+    answer: InterimResult | null;
+  };
   fullPlan: { params: PlannerFacts; answer: { readonly plan: number; readonly rest: PlanRest } };
   standingPlan: PlannerCalls['fullPlan'];
   standingSummary: { params: PlannerFacts; answer: PlanSummary };

@@ -191,10 +191,12 @@ class PlannerThread {
     input,
     facts,
     scope,
+    isBeforeLayout = false,
   }: PlannerCalls['interim']['params']): PlannerCalls['interim']['answer'] {
-    if (this.#present === null) return null;
-    this.#present.facts = facts;
-    const { steps, nextDeadlineMs } = interimPass(this.#present, input.nowMs, input.reports, scope);
+    const cluster = this.#present ?? (isBeforeLayout ? this.#cluster : null);
+    if (cluster === null) return null;
+    cluster.facts = facts;
+    const { steps, nextDeadlineMs } = interimPass(cluster, input.nowMs, input.reports, scope);
     return { steps: steps.slice(0, MAX_INTERIM_STEPS), nextDeadlineMs };
   }
 

@@ -10,6 +10,7 @@ import { proofAfterClose, type LeaseOver } from '../leases/proofs-of-death.ts';
 import { longLeasesEntry } from '../leases/long-leases.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlOptions } from '../options.ts';
+import { isLarge } from '../outages/failover.ts';
 import { brokersToForget } from './forget.ts';
 import { UpkeepProposals } from './proposals.ts';
 import { SilenceWatch } from './silence.ts';
@@ -20,6 +21,8 @@ import { SilenceWatch } from './silence.ts';
  * lose all the time since that entry.
  */
 const KEEP_TIME_MS = 10_000;
+/** Rewriting this many rows takes some tens of milliseconds. */
+const MANY_COPIES = 1_000;
 
 /**
  * Proposes the Raft leader's own entries about brokers. At every tick it declares silent brokers down, lets
@@ -82,13 +85,7 @@ export class BrokerUpkeep {
     if (lacksCpu && this.#options.longLeases !== false) this.#allowLongLeases();
     const nowMs = this.#leaderTerm.nowMs();
     liveness.tick({ areNodesSlow: lacksCpu || nowMs < state.longLeasesUntilMs });
-    for (const row of state.brokers.values()) {
-      const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';
-      const leaseOver = proofAfterClose(state, liveness, row, nowMs);
-      const isSilent = leaseOver !== undefined || (serves && liveness.isSilent(row));
-      if (isSilent || row.downsAtMs !== undefined) this.#storeDampingDefault();
-      if (isSilent) this.#declare(row.id, row.incarnation, 'down', leaseOver);
-    }
+    this.#declareSilent();
     this.#endLongShutdowns();
     this.#silence.tick();
     this.#leaderTerm.workers.tick();
@@ -100,6 +97,32 @@ export class BrokerUpkeep {
     this.#resumeShards();
     this.#storeRefusal();
     this.#ticker.set(() => this.#tick(), liveness.tickMs);
+  }
+
+  #declareSilent(): void {
+    const { liveness } = this.#leaderTerm.leases;
+    const { state } = this.#options.node;
+    const nowMs = this.#leaderTerm.nowMs();
+    for (const row of state.brokers.values()) {
+      if (this.#declaring.has(row.id) || this.#mustQueue(row.id)) continue;
+      const serves = row.lifecycle === 'live' || row.lifecycle === 'draining';
+      const leaseOver = proofAfterClose(state, liveness, row, nowMs);
+      const isSilent = leaseOver !== undefined || (serves && liveness.isSilent(row));
+      if (isSilent || row.downsAtMs !== undefined) this.#storeDampingDefault();
+      if (isSilent) this.#declare(row.id, row.incarnation, 'down', leaseOver);
+    }
+  }
+
+  /**
+   * Whether a broker's declaration waits for those in flight. Each rewrites all rows of its broker, so the first promotions after
+   * the loss of a zone would otherwise wait in the log behind all of them.
+   */
+  #mustQueue(broker: string): boolean {
+    const { state } = this.#options.node;
+    if (this.#declaring.size === 0 || !isLarge(state)) return false;
+    const copiesOf = (id: string): number => state.copies.get(id) ?? 0;
+    const inFlight = [...this.#declaring].reduce((sum, id) => sum + copiesOf(id), 0);
+    return Math.min(inFlight, copiesOf(broker)) >= MANY_COPIES;
   }
 
   #declare(broker: string, incarnation: number, lifecycle: 'down' | 'left', leaseOver?: LeaseOver): void {
@@ -121,7 +144,12 @@ export class BrokerUpkeep {
         // A refusal means that the incarnation has already ended.
         if (error instanceof EvenkeelError && !error.retriable) leaving.delete(broker);
       })
-      .finally(() => this.#declaring.delete(broker));
+      .finally(() => {
+        this.#declaring.delete(broker);
+        // The next declaration in the queue does not wait for a tick.
+        if (isLarge(this.#options.node.state) && !this.#failsToDeclare && !this.#leaderTerm.isOver)
+          this.#declareSilent();
+      });
   }
 
   #allowLongLeases(): void {

@@ -1,0 +1,83 @@
+import { describe, expect, it } from 'vitest';
+import { BrokerUpkeep } from '../../../src/control/upkeep/upkeep.ts';
+import { HandState } from '../../support/fakes/hand-state.ts';
+import { assignmentRow } from '../../support/rows.ts';
+import { HandLeader, sessionOf } from './hand-leader.ts';
+
+/** A cluster of over 5,000 shards. `b1` leads the four shards of the stream `own`, and `b2` leads four more of it. */
+function large(): HandLeader {
+  const l = new HandLeader(new HandState('b1', 'b2', 'b3', 'b4'));
+  l.state.shards(5_000, ['b3', 'b4']);
+  l.state.stream('own', 8, { replicationFactor: 3 });
+  for (let n = 0; n < 8; n++)
+    l.state.shard(`stream:own/${n}`, n < 4 ? ['b1', 'b2', 'b3'] : ['b2', 'b3', 'b4']);
+  return l;
+}
+
+const down = (l: HandLeader) => l.state.broker('b1', { lifecycle: 'down', downSinceMs: 0 });
+const promoted = (l: HandLeader) => l.commands('placement').flatMap(({ rows }) => rows.map(({ to }) => to));
+
+describe('in a large cluster', () => {
+  it('shards get their leaders at once and evenly for their stream, and the layout comes afterwards', async () => {
+    const l = large();
+    l.keepHearing('b2', 'b3', 'b4');
+    let plansBefore;
+    l.onPropose = (command) => {
+      plansBefore = l.planned.length;
+      for (const { shard, next } of command.type === 'placement' ? command.rows : [])
+        l.state.write((state) =>
+          state.putAssignment(assignmentRow(shard, next.replicas, { leader: next.leader })),
+        );
+    };
+    down(l);
+    l.term.passes.start();
+    await l.advance(100);
+    expect(promoted(l)).toEqual(['b3', 'b3', 'b3', 'b3']);
+    expect([plansBefore, l.planned.length > 0]).toEqual([0, true]);
+  });
+
+  it('a layout does not wait for shards that nobody can promote', async () => {
+    const l = large();
+    l.keepHearing('b2', 'b3', 'b4');
+    l.state.broker('b1', { lifecycle: 'down', downSinceMs: l.nowMs });
+    l.term.passes.start();
+    await l.advance(1_200);
+    expect([promoted(l), l.planned.length]).toEqual([[], 1]);
+  });
+
+  it('a layout waits for an unheard broker, but for half a minute at most', async () => {
+    const l = large();
+    l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session);
+    l.term.leases.liveness.disconnected('b1', 1, sessionOf('b1').session);
+    l.term.passes.start();
+    await l.advance(31_000);
+    expect(l.plannedAtMs).toEqual([30_000]);
+  });
+
+  it('brokers with many copies are declared down one after the other', async () => {
+    const l = large();
+    l.keepHearing('b1', 'b2');
+    l.isSlow = true;
+    new BrokerUpkeep(l.term, l.options).start();
+    await l.advance(8_000);
+    const declared = () => JSON.stringify(l.commands()).match(/"broker":"b\d"/g);
+    expect(declared()).toEqual(['"broker":"b3"']);
+    l.state.broker('b3', { lifecycle: 'down', downSinceMs: 0, leaseOver: true });
+    for (const { apply } of l.open.splice(0)) apply();
+    await l.advance();
+    expect(declared()).toEqual(['"broker":"b3"', '"broker":"b4"']);
+  });
+});
+
+it('the time to confirm starts again after a backlog of the nodes', async () => {
+  const l = new HandLeader();
+  const { fenceTimeoutMs } = l.state.view.policy;
+  l.state.shards(1, ['b1', 'b2'], { state: 'assigning' });
+  l.isSlow = true;
+  const entry = l.term.propose({ type: 'endModes' });
+  const overdueAfter = (ms: number) => l.advance(ms).then(() => l.term.outages.overdue().size);
+  expect(await overdueAfter(2 * fenceTimeoutMs)).toBe(0);
+  l.open[0]!.apply();
+  await entry;
+  expect([await overdueAfter(fenceTimeoutMs - 1), await overdueAfter(1)]).toEqual([0, 1]);
+});
