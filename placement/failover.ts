@@ -12,6 +12,10 @@ import {
 import { advanceMove, byRule, Cluster, mayLead, Pass, promote, vacancies } from './walk/index.ts';
 
 const WHY = byRule(WITHOUT_LAYOUT, 'it had no leader, and no layout came in time; the next one balances');
+const WHY_FIRST = byRule(
+  WITHOUT_LAYOUT,
+  'it had no leader, and a large cluster is served before its next layout',
+);
 
 /**
  * Returns the steps that let shards serve again without a layout: promotions of existing copies, and the ends
@@ -54,7 +58,7 @@ export function failoverBy(
         .best([...able.keys()])
         .sort((a, b) => own(a) - own(b) || load(a) - load(b) || score(b) - score(a))[0]!,
     );
-    promote(pass, row, { to, keeps: row.replicas }, WHY);
+    promote(pass, row, { to, keeps: row.replicas }, leaders === null ? WHY : WHY_FIRST);
     leaders?.add({ shard: row.shard, leader: to });
     promoted.set(to, (promoted.get(to) ?? 0) + 1);
   }

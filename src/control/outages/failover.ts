@@ -1,19 +1,19 @@
 import { failoverBy } from '../../../placement/failover.ts';
 import { LeaderCounts } from '../../../placement/leader-counts.ts';
-import { splitShard, type Step } from '../../../placement/model/index.ts';
+import { isServing, splitShard, type Step } from '../../../placement/model/index.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import { inSlices, nextTurn } from '../../platform/slices.ts';
-import { isVacant, type UnservedShards } from './unserved-shards.ts';
+import { isDurable, isVacant, type UnservedShards } from './unserved-shards.ts';
 import { LAYOUT_PATIENCE_MS } from '../passes/interim-passes.ts';
 import type { PassesOptions } from '../passes/passes.ts';
 import { Basis } from '../passes/basis.ts';
 import { writeEntries } from '../passes/write.ts';
-import { generateStepEntries, type PlacementCommand } from '../placement-rows.ts';
+import { generateStepEntries, ROWS_PER_ENTRY, type PlacementCommand } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
 
 /** The layout of a cluster with more shards takes longer than a failover may. */
 const LARGE_SHARDS = 5_000;
-/** How many shards are decided at once. */
+/** How many shards of a large cluster are decided at once. */
 const SHARDS_PER_SLICE = 500;
 /** How many rows are counted before other work gets a turn. */
 const COUNTS_PER_SLICE = 10_000;
@@ -22,10 +22,10 @@ export function isLarge({ assignments }: StateView): boolean {
   return assignments.size > LARGE_SHARDS;
 }
 
-/** Services are laid out alone, which is quick in any cluster. */
-function patienceFor(shard: string, state: StateView): number {
-  const isDurable = state.resources.get(splitShard(shard).resource)?.durable === true;
-  return isDurable && isLarge(state) ? 0 : LAYOUT_PATIENCE_MS;
+/** Services are laid out alone, which is quick in any cluster, and a pass ends a hand-over without a layout. */
+function patienceFor({ shard, leader, state: rowState }: AssignmentRow, state: StateView): number {
+  const isHandedOver = rowState === 'draining' && isServing(state.brokers.get(leader));
+  return isLarge(state) && isDurable(state, shard) && !isHandedOver ? 0 : LAYOUT_PATIENCE_MS;
 }
 
 /**
@@ -89,9 +89,10 @@ export class Failover {
     unconfirmed: ReadonlyMap<string, unknown>,
   ): AsyncGenerator<PlacementCommand, void> {
     const { state, clock } = this.#options;
-    for (let at = 0; at < shards.length && !this.#closed; at += SHARDS_PER_SLICE) {
+    const size = isLarge(state) ? SHARDS_PER_SLICE : ROWS_PER_ENTRY;
+    for (let at = 0; at < shards.length && !this.#closed; at += size) {
       if (at > 0) await nextTurn(clock);
-      const slice = shards.slice(at, at + SHARDS_PER_SLICE);
+      const slice = shards.slice(at, at + size);
       if (isLarge(state) && this.#leaders === null) {
         // The count reads every row, so it is made only if a shard can be promoted.
         if (this.#overdueSteps(slice, unconfirmed).length === 0) continue;
@@ -99,11 +100,7 @@ export class Failover {
         await inSlices(state.assignments.list(), clock, (row) => leaders.add(row), COUNTS_PER_SLICE);
         this.#leaders = leaders;
       }
-      yield* generateStepEntries(
-        [this.#overdueSteps(slice, unconfirmed)],
-        state,
-        isLarge(state) ? SHARDS_PER_SLICE : undefined,
-      );
+      yield* generateStepEntries([this.#overdueSteps(slice, unconfirmed)], state, size);
     }
   }
 
@@ -119,10 +116,10 @@ export class Failover {
     if (open.length === 0) return [];
     this.#basis = new Basis(state);
     const steps = new Map(this.#decide(open.map(({ row }) => row)).map((step) => [step.shard, step]));
-    return open.flatMap(({ outage }) => {
+    return open.flatMap(({ outage, row }) => {
       const step = steps.get(outage.shard);
       if (step === undefined) return [];
-      outage.failoverAtMs ??= nowMs + patienceFor(outage.shard, state);
+      outage.failoverAtMs ??= nowMs + patienceFor(row, state);
       return outage.failoverAtMs <= nowMs ? [step] : [];
     });
   }

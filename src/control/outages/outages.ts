@@ -13,6 +13,9 @@ import { serveFirst } from './serve-first.ts';
 import { Unresponsive } from './unresponsive.ts';
 import { UnservedShards } from './unserved-shards.ts';
 
+/** Nodes that are always slow must still replace a leader that hangs, so a backlog excuses only this much, ms. */
+const MOST_BACKLOG_MS = 60_000;
+
 interface Term {
   readonly leases: Leases;
   readonly reports: TermReports;
@@ -71,7 +74,7 @@ export class Outages {
    */
   overdue(): Map<string, Served> {
     const limitMs = this.#term.leases.liveness.patience * this.#state.policy.fenceTimeoutMs;
-    return this.backlog.clearForMs < limitMs ? new Map() : this.unserved.unconfirmed(limitMs);
+    return this.unserved.unconfirmed(limitMs + (this.backlog.clearForMs < limitMs ? MOST_BACKLOG_MS : 0));
   }
 
   forPlanner(nowMs: number): Pick<Reports, 'unconfirmed' | 'late' | 'awaitedUntilMs' | 'backsOffUntilMs'> {

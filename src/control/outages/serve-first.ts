@@ -1,4 +1,4 @@
-import { hasWorkerLabel } from '../../../placement/model/index.ts';
+import { hasWorkerLabel, isServing } from '../../../placement/model/index.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { sleep } from '../../platform/waits.ts';
 import type { StateView } from '../../state/index.ts';
@@ -11,7 +11,7 @@ const MOST_MS = 30_000;
 /** Shards that wait for longer than this without any change are stuck, and may need the layout, ms. */
 const STILL_MS = 1_000;
 /** Fewer shards than this open all the time, as moves end. */
-const MANY_OPENING = 500;
+const MANY_SHARDS = 100;
 const LOOK_EVERY_MS = 50;
 
 interface Parts {
@@ -24,7 +24,7 @@ interface Parts {
 }
 
 /**
- * Holds the next pass of a large cluster back while its shards are being served again, or while a broker is unheard and
+ * Holds the next pass of a large cluster back while many durable shards are being served again, or while a broker is unheard and
  * may be about to fail. Its layout would take half of the CPU, and be outdated when it ends.
  *
  * @returns `null` if there is nothing to wait for
@@ -46,7 +46,8 @@ function isRecovering({ state, liveness, unserved }: Parts): boolean {
   const brokers = [...state.brokers.values()].filter(
     ({ id, labels }) => state.copies.has(id) && !hasWorkerLabel(labels),
   );
-  if (liveness.unheard(brokers).length > 0 || unserved.needsScan) return true;
-  const { vacant, opening, stillForMs } = unserved.progress;
-  return (vacant > 0 || opening >= MANY_OPENING) && stillForMs < STILL_MS;
+  if (liveness.unheard(brokers).length > 0) return true;
+  if (unserved.needsScan && !brokers.every(isServing)) return true;
+  const { shards, stillForMs } = unserved.recovery;
+  return shards >= MANY_SHARDS && stillForMs < STILL_MS;
 }

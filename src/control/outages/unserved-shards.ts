@@ -57,7 +57,8 @@ export class UnservedShards {
    * forces the next scan.
    */
   #absent: string | null = null;
-  #changedAtMs = -Infinity;
+  readonly #recovering = new ShardMap<true>();
+  #recoveredAtMs = -Infinity;
 
   constructor(state: StateView, clock: Clock, nowMs: () => number) {
     this.#state = state;
@@ -65,13 +66,9 @@ export class UnservedShards {
     this.#nowMs = nowMs;
   }
 
-  /** How many shards wait for a promotion and for a confirmation, and for how long none of the unserved shards has changed. */
-  get progress(): { vacant: number; opening: number; stillForMs: number } {
-    return {
-      vacant: this.#vacant.size,
-      opening: this.#askedAtMs.size,
-      stillForMs: this.#nowMs() - this.#changedAtMs,
-    };
+  /** How many durable shards wait for a promotion or a confirmation, and for how long none of those has changed. */
+  get recovery(): { shards: number; stillForMs: number } {
+    return { shards: this.#recovering.size, stillForMs: this.#nowMs() - this.#recoveredAtMs };
   }
 
   /** Whether a broker has gone or returned since the last scan. */
@@ -102,7 +99,7 @@ export class UnservedShards {
     const cause = this.#diagnose(row);
     if (cause === null) return this.forget(shard);
     const known = this.#all.get(shard);
-    const nowMs = (this.#changedAtMs = this.#nowMs());
+    const nowMs = this.#nowMs();
     const isAsked = state === 'assigning' && !waitsForDisks(row) && cause !== 'parked';
     if (!isAsked || (known?.epoch !== epoch && !restarted)) this.#askedAtMs.delete(shard);
     if (isAsked && !this.#askedAtMs.has(shard)) this.#askedAtMs.set(shard, nowMs);
@@ -118,11 +115,13 @@ export class UnservedShards {
     this.#all.set(shard, entry);
     if (isVacant(this.#state, row)) this.#vacant.set(shard, entry);
     else this.#vacant.delete(shard);
+    const awaitsLeader = isAsked || (cause === 'owner_down' && this.#vacant.has(shard));
+    this.#setRecovering(shard, awaitsLeader && isDurable(this.#state, shard));
   }
 
   forget(shard: string): void {
     if (!this.#all.delete(shard)) return;
-    this.#changedAtMs = this.#nowMs();
+    this.#setRecovering(shard, false);
     this.#askedAtMs.delete(shard);
     this.#vacant.delete(shard);
   }
@@ -163,6 +162,12 @@ export class UnservedShards {
     return found;
   }
 
+  #setRecovering(shard: string, isRecovering: boolean): void {
+    if (isRecovering || this.#recovering.has(shard)) this.#recoveredAtMs = this.#nowMs();
+    if (isRecovering) this.#recovering.set(shard, true);
+    else this.#recovering.delete(shard);
+  }
+
   #listAbsent(): string {
     const { brokers, copies } = this.#state;
     return [...copies.keys()].filter((id) => !isServing(brokers.get(id))).join();
@@ -175,6 +180,10 @@ export class UnservedShards {
     const cause = rowCause(row, lacksCopies ? resources.get(splitShard(row.shard).resource)?.minInSync : 1);
     return cause === 'fenced' ? 'opening' : cause;
   }
+}
+
+export function isDurable({ resources }: StateView, shard: string): boolean {
+  return resources.get(splitShard(shard).resource)?.durable === true;
 }
 
 /** Whether nobody serves the shard at this epoch, although a copy in sync is up. */

@@ -69,6 +69,8 @@ export class Passes {
    */
   #failing: { readonly sinceMs: number; readonly error: string } | null = null;
   #askedAtMs = Infinity;
+  /** For how long the present pass has waited for a failover, which is no time of its own, ms. */
+  #heldMs = 0;
   #interim: InterimPasses | null = null;
   readonly #longLayout: LongLayout;
   readonly #timeLeft = new TimeLeft();
@@ -187,7 +189,7 @@ export class Passes {
         const { planned, accepted } = await this.#pass();
         this.#failing = null;
         stats.passes++;
-        stats.lastPassMs = clock.now() - beganAtMs;
+        stats.lastPassMs = clock.now() - beganAtMs - this.#heldMs;
         // If every row was refused, wait one interval for the state to change, unless a broker has come or
         // gone. If there was nothing to write, rest for as long as the pass took.
         const isStuck = planned > 0 && accepted === 0 && idsOfBrokersUp(state).length === brokersUp;
@@ -277,13 +279,19 @@ export class Passes {
 
   /** Waits for the plan of a pass. If that takes long, interim passes do the urgent work meanwhile. */
   async #plan(input: () => PlanInput): Promise<OpenPlan> {
-    const { host } = this.#options;
+    const { host, clock } = this.#options;
+    this.#heldMs = 0;
     if (this.#isDryRun) return host.plan(input);
     const interim = (this.#interim = new InterimPasses(this.#options, this.#input));
     this.#longLayout.begin();
     try {
       const failover = this.#options.serveFirst?.() ?? null;
-      if (failover !== null) await interim.beside(failover);
+      if (failover !== null) {
+        await interim.beside(failover);
+        if (this.#closed) throw new EvenkeelError('no_leader', 'this node has just lost its leadership');
+        this.#heldMs = clock.now() - this.#askedAtMs;
+        this.#askedAtMs = clock.now();
+      }
       return await host.plan(input);
     } finally {
       this.#longLayout.end();

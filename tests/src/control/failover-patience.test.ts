@@ -145,6 +145,6 @@ describe('a failover that is due', () => {
     const { turns } = l.clock;
     expect((await tickAfter(2_000)).sort()).toEqual(shardKeys(201).sort());
     expect(l.commands('placement').map(({ rows }) => rows.length)).toEqual([100, 100, 1]);
-    expect(l.clock.turns - turns).toBe(3);
+    expect(l.clock.turns - turns).toBe(5);
   });
 });

@@ -45,6 +45,15 @@ describe('in a large cluster', () => {
     expect([promoted(l), l.planned.length]).toEqual([[], 1]);
   });
 
+  it('a hand-over holds no pass back', async () => {
+    const l = large();
+    l.keepHearing('b1', 'b2', 'b3', 'b4');
+    for (let n = 0; n < 200; n++) l.state.shard(`stream:s/${n}`, ['b3', 'b4'], { state: 'draining' });
+    l.term.passes.start();
+    await l.advance();
+    expect(l.plannedAtMs).toEqual([0]);
+  });
+
   it('a layout waits for an unheard broker, but for half a minute at most', async () => {
     const l = large();
     l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session);
@@ -80,4 +89,13 @@ it('the time to confirm starts again after a backlog of the nodes', async () => 
   l.open[0]!.apply();
   await entry;
   expect([await overdueAfter(fenceTimeoutMs - 1), await overdueAfter(1)]).toEqual([0, 1]);
+});
+
+it('a backlog that never ends delays a missed confirmation by a minute', async () => {
+  const l = new HandLeader();
+  l.state.shards(1, ['b1', 'b2'], { state: 'assigning' });
+  l.isSlow = true;
+  void l.term.propose({ type: 'endModes' });
+  await l.advance(l.state.view.policy.fenceTimeoutMs + 60_000);
+  expect(l.term.outages.overdue().size).toBe(1);
 });
