@@ -101,7 +101,7 @@ function notesOf({
     ...(movesInFlight > 0 ? [`${counted(movesInFlight, 'move')} in flight, ${timeLeft}.`] : []),
     ...(planningForMs === undefined
       ? []
-      : [`The next layout has been computed for ${durationText(planningForMs)}.`]),
+      : [`A new layout is being computed, for ${durationText(planningForMs)} so far.`]),
     ...(pending && planningForMs === undefined
       ? [`The next layout comes in ${durationText(pending.inMs)}: ${causesText(pending.because)}.`]
       : []),

@@ -47,7 +47,7 @@ const STEP_COLUMNS: readonly Column<Step>[] = [
 ];
 
 export function planningText(forMs: number): string {
-  return `the next layout has been computed for ${durationText(forMs)}: this shows the standing one`;
+  return `a new layout is being computed (${durationText(forMs)} so far): this is the standing one, which lacks the latest changes`;
 }
 
 /** Returns a line with the layout's id, its cause and its size, and below it the price of its copies. */
