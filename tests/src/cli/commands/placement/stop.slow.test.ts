@@ -41,6 +41,8 @@ it('move cancel --all leaves no move, at whichever step it meets them', async ()
   await world.cli('stream create many --shards 150 --replication-factor 2 --ephemeral --wait');
   await world.cli('broker undrain b2');
   for (let ms = 0; ms < 12; ms++) {
+    // The status waits for the pass that follows the last cancellation, so each round begins at rest.
+    await world.cli('placement status');
     await world.cli('placement rebalance');
     await world.advance(ms);
     const { code, note } = await world.cli('move cancel --all --wait');
