@@ -1,5 +1,5 @@
 import { BrokerTable } from './layout/index.ts';
-import type { LeaderCounts } from './leader-counts.ts';
+import type { LeaderCounts } from './meanwhile/leader-counts.ts';
 import {
   compareShards,
   hashText,

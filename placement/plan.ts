@@ -17,7 +17,7 @@ import {
   type Step,
 } from './model/index.ts';
 import { Planner, type Run } from './planner.ts';
-import { runStanding } from './standing.ts';
+import { runStanding } from './meanwhile/standing.ts';
 import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from './walk/index.ts';
 
 /**

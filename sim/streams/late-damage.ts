@@ -1,6 +1,6 @@
 // A broker starts from its checkpoint, as a rule with a flipped bit in an old record. Before its check has come that far,
 // it is left as the only copy in sync. No record that is acknowledged may be lost.
-import { recordKey } from '../../src/broker/store/record-codec.ts';
+import { recordKey } from '../../src/broker/index.ts';
 import { playOut } from '../world/play.ts';
 import { SimRandom } from '../world/random.ts';
 import type { SimWorld } from '../world/world.ts';

@@ -8,5 +8,6 @@ export {
 export { ReferenceBroker, type ReferenceBrokerOptions } from './broker.ts';
 export { openBrokerDirectory } from './store/data-directory.ts';
 export { inspectBrokerDirectory, type BrokerContent } from './store/inspect.ts';
+export { recordKey } from './store/record-codec.ts';
 export type { DroppedLog, RecordStore } from './store/record-store.ts';
 export { undropCopies, withRecords } from './store/set-aside.ts';

@@ -6,7 +6,7 @@ import { heartbeat, heartbeats } from './leases/heartbeats.ts';
 import { inventory, register } from './registration/register.ts';
 import { leave, shutdown } from './registration/leave.ts';
 import { noteReplaced } from './reports/displaced.ts';
-import type { LastPlan } from './passes/passes.ts';
+import type { LastPlan } from './passes/plan-reads.ts';
 import { newPassStats, type PassStats } from './passes/stats.ts';
 import { serveOperators } from './operator-service.ts';
 import type { ControlOptions } from './options.ts';

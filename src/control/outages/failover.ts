@@ -1,5 +1,4 @@
-import { failoverBy } from '../../../placement/failover.ts';
-import { LeaderCounts } from '../../../placement/leader-counts.ts';
+import { failoverBy, LeaderCounts } from '../../../placement/meanwhile/index.ts';
 import { isServing, splitShard, type Step } from '../../../placement/model/index.ts';
 import type { AssignmentRow, StateView } from '../../state/index.ts';
 import { inSlices, nextTurn } from '../../platform/slices.ts';

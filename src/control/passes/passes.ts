@@ -1,5 +1,5 @@
 import type { Timer } from '../../platform/clock.ts';
-import type { LayoutHeader, Reports } from '../../../placement/model/index.ts';
+import type { Reports } from '../../../placement/model/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import type { Concerns } from '../../node/index.ts';
 import { unawaited } from '../../platform/unawaited.ts';
@@ -7,12 +7,11 @@ import { messageOf } from '../../platform/thrown.ts';
 import type { OpenPlan, PlannerHost } from '../planner/host.ts';
 import type { PlanInput } from '../planner/messages.ts';
 import type { PlannerAnswers, PlannerSubjects } from '../planner/questions.ts';
-import type { PlanSummary } from '../planner/plan-summary.ts';
 import { generateEntries, placesNewShards, type PlanEntry } from '../placement-rows.ts';
 import { Basis } from './basis.ts';
 import { InterimPasses, patienceMs } from './interim-passes.ts';
 import { LongLayout } from './long-layout.ts';
-import { PlanReads } from './plan-reads.ts';
+import { PlanReads, type LastPlan } from './plan-reads.ts';
 import { countLayout } from './stats.ts';
 import { TimeLeft } from './time-left.ts';
 import { writeEntries, type WriteOptions } from './write.ts';
@@ -37,14 +36,6 @@ export interface PassesOptions extends WriteOptions {
   readonly serveFirst?: () => Promise<void> | null;
   /** With `shards`, the reports may leave other shards out. That keeps each slice of a large failover cheap. */
   readonly reports: (nowMs: number, shards?: readonly string[]) => Reports;
-}
-
-/** The summary of a plan, and the revision of the state that the plan was made from. */
-export interface LastPlan {
-  readonly plan: PlanSummary;
-  /** The layout that the pass was moving the shards towards. */
-  readonly layout: LayoutHeader | null;
-  readonly revision: number;
 }
 
 /**

@@ -1,26 +1,41 @@
 import type { Explanation } from '../../../placement/index.ts';
-import type { Plan } from '../../../placement/model/index.ts';
+import type { LayoutHeader, Plan } from '../../../placement/model/index.ts';
+import type { StateView } from '../../state/index.ts';
+import type { PlannerHost } from '../planner/host.ts';
+import type { PlanSummary } from '../planner/plan-summary.ts';
 import type { PlanInput } from '../planner/messages.ts';
 import type { LongLayout, Prompt } from './long-layout.ts';
-import type { LastPlan, Passes, PassesOptions } from './passes.ts';
+
+/** The summary of a plan, and the revision of the state that the plan was made from. */
+export interface LastPlan {
+  readonly plan: PlanSummary;
+  /** The layout that the pass was moving the shards towards. */
+  readonly layout: LayoutHeader | null;
+  readonly revision: number;
+}
+
+interface ReadOptions {
+  readonly state: StateView;
+  readonly host: PlannerHost;
+}
+
+interface PassResults {
+  readonly last: LastPlan | null;
+  current(): Promise<LastPlan>;
+}
 
 type FullPlan = Plan & { readonly revision: number };
 
 /** Answers the commands that show a plan. While a long layout is computed, they get the standing one. */
 export class PlanReads {
-  readonly #options: Pick<PassesOptions, 'state' | 'host'>;
-  readonly #passes: Pick<Passes, 'current' | 'last'>;
+  readonly #options: ReadOptions;
+  readonly #passes: PassResults;
   readonly #longLayout: LongLayout;
   readonly #input: () => PlanInput;
   /** The plan that callers of `planNow` are waiting for. It stays current until the state changes after the planner has read it. */
   #fullPlan: { readonly plan: Promise<FullPlan>; readonly isCurrent: () => boolean } | null = null;
 
-  constructor(
-    options: Pick<PassesOptions, 'state' | 'host'>,
-    passes: Pick<Passes, 'current' | 'last'>,
-    longLayout: LongLayout,
-    input: () => PlanInput,
-  ) {
+  constructor(options: ReadOptions, passes: PassResults, longLayout: LongLayout, input: () => PlanInput) {
     this.#options = options;
     this.#passes = passes;
     this.#longLayout = longLayout;

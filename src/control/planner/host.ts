@@ -7,8 +7,7 @@ import {
   type InterimScope,
 } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
-import { standingPlan } from '../../../placement/plan.ts';
-import { runStanding } from '../../../placement/standing.ts';
+import { runStanding, standingPlan } from '../../../placement/meanwhile/index.ts';
 import type { AimRow, Plan, PlacementSnapshot, Step } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { summarizePass, type PlanSummary } from './plan-summary.ts';

@@ -17,7 +17,7 @@ import {
   type PlacementSnapshot,
   type Scope,
 } from '../../../placement/model/index.ts';
-import { standingPlan } from '../../../placement/plan.ts';
+import { standingPlan } from '../../../placement/meanwhile/index.ts';
 import type { Intent, Preview } from '../../node/index.ts';
 
 /** The answers to operators' questions, by kind of question. */

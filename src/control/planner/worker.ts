@@ -1,8 +1,7 @@
 import { parentPort, receiveMessageOnPort, type MessagePort } from 'node:worker_threads';
 import { Cluster, interimPass, Pass } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
-import { standingPlan } from '../../../placement/plan.ts';
-import { runStanding } from '../../../placement/standing.ts';
+import { runStanding, standingPlan } from '../../../placement/meanwhile/index.ts';
 import { withPulses } from '../../../placement/layout/index.ts';
 import {
   resourceKey,

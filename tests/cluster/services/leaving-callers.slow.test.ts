@@ -226,10 +226,7 @@ it('a socket counts as failed if the service closes it on an error, or refuses i
   expect(await failedOf(6)).toBe(2);
 });
 
-it.each([
-  [404, undefined],
-  [200, true],
-])('a load that throws counts as failed unless its document is missing: %i', async (status, passes) => {
+it.each([404, 200])('health notes a load that throws, also if its caller gets %i', async (status) => {
   const server = createServer((request, response) => {
     const { key, state } = worker.shardFor(request);
     state.use(key, () => {}).catch(() => response.writeHead(status).end());
@@ -240,5 +237,5 @@ it.each([
   send();
   expect(await failedOf(1)).toBe(0);
   const { checks } = await cluster.admin.call('cluster.health');
-  expect(checks.find(({ name }) => name === 'requests')?.ok).toBe(passes);
+  expect(checks.find(({ name }) => name === 'requests')?.ok).toBe(true);
 });

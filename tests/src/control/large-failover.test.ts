@@ -72,7 +72,7 @@ describe('in a large cluster', () => {
     const declared = () => JSON.stringify(l.commands()).match(/"broker":"b\d"/g);
     expect(declared()).toEqual(['"broker":"b3"']);
     l.state.broker('b3', { lifecycle: 'down', downSinceMs: 0, leaseOver: true });
-    for (const { apply } of l.open.splice(0)) apply();
+    for (const entry of l.open.splice(0)) entry.apply();
     await l.advance();
     expect(declared()).toEqual(['"broker":"b3"', '"broker":"b4"']);
   });

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import type { Step } from '../../../placement/index.ts';
-import type { Stop } from '../../../placement/model/index.ts';
 import type { HandState } from '../../support/fakes/hand-state.ts';
 import { layoutHeader } from '../../support/rows.ts';
 import { HandLeader, stepOf } from './hand-leader.ts';
@@ -8,7 +7,7 @@ import { HandLeader, stepOf } from './hand-leader.ts';
 const S0 = 'stream:s/0';
 const MODE = { untilMs: 9e9, reason: '' };
 const stop = (state: HandState, name: string) =>
-  state.write((s) => s.setStops([{ kind: 'paused', scope: 'broker', name, ...MODE } as Stop]));
+  state.write((s) => s.setStops([{ kind: 'paused', scope: 'broker', name, ...MODE }]));
 
 /** Makes a change while a plan with one step is computed. Returns whether that step is proposed. */
 async function isWritten(step: Step['step'], change: (state: HandState) => unknown) {

@@ -1,4 +1,4 @@
-import { splitShard, type Assignment } from './model/index.ts';
+import { splitShard, type Assignment } from '../model/index.ts';
 
 /** How many shards each broker leads, of each resource and in all. A failover in slices keeps its balance by them. */
 export class LeaderCounts {

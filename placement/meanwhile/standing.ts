@@ -1,8 +1,8 @@
-import { reasons, type Reasons } from './layout/index.ts';
-import { compareShards, isOutdated } from './model/index.ts';
-import { holdOn, type Run } from './planner.ts';
-import { collectCauses } from './replan.ts';
-import { advanceMovesInFlight, vacancies, type Pass } from './walk/index.ts';
+import { reasons, type Reasons } from '../layout/index.ts';
+import { compareShards, isOutdated } from '../model/index.ts';
+import { holdOn, type Run } from '../planner.ts';
+import { collectCauses } from '../replan.ts';
+import { advanceMovesInFlight, vacancies, type Pass } from '../walk/index.ts';
 
 /**
  * Describes the standing layout while the next one is computed. It computes none itself, so it has no findings, starts
