@@ -3,6 +3,7 @@ import { EvenkeelError } from '../../errors.ts';
 
 /** What the store needs of a `Pool` of the package `pg`. */
 export interface Pool {
+  /** Runs one statement on any connection, as `pg` does. */
   query(sql: string, values?: unknown[]): Promise<{ readonly rows: readonly unknown[] }>;
 }
 
