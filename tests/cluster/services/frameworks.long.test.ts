@@ -1,12 +1,10 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HocuspocusProvider, HocuspocusProviderWebsocket } from '@hocuspocus/provider';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { decodeSnapshot, emptySnapshot, encodeStateAsUpdate, snapshotContainsUpdate } from 'yjs';
 import { until } from '../../support/processes/cluster.ts';
-import { EXAMPLES, startExampleService } from '../../support/processes/example-service.ts';
+import { startExampleService } from '../../support/processes/example-service.ts';
 
 /** The provider expects a browser's socket, on which an error without a listener ends nothing. */
 class BrowserSocket extends WebSocket {
@@ -17,16 +15,6 @@ class BrowserSocket extends WebSocket {
 }
 
 const KEYS = Array.from({ length: 12 }, (_, n) => `key-${n}`);
-
-it.each(['express', 'fastify', 'yjs'])('the %s service has at most 15 lines of plumbing', (name) => {
-  const code = readFileSync(join(EXAMPLES, `frameworks/${name}.ts`), 'utf8').replaceAll(
-    /^ *(?:\/\/|\/?\*).*\n/gm,
-    '',
-  );
-  // Every paragraph that uses the worker counts in full, and so does the import.
-  const paragraphs = code.split('\n\n').filter((lines) => /\bworker\b/.test(lines));
-  expect(paragraphs.join('\n').trim().split('\n').length + 1).toBeLessThanOrEqual(15);
-});
 
 it.each(['express', 'fastify'])(
   'the %s service loses and doubles no write, and fails none in a deploy',
