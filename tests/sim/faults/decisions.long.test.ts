@@ -1,5 +1,4 @@
 // Pins what the cluster decides for services. After an intended change, run this with --update and explain the difference.
-import { createHash } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { Play } from '../../../sim/containment/play.ts';
 import { drawScene } from '../../../sim/containment/scene.ts';
@@ -9,8 +8,7 @@ import { SimWorld } from '../../../sim/world/world.ts';
 import { ServiceWorld } from '../../support/worlds/service-world.ts';
 import { ids, jobs } from '../../support/worlds/supervised.ts';
 
-const COUNTED = ['move_started', 'leader_promoted', 'damping_began', 'shard_parked'];
-
+/** Returns the history of one trouble, an event on each line. Times are left out, since any change of a message shifts them. */
 async function decisionsOf(seed: number): Promise<string> {
   const [world, scene] = [new SimWorld(seed), drawScene(new SimRandom(seed, 'scene'))];
   const played = new Play(world, scene, { contains: true, random: new SimRandom(seed, 'fleet') }).run();
@@ -20,16 +18,10 @@ async function decisionsOf(seed: number): Promise<string> {
     1_200_000,
   );
   const { history } = await played;
-  const decisions = history.map(({ timeMs, event, brokers, resource, shards }) => [
-    timeMs,
-    event,
-    brokers,
-    resource,
-    shards,
-  ]);
-  const digest = createHash('sha256').update(JSON.stringify(decisions)).digest('hex').slice(0, 8);
-  const counts = COUNTED.map((name) => `${name} ${history.filter(({ event }) => event === name).length}`);
-  return `${seed}: ${scene.cause.scope} ${scene.cause.effect}: ${counts.join(', ')}; ${digest}\n`;
+  const lines = history.map(({ event, brokers, resource, shards }) =>
+    [event, brokers.join(','), resource, shards.join(',')].filter(Boolean).join(' '),
+  );
+  return `seed ${seed}: ${scene.cause.scope} ${scene.cause.effect}\n${lines.map((line) => `  ${line}\n`).join('')}`;
 }
 
 it('the decisions in 36 troubles', async () => {
