@@ -25,6 +25,7 @@ import {
 } from './model/index.ts';
 import {
   advanceMovesInFlight,
+  giveOwnersWithoutLayout,
   handOverAll,
   mayLead,
   Pass,
@@ -63,8 +64,10 @@ type Use = 'adopt' | 'preview' | 'discard';
 interface Replanning {
   readonly adopted: Replanned | null;
   readonly preview: Replanned | null;
-  readonly memo: Memo;
 }
+
+const NO_NEW_LAYOUT: Replanning = { adopted: null, preview: null };
+export const NO_FINDINGS: Findings = { waiting: [], unplaceable: [], unspread: [], conflicts: [] };
 
 /** A pass's result, the moves that are left, and their reasons. */
 export interface Run {
@@ -72,6 +75,8 @@ export interface Run {
   readonly queue: MoveQueue;
   readonly preview: Replanned | null;
   readonly explainer: () => Reasons;
+  /** Whether the pass needed a new layout, and was told to go on without one. */
+  readonly isPostponed?: boolean;
 }
 
 /** A layout for the current pass, and how it came about. */
@@ -119,52 +124,58 @@ export class Planner {
   /**
    * Like `pass`, and also returns the moves that are left, and their reasons.
    *
+   * @param postponesLayout - whether to follow the standing layout even if a new one is needed
    * @internal
    */
-  run(pass: Pass): Run {
+  run(pass: Pass, postponesLayout = false): Run {
     const { cluster } = pass;
     const vacant = vacancies(pass);
     advanceMovesInFlight(pass, vacant);
     const promoted = spreadSuspects(pass, vacant);
-    const { adopted, preview, memo } = this.#replan(pass, vacant, promoted);
-    this.#memo = memo;
+    const needsLayout =
+      this.#memo === null || promoted > 0 || isDue(pass) || !isCurrent(this.#memo, pass, vacant);
+    const isPostponed = needsLayout && postponesLayout;
+    if (isPostponed) giveOwnersWithoutLayout(pass, vacant, 'all');
+    const { adopted, preview } =
+      needsLayout && !isPostponed ? this.#replan(pass, vacant, promoted) : NO_NEW_LAYOUT;
+    const memo = this.#memo;
     const header = adopted?.decided.header ?? cluster.facts.layout;
     const queue = adopted?.queue ?? cluster.queue;
     const events = adopted === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
     const { dueAtMs: atMs, isOutdated } = decideSettling(cluster, events, pass.nowMs);
-    const hold = holdOn(pass, header, isOutdated);
+    // Moves for balance wait for events to settle, but not for a layout that is overdue because it was postponed.
+    const hold = holdOn(pass, header, isOutdated && !(isPostponed && atMs <= pass.nowMs));
     startUrgentHandOvers(pass, adopted?.decided.aims ?? []);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     handOverAll(pass, reliefMoves(pass, events[0]?.atMs ?? Infinity));
-    for (const deadlineMs of [atMs, memo.expiresAtMs, header?.expiresAtMs ?? 0]) pass.wakeAt(deadlineMs);
+    for (const deadlineMs of [atMs, memo?.expiresAtMs, header?.expiresAtMs]) pass.wakeAt(deadlineMs ?? 0);
+    const awaitsLayout = isPostponed || events.length > 0;
     const stops = pass.stopped.count(queue);
     const result = {
       decided: adopted?.decided ?? null,
       steps: pass.steps,
       waiting: [...pass.waiting.values()].sort((a, b) => compareShards(a.shard, b.shard)),
-      findings: memo.findings,
+      findings: memo?.findings ?? NO_FINDINGS,
       left: { ...queue.left },
       ...(queue.bytesLeft > 0 && { bytesLeft: queue.bytesLeft }),
       hold,
       ...(stops.length > 0 && { stops }),
-      pending: events.length === 0 ? null : { because: collectCauses(pass), atMs },
-      minimumLeaderMoves: events.length === 0 ? minimumLeft(pass, header, queue) : null,
+      pending: awaitsLayout
+        ? { because: collectCauses(pass), atMs: events.length > 0 ? atMs : pass.nowMs }
+        : null,
+      minimumLeaderMoves: awaitsLayout ? null : minimumLeft(pass, header, queue),
       nextDeadlineMs: pass.nextDeadlineMs,
     };
-    return { result, queue, preview, explainer: () => this.#explainer(pass) };
+    return { result, queue, preview, explainer: () => this.#explainer(pass), isPostponed };
   }
 
   /**
-   * Computes a layout if one may be needed, gives leaders to the shards that lack one, and decides whether the
+   * Computes a layout, gives leaders to the shards that lack one, and decides whether the
    * layout is adopted.
    *
    * @param promoted - how many shards have already got a leader in this pass
    */
   #replan(pass: Pass, vacant: Vacancies, promoted: number): Replanning {
-    const last = this.#memo;
-    if (last !== null && promoted === 0 && !isDue(pass) && isCurrent(last, pass, vacant))
-      return { adopted: null, preview: null, memo: last };
-
     const candidate = this.#findLayout(pass, vacant, promoted);
     const hasGivenLeaders = promoted + this.#giveLeaders(pass, candidate.layout, vacant) > 0;
     const because = candidate.isBesideStanding ? [] : causesToRecord(pass, hasGivenLeaders);
@@ -172,11 +183,8 @@ export class Planner {
     const next = alone ? joinWithStanding(pass, alone, made, because) : replan(pass, made, because);
     const use = decideUse(pass, next, hasGivenLeaders);
     if (use === 'adopt' || isFinal(pass.cluster)) this.#renewBasis(candidate);
-    return {
-      adopted: use === 'adopt' ? next : null,
-      preview: use === 'preview' ? next : null,
-      memo: remember(pass, vacant, { candidate, next, use, hasGivenLeaders }),
-    };
+    this.#memo = remember(pass, vacant, { candidate, next, use, hasGivenLeaders });
+    return { adopted: use === 'adopt' ? next : null, preview: use === 'preview' ? next : null };
   }
 
   /** Leaves the planner without a basis while the streams are owed a whole layout. */

@@ -17,6 +17,7 @@ import {
   SLOW_LAYOUTS,
   DISKS_FILL,
   LATE_DAMAGE,
+  CRASH_LOOP,
   LATE_ORDERS,
   NODES_OVERLOADED,
   OPERATOR_MISTAKES,
@@ -50,6 +51,7 @@ import { SimWorld } from './world/world.ts';
 import { playSickBroker } from './streams/sick.ts';
 import { compareContainment } from './containment/compare.ts';
 import { playDeaths } from './services/deaths.ts';
+import { playCrashLoop } from './streams/crash-loop.ts';
 import { playLateOrders } from './streams/late-orders.ts';
 import { playSlowLayouts } from './services/slow-layouts.ts';
 
@@ -61,6 +63,7 @@ const STREAM_RUNS = [
   [SICK_BROKER, playSickBroker],
   [LATE_DAMAGE, playLateDamage],
   [LATE_ORDERS, playLateOrders],
+  [CRASH_LOOP, playCrashLoop],
 ] as const;
 
 /** The shortest run. */

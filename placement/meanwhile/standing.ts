@@ -1,6 +1,6 @@
 import { reasons, type Reasons } from '../layout/index.ts';
 import { compareShards, isOutdated } from '../model/index.ts';
-import { holdOn, type Run } from '../planner.ts';
+import { holdOn, NO_FINDINGS, type Run } from '../planner.ts';
 import { collectCauses } from '../replan.ts';
 import { advanceMovesInFlight, vacancies, type Pass } from '../walk/index.ts';
 
@@ -17,7 +17,7 @@ export function runStanding(pass: Pass): Run {
     decided: null,
     steps: pass.steps,
     waiting: [...pass.waiting.values()].sort((a, b) => compareShards(a.shard, b.shard)),
-    findings: { waiting: [], unplaceable: [], unspread: [], conflicts: [] },
+    findings: NO_FINDINGS,
     left: { ...queue.left },
     ...(queue.bytesLeft > 0 && { bytesLeft: queue.bytesLeft }),
     hold: holdOn(pass, facts.layout, isOutdated(facts.events)),

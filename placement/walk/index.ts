@@ -11,5 +11,5 @@ export { handOverAll, spreadSuspects } from './service-moves.ts';
 export { stopWait } from './stopped.ts';
 export { decideSettling } from './settling.ts';
 export { cutOvers } from './cut-over.ts';
-export { interimPass, type InterimResult, type InterimScope } from './interim.ts';
+export { giveOwnersWithoutLayout, interimPass, type InterimResult, type InterimScope } from './interim.ts';
 export { advanceMovesInFlight, startUrgentHandOvers } from './urgent.ts';

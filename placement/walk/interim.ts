@@ -41,14 +41,7 @@ export function interimPass(
   const vacant = vacancies(pass);
   advanceMovesInFlight(pass, vacant);
   spreadSuspects(pass, vacant);
-  const resources = listWithoutOwners(pass, vacant, scope);
-  const before = pass.steps.length;
-  // Services do not wait for streams, which get their turn in the next interim pass.
-  for (const group of [resources.filter(isService), resources.filter((each) => !isService(each))]) {
-    // A layout of all resources would end later than the one that is being computed.
-    if (group.length > 0 && group.length < cluster.resources.size) giveOwners(pass, group, vacant);
-    if (pass.steps.length > before) break;
-  }
+  giveOwnersWithoutLayout(pass, vacant, scope);
   startUrgentHandOvers(pass, []);
   handOverAll(pass, reliefMoves(pass, cluster.facts.events[0]?.atMs ?? Infinity));
   return {
@@ -57,6 +50,22 @@ export function interimPass(
       scope === 'all' ? pass.steps : pass.steps.filter(({ shard }) => isService(cluster.resourceOf(shard))),
     nextDeadlineMs: pass.nextDeadlineMs,
   };
+}
+
+/** Gives owners to the shards that cannot wait for a layout of the whole cluster, by laying out their resources alone. */
+export function giveOwnersWithoutLayout(
+  pass: Pass,
+  vacant: ReadonlyMap<string, Assignment>,
+  scope: InterimScope,
+): void {
+  const resources = listWithoutOwners(pass, vacant, scope);
+  const before = pass.steps.length;
+  // Services do not wait for streams, which get their turn in the next pass.
+  for (const group of [resources.filter(isService), resources.filter((each) => !isService(each))]) {
+    // A layout of all resources would take as long as the layout of the cluster.
+    if (group.length > 0 && group.length < pass.cluster.resources.size) giveOwners(pass, group, vacant);
+    if (pass.steps.length > before) break;
+  }
 }
 
 /** Returns the resources with a new shard, or with a shard that has lost its owner and has no other copy. */

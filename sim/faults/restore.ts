@@ -31,6 +31,8 @@ export const WORKER_DEATHS = 'workerDeaths';
 export const SLOW_LAYOUTS = 'slowLayouts';
 /** Orders that an operator gives during such layouts (`sim/streams/late-orders.ts`). */
 export const LATE_ORDERS = 'lateOrders';
+/** A broker that dies again and again, beside moves on other brokers (`sim/streams/crash-loop.ts`). */
+export const CRASH_LOOP = 'brokerCrashLoop';
 /** A service on `stateByKey` whose store refuses, hangs or is slow (`sim/stores/`). */
 export const STORE_TROUBLES = 'storeTroubles';
 const OWN_RUNS = [
@@ -47,6 +49,7 @@ const OWN_RUNS = [
   WORKER_DEATHS,
   SLOW_LAYOUTS,
   LATE_ORDERS,
+  CRASH_LOOP,
   STORE_TROUBLES,
 ];
 /** How long the nodes stay down for a restore, in ms. By then the founder's directory is written. */

@@ -1046,7 +1046,11 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     seeds: 30,
     only: 'lateOrders',
     edits: [
-      { file: 'src/control/passes/basis.ts', find: 'row.next.replicas.every(hasSameBroker) &&', replace: '' },
+      {
+        file: 'src/control/passes/premises.ts',
+        find: 'row.next.replicas.every(hasSameBroker) &&',
+        replace: '',
+      },
     ],
   },
   {
@@ -1057,9 +1061,37 @@ export const PLANTED_FAULTS: readonly PlantedFault[] = [
     only: 'lateOrders',
     edits: [
       {
-        file: 'src/control/passes/basis.ts',
+        file: 'src/control/passes/premises.ts',
         find: 'hasSameResource(splitShard(row.shard).resource) &&',
         replace: '',
+      },
+    ],
+  },
+  {
+    name: 'postponed-layout-stops-moves',
+    fault: 'no move starts while a large cluster postpones its layout',
+    target: 'server',
+    seeds: 10,
+    only: 'brokerCrashLoop',
+    edits: [
+      {
+        file: 'placement/planner.ts',
+        find: 'startMoves(pass, queue, hold,',
+        replace: 'if (!isPostponed) startMoves(pass, queue, hold,',
+      },
+    ],
+  },
+  {
+    name: 'stop-ignores-check',
+    fault: 'a stopping broker leaves a shard alone with a copy that is still being checked',
+    target: 'server',
+    seeds: 40,
+    only: 'lateDamage',
+    edits: [
+      {
+        file: 'src/control/registration/delayed-stops.ts',
+        find: 'if (checking.size === 0) return [];',
+        replace: 'if (checking.size >= 0) return [];',
       },
     ],
   },

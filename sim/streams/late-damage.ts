@@ -21,8 +21,9 @@ const HURRIED_MS = 32_000;
 const RECOVERY_MS = 180_000;
 const POLL_MS = 250;
 
-/** What leaves the restarted broker alone. Only an operator who is `careful` asks `can-stop` first. */
-const DEPARTURES = ['killed', 'stopped', 'careful', 'exhausted'] as const;
+/** What leaves the restarted broker alone. Only an operator who is `careful` asks `can-stop` first, and in a `rolling`
+ * restart the others have the time to wait for the check. */
+const DEPARTURES = ['killed', 'stopped', 'careful', 'exhausted', 'rolling'] as const;
 type Departure = (typeof DEPARTURES)[number];
 
 interface Scene {
@@ -78,6 +79,8 @@ async function play(
   await expectHealthToSay(site);
 
   await leaveAlone(site, scene);
+  if (scene.departure === 'rolling' && !scene.isDamaged && (await isChecking(site)))
+    throw new Error(`no progress: a rolling restart has left ${RESTARTED} alone before its check has ended`);
   for (const each of producers) each.start();
   const leftAtMs = world.nowMs;
   const takesAppends = (): boolean =>
@@ -137,6 +140,11 @@ async function expectHealthToSay({ admin }: StreamSite): Promise<void> {
     throw new Error(`untrue: health does not say that ${RESTARTED} is checking: ${storage?.detail}`);
 }
 
+async function isChecking({ admin }: StreamSite): Promise<boolean> {
+  const { checks } = await admin.call('cluster.health', {});
+  return checks.some(({ detail }) => detail.includes(`${RESTARTED} is checking`));
+}
+
 async function leaveAlone(site: StreamSite, { departure, others, isDamaged }: Scene): Promise<void> {
   for (const id of others) {
     if (departure === 'exhausted') {
@@ -146,7 +154,8 @@ async function leaveAlone(site: StreamSite, { departure, others, isDamaged }: Sc
     if (departure === 'careful' && !(await waitUntilCanStop(site, id))) return;
     if (departure === 'careful' && isDamaged && id === others.at(-1))
       throw new Error(`untrue: ${id} can stop, although the only other copies are damaged`);
-    if (departure !== 'killed') await site.brokers.get(id)?.close();
+    const timeoutMs = departure === 'rolling' ? 2 * HURRIED_MS : 4_000;
+    if (departure !== 'killed') await site.brokers.get(id)?.close({ timeoutMs });
     site.kill(id);
   }
 }

@@ -6,7 +6,7 @@ import { heartbeat, heartbeats } from './leases/heartbeats.ts';
 import { inventory, register } from './registration/register.ts';
 import { leave, shutdown } from './registration/leave.ts';
 import { noteReplaced } from './reports/displaced.ts';
-import type { LastPlan } from './passes/plan-reads.ts';
+import type { LastPlan } from './passes/results.ts';
 import { newPassStats, type PassStats } from './passes/stats.ts';
 import { serveOperators } from './operator-service.ts';
 import type { ControlOptions } from './options.ts';
@@ -57,12 +57,12 @@ export class Control {
 
   /** The plan of the last pass; `null` if this node does not lead or has not planned yet. */
   get lastPlan(): LastPlan | null {
-    return this.#leaderTerm?.passes.last ?? null;
+    return this.#leaderTerm?.passes.results.last ?? null;
   }
 
   /** The time until the layout is reached, ms; `null` if this node does not know it. */
   get timeLeftMs(): number | null {
-    return this.#leaderTerm?.passes.timeLeftMs ?? null;
+    return this.#leaderTerm?.passes.results.timeLeftMs ?? null;
   }
 
   get planningForMs(): number | null {

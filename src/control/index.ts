@@ -1,6 +1,6 @@
 export { Control } from './control.ts';
 export type { ControlLog, ControlOptions } from './options.ts';
-export type { LastPlan } from './passes/plan-reads.ts';
+export type { LastPlan } from './passes/results.ts';
 export type { PassStats } from './passes/stats.ts';
 export type { PlanSummary } from './planner/plan-summary.ts';
 export { InlinePlanner, type OpenPlan, type PlannerHost } from './planner/host.ts';

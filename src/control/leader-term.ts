@@ -9,12 +9,14 @@ import { leaseAt, type Lease } from './leases/long-leases.ts';
 import { Containment } from './workers/containment.ts';
 import type { ControlOptions } from './options.ts';
 import { Pace } from './passes/pace.ts';
-import { Passes, type PassesOptions } from './passes/passes.ts';
+import { Passes } from './passes/passes.ts';
+import type { PassesOptions } from './passes/runner.ts';
 import type { PassStats } from './passes/stats.ts';
 import { affectsPlan } from './planner/affects-plan.ts';
 import type { LeaseOver } from './leases/proofs-of-death.ts';
 import { Leases } from './leases/leases.ts';
 import { Outages } from './outages/outages.ts';
+import { DelayedStops } from './registration/delayed-stops.ts';
 import { BrokersInTransition } from './registration/in-transition.ts';
 import { TermReports } from './reports/term-reports.ts';
 
@@ -38,6 +40,7 @@ export class LeaderTerm {
   readonly term: number;
   readonly leases: Leases;
   readonly registrations: BrokersInTransition;
+  readonly delayedStops: DelayedStops;
   readonly reports: TermReports;
   readonly outages: Outages;
   readonly workers: Containment;
@@ -56,6 +59,7 @@ export class LeaderTerm {
     this.#batcher = new Batcher({ clock, state: node.state, propose: (command) => this.propose(command) });
     this.leases = new Leases(this, options);
     this.registrations = new BrokersInTransition(node.state, () => this.nowMs());
+    this.delayedStops = new DelayedStops(this, node.state, options.log);
     this.pace = new Pace(options, this.leases.rounds);
     const writing: PassesOptions = {
       clock,
@@ -69,7 +73,7 @@ export class LeaderTerm {
       propose: async (command) => (await this.propose(command)).value,
       betweenOrders: node.betweenOrders?.bind(node),
     };
-    this.passes = new Passes({ ...writing, serveFirst: () => this.outages.serveFirst() });
+    this.passes = new Passes({ ...writing, gate: () => this.outages.serveFirst });
     this.reports = new TermReports(this, options, writing);
     this.outages = new Outages(this, options, writing);
     this.workers = new Containment(this, options);

@@ -116,9 +116,12 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
     return forMs > leaseMs ? [{ broker: id, forMs }] : [];
   });
   const { spared } = leaderTerm.outages.unresponsive;
-  const { plan, layout } = leaderTerm.passes.last ?? {};
+  const { plan, layout } = leaderTerm.passes.results.last ?? {};
   const moves = plan?.hold === 'awaits_approval' ? plan.left.optional : 0;
-  const { trouble, planningForMs } = leaderTerm.passes;
+  const {
+    results: { trouble },
+    planningForMs,
+  } = leaderTerm.passes;
   const admitsInMs = restoreWaitMs(leaderTerm.nowMs(), timings, state);
   const losing = leaderTerm.reports.shards.catchUps.losing(state, leaderTerm.nowMs());
   const vitals = leaderTerm.reports.vitals.list(state.brokers);
@@ -153,7 +156,7 @@ function stuck(leaderTerm: LeaderTerm, { brokers, policy }: StateView): Concerns
 }
 
 function blocked(leaderTerm: LeaderTerm): BlockedPlacement {
-  const plan = leaderTerm.passes.last?.plan;
+  const plan = leaderTerm.passes.results.last?.plan;
   const found = [
     ...Array.from(plan?.waiting ?? []).filter(([reason]) => BLOCKING.has(reason)),
     ...(plan?.unplaceable ?? []),

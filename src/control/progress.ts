@@ -7,7 +7,11 @@ import type { PlanSummary } from './planner/plan-summary.ts';
 
 /** Returns the status of placement, including whether the last pass found the cluster balanced. */
 export function reportStatus(leaderTerm: LeaderTerm, state: StateView): PlacementStatus {
-  const { last, isCurrent, planningForMs } = leaderTerm.passes;
+  const {
+    results: { last, isCurrent },
+    planningForMs,
+  } = leaderTerm.passes;
+  const postponed = leaderTerm.outages.serveFirst.postponement;
   const movesInFlight = state.moving.size;
   const isQuiet = last !== null && isCurrent && wantsNothing(last.plan);
   let shards = 0;
@@ -22,6 +26,7 @@ export function reportStatus(leaderTerm: LeaderTerm, state: StateView): Placemen
     leaderMovesLeft: last?.plan.minimumLeaderMoves ?? null,
     movesInFlight,
     ...(planningForMs !== null && { planningForMs }),
+    ...(postponed !== null && { postponed }),
     ...(state.stops.length > 0 && { stops: state.stops.length }),
   };
 }
@@ -59,7 +64,7 @@ export async function reportProgress(leaderTerm: LeaderTerm, state: StateView): 
         leftMs: stop.untilMs && Math.max(0, stop.untilMs - leaderTerm.nowMs()),
       })),
     }),
-    timeLeftMs: leaderTerm.passes.timeLeftMs,
+    timeLeftMs: leaderTerm.passes.results.timeLeftMs,
   };
 }
 

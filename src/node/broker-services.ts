@@ -188,6 +188,8 @@ export interface LeaveParams extends SessionParams {
 
 export interface ShutdownParams extends SessionParams {
   readonly step: 'stopping' | 'stopped';
+  /** The broker's time limit for its whole hand-over, ms. */
+  readonly timeoutMs?: number | undefined;
 }
 
 export interface LeaveAnswer {

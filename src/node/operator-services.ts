@@ -85,7 +85,7 @@ export interface MoveAnswer {
   readonly zonesAfter: number;
 }
 
-export interface ExplainAnswer extends Pick<PlacementStatus, 'planningForMs'> {
+export interface ExplainAnswer extends Pick<PlacementStatus, 'planningForMs' | 'postponed'> {
   readonly revision: number;
   readonly shard: string;
   readonly assignment: Assignment | null;
@@ -142,12 +142,23 @@ export interface PlacementStatus {
   readonly stops?: number;
   /** Present while a slow layout is computed, ms. */
   readonly planningForMs?: number;
+  readonly postponed?: Postponement;
+}
+
+/** Why a large cluster computes no new layout yet, although it needs one. */
+export interface Postponement {
+  /** How many durable shards wait for a new leader, or for their leader to open them. */
+  readonly unservedShards: number;
+  /** The first few brokers that should be serving, but are not heard. */
+  readonly unheard: readonly string[];
+  /** How much longer the layout waits at most, ms. */
+  readonly atMostMs: number;
 }
 
 /** How far the walk to the layout has come. `placement.status` of the admin RPC describes the fields. */
 export interface PlacementProgress extends Pick<
   PlacementStatus,
-  'paused' | 'movesInFlight' | 'planningForMs'
+  'paused' | 'movesInFlight' | 'planningForMs' | 'postponed'
 > {
   readonly level: boolean;
   readonly layout: LayoutHeader | null;
@@ -241,7 +252,7 @@ export interface OperatorServices {
   'placement.progress': (params: NoParams) => Promise<PlacementProgress>;
   'placement.plan': (
     params: NoParams,
-  ) => Promise<Plan & Pick<PlacementStatus, 'planningForMs'> & { readonly revision: number }>;
+  ) => Promise<Plan & Pick<PlacementStatus, 'planningForMs' | 'postponed'> & { readonly revision: number }>;
   'placement.price': (params: Intent) => Promise<Preview>;
   'cluster.concerns': (params: NoParams) => Promise<Concerns>;
   /** Cluster time, whole ms. */

@@ -307,6 +307,9 @@ export interface BrokerAnswers {
   };
 }
 
+/** A broker's usual time limit for its hand-over at a shutdown, ms. It is below the 30 s after which Kubernetes kills a process. */
+export const DEFAULT_STOP_MS = 20_000;
+
 export type BrokerRequestType = keyof BrokerAnswers;
 
 export interface BrokerErrorBody {

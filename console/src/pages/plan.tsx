@@ -95,7 +95,9 @@ function Outlook({ plan, isBehind }: { readonly plan: Planned; readonly isBehind
   const age = isBehind ? ` As of ${timeText(readAtMs)}.` : '';
   const preview = plan.pending === null ? '' : 'This is a preview: more events may change it. ';
   const note =
-    plan.planningForMs === undefined ? preview : 'This layout stands while the next one is computed. ';
+    (plan.planningForMs ?? plan.postponed) === undefined
+      ? preview
+      : 'This layout stands until the next one is computed. ';
   const isFile = useStore(session).identity?.file !== null;
   const placesShards = plan.steps.some(({ step }) => step === 'place');
   // The moves leave out new shards. A cluster places those at once, but in a file they stay without a place.

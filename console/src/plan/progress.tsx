@@ -5,6 +5,7 @@ import { bytesText } from '../../../src/platform/text/byte-sizes.ts';
 import { firstLines } from '../../../src/platform/text/lists.ts';
 import { causesText } from '../../../src/views/causes.ts';
 import { deployText } from '../../../src/views/deploys.ts';
+import { postponementText } from '../../../src/views/postponement.ts';
 import { durationText } from '../../../src/views/duration.ts';
 import { readOf } from '../data/query.ts';
 import { Badge, Empty, Sentence } from '../ui/parts.tsx';
@@ -82,6 +83,7 @@ function notesOf({
   level,
   pending,
   planningForMs,
+  postponed,
   movesInFlight,
   timeLeftMs,
   waiting,
@@ -102,7 +104,8 @@ function notesOf({
     ...(planningForMs === undefined
       ? []
       : [`A new layout is being computed, for ${durationText(planningForMs)} so far.`]),
-    ...(pending && planningForMs === undefined
+    ...(postponed ? [`The next layout waits ${postponementText(postponed)}.`] : []),
+    ...(pending && planningForMs === undefined && postponed === undefined
       ? [`The next layout comes in ${durationText(pending.inMs)}: ${causesText(pending.because)}.`]
       : []),
     ...waiting.map(({ count, detail }) => `${numberText(count)} waiting: ${detail}`),

@@ -161,13 +161,12 @@ export class LedShard {
 
   /**
    * Whether the shard acknowledges nothing until the storage's check has passed, because the records would be
-   * on this disk alone. A shard with a single copy does not wait, even while it moves.
+   * on this disk alone. A shard with a single copy does not wait, even while it moves or gets a second copy.
    */
   get waitsForCheck(): boolean {
     if (this.#check?.isRunning !== true || requiredCopies(this.#state).length > 1) return false;
     const { replicas, move } = this.#row;
-    const isReplacingCopy = move?.copied === true && move.drops !== null;
-    return replicas.length - Number(isReplacingCopy) > 1;
+    return replicas.length - Number(move?.copied === true) > 1;
   }
 
   /** Acknowledges what has waited for the storage's check. */

@@ -319,7 +319,8 @@ export class BrokerClient {
       <Name extends typeof type>(name: Name, fields: object) =>
       () =>
         this.#request(name, { incarnation: this.incarnation, ...fields });
-    const stillLed = await shutdown.handOver(send('shutdown', { step: 'stopping' }), options);
+    const limit = options.timeoutMs === undefined ? {} : { timeoutMs: Math.floor(options.timeoutMs) };
+    const stillLed = await shutdown.handOver(send('shutdown', { step: 'stopping', ...limit }), options);
     const leaseEnded = await shutdown.endLease(this.#lease, send(type, last));
     const { gaveUp } = shutdown;
     return { stillLed, leaseEnded, ...(gaveUp.length > 0 && { gaveUp }) };

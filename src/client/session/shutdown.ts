@@ -5,14 +5,9 @@ import { timedOut } from '../../platform/give-up.ts';
 import { firstOf } from '../../platform/text/lists.ts';
 import { sleep } from '../../platform/waits.ts';
 import { Backoff } from '../../platform/backoff.ts';
-import type { BrokerAnswers, WatchedAssignment } from '../../protocol/index.ts';
+import { DEFAULT_STOP_MS, type BrokerAnswers, type WatchedAssignment } from '../../protocol/index.ts';
 import type { BrokerView } from './broker-view.ts';
 
-/**
- * The default time for a hand-over at shutdown, ms. It is below the 30 s after which Kubernetes kills a
- * process.
- */
-const DEFAULT_TIMEOUT_MS = 20_000;
 /**
  * How long a broker tries to tell the cluster that its lease has ended, ms. That is long enough for a Raft
  * election.
@@ -96,7 +91,7 @@ export class Shutdown {
   /** Announces the shutdown, and waits until no shard needs the broker. Returns the shards that it still leads. */
   async handOver(
     announce: () => Promise<BrokerAnswers['shutdown']>,
-    { timeoutMs = DEFAULT_TIMEOUT_MS, quiesce = () => true, quiesceMs = QUIESCE_MS }: CloseOptions,
+    { timeoutMs = DEFAULT_STOP_MS, quiesce = () => true, quiesceMs = QUIESCE_MS }: CloseOptions,
   ): Promise<string[]> {
     if (!(timeoutMs >= 0 && timeoutMs <= MAX_STOPPING_MS)) {
       throw new EvenkeelError(

@@ -4,8 +4,8 @@ import type { AssignmentRow, StateView } from '../../state/index.ts';
 import { inSlices, nextTurn } from '../../platform/slices.ts';
 import { isDurable, isVacant, type UnservedShards } from './unserved-shards.ts';
 import { LAYOUT_PATIENCE_MS } from '../passes/interim-passes.ts';
-import type { PassesOptions } from '../passes/passes.ts';
-import { Basis } from '../passes/basis.ts';
+import type { PassesOptions } from '../passes/runner.ts';
+import { Premises } from '../passes/premises.ts';
 import { writeEntries } from '../passes/write.ts';
 import { generateStepEntries, ROWS_PER_ENTRY, type PlacementCommand } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
@@ -39,13 +39,13 @@ export class Failover {
   /** The leaders of a large cluster, for as long as one round after another promotes. */
   #leaders: LeaderCounts | null = null;
   /** What the slice that is being written was decided on. */
-  #basis: Basis;
+  #premises: Premises;
   #closed = false;
 
   constructor(options: Omit<PassesOptions, 'host'>, unserved: UnservedShards) {
     this.#options = options;
     this.#unserved = unserved;
-    this.#basis = new Basis(options.state);
+    this.#premises = new Premises(options.state);
   }
 
   close(): void {
@@ -69,8 +69,8 @@ export class Failover {
       const shards = new Set([...this.#unserved.vacant().map(({ shard }) => shard), ...unconfirmed.keys()]);
       if (shards.size > 0) {
         const entries = this.#entries([...shards], unconfirmed);
-        const basis: Pick<Basis, 'holding'> = { holding: (rows) => this.#basis.holding(rows) };
-        const totals = await writeEntries(entries, basis, this.#options, () => this.#closed);
+        const premises: Pick<Premises, 'holding'> = { holding: (rows) => this.#premises.holding(rows) };
+        const totals = await writeEntries(entries, premises, this.#options, () => this.#closed);
         hasPromoted = totals.accepted > 0;
         if (isLarge(state) && hasPromoted) log.info(totals, 'shards got their leaders before a layout');
         else if (totals.accepted + totals.refused > 0)
@@ -113,7 +113,7 @@ export class Failover {
       return isVacant(state, row) || unconfirmed.has(shard) ? [{ outage, row }] : [];
     });
     if (open.length === 0) return [];
-    this.#basis = new Basis(state);
+    this.#premises = new Premises(state);
     const steps = new Map(this.#decide(open.map(({ row }) => row)).map((step) => [step.shard, step]));
     return open.flatMap(({ outage, row }) => {
       const step = steps.get(outage.shard);

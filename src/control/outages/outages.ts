@@ -3,14 +3,14 @@ import type { BrokerRow, Change, Served, StateView } from '../../state/index.ts'
 import type { Leases } from '../leases/leases.ts';
 import { silenceUntilFreeMs } from '../leases/timings.ts';
 import type { ControlOptions } from '../options.ts';
-import type { PassesOptions } from '../passes/passes.ts';
+import type { PassesOptions } from '../passes/runner.ts';
 import type { TermReports } from '../reports/term-reports.ts';
 import { Backlog } from './backlog.ts';
 import { CrashWaits } from './crash-waits.ts';
 import { Failover, isLarge } from './failover.ts';
 import { LostConnections } from './lost-connections.ts';
 import { Returns } from './returns.ts';
-import { serveFirst } from './serve-first.ts';
+import { ServeFirst } from './serve-first.ts';
 import { Unresponsive } from './unresponsive.ts';
 import { UnservedShards } from './unserved-shards.ts';
 
@@ -20,6 +20,7 @@ const MOST_BACKLOG_MS = 60_000;
 interface Term {
   readonly leases: Leases;
   readonly reports: TermReports;
+  readonly passes: { wake(): void };
   readonly isOver: boolean;
   nowMs(): number;
   declare(broker: string, incarnation: number, lifecycle: 'down'): Promise<void>;
@@ -36,7 +37,7 @@ export class Outages {
   readonly backlog: Backlog;
   readonly returns = new Returns();
   readonly failover: Failover;
-  readonly serveFirst: () => Promise<void> | null;
+  readonly serveFirst: ServeFirst;
   readonly #crashWaits: CrashWaits;
   readonly #term: Term;
   readonly #silenceMs: number;
@@ -52,8 +53,16 @@ export class Outages {
     this.unresponsive = new Unresponsive(state, liveness, term.reports.shards, timings);
     this.failover = new Failover(writing, this.unserved);
     const { unserved, failover } = this;
-    this.serveFirst = () =>
-      serveFirst({ state, clock, liveness, unserved, failover, isOver: () => term.isOver });
+    this.serveFirst = new ServeFirst({
+      state,
+      clock,
+      liveness,
+      unserved,
+      failover,
+      nowMs: () => term.nowMs(),
+      isOver: () => term.isOver,
+      wakePasses: () => term.passes.wake(),
+    });
     this.#crashWaits = new CrashWaits(state, timings.expiryMs);
     this.lostConnections = new LostConnections({ state, liveness, clock }, (broker, incarnation) => {
       log.info({ broker, incarnation }, 'declaring a broker down whose connection has closed');

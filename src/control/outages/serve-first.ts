@@ -1,18 +1,42 @@
-import { hasWorkerLabel, isServing } from '../../../placement/model/index.ts';
+import { hasWorkerLabel, isServing, lostAtMs, type Cause } from '../../../placement/model/index.ts';
+import type { Postponement } from '../../node/index.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { unawaited } from '../../platform/unawaited.ts';
 import { sleep } from '../../platform/waits.ts';
-import type { StateView } from '../../state/index.ts';
+import type { BrokerRow, StateView } from '../../state/index.ts';
 import type { Liveness } from '../leases/liveness.ts';
+import type { LayoutGate } from '../passes/runner.ts';
+import type { PlanSummary } from '../planner/plan-summary.ts';
 import { isLarge, type Failover } from './failover.ts';
 import type { UnservedShards } from './unserved-shards.ts';
 
-/** The longest that a pass waits, ms. */
+/** The longest that a layout is postponed, ms. */
 const MOST_MS = 30_000;
 /** Shards that wait for longer than this without any change are stuck, and may need the layout, ms. */
 const STILL_MS = 1_000;
 /** Fewer shards than this open all the time, as moves end. */
 const MANY_SHARDS = 100;
 const LOOK_EVERY_MS = 50;
+/** The most unheard brokers that a postponement names. */
+const MOST_NAMED = 5;
+
+/** The events whose layout is never postponed, because an operator has asked for it or a disk is failing. */
+const PROMPT_EVENTS: ReadonlySet<Cause['event']> = new Set([
+  'broker_drained',
+  'broker_undrained',
+  'broker_evicted',
+  'maintenance_began',
+  'maintenance_ended',
+  'cordon_began',
+  'cordon_ended',
+  'disk_degraded',
+  'resource_created',
+  'resource_changed',
+  'policy_changed',
+  'move_requested',
+  'move_cancelled',
+  'rebalance',
+] as const);
 
 interface Parts {
   readonly state: StateView;
@@ -20,34 +44,103 @@ interface Parts {
   readonly liveness: Liveness;
   readonly unserved: UnservedShards;
   readonly failover: Failover;
+  /** Cluster time, whole ms. */
+  readonly nowMs: () => number;
   readonly isOver: () => boolean;
+  readonly wakePasses: () => void;
 }
 
 /**
- * Holds the next pass of a large cluster back while many durable shards are being served again, or while a broker is unheard and
- * may be about to fail. Its layout would take half of the CPU, and be outdated when it ends.
+ * Postpones the next layout of a large cluster while many durable shards are being served again, or while a broker is
+ * unheard and may be about to fail. That layout would take half of the CPU, and be outdated when it ends.
  *
- * @returns `null` if there is nothing to wait for
+ * Only the layout waits: passes go on with the moves of the standing one. It waits for 30 s at most, because a broker in
+ * a crash loop looks like an outage that never ends. It does not wait if it answers an operator's order or starts a repair.
  */
-export function serveFirst(parts: Parts): Promise<void> | null {
-  return isLarge(parts.state) && isRecovering(parts) ? untilServed(parts) : null;
-}
+export class ServeFirst implements LayoutGate {
+  readonly #parts: Parts;
+  /** When the layout that is owed was first postponed, cluster time in ms; `null` if none is owed. */
+  #sinceMs: number | null = null;
+  #isPostponed = false;
+  #isServing = false;
 
-async function untilServed(parts: Parts): Promise<void> {
-  const { clock, failover, isOver } = parts;
-  const endMs = clock.now() + MOST_MS;
-  do {
-    await failover.tick(new Map());
-    await sleep(clock, LOOK_EVERY_MS);
-  } while (!isOver() && clock.now() < endMs && isRecovering(parts));
-}
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
 
-function isRecovering({ state, liveness, unserved }: Parts): boolean {
-  const brokers = [...state.brokers.values()].filter(
-    ({ id, labels }) => state.copies.has(id) && !hasWorkerLabel(labels),
-  );
-  if (liveness.unheard(brokers).length > 0) return true;
-  if (unserved.needsScan && !brokers.every(isServing)) return true;
-  const { shards, stillForMs } = unserved.recovery;
-  return shards >= MANY_SHARDS && stillForMs < STILL_MS;
+  get postponement(): Postponement | null {
+    if (!this.#isPostponed) return null;
+    const { liveness, unserved } = this.#parts;
+    return {
+      unservedShards: unserved.recovery.shards,
+      unheard: liveness.unheard(this.#brokersWithCopies()).slice(0, MOST_NAMED),
+      atMostMs: Math.max(0, this.#leftMs()),
+    };
+  }
+
+  postponesLayout(): boolean {
+    const isRecovering = this.#isRecovering();
+    if (isRecovering) this.#beginServing();
+    const isPostponing = isRecovering && this.#mayWait();
+    this.#isPostponed &&= isPostponing;
+    return isPostponing;
+  }
+
+  notePlan({ isPostponed, pending }: PlanSummary): void {
+    this.#isPostponed = isPostponed === true;
+    if (pending === null) this.#sinceMs = null;
+    if (!this.#isPostponed) return;
+    this.#sinceMs ??= this.#parts.nowMs();
+    this.#beginServing();
+  }
+
+  #beginServing(): void {
+    if (!this.#isServing) unawaited(this.#serve());
+  }
+
+  /** Promotes without delay while the cluster recovers, and asks for a pass as soon as the layout may wait no longer. */
+  async #serve(): Promise<void> {
+    const { clock, failover, isOver, wakePasses } = this.#parts;
+    this.#isServing = true;
+    while (this.#isServing) {
+      await failover.tick(new Map());
+      await sleep(clock, LOOK_EVERY_MS);
+      this.#isServing = !isOver() && this.#isRecovering();
+      if (this.#isPostponed && !(this.#isServing && this.#mayWait())) wakePasses();
+    }
+  }
+
+  #isRecovering(): boolean {
+    const { state, liveness, unserved } = this.#parts;
+    if (!isLarge(state)) return false;
+    const brokers = this.#brokersWithCopies();
+    if (liveness.unheard(brokers).length > 0) return true;
+    if (unserved.needsScan && !brokers.every(isServing)) return true;
+    const { shards, stillForMs } = unserved.recovery;
+    return shards >= MANY_SHARDS && stillForMs < STILL_MS;
+  }
+
+  #mayWait(): boolean {
+    const isOrdered = this.#parts.state.events.some(({ cause }) => PROMPT_EVENTS.has(cause.event));
+    return this.#leftMs() > 0 && !isOrdered && !this.#isRepairDue();
+  }
+
+  /** Whether the copies of some broker have come to count as lost since the standing layout was made. */
+  #isRepairDue(): boolean {
+    const { layout, policy } = this.#parts.state;
+    const nowMs = this.#parts.nowMs();
+    return this.#brokersWithCopies().some((row) => {
+      const atMs = isServing(row) ? Infinity : lostAtMs(row, policy);
+      return (layout?.madeAtMs ?? 0) < atMs && atMs <= nowMs;
+    });
+  }
+
+  #leftMs(): number {
+    return this.#sinceMs === null ? MOST_MS : this.#sinceMs + MOST_MS - this.#parts.nowMs();
+  }
+
+  #brokersWithCopies(): BrokerRow[] {
+    const { brokers, copies } = this.#parts.state;
+    return [...brokers.values()].filter(({ id, labels }) => copies.has(id) && !hasWorkerLabel(labels));
+  }
 }

@@ -5,7 +5,7 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { generateStepEntries } from '../placement-rows.ts';
 import type { PlannerHost } from '../planner/host.ts';
 import type { PlanInput } from '../planner/messages.ts';
-import { Basis } from './basis.ts';
+import { Premises } from './premises.ts';
 import { writeEntries, type WriteOptions } from './write.ts';
 
 /** How long urgent work waits for a layout, which chooses better, ms. */
@@ -33,7 +33,6 @@ export class InterimPasses {
   #notBeforeMs: number;
   #isWoken = true;
   #isOver = false;
-  #isBeforeLayout = false;
   #turn: Promise<void> | null = null;
 
   constructor(options: WriteOptions & { readonly host: PlannerHost }, input: () => PlanInput) {
@@ -48,13 +47,6 @@ export class InterimPasses {
   wake(): void {
     if (!this.#isWoken && this.#turn === null) this.#arm(0);
     this.#isWoken = true;
-  }
-
-  /** Waits for work that goes before the layout. Services are served meanwhile. */
-  async beside(work: Promise<void>): Promise<void> {
-    this.#isBeforeLayout = true;
-    await work;
-    this.#isBeforeLayout = false;
   }
 
   /** Resolves once the steps that are being written are applied or refused. */
@@ -91,28 +83,24 @@ export class InterimPasses {
     if (Math.ceil(askedAtMs) < Math.floor(this.#notBeforeMs)) return 0;
     this.#isWoken = false;
     const allInMs = Math.floor(this.#beganAtMs + LAYOUT_PATIENCE_MS - askedAtMs);
-    let basis: Basis | undefined;
-    const result = await host.interim?.(
-      allInMs > 0 ? 'services' : 'all',
-      () => {
-        basis = new Basis(this.#options.state);
-        return this.#input();
-      },
-      { isBeforeLayout: this.#isBeforeLayout },
-    );
+    let premises: Premises | undefined;
+    const result = await host.interim?.(allInMs > 0 ? 'services' : 'all', () => {
+      premises = new Premises(this.#options.state);
+      return this.#input();
+    });
     // The layout stands still during an interim pass. This rest leaves it half of the time, so that it ends.
     this.#notBeforeMs = clock.now() + (clock.now() - askedAtMs);
-    if (result && basis) await this.#write(result.steps, basis);
+    if (result && premises) await this.#write(result.steps, premises);
     return Math.min(
       allInMs > 0 ? allInMs : Infinity,
       Math.max(1, (result?.nextDeadlineMs ?? Infinity) - nowMs()),
     );
   }
 
-  async #write(steps: readonly Step[], basis: Basis): Promise<void> {
+  async #write(steps: readonly Step[], premises: Premises): Promise<void> {
     const { clock, state, log } = this.#options;
     const entries = generateStepEntries([steps], state);
-    const totals = await writeEntries(entries, basis, this.#options, () => this.#isOver);
+    const totals = await writeEntries(entries, premises, this.#options, () => this.#isOver);
     if (totals.accepted > 0) log.info(totals, 'interim pass written, while a layout is computed');
     else if (totals.refused > 0) this.#notBeforeMs = clock.now() + SERVICE_PATIENCE_MS.least;
   }

@@ -1,71 +1,56 @@
 import type { Explanation } from '../../../placement/index.ts';
-import type { LayoutHeader, Plan } from '../../../placement/model/index.ts';
-import type { StateView } from '../../state/index.ts';
-import type { PlannerHost } from '../planner/host.ts';
-import type { PlanSummary } from '../planner/plan-summary.ts';
+import type { Plan } from '../../../placement/model/index.ts';
+import type { Postponement } from '../../node/index.ts';
 import type { PlanInput } from '../planner/messages.ts';
 import type { LongLayout, Prompt } from './long-layout.ts';
-
-/** The summary of a plan, and the revision of the state that the plan was made from. */
-export interface LastPlan {
-  readonly plan: PlanSummary;
-  /** The layout that the pass was moving the shards towards. */
-  readonly layout: LayoutHeader | null;
-  readonly revision: number;
-}
-
-interface ReadOptions {
-  readonly state: StateView;
-  readonly host: PlannerHost;
-}
-
-interface PassResults {
-  readonly last: LastPlan | null;
-  current(): Promise<LastPlan>;
-}
+import type { LastPlan, PassResults } from './results.ts';
+import type { PassesOptions, PassRunner } from './runner.ts';
 
 type FullPlan = Plan & { readonly revision: number };
+type Answer<T> = Prompt<T> & { readonly postponed?: Postponement };
 
-/** Answers the commands that show a plan. While a long layout is computed, they get the standing one. */
+/** Answers the commands that show a plan. While a new layout is postponed or takes long, they get the standing one. */
 export class PlanReads {
-  readonly #options: ReadOptions;
-  readonly #passes: PassResults;
+  readonly #options: PassesOptions;
+  readonly #results: PassResults;
   readonly #longLayout: LongLayout;
   readonly #input: () => PlanInput;
   /** The plan that callers of `planNow` are waiting for. It stays current until the state changes after the planner has read it. */
   #fullPlan: { readonly plan: Promise<FullPlan>; readonly isCurrent: () => boolean } | null = null;
 
-  constructor(options: ReadOptions, passes: PassResults, longLayout: LongLayout, input: () => PlanInput) {
+  constructor(options: PassesOptions, results: PassResults, { longLayout, input }: PassRunner) {
     this.#options = options;
-    this.#passes = passes;
+    this.#results = results;
     this.#longLayout = longLayout;
     this.#input = input;
   }
 
-  summary(): Promise<Prompt<Omit<LastPlan, 'revision'>>> {
+  async summary(): Promise<Answer<Omit<LastPlan, 'revision'>>> {
     const { host, state } = this.#options;
-    return this.#longLayout.answer<Omit<LastPlan, 'revision'>>(
-      () => this.#passes.current(),
+    const answer = await this.#longLayout.answer<Omit<LastPlan, 'revision'>>(
+      () => this.#results.current(),
       async () => {
         const plan = await host.standingSummary(this.#input);
         // Only a layout finds out which shards fit nowhere, so the last one's findings stand.
-        const { unplaceable, unspread } = this.#passes.last?.plan ?? plan;
+        const { unplaceable, unspread } = this.#results.last?.plan ?? plan;
         return { plan: { ...plan, unplaceable, unspread }, layout: state.layout };
       },
     );
+    const postponed = this.#options.gate?.().postponement ?? null;
+    return { ...answer, ...(postponed !== null && { postponed }) };
   }
 
-  plan(): Promise<Prompt<FullPlan>> {
+  plan(): Promise<Answer<FullPlan>> {
     const { host, state } = this.#options;
-    return this.#longLayout.answer(
+    return this.#freshOrStanding(
       () => this.planNow(),
       async () => ({ revision: state.revision, ...(await host.standingPlan(this.#input)) }),
     );
   }
 
-  explain(shard: string): Promise<Prompt<Explanation | null>> {
+  explain(shard: string): Promise<Answer<Explanation | null>> {
     const { host } = this.#options;
-    return this.#longLayout.answer(
+    return this.#freshOrStanding(
       () => host.ask('explain', shard, this.#input),
       () => host.ask('explainStanding', shard, this.#input),
     );
@@ -94,5 +79,13 @@ export class PlanReads {
       // A finished plan is not cached, because time and reports change a plan too.
       if (this.#fullPlan?.plan === plan) this.#fullPlan = null;
     }
+  }
+
+  /** A fresh answer needs a layout of its own, which would take the CPU that a postponement is meant to save. */
+  async #freshOrStanding<T>(fresh: () => Promise<T>, standing: () => Promise<T>): Promise<Answer<T>> {
+    const postponed = this.#options.gate?.().postponement ?? null;
+    return postponed === null
+      ? this.#longLayout.answer(fresh, standing)
+      : { value: await standing(), postponed };
   }
 }

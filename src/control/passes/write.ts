@@ -3,7 +3,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ControlLog } from '../options.ts';
 import { writtenAt, type PlanEntry } from '../placement-rows.ts';
-import type { Basis } from './basis.ts';
+import type { Premises } from './premises.ts';
 import type { Pace } from './pace.ts';
 import { countRows, type PassStats, type Totals } from './stats.ts';
 
@@ -27,7 +27,7 @@ export interface WriteOptions {
  */
 export async function writeEntries(
   entries: AsyncIterable<PlanEntry>,
-  basis: Pick<Basis, 'holding'>,
+  premises: Pick<Premises, 'holding'>,
   options: WriteOptions,
   endsBefore: (entry: PlanEntry) => boolean,
 ): Promise<Record<keyof Totals | 'overtaken', number>> {
@@ -39,7 +39,7 @@ export async function writeEntries(
   const send = async (entry: PlanEntry): Promise<void> => {
     if ((isOver = failures.length > 0 || endsBefore(entry))) return;
     if (entry.type === 'layout') return void (await options.propose(entry));
-    const command = writtenAt({ ...entry, rows: basis.holding(entry.rows) }, options.nowMs());
+    const command = writtenAt({ ...entry, rows: premises.holding(entry.rows) }, options.nowMs());
     totals.overtaken += entry.rows.length - command.rows.length;
     if (command.rows.length > 0)
       countRows(options, command, (await options.propose(command)) as readonly RowResult[], totals);

@@ -12,7 +12,7 @@ import type { AimRow, Plan, PlacementSnapshot, Step } from '../../../placement/m
 import type { StateView } from '../../state/index.ts';
 import { summarizePass, type PlanSummary } from './plan-summary.ts';
 import { answerQuestion, makeQuestion, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
-import { STEPS_PER_MESSAGE, type InterimMoment, type PlanInput } from './messages.ts';
+import { STEPS_PER_MESSAGE, type PlanInput } from './messages.ts';
 import { inWriteOrder } from './write-order.ts';
 
 /** A plan whose steps are read in slices, because there may be a million steps. */
@@ -39,8 +39,8 @@ export interface PlannerHost {
    * a time. Rejects if the host stops first.
    */
   plan(input: () => PlanInput): Promise<OpenPlan>;
-  /** Decides an interim pass while `plan` is under way or held back, from the present state. `null`: that plan is finished. */
-  interim?(scope: InterimScope, input: () => PlanInput, when?: InterimMoment): Promise<InterimResult | null>;
+  /** Decides an interim pass while `plan` is under way, from the present state. `null`: that plan is finished. */
+  interim?(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null>;
   /** Makes a plan with all its lists and levels, to show to an operator. */
   fullPlan(input: () => PlanInput): Promise<Plan>;
   /** Like `fullPlan`, for the standing layout. It does not wait for a layout that is being computed. */
@@ -92,11 +92,14 @@ export class InlinePlanner implements PlannerHost {
   }
 
   async plan(input: () => PlanInput): Promise<OpenPlan> {
-    const { nowMs, reports } = input();
+    const { nowMs, reports, postponesLayout } = input();
     this.#cluster.follow(takeSnapshot(this.#state, nowMs));
-    const result = this.#planner.pass(nowMs, reports);
+    const { result, isPostponed } = this.#planner.run(
+      new Pass(this.#cluster, nowMs, reports),
+      postponesLayout,
+    );
     return {
-      summary: summarizePass(result),
+      summary: summarizePass(result, isPostponed),
       slices: sliceRows(inWriteOrder(result.steps)),
       aims: sliceRows(result.decided?.aims ?? []),
     };

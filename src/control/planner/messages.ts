@@ -24,6 +24,8 @@ export interface PlanInput {
   /** Cluster time, whole ms. */
   readonly nowMs: number;
   readonly reports: Reports;
+  /** Whether a pass must go on with the standing layout, even if it needs a new one. */
+  readonly postponesLayout?: boolean;
 }
 
 /** The lists of a plan that grow with the cluster. Each list is read once, in slices, from its start. */
@@ -56,11 +58,6 @@ export interface StatePart {
 /** A `StatePart` on its way to the thread, with its assignments packed by `packAssignments`. */
 export type PackedPart = Omit<StatePart, 'assignments'> & { readonly assignments: string };
 
-export interface InterimMoment {
-  /** Whether the layout has not begun, because a failover goes first. */
-  readonly isBeforeLayout?: boolean;
-}
-
 /** The planner's input besides the rows. */
 export interface PlannerFacts {
   readonly input: PlanInput;
@@ -73,9 +70,9 @@ export interface PlannerFacts {
  */
 export interface PlannerCalls {
   plan: { params: PlannerFacts; answer: { readonly plan: number; readonly summary: PlanSummary } };
-  /** It returns `null` unless a layout is being computed or held back. */
+  /** It returns `null` unless a layout is being computed. */
   interim: {
-    params: PlannerFacts & InterimMoment & { readonly scope: InterimScope };
+    params: PlannerFacts & { readonly scope: InterimScope };
     answer: InterimResult | null;
   };
   fullPlan: { params: PlannerFacts; answer: { readonly plan: number; readonly rest: PlanRest } };

@@ -15,6 +15,8 @@ export interface PlanSummary extends Omit<PassResult, 'decided' | 'steps' | 'wai
   readonly waiting: RowsByReason;
   readonly unplaceable: RowsByReason;
   readonly unspread: RowsByReason;
+  /** Set if the pass needed a new layout, and went on without one. */
+  readonly isPostponed?: true;
 }
 
 /**
@@ -22,9 +24,13 @@ export interface PlanSummary extends Omit<PassResult, 'decided' | 'steps' | 'wai
  */
 const grouped = new WeakMap<readonly WaitingRow[], RowsByReason>();
 
-export function summarizePass({ decided, steps, waiting, findings, ...rest }: PassResult): PlanSummary {
+export function summarizePass(
+  { decided, steps, waiting, findings, ...rest }: PassResult,
+  isPostponed = false,
+): PlanSummary {
   return {
     ...rest,
+    ...(isPostponed && { isPostponed }),
     decided: decided && { header: decided.header, answers: decided.answers },
     steps: steps.length,
     waiting: byReason(waiting, once(findings.waiting)),

@@ -4,7 +4,7 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { StateView } from '../../state/index.ts';
 import type { ChangeFeed } from '../../watch/index.ts';
 import type { OpenPlan, PlannerHost } from './host.ts';
-import type { InterimMoment, PlanInput } from './messages.ts';
+import type { PlanInput } from './messages.ts';
 import type { PlanSummary } from './plan-summary.ts';
 import type { PlannerAnswers, PlannerSubjects } from './questions.ts';
 import { WorkerPlanner, type WorkerPlannerOptions } from './worker-planner.ts';
@@ -45,8 +45,8 @@ export class SplitPlanner implements PlannerHost {
     return this.#writes.plan(input);
   }
 
-  interim(scope: InterimScope, input: () => PlanInput, when?: InterimMoment): Promise<InterimResult | null> {
-    return this.#writes.interim(scope, input, when);
+  interim(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null> {
+    return this.#writes.interim(scope, input);
   }
 
   fullPlan(input: () => PlanInput): Promise<Plan> {

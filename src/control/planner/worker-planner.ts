@@ -12,7 +12,7 @@ import { factsOf, InlinePlanner, type OpenPlan, type PlannerHost } from './host.
 import type { PlanSummary } from './plan-summary.ts';
 import { makeQuestion, needsLayout, type PlannerAnswers, type PlannerSubjects } from './questions.ts';
 import { PlannerLink } from './link.ts';
-import type { InterimMoment, PlanInput, PlanLists, PlannerCalls, PlannerFacts } from './messages.ts';
+import type { PlanInput, PlanLists, PlannerCalls, PlannerFacts } from './messages.ts';
 import { unpackSteps, type PackedSteps } from './packed.ts';
 import { spawnPlanner } from './thread.ts';
 import { StateFeeder } from './state-feeder.ts';
@@ -107,13 +107,9 @@ export class WorkerPlanner implements PlannerHost {
     return this.#queue('layouts', input, work, 'first');
   }
 
-  async interim(
-    scope: InterimScope,
-    input: () => PlanInput,
-    when?: InterimMoment,
-  ): Promise<InterimResult | null> {
+  async interim(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null> {
     if (this.#link === null) return null;
-    return this.#queue('interim', input, (link, facts) => link.ask('interim', { ...facts, ...when, scope }));
+    return this.#queue('interim', input, (link, facts) => link.ask('interim', { ...facts, scope }));
   }
 
   async fullPlan(input: () => PlanInput): Promise<Plan> {

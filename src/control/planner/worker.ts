@@ -178,21 +178,21 @@ class PlannerThread {
   #planPass({ input, facts }: PlannerFacts): PlannerCalls['plan']['answer'] {
     this.#pass = null;
     this.#cluster.facts = facts;
-    const result = this.#planner.pass(input.nowMs, input.reports);
+    const pass = new Pass(this.#cluster, input.nowMs, input.reports);
+    const { result, isPostponed } = this.#planner.run(pass, input.postponesLayout);
     const { steps, decided } = result;
     const id = ++this.#lastId;
     this.#pass = { id, lists: { steps: openList(inWriteOrder(steps)), aims: openList(decided?.aims ?? []) } };
     if (steps.length >= COLLECT_FROM_STEPS) collectGarbage();
-    return { plan: id, summary: summarizePass(result) };
+    return { plan: id, summary: summarizePass(result, isPostponed) };
   }
 
   #planInterim({
     input,
     facts,
     scope,
-    isBeforeLayout = false,
   }: PlannerCalls['interim']['params']): PlannerCalls['interim']['answer'] {
-    const cluster = this.#present ?? (isBeforeLayout ? this.#cluster : null);
+    const cluster = this.#present;
     if (cluster === null) return null;
     cluster.facts = facts;
     const { steps, nextDeadlineMs } = interimPass(cluster, input.nowMs, input.reports, scope);

@@ -1,4 +1,5 @@
 import { delaysShutdown } from '../../../placement/model/index.ts';
+import { EvenkeelError } from '../../errors.ts';
 import type { LeaveAnswer, LeaveParams, ParamsOf } from '../../node/index.ts';
 import { logGiveUp, timedOut } from '../../platform/give-up.ts';
 import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
@@ -13,6 +14,8 @@ import { recordContact } from '../leases/contact.ts';
  */
 const HAND_OVER_MS = 5_000;
 const POLL_MS = 50;
+/** How long one `shutdown` request waits for the checks of other brokers, before it tells the broker to ask again, ms. */
+const CHECK_WAIT_MS = 2_000;
 
 /**
  * Lets a broker leave once its leaderships are handed over, or with `drain`, once no assignment names the
@@ -51,7 +54,8 @@ async function handOver(
 ): Promise<void> {
   const { broker } = params;
   const untilMs = leaderTerm.nowMs() + HAND_OVER_MS;
-  await shutdown(leaderTerm, state, { ...params, step: 'stopping' });
+  await leaderTerm.delayedStops.wait({ ...params, timeoutMs: HAND_OVER_MS });
+  await takeStep(leaderTerm, state, { ...params, step: 'stopping' });
   const led = rowsWithCopyOn(state, broker).filter(
     ({ leader, move }) => leader === broker || move?.to === broker,
   );
@@ -77,8 +81,25 @@ async function handOver(
   logGiveUp(log, timedOut(wait, HAND_OVER_MS));
 }
 
-/** Takes a step of a controlled shutdown. A repeated step writes nothing. */
+/** Takes a step of a controlled shutdown. The first step may have to wait for the checks of other brokers. */
 export async function shutdown(
+  leaderTerm: LeaderTerm,
+  state: StateView,
+  params: ParamsOf<'broker.shutdown'>,
+): Promise<{ revision: number }> {
+  if (params.step === 'stopping' && state.brokers.get(params.broker)?.shutdown === undefined) {
+    recordContact(leaderTerm, state, params);
+    const awaited = await leaderTerm.delayedStops.wait(params, CHECK_WAIT_MS);
+    if (awaited.length > 0) {
+      const cause = `a shard would be left alone with ${firstOf(awaited)}, which is still checking its records`;
+      throw new EvenkeelError('unavailable', `${params.broker} cannot begin to stop yet: ${cause}; retry`);
+    }
+  }
+  return takeStep(leaderTerm, state, params);
+}
+
+/** A repeated step writes nothing. */
+async function takeStep(
   leaderTerm: LeaderTerm,
   state: StateView,
   params: ParamsOf<'broker.shutdown'>,

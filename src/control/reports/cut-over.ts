@@ -3,7 +3,7 @@ import { cutOvers } from '../../../placement/walk/index.ts';
 import type { Batchable, Proposed, RowResult } from '../../command/index.ts';
 import type { AssignmentRow } from '../../state/index.ts';
 import { countRows } from '../passes/stats.ts';
-import type { PassesOptions } from '../passes/passes.ts';
+import type { PassesOptions } from '../passes/runner.ts';
 import { generateStepEntries } from '../placement-rows.ts';
 import { factsOf } from '../planner/host.ts';
 import type { Liveness } from '../leases/liveness.ts';

@@ -3,7 +3,7 @@ import type { Change } from '../../state/index.ts';
 import type { Leases } from '../leases/leases.ts';
 import { LoadRecorder } from '../load/recorder.ts';
 import type { ControlOptions } from '../options.ts';
-import type { PassesOptions } from '../passes/passes.ts';
+import type { PassesOptions } from '../passes/runner.ts';
 import { CutOvers } from './cut-over.ts';
 import { FreeSpace } from './free-space.ts';
 import { OwnerReports } from './owner-reports.ts';

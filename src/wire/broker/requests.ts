@@ -94,7 +94,12 @@ export type BrokerRequest =
       readonly leaseEnded?: boolean;
     }
   | { readonly type: 'dying'; readonly incarnation: number; readonly error: string }
-  | { readonly type: 'shutdown'; readonly incarnation: number; readonly step: 'stopping' | 'stopped' };
+  | {
+      readonly type: 'shutdown';
+      readonly incarnation: number;
+      readonly step: 'stopping' | 'stopped';
+      readonly timeoutMs: number | null;
+    };
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -176,6 +181,7 @@ export function readRequest(type: string, f: Fields): BrokerRequest {
         type,
         incarnation: integer(f, 'incarnation'),
         step: oneOf(f, 'step', ['stopping', 'stopped']),
+        timeoutMs: optional(f, 'timeoutMs', integer),
       };
     default:
       throw new EvenkeelError(

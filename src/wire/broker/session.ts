@@ -269,9 +269,13 @@ export class BrokerSession {
     });
   }
 
-  async #shutdown({ step, incarnation }: Request<'shutdown'>): Promise<BrokerAnswers['shutdown']> {
+  async #shutdown({ step, incarnation, timeoutMs }: Request<'shutdown'>): Promise<BrokerAnswers['shutdown']> {
     const self = this.#requireSession(incarnation);
-    const answer = await this.#ask('broker.shutdown', { step, ...self });
+    const answer = await this.#ask('broker.shutdown', {
+      step,
+      ...(timeoutMs !== null && { timeoutMs }),
+      ...self,
+    });
     const { state } = this.#host.node;
     const row = state.brokers.get(self.broker);
     if (step !== 'stopping' || !hasWorkerLabel(row?.labels)) return answer;

@@ -59,3 +59,12 @@ it.each(Array.from({ length: scaled(100) }, (_, n) => n + 1))(
     expect(result.failure).toBeNull();
   },
 );
+
+// The first five seeds play each kind of work in a large cluster.
+it.each(Array.from({ length: Math.max(5, scaled(20)) }, (_, n) => n + 1))(
+  'moves on other brokers finish beside a broker in a crash loop, in seed %i',
+  async (seed) => {
+    const result = await runPlan(drawPlan(seed, { brokers: true, only: ['brokerCrashLoop'] }), SERVER_TARGET);
+    expect(result.failure).toBeNull();
+  },
+);

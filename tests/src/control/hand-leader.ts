@@ -114,6 +114,11 @@ export class HandLeader {
     return this.planned.map(({ atMs }) => atMs);
   }
 
+  /** When the passes were planned that could compute a layout. */
+  get laidOutAtMs(): number[] {
+    return this.planned.filter((each) => !each.postponesLayout).map(({ atMs }) => atMs);
+  }
+
   get warnings(): string[] {
     return this.logged.filter(({ level }) => level === 'warn').map(({ message }) => message);
   }
@@ -184,12 +189,14 @@ export class HandLeader {
         return this.onQuestion() as never;
       },
       plan: async (input) => {
-        this.planned.push({ ...input(), atMs: this.clock.now() - this.#beganAtMs });
+        const given = input();
+        this.planned.push({ ...given, atMs: this.clock.now() - this.#beganAtMs });
         if (this.planned.length > 1_000) throw new Error('the passes do not rest');
         if (this.planningMs > 0) await this.term.sleep(this.planningMs);
         const plan = this.plans.shift() ?? this.usualPlan;
         if (plan instanceof Error) throw plan;
-        return openPlan(plan);
+        const pending = { because: [], atMs: 0 };
+        return openPlan(given.postponesLayout ? { isPostponed: true, pending, ...plan } : plan);
       },
     };
   }

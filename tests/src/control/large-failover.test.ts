@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { reportProgress } from '../../../src/control/progress.ts';
 import { BrokerUpkeep } from '../../../src/control/upkeep/upkeep.ts';
 import { HandState } from '../../support/fakes/hand-state.ts';
 import { assignmentRow } from '../../support/rows.ts';
@@ -11,10 +12,11 @@ function large(): HandLeader {
   l.state.stream('own', 8, { replicationFactor: 3 });
   for (let n = 0; n < 8; n++)
     l.state.shard(`stream:own/${n}`, n < 4 ? ['b1', 'b2', 'b3'] : ['b2', 'b3', 'b4']);
+  l.state.write((state) => state.answerEvents(Infinity));
   return l;
 }
 
-const down = (l: HandLeader) => l.state.broker('b1', { lifecycle: 'down', downSinceMs: 0 });
+const down = (l: HandLeader) => l.state.broker('b1', { lifecycle: 'down', downSinceMs: l.nowMs - 60_000 });
 const promoted = (l: HandLeader) => l.commands('placement').flatMap(({ rows }) => rows.map(({ to }) => to));
 
 describe('in a large cluster', () => {
@@ -23,7 +25,7 @@ describe('in a large cluster', () => {
     l.keepHearing('b2', 'b3', 'b4');
     let plansBefore;
     l.onPropose = (command) => {
-      plansBefore = l.planned.length;
+      plansBefore = l.laidOutAtMs.length;
       for (const { shard, next } of command.type === 'placement' ? command.rows : [])
         l.state.write((state) =>
           state.putAssignment(assignmentRow(shard, next.replicas, { leader: next.leader })),
@@ -33,7 +35,7 @@ describe('in a large cluster', () => {
     l.term.passes.start();
     await l.advance(100);
     expect(promoted(l)).toEqual(['b3', 'b3', 'b3', 'b3']);
-    expect([plansBefore, l.planned.length > 0]).toEqual([0, true]);
+    expect([plansBefore, l.laidOutAtMs.length > 0]).toEqual([0, true]);
   });
 
   it('a layout does not wait for shards that nobody can promote', async () => {
@@ -42,25 +44,63 @@ describe('in a large cluster', () => {
     l.state.broker('b1', { lifecycle: 'down', downSinceMs: l.nowMs });
     l.term.passes.start();
     await l.advance(1_200);
-    expect([promoted(l), l.planned.length]).toEqual([[], 1]);
+    expect([promoted(l), l.laidOutAtMs.length]).toEqual([[], 1]);
   });
 
-  it('a hand-over holds no pass back', async () => {
+  it('a hand-over postpones no layout', async () => {
     const l = large();
     l.keepHearing('b1', 'b2', 'b3', 'b4');
     for (let n = 0; n < 200; n++) l.state.shard(`stream:s/${n}`, ['b3', 'b4'], { state: 'draining' });
     l.term.passes.start();
     await l.advance();
-    expect(l.plannedAtMs).toEqual([0]);
+    expect(l.laidOutAtMs).toEqual([0]);
   });
 
-  it('a layout waits for an unheard broker, but for half a minute at most', async () => {
-    const l = large();
-    l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session);
-    l.term.leases.liveness.disconnected('b1', 1, sessionOf('b1').session);
-    l.term.passes.start();
-    await l.advance(31_000);
-    expect(l.plannedAtMs).toEqual([30_000]);
+  describe('while a broker is unheard', () => {
+    async function withUnheard(): Promise<HandLeader> {
+      const l = large();
+      l.keepHearing('b2', 'b3', 'b4');
+      l.term.leases.liveness.heard('b1', 1, sessionOf('b1').session);
+      l.term.leases.liveness.disconnected('b1', 1, sessionOf('b1').session);
+      l.term.passes.start();
+      await l.advance(3_000);
+      return l;
+    }
+
+    it('a layout waits for half a minute at most, however many passes run meanwhile', async () => {
+      const l = await withUnheard();
+      for (let n = 0; n < 4; n++) {
+        l.term.passes.wake();
+        await l.advance(7_000);
+      }
+      expect(l.plannedAtMs).toEqual([0, 3_000, 10_000, 17_000, 24_000, 30_000]);
+      expect(l.laidOutAtMs).toEqual([30_000]);
+    });
+
+    it('the status names the broker, and claims no layout that is being computed', async () => {
+      const l = await withUnheard();
+      const { postponed, planningForMs, level } = await reportProgress(l.term, l.state.view);
+      expect({ postponed, planningForMs, level }).toEqual({
+        postponed: { unservedShards: 0, unheard: ['b1'], atMostMs: 27_000 },
+        planningForMs: undefined,
+        level: false,
+      });
+    });
+
+    it('the layout of a drain does not wait', async () => {
+      const l = await withUnheard();
+      l.state.write((state) => state.noteEvent({ event: 'broker_drained', broker: 'b4' }));
+      await l.advance(100);
+      expect(l.laidOutAtMs).toHaveLength(1);
+    });
+
+    it('the layout of a repair does not wait', async () => {
+      const l = await withUnheard();
+      const downSinceMs = l.nowMs + 1_000 - l.state.view.policy.restoreAfterMs;
+      l.state.broker('b4', { lifecycle: 'down', downSinceMs });
+      await l.advance(1_000);
+      expect(l.laidOutAtMs).toEqual([4_000]);
+    });
   });
 
   it.each([

@@ -39,7 +39,11 @@ describe('the next pass', () => {
     await run(100);
     l.state.stream('s', 2_000, { labels: { team: 'web' }, protected: true });
     await l.advance(100);
-    expect([l.plannedAtMs, passes.isCurrent, await passes.current()]).toEqual([[0], true, passes.last]);
+    expect([l.plannedAtMs, passes.results.isCurrent, await passes.results.current()]).toEqual([
+      [0],
+      true,
+      passes.results.last,
+    ]);
   });
 
   it.each([{ minInSync: 1 }, { shards: 2_001 }, { leaderZones: ['a'] }])(
@@ -47,7 +51,7 @@ describe('the next pass', () => {
     async (fields) => {
       await run(100);
       l.state.stream('s', 2_000, fields);
-      expect(passes.isCurrent).toBe(false);
+      expect(passes.results.isCurrent).toBe(false);
       await l.advance(100);
       expect(l.plannedAtMs).toEqual([0, 100]);
     },
@@ -146,7 +150,7 @@ describe('passes that are closed', () => {
     await run(100, plan);
     passes.close();
     await l.advance(200);
-    expect([passes.last, l.proposed, l.logged, l.clock.timers]).toEqual([null, [], [], 0]);
+    expect([passes.results.last, l.proposed, l.logged, l.clock.timers]).toEqual([null, [], [], 0]);
   });
 });
 
@@ -154,41 +158,41 @@ describe('the trouble of the planner', () => {
   it('counts from the first of the failures in a row, and has the first line of the last error', async () => {
     l.planningMs = 100;
     await run(1_500, new Error('first'), new Error('second\n  at solve'), {}, new Error('third'));
-    expect(passes.trouble).toEqual({ forMs: 1_500, error: 'second' });
+    expect(passes.results.trouble).toEqual({ forMs: 1_500, error: 'second' });
     await l.advance(5_000);
-    expect(passes.trouble).toBeUndefined();
+    expect(passes.results.trouble).toBeUndefined();
     passes.wake();
     await l.advance(400);
-    expect(passes.trouble).toEqual({ forMs: 400, error: 'third' });
+    expect(passes.results.trouble).toEqual({ forMs: 400, error: 'third' });
   });
 
   it('begins when a plan has taken more than a minute', async () => {
-    expect(passes.trouble).toBeUndefined();
+    expect(passes.results.trouble).toBeUndefined();
     l.planningMs = 100_000;
     await run(60_000);
-    expect(passes.trouble).toBeUndefined();
+    expect(passes.results.trouble).toBeUndefined();
     await l.advance(1);
-    expect(passes.trouble).toEqual({ forMs: 60_001, error: null });
+    expect(passes.results.trouble).toEqual({ forMs: 60_001, error: null });
   });
 
   it('does not include the time that the entries of a plan take', async () => {
     l.isSlow = true;
     await run(70_000, steps(1));
-    expect(passes.trouble).toBeUndefined();
+    expect(passes.results.trouble).toBeUndefined();
   });
 });
 
 describe('a caller that needs a current plan', () => {
   it('gets the last one at once if nothing has changed since', async () => {
     await run(0);
-    expect(await passes.current()).toBe(passes.last);
+    expect(await passes.results.current()).toBe(passes.results.last);
   });
 
   it('does not get a plan that began before the last change', async () => {
     l.planningMs = 100;
     await run(50);
     l.state.policy({ paused: true });
-    const current = outcomeOf(passes.current());
+    const current = outcomeOf(passes.results.current());
     await l.advance(100);
     expect(current).toEqual({});
     await l.advance(150);
@@ -201,7 +205,7 @@ describe('a caller that needs a current plan', () => {
     planner.plan = (input) => l.term.sleep(100).then(() => plan(input));
     await run(50);
     l.state.write((state) => state.setLayout(layoutHeader({ id: 4 })));
-    const current = outcomeOf(passes.current());
+    const current = outcomeOf(passes.results.current());
     await l.advance(50);
     expect(current.value).toMatchObject({ revision: l.state.view.revision, layout: { id: 4 } });
   });
@@ -213,22 +217,22 @@ describe('a caller that needs a current plan', () => {
     l.isSlow = true;
     await run(0, { ...steps(1), steps: count });
     l.state.policy({ paused: true });
-    const current = outcomeOf(passes.current());
+    const current = outcomeOf(passes.results.current());
     await l.advance();
     expect('value' in current).toBe(gets);
   });
 
   it('is told of a pass that fails while it waits, but not of an earlier one', async () => {
-    const first = outcomeOf(passes.current());
+    const first = outcomeOf(passes.results.current());
     await run(0, new Error('broken'));
     expect(first.error).toMatchObject({ code: 'unavailable' });
-    const second = outcomeOf(passes.current());
+    const second = outcomeOf(passes.results.current());
     await l.advance(1_000);
-    expect(second).toEqual({ value: passes.last });
+    expect(second).toEqual({ value: passes.results.last });
   });
 
   it('is told when the leadership ends', async () => {
-    const current = outcomeOf(passes.current());
+    const current = outcomeOf(passes.results.current());
     passes.close();
     await l.advance();
     expect(current.error).toMatchObject({ code: 'no_leader' });
@@ -263,7 +267,7 @@ describe('a pass', () => {
   it('writes a layout that has no steps, walks to it, and plans again', async () => {
     l.planningMs = 10;
     await run(10, layout({ id: 4 }));
-    expect([l.commands('layout').length, passes.last?.layout?.id]).toEqual([1, 4]);
+    expect([l.commands('layout').length, passes.results.last?.layout?.id]).toEqual([1, 4]);
     await l.advance(5_000);
     expect(l.plannedAtMs).toEqual([0, 20]);
     expect(l.logged.map(({ message }) => message)).toEqual(['layout written']);
@@ -289,13 +293,13 @@ describe('a pass', () => {
   it('fails, and proposes no further entry, once one of its entries has failed', async () => {
     l.onPropose = throwing(new Error('no quorum'));
     await run(0, steps(500));
-    expect([l.proposed.length, passes.trouble?.error]).toEqual([1, 'no quorum']);
+    expect([l.proposed.length, passes.results.trouble?.error]).toEqual([1, 'no quorum']);
   });
 
   it('fails if an entry was applied without a result for each row', async () => {
     l.onPropose = () => [];
     await run(0, steps(1));
-    expect(passes.trouble?.error).toBe('stream:s/0: the entry was applied without its result');
+    expect(passes.results.trouble?.error).toBe('stream:s/0: the entry was applied without its result');
   });
 
   it('proposes another entry as soon as any of the four in flight is applied', async () => {
@@ -388,10 +392,10 @@ describe('the time until the layout is reached', () => {
     await l.advance(1_000);
     between();
     await l.pass(plan);
-    return passes.timeLeftMs;
+    return passes.results.timeLeftMs;
   }
 
-  it('is not known before the first plan', () => expect(passes.timeLeftMs).toBeNull());
+  it('is not known before the first plan', () => expect(passes.results.timeLeftMs).toBeNull());
 
   it.each<[string, number | null, HandPlan]>([
     ['copies are slower', 9_000, left(5, 9)],
@@ -416,9 +420,9 @@ describe('the time until the layout is reached', () => {
     await l.pass({ ...left(0, 3), bytesLeft: 1_000 });
     await l.advance(1_000);
     await l.pass({ ...left(0, 2), bytesLeft: 900 });
-    expect(passes.timeLeftMs).toBe(9_000);
+    expect(passes.results.timeLeftMs).toBe(9_000);
     await l.pass({ ...left(0, 2), bytesLeft: 1_500 });
-    expect(passes.timeLeftMs).toBe(15_000);
+    expect(passes.results.timeLeftMs).toBe(15_000);
   });
 
   it('is measured again for a new layout', async () => {
@@ -433,6 +437,6 @@ describe('the time until the layout is reached', () => {
   it('counts a move that began and ended between two passes', async () => {
     l.planningMs = 500;
     await run(1_000, { ...left(2, 0), ...steps(1) }, left(1, 0));
-    expect(passes.timeLeftMs).toBe(500);
+    expect(passes.results.timeLeftMs).toBe(500);
   });
 });

@@ -147,7 +147,7 @@ describe('a pass that reads its plan in slices', () => {
     expect(w.unanswered).toBe(4);
     expect(w.taken).toBeGreaterThan(0);
     expect(w.taken).toBeLessThanOrEqual(MOST_STEPS_TAKEN);
-    expect(w.passes.last?.plan).toBe(w.summary);
+    expect(w.passes.results.last?.plan).toBe(w.summary);
     expect(decisions(inWriteOrder((await w.passes.reads.planNow()).steps))).toEqual(decisions(w.steps));
     w.answer();
     await w.advance(50);

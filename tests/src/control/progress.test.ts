@@ -42,7 +42,7 @@ describe('a cluster', () => {
     l.planningMs = 10;
     await l.pass(plan);
     await l.advance(10);
-    expect([l.term.passes.last?.revision, status().level]).toEqual([l.state.view.revision, false]);
+    expect([l.term.passes.results.last?.revision, status().level]).toEqual([l.state.view.revision, false]);
   });
 
   it.each<[string, () => unknown, number]>([

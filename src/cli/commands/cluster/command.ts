@@ -1,3 +1,4 @@
+import { postponementText } from '../../../views/postponement.ts';
 import type { PlacementStatus, WaitingMember } from '../../../node/index.ts';
 import { firstOf } from '../../../platform/text/lists.ts';
 import { VERSION } from '../../../version.ts';
@@ -63,6 +64,9 @@ function statusText(
   return [
     `cluster ${clusterId}  revision ${revision}  term ${term}  leader ${leaderId ?? 'none'}  client ${VERSION}`,
     placementText(placement, status.missingBrokers ?? []),
+    ...(placement.postponed === undefined
+      ? []
+      : [`the next layout waits ${postponementText(placement.postponed)}`]),
     ...(placement.planningForMs === undefined
       ? []
       : [`planning a layout for ${Math.round(placement.planningForMs / 1_000)} s`]),

@@ -8,7 +8,7 @@ import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts'
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
-import { laterLines, layoutText, planningText } from './plan-text.ts';
+import { laterLines, layoutText, standingLines } from './plan-text.ts';
 import { barText } from '../../framework/output/progress.ts';
 import { withWait } from '../../framework/wait/wait.ts';
 import { progressText, waitIfAsked, workOf } from '../../framework/wait/placed.ts';
@@ -71,19 +71,24 @@ function statusText(status: Status, withBar: boolean): string {
   const { layout, pending, movesInFlight, timeLeftMs } = status;
   const { done, total } = workOf(status);
   const lines = [layout === null ? 'no layout yet: no shard is placed' : layoutText(layout)];
+  if (status.paused) lines.push('placement is paused: no move starts until `evenkeel placement resume`');
   if (total > 0) lines.push(`${withBar ? `${barText(done, total)} ` : ''}${progressText(status)}`);
   if (done < total) {
     const time =
       timeLeftMs === null ? 'the time left is not known' : `about ${durationText(timeLeftMs)} to go`;
     lines.push(`${counted(movesInFlight, 'move')} in flight, ${time}`);
   }
-  if (status.planningForMs !== undefined) lines.push(planningText(status.planningForMs));
-  else if (pending !== null)
+  const standing = standingLines(status);
+  lines.push(...standing);
+  if (pending !== null && standing.length === 0)
     lines.push(`next layout in ${durationText(pending.inMs)} (${causesText(pending.because)})`);
   lines.push(...status.waiting.map(({ reason, count, detail }) => `${count} waiting, ${reason}: ${detail}`));
   for (const { leftMs, ...stop } of status.stops ?? [])
     lines.push(`${leftMs === null ? '' : `for ${durationText(leftMs)} more, `}${stopText(stop)}`);
-  if (layout?.discarded === true) lines.push('`evenkeel placement rebalance` makes a new layout');
+  if (layout?.discarded === true)
+    lines.push(
+      `\`evenkeel placement rebalance\` makes a new layout${status.paused ? ', whose moves wait for the end of the pause' : ''}`,
+    );
   lines.push(...(status.deploys ?? []).map(deployText));
   const later = laterLines(status.later);
   if (layout !== null && status.level && status.waiting.length === 0)

@@ -11,6 +11,7 @@ import { riskSentences } from '../../../../placement/model/layout/zone-risks.ts'
 import { bytesText } from '../../../platform/text/byte-sizes.ts';
 import { causesText } from '../../../views/causes.ts';
 import { durationText } from '../../../views/duration.ts';
+import { postponementText, type Postponed } from '../../../views/postponement.ts';
 import type { MoveTotals } from '../../../views/index.ts';
 import { counted, table, type Column } from '../../framework/output/output.ts';
 import { bytesTables, priceLines } from './price-text.ts';
@@ -46,8 +47,17 @@ const STEP_COLUMNS: readonly Column<Step>[] = [
   ...WHY,
 ];
 
-export function planningText(forMs: number): string {
-  return `a new layout is being computed (${durationText(forMs)} so far): this is the standing one, which lacks the latest changes`;
+interface NextLayout {
+  readonly planningForMs?: number;
+  readonly postponed?: Postponed;
+}
+
+/** Returns a line that says why an answer shows the standing layout and not a new one, if it does. */
+export function standingLines({ planningForMs, postponed }: NextLayout): string[] {
+  const lack = 'this is the standing one, which lacks the latest changes';
+  if (postponed !== undefined) return [`a new layout waits ${postponementText(postponed)}: ${lack}`];
+  if (planningForMs === undefined) return [];
+  return [`a new layout is being computed (${durationText(planningForMs)} so far): ${lack}`];
 }
 
 /** Returns a line with the layout's id, its cause and its size, and below it the price of its copies. */
@@ -122,18 +132,18 @@ export function planText(
     readonly totals: MoveTotals;
     readonly paused: boolean;
     readonly later: readonly DueRow[];
-    readonly planningForMs?: number;
-  },
+  } & NextLayout,
   wide: boolean,
 ): string {
-  const { layout, pending, moves, steps, totals, paused, planningForMs } = plan;
-  const isPreview = pending !== null && planningForMs === undefined;
+  const { layout, pending, moves, steps, totals, paused } = plan;
+  const standing = standingLines(plan);
+  const isPreview = pending !== null && standing.length === 0;
   const head = [
     ...(paused ? [WAITS.paused] : []),
     ...(layout === null ? [] : [layoutText(layout, isPreview ? 'preview' : undefined)]),
     ...(isFinished(plan) ? ['this layout is finished: none of its moves is left'] : []),
     ...(isPreview ? [WAITS.settling] : []),
-    ...(planningForMs === undefined ? [] : [planningText(planningForMs)]),
+    ...standing,
   ];
   const moved = { leaderMoves: 'LEADER MOVES', copies: 'COPIES', drops: 'DROPS' };
   const flow = {

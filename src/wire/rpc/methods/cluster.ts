@@ -7,6 +7,7 @@ import { isMissing } from '../../../views/broker-modes.ts';
 import { deploysNow, leaderHint } from '../leader-hint.ts';
 import { counterSchema } from '../schemas/common.ts';
 import { defineRead, type RpcContext } from '../method.ts';
+import { postponedSchema } from '../schemas/plan.ts';
 import { deploysSchema } from '../schemas/conditions.ts';
 import { applicantSchema } from './member.ts';
 import { VERSION } from '../../../version.ts';
@@ -62,6 +63,7 @@ const placementStatus = z.object({
   planningForMs: counterSchema
     .exactOptional()
     .describe('for how long a layout has been computed, if that is two seconds or more'),
+  postponed: postponedSchema,
 }) satisfies z.ZodType<PlacementStatus>;
 
 const missingBroker = z.object({

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { deploysNow, dueLater } from '../leader-hint.ts';
 import { defineRead, defineWrite } from '../method.ts';
 import { deploysSchema } from '../schemas/conditions.ts';
-import { laterSchema, planningSchema, waitSchema } from '../schemas/plan.ts';
+import { laterSchema, planningSchema, postponedSchema, waitSchema } from '../schemas/plan.ts';
 import { causesSchema, counterSchema, layoutSchema, stoppedMovesSchema } from '../schemas/common.ts';
 
 const progress = z.object({
@@ -45,6 +45,7 @@ const status = defineRead({
       .optional()
       .describe('the pauses of brokers and resources, and the cancellations, if there are any'),
     planningForMs: planningSchema,
+    postponed: postponedSchema,
     later: laterSchema,
     deploys: deploysSchema.describe('the deploys under way, if there are any'),
     timeLeftMs: counterSchema

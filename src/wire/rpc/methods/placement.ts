@@ -33,6 +33,7 @@ import {
   conflictRowSchema,
   laterSchema,
   planningSchema,
+  postponedSchema,
   plannedMoveSchema,
   stepSchema,
   totalsSchema,
@@ -260,6 +261,7 @@ const plan = defineRead({
       .describe('leaderships, copies and bytes by broker'),
     paused: z.boolean().describe('whether placement is paused'),
     planningForMs: planningSchema,
+    postponed: postponedSchema,
   },
   http: { verb: 'GET', path: '/placement/plan' },
   async handler(context, { omitZeros }) {

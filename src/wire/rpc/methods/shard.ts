@@ -38,7 +38,13 @@ import {
 import { conditionSchema } from '../schemas/conditions.ts';
 import { deprecatedOffsetFields } from '../schemas/deprecated.ts';
 import { defineRead, defineWrite } from '../method.ts';
-import { plannedMoveSchema, planningSchema, stepSchema, waitSchema } from '../schemas/plan.ts';
+import {
+  plannedMoveSchema,
+  planningSchema,
+  postponedSchema,
+  stepSchema,
+  waitSchema,
+} from '../schemas/plan.ts';
 import { mapInSlices, inSlices, inTurns } from '../../../platform/slices.ts';
 import type { Scope } from '../scope.ts';
 
@@ -373,6 +379,7 @@ const explain = defineRead({
       .describe('the steps that the next pass would write for it'),
     waiting: z.array(waitSchema).describe('what it waits for'),
     planningForMs: planningSchema,
+    postponed: postponedSchema,
     history: z.array(historyRowSchema).describe(`its last ${EXPLAINED_EVENTS} events, the oldest first`),
   },
   http: { verb: 'GET', path: '/shard-assignments/{shard}/explain' },

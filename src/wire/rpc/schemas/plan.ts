@@ -36,6 +36,21 @@ export const planningSchema = counterSchema
   .exactOptional()
   .describe('for how long the next layout has been computed, if this answer shows the standing one instead');
 
+export const postponedSchema = z
+  .object({
+    unservedShards: counterSchema.describe(
+      'how many durable shards wait for a new leader, or are being opened',
+    ),
+    unheard: z
+      .array(z.string())
+      .readonly()
+      .describe('up to five brokers that should be serving, but are not heard'),
+    atMostMs: counterSchema.describe('how much longer the layout waits at most'),
+  })
+  .meta({ id: 'Postponement' })
+  .exactOptional()
+  .describe('present while a large cluster serves its shards again before it computes the next layout');
+
 export const waitSchema = z.object({
   reason: z.string().describe('a stable code'),
   detail: z.string().describe('the same for people, with ids and numbers'),

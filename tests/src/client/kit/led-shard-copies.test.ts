@@ -16,7 +16,7 @@ const ROW = shownRow('s/0', ['b1', 'b2', 'b3'], { inSync: ['b1', 'b2'] });
 const FENCE = { state: 'draining', generation: 6, epoch: 6, move: staged({ step: 'fenced' }) } as const;
 
 /** The leader b1 at epoch 5, whose log opens with some records of epoch 4. */
-async function leading({ records = 0, copyRate = 1_000, ...fields }: Options = {}) {
+async function leading({ records = 0, copyRate = 1_000, check, ...fields }: Options = {}) {
   const [clock, disk] = [new VirtualClock({ thorough: true }), new ManualStore()];
   const log = await logsOf(await RecordStore.open(disk)).openShard(ROW.shard, 1);
   await log.append(someRecords(records, 4));
@@ -29,6 +29,7 @@ async function leading({ records = 0, copyRate = 1_000, ...fields }: Options = {
     clock,
     reads: new SyncTimes(clock),
     copyRate,
+    check,
     onChange: () => void calls.changes++,
     onFailure: (error) => void calls.failures.push(error),
   });
@@ -48,7 +49,11 @@ async function leading({ records = 0, copyRate = 1_000, ...fields }: Options = {
   return { clock, disk, log, row, led, calls, follow, append };
 }
 
-type Options = Partial<WatchedAssignment> & { records?: number; copyRate?: number };
+type Options = Partial<WatchedAssignment> & {
+  records?: number;
+  copyRate?: number;
+  check?: { isRunning: boolean; hurry(): void };
+};
 type Rig = Awaited<ReturnType<typeof leading>>;
 
 describe('the records that a leader sends', () => {
@@ -408,3 +413,35 @@ it.each([
     expect(await secondsUntilChange()).toBe(seconds);
   }
 });
+
+const adding = (to: string, drops: string | null) =>
+  staged({ role: 'follower', step: 'joining', to, drops, copied: true });
+
+it.each([
+  { name: 'has one copy', replicas: ['b1'], waits: false },
+  {
+    name: 'has one copy, which is being replaced',
+    replicas: ['b1', 'b2'],
+    move: adding('b2', 'b1'),
+    waits: false,
+  },
+  { name: 'is getting its second copy', replicas: ['b1', 'b2'], move: adding('b2', null), waits: false },
+  { name: 'has a second copy out of sync', replicas: ['b1', 'b2'], waits: true },
+  {
+    name: 'has such a copy, which is being replaced',
+    replicas: ['b1', 'b2', 'b3'],
+    move: adding('b3', 'b2'),
+    waits: true,
+  },
+])(
+  'during the check of its leader, an append to a shard that $name waits: $waits',
+  async ({ replicas, move = null, waits }) => {
+    const { append } = await leading({
+      replicas,
+      move,
+      inSync: ['b1'],
+      check: { isRunning: true, hurry() {} },
+    });
+    expect('value' in (await append())).toBe(!waits);
+  },
+);

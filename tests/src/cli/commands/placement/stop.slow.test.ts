@@ -105,3 +105,11 @@ it('a late retry of move.cancelAll spares the moves that have started since', as
   expect((await cancel()).cancelled).toEqual([]);
   expect(await moving()).toHaveLength(3);
 });
+
+it('the status names a pause also when every move is cancelled', async () => {
+  await world.cli('placement pause');
+  await world.cli('move cancel --all');
+  expect(await out('placement status')).toContain(
+    'placement is paused: no move starts until `evenkeel placement resume`',
+  );
+});

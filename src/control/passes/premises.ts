@@ -1,14 +1,23 @@
-import { brokerRow, policyEvent, scopeFinder, splitShard } from '../../../placement/model/index.ts';
+// A plan is written long after it was decided. This file has every rule by which a plan, or a step of it, is stale by then.
+import {
+  brokerRow,
+  policyEvent,
+  scopeFinder,
+  splitShard,
+  type LayoutHeader,
+} from '../../../placement/model/index.ts';
 import type { PlacementRow } from '../../command/index.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { ResourceRow, StateView } from '../../state/index.ts';
+import { placesNewShards, type PlanEntry } from '../placement-rows.ts';
+
+/** New shards are placed for at least this long, or as long as their planning took, before their plan can be stale, ms. */
+const PLACE_AT_LEAST_MS = 3_000;
 
 type Facts = Pick<StateView, 'brokers' | 'resources' | 'policy' | 'stops' | 'layout'>;
 
-/**
- * What a plan was decided on. A step is written long after that, and holds only if none of it has changed for its shard:
- * its row, its resource, its brokers, the policy or a pause. Values are compared, so an order that was taken back drops nothing.
- */
-export class Basis {
+/** The facts on which a plan was decided. Values are compared, so an order that was taken back makes nothing stale. */
+export class Premises {
   readonly #state: StateView;
   readonly #then: Facts;
   /** The shards of the steps that did not hold. A later step of the same shard builds on such a step. */
@@ -27,9 +36,48 @@ export class Basis {
     };
   }
 
-  /** Returns the rows that still hold in the present state. */
+  /** Whether the same brokers are up. */
+  get hasSameBrokersUp(): boolean {
+    const then = new Set(idsOfBrokersUp(this.#then));
+    const now = idsOfBrokersUp(this.#state);
+    return now.length === then.size && now.every((id) => then.has(id));
+  }
+
+  /** Whether this new layout would bring back moves that an operator has discarded since. */
+  undoesDiscard(header: LayoutHeader | undefined): boolean {
+    const then = this.#then.layout;
+    const now = this.#state.layout;
+    if (header === undefined || then === null || header.id === then.id) return false;
+    return !then.discarded && now?.id === then.id && now.discarded;
+  }
+
+  /**
+   * Returns a test of whether the rest of a plan is stale, from the given entry on. That is so if its layout undoes a discard.
+   * It is also so if the plan places new shards and brokers have come or gone: the remaining shards would only be moved
+   * again, and a failover would wait for all of them.
+   */
+  staleFrom(
+    header: LayoutHeader | undefined,
+    clock: Clock,
+    planningMs: number,
+  ): (entry: PlanEntry) => boolean {
+    let placeUntilMs: number | undefined;
+    return (entry) => {
+      if (this.undoesDiscard(header)) return true;
+      if (!placesNewShards(entry)) return false;
+      // The time counts from the first entry with placements, so that every pass places some shards.
+      placeUntilMs ??= clock.now() + Math.max(PLACE_AT_LEAST_MS, planningMs);
+      return clock.now() >= placeUntilMs && !this.hasSameBrokersUp;
+    };
+  }
+
+  /**
+   * Returns the steps that are not stale. A step is stale if its row, its resource, one of its brokers, the policy or a
+   * pause has changed.
+   */
   holding(rows: readonly PlacementRow[]): PlacementRow[] {
-    const [now, then] = [this.#state, this.#then];
+    const now = this.#state;
+    const then = this.#then;
     const hasSameBroker = comparing(then.brokers, now.brokers, brokerRow);
     const hasSameResource = comparing(then.resources, now.resources, withoutDescription);
     const keepsPace = this.#keepsPace();
@@ -54,10 +102,15 @@ export class Basis {
 
   /** Whether the policy, with its pause, is the same, and no layout has been discarded since. */
   #keepsPace(): boolean {
-    const [{ layout, policy }, then] = [this.#state, this.#then];
+    const { layout, policy } = this.#state;
+    const then = this.#then;
     const wasDiscarded = then.layout?.id === layout?.id && then.layout?.discarded === true;
     return isEqual(then.policy, policy) && (layout?.discarded !== true || wasDiscarded);
   }
+}
+
+function idsOfBrokersUp({ brokers }: Facts): string[] {
+  return [...brokers.values()].filter(({ lifecycle }) => lifecycle !== 'down').map(({ id }) => id);
 }
 
 /** Returns a function that says whether a key has the same value in both tables. It compares each key once. */
@@ -68,7 +121,8 @@ function comparing<Row>(
 ): (key: string) => boolean {
   const known = new Map<string, boolean>();
   return (key) => {
-    const [a, b] = [then.get(key), now.get(key)];
+    const a = then.get(key);
+    const b = now.get(key);
     if (a === b || a === undefined || b === undefined) return a === b;
     if (!known.has(key)) known.set(key, isEqual(plannersPart(a), plannersPart(b)));
     return known.get(key) === true;
