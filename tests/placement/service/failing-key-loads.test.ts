@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LABELS, type Broker, type WorkerKeyLoads } from '../../../placement/model/index.ts';
+import type { Broker, WorkerKeyLoads } from '../../../placement/model/index.ts';
 import {
   faultAfterMs,
   hasOnlyFailed,
@@ -41,7 +41,7 @@ function fleet(workers: Worker[]) {
       ({ broker: `w${n}`, resource: 'service:s', loadedAtMs: [], ...REPORTS[report] }) as WorkerKeyLoads,
   );
   const rows = workers.map(([release, , row], n) =>
-    broker(`w${n}`, { labels: { [LABELS.release]: release }, ...row }),
+    broker(`w${n}`, { labels: { 'evenkeel/release': release }, ...row }),
   );
   return { loads, brokers: new Map(rows.map((row) => [row.id, row])) };
 }

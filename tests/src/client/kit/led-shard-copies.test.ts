@@ -442,6 +442,6 @@ it.each([
       inSync: ['b1'],
       check: { isRunning: true, hurry() {} },
     });
-    expect('value' in (await append())).toBe(!waits);
+    expect((await append()).now === 'waiting').toBe(waits);
   },
 );
