@@ -144,7 +144,8 @@ export class Planner {
     const events = adopted === null && cluster.assignments.size > 0 ? cluster.facts.events : [];
     const { dueAtMs: atMs, isOutdated } = decideSettling(cluster, events, pass.nowMs);
     // Moves for balance wait for events to settle, but not for a layout that is overdue because it was postponed.
-    const hold = holdOn(pass, header, isOutdated && !(isPostponed && atMs <= pass.nowMs));
+    pass.followsOutdatedLayout = isOutdated && isPostponed && atMs <= pass.nowMs;
+    const hold = holdOn(pass, header, isOutdated && !pass.followsOutdatedLayout);
     startUrgentHandOvers(pass, adopted?.decided.aims ?? []);
     startMoves(pass, queue, hold, (entry) => this.#explainer(pass).why({ ...entry, shard: entry.row.shard }));
     handOverAll(pass, reliefMoves(pass, events[0]?.atMs ?? Infinity));

@@ -63,6 +63,8 @@ export class Pass {
   readonly #gained = new Map<string | null, Map<string, number>>();
   readonly #services = new Map<string, Service>();
   readonly #needs = new Map<string, Step['requires'][number]>();
+  /** Whether moves start although a new layout is overdue. No copy is dropped then, since that layout may want it. */
+  followsOutdatedLayout = false;
 
   constructor(cluster: Cluster, nowMs: number, reports: Reports) {
     this.cluster = cluster;

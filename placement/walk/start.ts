@@ -53,7 +53,8 @@ export function startMoves(
     }
   }
   // A full broker may still get room from a move in flight. Only when nothing moves are such moves stuck.
-  const isStuck = withoutRoom.length > 0 && isAtRest(pass) && hold !== 'settling';
+  const isStuck =
+    withoutRoom.length > 0 && isAtRest(pass) && hold !== 'settling' && !pass.followsOutdatedLayout;
   if (isStuck) makeRoom(pass, queue, hold, withoutRoom);
 }
 
@@ -167,7 +168,8 @@ function needsEarlierMove({ row, role, from, to, adds }: QueuedMove): boolean {
 function obstacleToDrop(pass: Pass, { row, drops }: QueuedMove, hold: Hold | null): WaitReason | null {
   const surplus = drops ?? '';
   const { durable, replicationFactor, minInSync = 1 } = pass.cluster.resourceOf(row.shard);
-  if (hold === 'settling' || row.replicas.length <= replicationFactor) return 'settling';
+  if (hold === 'settling' || pass.followsOutdatedLayout || row.replicas.length <= replicationFactor)
+    return 'settling';
   const behind = row.aim?.replicas.find((id) => row.replicas.includes(id) && !row.inSync.includes(id));
   // A copy on a broker that is not live is kept only if appends would stop without it.
   const isOfUse = pass.isLive(surplus) || (minInSync > 1 && row.inSync.length <= minInSync);

@@ -125,8 +125,10 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const admitsInMs = restoreWaitMs(leaderTerm.nowMs(), timings, state);
   const losing = leaderTerm.reports.shards.catchUps.losing(state, leaderTerm.nowMs());
   const vitals = leaderTerm.reports.vitals.list(state.brokers);
+  const waitingToStop = leaderTerm.delayedStops.waiting;
   return {
     ...(vitals.length > 0 && { vitals }),
+    ...(waitingToStop.length > 0 && { waitingToStop }),
     ...(losing && { losing }),
     ...(trouble && { planner: trouble }),
     ...(planningForMs !== null && { planningForMs }),

@@ -188,7 +188,7 @@ export interface LeaveParams extends SessionParams {
 
 export interface ShutdownParams extends SessionParams {
   readonly step: 'stopping' | 'stopped';
-  /** The broker's time limit for its whole hand-over, ms. */
+  /** How much time the broker has left for its hand-over, ms. */
   readonly timeoutMs?: number | undefined;
 }
 

@@ -196,6 +196,8 @@ export interface Concerns {
   readonly planningForMs?: number;
   /** Present while moves wait for the approval of their layout. */
   readonly unapproved?: { readonly layout: number; readonly moves: number };
+  /** The brokers whose stop waits for the check of another broker, if there are any. */
+  readonly waitingToStop?: readonly string[];
   /** Present while copies fall further behind. */
   readonly losing?: LosingCopies;
   /** Present if brokers report their disk space or certificates. */

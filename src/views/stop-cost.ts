@@ -38,6 +38,8 @@ interface ShardHarm {
 
 interface CheckingBrokers {
   readonly brokers: ReadonlySet<string>;
+  /** The brokers whose stop waits for such a check. They count as stopping. */
+  readonly waitingToStop?: readonly string[] | undefined;
   /** Called with a broker whose check keeps the other from stopping. */
   readonly onAwaited?: (broker: string) => void;
 }
@@ -62,7 +64,7 @@ export async function stopObstacles(
   silent: ReadonlySet<string>,
   checks: CheckingBrokers = { brokers: new Set() },
 ): Promise<StopObstacle[]> {
-  const stop = describeStop(state, id, silent, checks.brokers);
+  const stop = describeStop(state, id, silent, checks);
   const tallies = new Map<string, Tally>();
   await inSlices(state.assignments.list(), clock, (row) => {
     const harm = findHarm(row, stop);
@@ -99,9 +101,10 @@ function describeStop(
   state: StateView,
   id: string,
   silent: ReadonlySet<string>,
-  checking: ReadonlySet<string>,
+  { brokers: checking, waitingToStop = [] }: CheckingBrokers,
 ): Stop {
   const doubts = new Map([...state.brokers].map(([other, row]) => [other, whyUnreliable(row, silent)]));
+  for (const other of waitingToStop) doubts.set(other, 'is about to stop');
   const others = [...state.brokers.values()].filter((row) => row.id !== id && doubts.get(row.id) === null);
   const served = others.flatMap(({ labels }) => namedResources(labels).map(({ resource }) => resource));
   return {

@@ -319,8 +319,10 @@ export class BrokerClient {
       <Name extends typeof type>(name: Name, fields: object) =>
       () =>
         this.#request(name, { incarnation: this.incarnation, ...fields });
-    const limit = options.timeoutMs === undefined ? {} : { timeoutMs: Math.floor(options.timeoutMs) };
-    const stillLed = await shutdown.handOver(send('shutdown', { step: 'stopping', ...limit }), options);
+    const stillLed = await shutdown.handOver(
+      (timeoutMs) => send('shutdown', { step: 'stopping', timeoutMs })(),
+      options,
+    );
     const leaseEnded = await shutdown.endLease(this.#lease, send(type, last));
     const { gaveUp } = shutdown;
     return { stillLed, leaseEnded, ...(gaveUp.length > 0 && { gaveUp }) };

@@ -90,7 +90,7 @@ export class Shutdown {
 
   /** Announces the shutdown, and waits until no shard needs the broker. Returns the shards that it still leads. */
   async handOver(
-    announce: () => Promise<BrokerAnswers['shutdown']>,
+    announceWithin: (leftMs: number) => Promise<BrokerAnswers['shutdown']>,
     { timeoutMs = DEFAULT_STOP_MS, quiesce = () => true, quiesceMs = QUIESCE_MS }: CloseOptions,
   ): Promise<string[]> {
     if (!(timeoutMs >= 0 && timeoutMs <= MAX_STOPPING_MS)) {
@@ -107,6 +107,8 @@ export class Shutdown {
     };
     const wasCutOff = this.#isCutOff;
     const beganAtMs = this.#clock.now();
+    const announce = (): Promise<BrokerAnswers['shutdown']> =>
+      announceWithin(Math.max(0, Math.round(beganAtMs + timeoutMs - this.#clock.now())));
     await this.#repeat(
       async () => (isAnnounced() && !this.#shouldAsk() ? null : this.#note(await announce())),
       () => this.#isCutOff || (isAnnounced() && !this.#isNeeded()),

@@ -24,6 +24,8 @@ const MOST_NAMED = 5;
 const PROMPT_EVENTS: ReadonlySet<Cause['event']> = new Set([
   'broker_drained',
   'broker_undrained',
+  'broker_changed',
+  'broker_removed',
   'broker_evicted',
   'maintenance_began',
   'maintenance_ended',
@@ -32,6 +34,7 @@ const PROMPT_EVENTS: ReadonlySet<Cause['event']> = new Set([
   'disk_degraded',
   'resource_created',
   'resource_changed',
+  'resource_deleted',
   'policy_changed',
   'move_requested',
   'move_cancelled',

@@ -1,8 +1,6 @@
 import { isServing } from '../../../placement/model/index.ts';
 import { DEFAULT_STOP_MS } from '../../protocol/index.ts';
 import type { ShutdownParams } from '../../node/index.ts';
-import { logGiveUp, timedOut } from '../../platform/give-up.ts';
-import { firstOf } from '../../platform/text/lists.ts';
 import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
 import type { LeaderTerm } from '../leader-term.ts';
 import type { ControlLog } from '../options.ts';
@@ -22,13 +20,22 @@ export class DelayedStops {
   readonly #term: LeaderTerm;
   readonly #state: StateView;
   readonly #log: ControlLog;
-  /** When each waiting broker first asked to stop, cluster time in ms. */
-  readonly #asked = new Map<string, { readonly incarnation: number; readonly atMs: number }>();
+  /** For each broker that has had to wait, when its wait ends at the latest, cluster time in ms. */
+  readonly #asked = new Map<string, { readonly incarnation: number; readonly untilMs: number }>();
 
   constructor(term: LeaderTerm, state: StateView, log: ControlLog) {
     this.#term = term;
     this.#state = state;
     this.#log = log;
+  }
+
+  /** The brokers that have asked to stop, although their rows do not say so yet. */
+  get waiting(): string[] {
+    return [...this.#asked].flatMap(([id, { incarnation, untilMs }]) => {
+      const row = this.#state.brokers.get(id);
+      const waits = row?.incarnation === incarnation && isServing(row) && row.shutdown === undefined;
+      return waits && this.#term.nowMs() <= untilMs ? id : [];
+    });
   }
 
   /**
@@ -44,27 +51,27 @@ export class DelayedStops {
     const returnAtMs = term.nowMs() + forMs;
     let awaited = this.#awaitedChecks(broker);
     if (awaited.length === 0) return [];
+    const limitMs = Math.floor(PART_OF_LIMIT * timeoutMs);
     if (this.#asked.get(broker)?.incarnation !== incarnation) {
-      this.#asked.set(broker, { incarnation, atMs: term.nowMs() });
+      this.#asked.set(broker, { incarnation, untilMs: term.nowMs() + limitMs });
       this.#log.info({ broker, awaited }, 'a stopping broker waits until others have checked their records');
     }
-    const limitMs = Math.floor(PART_OF_LIMIT * timeoutMs);
-    const giveUpAtMs = this.#asked.get(broker)!.atMs + limitMs;
+    const giveUpAtMs = this.#asked.get(broker)!.untilMs;
     while (awaited.length > 0 && term.nowMs() < giveUpAtMs) {
       if (term.nowMs() >= returnAtMs) return awaited;
       term.reports.vitals.awaitChecks(awaited, term.nowMs());
       await term.sleep(POLL_MS);
       term.assertLeading();
+      // The request of a broker that has died meanwhile must not count as a sign of life.
+      const row = this.#state.brokers.get(broker);
+      if (row === undefined || !term.leases.liveness.sessionLives(row)) return awaited;
       awaited = this.#awaitedChecks(broker);
     }
-    if (awaited.length > 0) {
-      const wait = {
-        until: `${broker} can stop`,
-        undone: `the check of ${firstOf(awaited)} has not ended`,
-        afterwards: 'it stops, and appends to the shards that they share wait for that check',
-      };
-      logGiveUp(this.#log, timedOut(wait, limitMs));
-    }
+    if (awaited.length > 0)
+      this.#log.warn(
+        { broker, awaited },
+        'a broker stops before others have checked their records, so some appends will wait',
+      );
     return [];
   }
 
@@ -74,10 +81,14 @@ export class DelayedStops {
     const vitals = this.#term.reports.vitals.list(brokers);
     const checking = new Set(vitals.flatMap((each) => (each.checking ? each.broker : [])));
     if (checking.size === 0) return [];
+    // Brokers that are stopped together must not wait for each other.
+    const leaving = new Set([broker, ...this.waiting]);
+    const stays = (id: string): boolean =>
+      !leaving.has(id) && isServing(brokers.get(id)) && brokers.get(id)?.shutdown === undefined;
     const awaited = new Set<string>();
     for (const { replicas, inSync } of rowsWithCopyOn(this.#state, broker)) {
       if (!inSync.includes(broker)) continue;
-      const staying = replicas.filter((id) => id !== broker && this.#stays(id));
+      const staying = replicas.filter(stays);
       const stayingInSync = staying.filter((id) => inSync.includes(id));
       if (stayingInSync.length > 1) continue;
       // If no other copy is in sync yet, the first that catches up will be left alone.
@@ -85,13 +96,5 @@ export class DelayedStops {
         if (checking.has(id)) awaited.add(id);
     }
     return [...awaited];
-  }
-
-  /** A broker that waits to stop does not count as staying, so brokers that are stopped together do not wait for each other. */
-  #stays(id: string): boolean {
-    const row = this.#state.brokers.get(id);
-    return (
-      isServing(row) && row?.shutdown === undefined && this.#asked.get(id)?.incarnation !== row?.incarnation
-    );
   }
 }

@@ -14,7 +14,7 @@ import { recordContact } from '../leases/contact.ts';
  */
 const HAND_OVER_MS = 5_000;
 const POLL_MS = 50;
-/** How long one `shutdown` request waits for the checks of other brokers, before it tells the broker to ask again, ms. */
+/** How long one request waits for the checks of other brokers, ms. A `shutdown` then tells its broker to ask again. */
 const CHECK_WAIT_MS = 2_000;
 
 /**
@@ -53,8 +53,8 @@ async function handOver(
   log: ControlLog,
 ): Promise<void> {
   const { broker } = params;
+  await leaderTerm.delayedStops.wait({ ...params, timeoutMs: CHECK_WAIT_MS });
   const untilMs = leaderTerm.nowMs() + HAND_OVER_MS;
-  await leaderTerm.delayedStops.wait({ ...params, timeoutMs: HAND_OVER_MS });
   await takeStep(leaderTerm, state, { ...params, step: 'stopping' });
   const led = rowsWithCopyOn(state, broker).filter(
     ({ leader, move }) => leader === broker || move?.to === broker,

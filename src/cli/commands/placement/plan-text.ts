@@ -54,10 +54,12 @@ interface NextLayout {
 
 /** Returns a line that says why an answer shows the standing layout and not a new one, if it does. */
 export function standingLines({ planningForMs, postponed }: NextLayout): string[] {
-  const lack = 'this is the standing one, which lacks the latest changes';
-  if (postponed !== undefined) return [`a new layout waits ${postponementText(postponed)}: ${lack}`];
+  if (postponed !== undefined)
+    return [`a new layout waits ${postponementText(postponed)}: this is the standing one, whose moves go on`];
   if (planningForMs === undefined) return [];
-  return [`a new layout is being computed (${durationText(planningForMs)} so far): ${lack}`];
+  return [
+    `a new layout is being computed (${durationText(planningForMs)} so far): this is the standing one, which lacks the latest changes`,
+  ];
 }
 
 /** Returns a line with the layout's id, its cause and its size, and below it the price of its copies. */

@@ -40,10 +40,12 @@ export function brokerStateChecks(state: StateView, concerns: Concerns | null): 
       ...checkingNotes(state, concerns),
     ],
     stopping: brokers
-      .filter(({ shutdown }) => shutdown === 'stopping')
-      .map(({ id }) => [
+      .filter(({ id, shutdown }) => shutdown === 'stopping' || concerns?.waitingToStop?.includes(id))
+      .map(({ id, shutdown }) => [
         fact('broker_stopping', { broker: id }),
-        `${id} hands its leaderships over before it stops`,
+        shutdown === 'stopping'
+          ? `${id} hands its leaderships over before it stops`
+          : `${id} stops once another broker has checked its records`,
       ]),
   };
   return (Object.keys(found) as (keyof typeof found)[])

@@ -39,9 +39,12 @@ export async function modeChecks(
       const obstacles =
         ledAlone.count > 0
           ? [ledAloneText(id, ledAlone)]
-          : (await stopObstacles(state, clock, id, silent, { brokers: checking })).map(
-              ({ detail }) => `do not stop ${id}: ${detail}`,
-            );
+          : (
+              await stopObstacles(state, clock, id, silent, {
+                brokers: checking,
+                waitingToStop: concerns?.waitingToStop,
+              })
+            ).map(({ detail }) => `do not stop ${id}: ${detail}`);
       modes.push(
         ...obstacles.map((detail) => ({
           ok: false,

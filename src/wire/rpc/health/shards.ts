@@ -72,6 +72,7 @@ export const concernsSchema = z.object({
   unheard: z.array(z.object({ broker: z.string(), forMs: z.number() })),
   spared: z.array(z.object({ broker: z.string(), why: z.string() })).exactOptional(),
   downAfterMs: z.number(),
+  waitingToStop: z.array(z.string()).exactOptional(),
   admitsInMs: z.number().exactOptional(),
   stops: z.array(stoppedMovesSchema).exactOptional(),
   planner: z.object({ forMs: z.number(), error: z.string().nullable() }).exactOptional(),

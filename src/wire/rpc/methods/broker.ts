@@ -253,7 +253,7 @@ const canStop = defineRead({
     const { node, clock } = context;
     // A broker that has just died still counts as in sync until it is declared down, so the Raft leader is
     // asked which brokers it hears.
-    const [{ brokers }, { unheard }] = await Promise.all([
+    const [{ brokers }, { unheard, waitingToStop }] = await Promise.all([
       context.askLeader('broker.contacts', {}),
       context.askLeader('cluster.concerns', {}),
     ]);
@@ -268,6 +268,7 @@ const canStop = defineRead({
     const [obstacles, loads] = await Promise.all([
       stopObstacles(state, clock, id, silent, {
         brokers: checking,
+        waitingToStop,
         onAwaited: (other) => awaited.add(other),
       }),
       countLoads(state, clock),

@@ -63,3 +63,18 @@ it('checking brokers that are stopped together do not wait for each other', asyn
   await l.advance(300);
   expect(outcomes.map((each) => 'value' in each)).toEqual([true, true]);
 });
+
+it('a broker that waits is named to the operator, and one that dies meanwhile is not heard again', async () => {
+  const l = cluster({});
+  const request = { ...sessionOf('b2'), step: 'stopping' } as const;
+  const outcome = outcomeOf(shutdown(l.term, l.state.view, request));
+  await l.advance(500);
+  expect(l.term.delayedStops.waiting).toEqual(['b2']);
+  l.term.leases.liveness.disconnected('b2', 1, request.session);
+  l.term.reports.vitals.note(sessionOf('b1'));
+  await l.advance(200);
+  expect({ outcome, written: l.commands() }).toMatchObject({
+    outcome: { error: { code: 'unavailable' } },
+    written: [],
+  });
+});
