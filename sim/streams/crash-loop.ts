@@ -18,7 +18,7 @@ const MOST_OUTDATED_MS = 45_000;
 const START_MS = 300_000;
 const POLL_MS = 250;
 
-const WORK = ['drain under way', 'drain', 'maintenance', 'repair', 'balance under way'] as const;
+const WORK = ['planned drain', 'drain', 'maintenance', 'repair', 'planned balance'] as const;
 type Work = (typeof WORK)[number];
 
 export async function playCrashLoop(world: SimWorld, seed: number): Promise<number> {
@@ -45,13 +45,17 @@ class CrashLoop {
 
   async run(work: Work, fillers: number): Promise<void> {
     const { admin, world } = this.#site;
-    await this.#build(fillers, work === 'balance under way' ? BROKERS.slice(0, -1) : BROKERS);
-    if (work === 'drain under way') await admin.call('broker.drain', { id: 'b4' });
-    if (work === 'balance under way') await this.#site.start('b4');
-    if (work.endsWith('under way')) await this.#until('a move', () => this.#state.moving.size > 0, START_MS);
+    await this.#build(fillers, work === 'planned balance' ? BROKERS.slice(0, -1) : BROKERS);
+    // The pause keeps the moves of the standing layout back until the loop has begun.
+    const isPlannedBefore = work === 'planned drain' || work === 'planned balance';
+    if (isPlannedBefore) await admin.call('placement.pause');
+    if (work === 'planned drain') await admin.call('broker.drain', { id: 'b4' });
+    if (work === 'planned balance') await this.#site.start('b4');
+    await world.pause(5_000);
 
     this.#loop().catch((error: Error) => world.fail(error));
-    if (!work.endsWith('under way')) await world.pause(this.#random.between(1_000, 40_000));
+    await world.pause(this.#random.between(1_000, 40_000));
+    if (isPlannedBefore) await admin.call('placement.resume');
     if (work === 'drain') await admin.call('broker.drain', { id: 'b4' });
     if (work === 'maintenance') await admin.call('broker.maintenance', { id: 'b4' });
     if (work === 'repair') this.#site.kill('b4');
@@ -137,7 +141,7 @@ class CrashLoop {
     const rows = this.#site.rows.filter(({ shard }) => shard.startsWith('stream:orders/'));
     const led = rows.filter(({ leader }) => leader === 'b4').length;
     const copies = rows.filter(({ replicas }) => replicas.includes('b4')).length;
-    if (work === 'balance under way') return (3 * SHARDS.ofOrders) / BROKERS.length - led - copies;
+    if (work === 'planned balance') return (3 * SHARDS.ofOrders) / BROKERS.length - led - copies;
     return work === 'maintenance' ? led : led + copies;
   }
 
