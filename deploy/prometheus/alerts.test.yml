@@ -641,6 +641,25 @@ tests:
               description: '`evenkeel cluster health` names the worker or release. Check its address and log, or roll back.'
               runbook_url: docs/guides/workers.md#failing-requests-halt-a-rollout
 
+  - name: the check alarms, across a change of the Raft leader
+    interval: 1m
+    input_series:
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n1",check="alarms"}
+        values: 0 1 0x90
+      - series: evenkeel_health_check_failing{job="evenkeel",node="n2",check="alarms"}
+        values: 0 0 1x2 0x15
+    alert_rule_test:
+      - { alertname: EvenkeelAlarmsOverdue, eval_time: 2m, exp_alerts: [] }
+      - { alertname: EvenkeelAlarmsOverdue, eval_time: 5m, exp_alerts: [] }
+      - alertname: EvenkeelAlarmsOverdue
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, severity: warning }
+            exp_annotations:
+              summary: 'Alarms of a service are overdue'
+              description: '`evenkeel cluster health` names the worker and a key. Read its log.'
+              runbook_url: docs/reference/postgres.md#alarms
+
   - name: the check moves, across a change of the Raft leader
     interval: 1m
     input_series:

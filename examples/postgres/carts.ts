@@ -17,7 +17,11 @@ import pg from 'pg';
 const DAY_MS = 86_400_000;
 
 const port = Number(process.argv[2] ?? 8701);
-const pool = new pg.Pool({ connectionTimeoutMillis: 10_000, query_timeout: 10_000 });
+const pool = new pg.Pool({
+  connectionTimeoutMillis: 10_000,
+  statement_timeout: 8_000,
+  query_timeout: 10_000,
+});
 pool.on('error', (error) => console.error(`an idle connection has broken: ${error.message}`));
 await createTables(pool);
 

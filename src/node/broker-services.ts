@@ -11,6 +11,7 @@ import type {
   StoreCheckMessage,
   UnsavedMessage,
   UnservedMessage,
+  AlarmsMessage,
   CertificateMessage,
   RequestCountsMessage,
 } from '../protocol/index.ts';
@@ -129,13 +130,14 @@ export interface HeartbeatParams extends SessionParams {
   readonly requests?: RequestCountsMessage;
   readonly keyLoads?: readonly KeyLoadsMessage[];
   readonly storeCheck?: StoreCheckMessage;
+  readonly alarms?: AlarmsMessage;
   readonly unsaved?: UnsavedMessage;
 }
 
 /** What a broker's last heartbeat has said about its storage and its certificate. */
 export type BrokerVitals = Pick<
   HeartbeatParams,
-  'broker' | 'freeBytes' | 'diskSpace' | 'checking' | 'certificate'
+  'broker' | 'freeBytes' | 'diskSpace' | 'checking' | 'certificate' | 'alarms'
 > & {
   /** Why a worker's `check` fails, if it does. */
   readonly checkError?: string;

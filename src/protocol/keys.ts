@@ -58,3 +58,11 @@ export interface UnsavedMessage {
   /** The ids of the shards that the worker cannot save yet, because it saves others first or its `check` fails. Their hand-overs wait. */
   readonly later?: readonly string[];
 }
+
+/** The alarms of a worker that fail or are late. Each `key` is one example, quoted for people and with its resource. */
+export interface AlarmsMessage {
+  /** The alarms whose last try has failed. */
+  readonly failing?: { readonly count: number; readonly key: string; readonly error: string };
+  /** The alarm that has been waiting or running for the longest time. */
+  readonly late?: { readonly forMs: number; readonly key: string };
+}

@@ -1,37 +1,47 @@
 /**
- * The store on PostgreSQL, beside a stateless service that locks the row for each change and reads it for each read.
- * Each server is a process of this file.
+ * The store on PostgreSQL, beside two stateless services: one locks the row for each change, and one needs a single `UPDATE`.
+ * Each server is a process of this file, and so is the proxy that delays the database.
  */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { Agent, createServer, request as httpRequest, type IncomingMessage, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { connect, createServer as createProxy, type AddressInfo, type Server as NetServer } from 'node:net';
 import { joinCluster } from 'evenkeel/client';
-import { createTables, postgresStore } from 'evenkeel/postgres';
+import { createTables, postgresStore, type Pool } from 'evenkeel/postgres';
 import pg from 'pg';
 import { Cluster, rpc, until } from '../../../tests/support/processes/cluster.ts';
 import { Postgres } from '../../../tests/support/processes/postgres.ts';
 import { median } from '../load.ts';
 
 const ROUNDS = 3;
-const ROUND_MS = 2_500;
-const IN_FLIGHT = 32;
+const ROUND_MS = 1_000;
+const IN_FLIGHT = 64;
+/** The delay of the proxy in each direction, ms. */
+const DELAY_MS = 1;
 const SHARDS = 256;
 const KEYS = 1_000;
+/** A round on keys that are not loaded yet ends after this many requests. */
+const COLD_KEYS = 3_000;
 const STORED_ALARMS = 1_000_000;
 const TIMED_ALARMS = 9;
 const EMPTY = { count: 0, note: 'x'.repeat(200) };
 
 type Counter = typeof EMPTY;
 type Answer = (request: IncomingMessage, key: string) => Promise<unknown>;
+type Role = 'store' | 'transaction' | 'update';
+type Way = 'near' | 'delayed';
 type Started = { readonly child: ChildProcess; readonly port: number };
 
-const poolAt = (port: number): pg.Pool => new pg.Pool({ host: '127.0.0.1', port, user: 'postgres' });
+const poolAt = (port: number): pg.Pool =>
+  new pg.Pool({ host: '127.0.0.1', port, user: 'postgres', idleTimeoutMillis: 0 });
 
-function stateless(pool: pg.Pool): Answer {
+function stateless(currentPool: () => pg.Pool, role: Role): Answer {
   return async ({ method }, key) => {
+    const pool = currentPool();
     const select = 'SELECT data FROM plain WHERE key = $1';
     if (method === 'GET') return (await pool.query<{ data: Counter }>(select, [key])).rows[0]?.data;
+    const update = `UPDATE plain SET data = jsonb_set(data, '{count}', to_jsonb((data->>'count')::int + 1)) WHERE key = $1 RETURNING data`;
+    if (role === 'update') return (await pool.query<{ data: Counter }>(update, [key])).rows[0]?.data;
     const client = await pool.connect();
     try {
       await client.query('BEGIN');
@@ -46,7 +56,7 @@ function stateless(pool: pg.Pool): Answer {
   };
 }
 
-async function sharded(pool: pg.Pool, server: Server, id: string, endpoints: string): Promise<Answer> {
+async function sharded(pool: Pool, server: Server, id: string, endpoints: string): Promise<Answer> {
   const { port } = server.address() as AddressInfo;
   const worker = await joinCluster({
     ...{ id, endpoints, address: `127.0.0.1:${port}`, resources: { counters: { shards: SHARDS } } },
@@ -61,12 +71,30 @@ async function sharded(pool: pg.Pool, server: Server, id: string, endpoints: str
   };
 }
 
-async function serve([database = '', id = '', endpoints = '']: string[]): Promise<void> {
-  const server = createServer().listen(0, '127.0.0.1');
+function delayingProxy(port: number): NetServer {
+  return createProxy({ noDelay: true }, (near) => {
+    const far = connect({ host: '127.0.0.1', port, noDelay: true });
+    for (const [from, to] of [
+      [near, far],
+      [far, near],
+    ] as const) {
+      from.on('data', (chunk) => setTimeout(() => to.write(chunk), DELAY_MS));
+      from.on('error', () => {}).on('close', () => to.destroy());
+    }
+  });
+}
+
+async function serve([role = '', near = '', delayed = '', id = '', endpoints = '']: string[]): Promise<void> {
+  const server = (role === 'proxy' ? delayingProxy(Number(near)) : createServer()).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const pool = poolAt(Number(database));
-  const answer = id === '' ? stateless(pool) : await sharded(pool, server, id, endpoints);
-  server.on('request', (request, response) => {
+  const pools = { near: poolAt(Number(near)), delayed: poolAt(Number(delayed)) };
+  let pool = pools.near;
+  process.on('message', (way: Way) => (pool = pools[way]));
+  const answer =
+    role === 'store'
+      ? await sharded({ query: (sql, values) => pool.query(sql, values) }, server as Server, id, endpoints)
+      : stateless(() => pool, role as Role);
+  (server as Server).on('request', (request, response) => {
     answer(request, request.url?.slice(1) ?? '').then(
       (data) => response.end(JSON.stringify(data)),
       (error: unknown) => response.writeHead(500).end(String(error)),
@@ -91,35 +119,65 @@ function ask(port: number, agent: Agent, method: string, key: number): Promise<v
   });
 }
 
+interface Load {
+  readonly name: string;
+  readonly method: 'GET' | 'POST';
+  readonly keys: number;
+  /** Whether each round uses keys that no round has used before. */
+  readonly isCold?: true;
+}
+
+const LOADS: readonly Load[] = [
+  { name: 'changes of one key', method: 'POST', keys: 1 },
+  { name: 'changes of 1,000 keys', method: 'POST', keys: KEYS },
+  { name: 'changes of keys that are not loaded', method: 'POST', keys: COLD_KEYS, isCold: true },
+  { name: 'reads of 1,000 keys', method: 'GET', keys: KEYS },
+];
+const WAYS: readonly Way[] = ['delayed', 'near'];
+const ROLES: readonly Role[] = ['store', 'transaction', 'update'];
+const PROCESSES = ['w1', 'w2'];
+const STORED_KEYS = KEYS + COLD_KEYS * ROUNDS * WAYS.length * PROCESSES.length;
+
 /** Returns the requests a second. Each goes to the next of the servers, whichever owns its key. */
-async function round(servers: readonly Started[], method: string, keys: number): Promise<number> {
-  const [agent, endMs] = [new Agent({ keepAlive: true }), performance.now() + ROUND_MS];
+async function round(
+  servers: readonly Started[],
+  { method, keys, isCold }: Load,
+  firstKey = 0,
+): Promise<number> {
+  const agent = new Agent({ keepAlive: true });
+  const beganMs = performance.now();
   let count = 0;
   const caller = async (): Promise<void> => {
-    while (performance.now() < endMs)
-      await ask(servers[++count % servers.length]!.port, agent, method, count % keys);
+    while (performance.now() < beganMs + ROUND_MS && !(isCold && count >= keys))
+      await ask(servers[++count % servers.length]!.port, agent, method, firstKey + (count % keys));
   };
   await Promise.all(Array.from({ length: IN_FLIGHT }, caller));
   agent.destroy();
-  return (count * 1_000) / ROUND_MS;
+  return (count * 1_000) / (performance.now() - beganMs);
 }
 
-async function compare(own: readonly Started[], plain: readonly Started[]): Promise<string[]> {
-  const loads = [
-    [`changes of ${KEYS} keys`, 'POST', KEYS],
-    ['changes of one key', 'POST', 1],
-    [`reads of ${KEYS} keys`, 'GET', KEYS],
-  ] as const;
-  for (const servers of [own, plain])
-    for (const method of ['POST', 'GET', 'POST', 'POST']) await round(servers, method, KEYS);
+/** @param nextColdKey - returns the first of `COLD_KEYS` keys that have not been used */
+async function compare(
+  services: readonly Started[][],
+  way: Way,
+  nextColdKey: () => number,
+): Promise<string[]> {
+  for (const { child } of services.flat()) child.send(way);
+  for (const servers of services)
+    for (const load of [LOADS[1]!, LOADS[3]!, LOADS[1]!]) await round(servers, load);
   const lines: string[] = [];
-  for (const [name, method, keys] of loads) {
-    const rates: [number[], number[]] = [[], []];
-    for (let n = 0; n < ROUNDS; n++)
-      for (const [at, servers] of [own, plain].entries()) rates[at]?.push(await round(servers, method, keys));
-    const [ours, theirs] = [median(rates[0]), median(rates[1])];
-    const cells = [ours, theirs].map((rate) => Math.round(rate).toLocaleString('en-US'));
-    lines.push(`| ${name} | ${own.length} | ${cells.join(' | ')} | ${(ours / theirs).toFixed(1)} |`);
+  for (const load of LOADS) {
+    const rates = services.map((): number[] => []);
+    for (let n = 0; n < ROUNDS; n++) {
+      const firstKey = load.isCold ? nextColdKey() : 0;
+      for (const [at, servers] of services.entries()) rates[at]?.push(await round(servers, load, firstKey));
+    }
+    const [ours = 0, ...theirs] = rates.map(median);
+    const rounded = (rate: number): string => Math.round(rate).toLocaleString('en-US');
+    const cells = theirs.map((rate) => `${rounded(rate)} (${(ours / rate).toFixed(1)})`);
+    lines.push(
+      `| ${load.name} | ${way} | ${services[0]?.length} | ${rounded(ours)} | ${cells.join(' | ')} |`,
+    );
   }
   return lines;
 }
@@ -151,20 +209,32 @@ async function untilBalanced(cluster: Cluster, workers: number): Promise<void> {
 export async function measureDocuments(): Promise<string[]> {
   const [cluster, postgres] = [await Cluster.start({ nodes: 1 }), await Postgres.create()];
   const pool = poolAt(postgres.port);
-  const [own, plain]: [Started[], Started[]] = [[], []];
+  const proxy = await start('proxy', String(postgres.port));
+  const services = ROLES.map((): Started[] => []);
+  const own = services[0]!;
+  let coldRounds = 0;
   try {
     await createTables(pool);
-    await pool.query('CREATE TABLE plain (key text PRIMARY KEY, data json)');
-    await pool.query('INSERT INTO plain SELECT n, $1 FROM generate_series(0, $2) n', [EMPTY, KEYS]);
+    await pool.query('CREATE TABLE plain (key text PRIMARY KEY, data jsonb)');
+    const rows = 'n, $1 FROM generate_series(0, $2) n';
+    await pool.query(`INSERT INTO plain SELECT ${rows}`, [EMPTY, STORED_KEYS]);
+    await pool.query(`INSERT INTO evenkeel_documents (resource, key, data) SELECT 'counters', ${rows}`, [
+      EMPTY,
+      STORED_KEYS,
+    ]);
+    await pool.query('VACUUM ANALYZE');
     const lines = [
-      '| a second | processes | `postgresStore` | stateless | ratio |',
-      '| --- | ---: | ---: | ---: | ---: |',
+      '| requests a second | database | processes | `postgresStore` | transaction (ratio) | one `UPDATE` (ratio) |',
+      '| --- | --- | ---: | ---: | ---: | ---: |',
     ];
-    for (const id of ['w1', 'w2']) {
-      own.push(await start(String(postgres.port), id, cluster.endpoints));
-      plain.push(await start(String(postgres.port)));
+    for (const id of PROCESSES) {
+      for (const [at, role] of ROLES.entries())
+        services[at]?.push(
+          await start(role, String(postgres.port), String(proxy.port), id, cluster.endpoints),
+        );
       await untilBalanced(cluster, own.length);
-      lines.push(...(await compare(own, plain)));
+      for (const way of WAYS)
+        lines.push(...(await compare(services, way, () => KEYS + COLD_KEYS * coldRounds++)));
     }
     const lateMs = Math.round(await timeAlarms(pool, own));
     return [
@@ -173,7 +243,7 @@ export async function measureDocuments(): Promise<string[]> {
       `Beside ${STORED_ALARMS} stored alarms, the latest of ${TIMED_ALARMS} fired after ${lateMs} ms.`,
     ];
   } finally {
-    for (const { child } of [...own, ...plain]) child.kill('SIGKILL');
+    for (const { child } of [proxy, ...services.flat()]) child.kill('SIGKILL');
     await pool.end();
     await Promise.all([cluster.stop(), postgres.remove()]);
   }

@@ -72,6 +72,7 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   addresses: ['Workers share an address', WORKERS],
   crashes: ['Workers keep crashing', WORKERS],
   requests: ['Requests fail', WORKERS],
+  alarms: ['Alarms are overdue', WORKERS],
   trial: ['A new release has not served a shard yet', WORKERS],
   deploy: ['A deploy is under way'],
   load: ['A broker is hot', LOAD],

@@ -2,7 +2,7 @@ import { ReadStream } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
-import { inPresentTurn } from '../worker/key-queues.ts';
+import { inPresentTurn } from '../worker/turns.ts';
 import type { ServedShard } from '../worker/options.ts';
 import type { RunningRequest } from '../worker/scopes.ts';
 import { NO_BODY } from './body.ts';

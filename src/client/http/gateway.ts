@@ -8,7 +8,7 @@ import { unawaited } from '../../platform/unawaited.ts';
 import { within } from '../../platform/waits.ts';
 import { parseResource } from '../keys.ts';
 import { ownerHeaders } from '../owner.ts';
-import { outsideTurns } from '../worker/key-queues.ts';
+import { outsideTurns } from '../worker/turns.ts';
 import type { ServedShard, Work } from '../worker/options.ts';
 import type { RequestOutcome } from '../worker/request-counts.ts';
 import type { ScopedWork } from '../worker/scopes.ts';

@@ -1,19 +1,24 @@
 import { EvenkeelError } from '../../errors.ts';
+import { Backoff } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import type { Semaphore } from '../../platform/semaphore.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import { shardOf } from '../keys.ts';
 import { errorLineOf } from '../session/unserved-report.ts';
-import { keyText } from '../worker/keys/key-scope.ts';
-import type { Edit } from './options.ts';
-import type { DueAlarm, Rows } from './rows.ts';
+import { keyText } from '../worker/keys/key-text.ts';
+import type { AlarmsState, StoreRecord } from '../worker/store-record.ts';
+import type { AlarmTry, Edit } from './options.ts';
+import type { Reports } from './reports.ts';
+import type { DueAlarm, PostponedRow, Rows } from './rows.ts';
 import type { ShardDocuments } from './shard-documents.ts';
 
 /** The pause between two searches for alarms that are due, ms. */
 const POLL_MS = 500;
 /** How many alarms one statement lists. */
 const PAGE = 500;
+/** How long an alarm keeps its slot if its try could not begin, as while the database takes no writes, ms. */
+const PAUSE = { firstMs: 1_000, maxMs: 10_000 };
 
 interface AlarmsOptions<Document> {
   readonly resource: string;
@@ -22,7 +27,24 @@ interface AlarmsOptions<Document> {
   /** Limits how many alarms run at once, so that a backlog leaves callers their share of the pool. */
   readonly slots: Semaphore;
   readonly onAlarm: Edit<Document, unknown>;
-  readonly report: (error: EvenkeelError) => void;
+  readonly reports: Reports;
+  readonly record: StoreRecord;
+}
+
+/** An alarm whose try has begun, and whose edit is not stored yet. */
+interface Unfinished {
+  /** The time that the program has set. The row has only `nextTryAtMs`. Both are in ms since 1970. */
+  readonly dueAtMs: number;
+  readonly nextTryAtMs: number | null;
+  /** Why the last try has failed, if one has. */
+  error: string | null;
+}
+
+interface Owned<Document> {
+  readonly documents: ShardDocuments<Document>;
+  /** For each key whose alarm runs, when it was due, and the function that frees its slot. */
+  readonly running: Map<string, { readonly atMs: number; readonly freeSlot: () => void }>;
+  readonly unfinished: Map<string, Unfinished>;
 }
 
 /**
@@ -36,27 +58,60 @@ export class Alarms<Document> {
   readonly #owned = new Map<number, Owned<Document>>();
   #shards = 1;
   #isSearching = false;
-  #hasFailed = false;
+  #hasSearchFailed = false;
+  /** The earliest own alarm that the last search has found, or the one for which the present search needs a slot. */
+  #earliest: DueAlarm | null = null;
+  /** The pauses after tries that could not begin; `null` once a try has begun. */
+  #pauses: Backoff | null = null;
 
   constructor(options: AlarmsOptions<Document>) {
     this.#options = options;
     this.#timer = new ResettableTimer(options.clock);
+    options.record.watchAlarms(() => this.#describe());
   }
 
   /** Runs the alarms of a shard, until that shard begins to leave. */
   add(documents: ShardDocuments<Document>): void {
     const { shard, signal } = documents.shard;
     if (documents.host === undefined || signal.aborted) return;
-    const owned: Owned<Document> = { documents, running: new Map() };
+    const owned: Owned<Document> = { documents, running: new Map(), unfinished: new Map() };
     this.#shards = documents.host.shards;
     this.#owned.set(shard, owned);
+    documents.alarms = {
+      onStored(key, alarmAtMs) {
+        if (owned.unfinished.get(key)?.nextTryAtMs !== alarmAtMs) owned.unfinished.delete(key);
+      },
+      // An edit that hangs needs no connection of the store, so the other alarms need not wait for it.
+      onSlowEdit: (key) => owned.running.get(key)?.freeSlot(),
+    };
     signal.addEventListener('abort', () => {
       if (this.#owned.get(shard) === owned) this.#owned.delete(shard);
-      // An alarm that hangs must not keep its slot beyond its shard.
-      for (const freeSlot of owned.running.values()) freeSlot();
+      for (const { freeSlot } of owned.running.values()) freeSlot();
       if (this.#owned.size === 0) this.#timer.clear();
     });
     this.#searchSoon();
+  }
+
+  #describe(): AlarmsState {
+    const { resource, clock } = this.#options;
+    const nowMs = clock.wallNow();
+    let latest = this.#earliest !== null && this.#ownerOf(this.#earliest.key) ? this.#earliest : null;
+    let failing = 0;
+    let failure: AlarmsState['failure'];
+    for (const { running, unfinished } of this.#owned.values()) {
+      for (const [key, { atMs }] of running) if (atMs < (latest?.atMs ?? Infinity)) latest = { key, atMs };
+      for (const [key, { error }] of unfinished) {
+        if (error === null) continue;
+        failing++;
+        failure ??= { key, error };
+      }
+    }
+    const late = latest === null ? undefined : { key: latest.key, ms: nowMs - Math.max(0, latest.atMs) };
+    return { resource, failing, failure, late };
+  }
+
+  #ownerOf(key: string): Owned<Document> | undefined {
+    return this.#owned.get(shardOf(key, this.#shards));
   }
 
   #searchSoon(): void {
@@ -65,54 +120,101 @@ export class Alarms<Document> {
   }
 
   async #search(): Promise<void> {
-    const { resource, rows } = this.#options;
     this.#isSearching = true;
     try {
-      let page: DueAlarm[] = [];
-      do {
-        page = await rows.listDue(page.at(-1), PAGE);
-        for (const { key } of page) await this.#start(key);
-      } while (page.length === PAGE && this.#owned.size > 0);
-      this.#hasFailed = false;
+      await this.#startAllDue();
+      this.#hasSearchFailed = false;
     } catch (cause) {
-      if (!this.#hasFailed && this.#owned.size > 0)
-        this.#report(`the alarms of ${resource} cannot be read`, cause);
-      this.#hasFailed = true;
+      if (!this.#hasSearchFailed && this.#owned.size > 0)
+        this.#report(`the alarms of ${this.#options.resource} cannot be read`, cause);
+      this.#hasSearchFailed = true;
     }
     this.#isSearching = false;
     this.#searchSoon();
   }
 
-  /** Waits for a slot, and starts the key's alarm, if this worker owns the key and is not running its alarm. */
-  async #start(key: string): Promise<void> {
-    const { resource, slots, onAlarm } = this.#options;
-    const owned = this.#owned.get(shardOf(key, this.#shards));
-    if (owned === undefined || owned.running.has(key)) return;
+  async #startAllDue(): Promise<void> {
+    const { rows, clock } = this.#options;
+    const beganAtMs = clock.wallNow();
+    let skipped: DueAlarm | null = null;
+    let page: DueAlarm[] = [];
+    do {
+      page = await rows.listDue(page.at(-1), PAGE);
+      for (const alarm of page) {
+        const owned = this.#ownerOf(alarm.key);
+        if (owned === undefined || owned.running.has(alarm.key)) continue;
+        this.#earliest = skipped ?? alarm;
+        // An alarm would only hold a slot while it waits for a key that another edit does not give up.
+        if (owned.documents.isStuck(alarm.key)) skipped ??= alarm;
+        else await this.#start(owned, alarm);
+      }
+    } while (page.length === PAGE && this.#owned.size > 0);
+    this.#earliest = skipped;
+    this.#forgetRemoved(beganAtMs - PAUSE.maxMs);
+  }
+
+  /** Forgets the failures of alarms that should have come up again by now, because another program has removed those. */
+  #forgetRemoved(beforeMs: number): void {
+    for (const { running, unfinished } of this.#owned.values())
+      for (const [key, { nextTryAtMs }] of unfinished)
+        if ((nextTryAtMs ?? 0) < beforeMs && !running.has(key)) unfinished.delete(key);
+  }
+
+  /** Waits for a slot, and starts the alarm. */
+  async #start(owned: Owned<Document>, { key, atMs }: DueAlarm): Promise<void> {
+    const { slots, clock } = this.#options;
+    const pause = new ResettableTimer(clock);
     let take = (): void => {};
     await new Promise<void>((resolve) => slots.enter((take = resolve)));
     const freeSlot = (): void => {
-      if (owned.running.delete(key)) slots.leave(take);
+      pause.clear();
+      slots.leave(take);
     };
-    owned.running.set(key, freeSlot);
+    const end = (): void => {
+      owned.running.delete(key);
+      freeSlot();
+    };
     if (owned.documents.shard.signal.aborted) return freeSlot();
-    const report = (cause: unknown): void =>
-      this.#report(
-        `the alarm of the key ${keyText(key)} of ${resource} has failed, and is tried again`,
-        cause,
-        key,
-      );
-    unawaited(owned.documents.ring(key, onAlarm).catch(report).finally(freeSlot));
+    owned.running.set(key, { atMs, freeSlot });
+    unawaited(this.#try(owned, key).then((pauseMs) => (pauseMs > 0 ? pause.set(end, pauseMs) : end())));
+  }
+
+  /** Returns for how long the alarm keeps its slot afterwards, ms. */
+  async #try({ documents, unfinished }: Owned<Document>, key: string): Promise<number> {
+    const { resource, onAlarm, record } = this.#options;
+    const begun: { alarm?: Unfinished } = {};
+    const begin = ({ dueAtMs, alarmAtMs, tries }: PostponedRow): AlarmTry => {
+      const last = unfinished.get(key);
+      const earlier = last?.nextTryAtMs === dueAtMs ? last : { dueAtMs, error: null };
+      begun.alarm = { ...earlier, nextTryAtMs: alarmAtMs };
+      unfinished.set(key, begun.alarm);
+      this.#pauses = null;
+      record.count('alarms_total');
+      return { at: new Date(earlier.dueAtMs), tries };
+    };
+    try {
+      await documents.ring(key, onAlarm, begin);
+      return 0;
+    } catch (cause) {
+      const alarm = `the alarm of the key ${keyText(key)} of ${resource}`;
+      if (begun.alarm !== undefined) {
+        begun.alarm.error = errorLineOf(cause);
+        record.count('alarm_failures_total');
+        this.#report(`${alarm} has failed, and is tried again`, cause, key);
+        return 0;
+      }
+      if (documents.shard.signal.aborted) return 0;
+      record.count('alarm_failures_total');
+      if (this.#pauses === null) this.#report(`${alarm} cannot begin, and perhaps others too`, cause, key);
+      return (this.#pauses ??= new Backoff(PAUSE)).next();
+    }
   }
 
   #report(what: string, cause: unknown, key?: string): void {
-    const { resource, report } = this.#options;
+    const { resource, reports } = this.#options;
     const data = { reason: 'alarm_failed', resource, ...(key !== undefined && { key }) };
-    report(Object.assign(new EvenkeelError('internal', `${what}: ${errorLineOf(cause)}`, data), { cause }));
+    reports.tell(
+      Object.assign(new EvenkeelError('internal', `${what}: ${errorLineOf(cause)}`, data), { cause }),
+    );
   }
-}
-
-interface Owned<Document> {
-  readonly documents: ShardDocuments<Document>;
-  /** For each key whose alarm runs, the function that frees its slot. */
-  readonly running: Map<string, () => void>;
 }

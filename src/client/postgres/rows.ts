@@ -1,11 +1,13 @@
-// The statements of the store. Each is a transaction of its own, so they work through a pooler in transaction mode.
-// All values are read as text, because a program may have given its pool other parsers.
-//
-// A write takes effect only on the version of the row that it was decided on, and gives the row a new one. A missing row has
-// no version. So a write to one needs the shard's token, which each ownership replaces before it first makes such a write.
-// Without that, a late insert could bring back a document that has been deleted since.
+import type { Clock } from '../../platform/clock.ts';
+import { sleep } from '../../platform/waits.ts';
 import { parseResource } from '../keys.ts';
+import { SharedStatements } from './shared-statements.ts';
+import { isCollision, isRefusal } from './sql-states.ts';
+import { statementsFor, type Statements } from './statements.ts';
 import type { Pool } from './tables.ts';
+
+/** How often a statement is sent while it collides with other transactions, as it can above `READ COMMITTED`. */
+const MOST_COLLISIONS = 10;
 
 /** What is stored for a key. */
 export interface Content {
@@ -24,55 +26,76 @@ export interface DueAlarm {
   readonly atMs: number;
 }
 
-const ALARM_MS = 'round(extract(epoch FROM alarm_at) * 1000)::text AS alarm';
-const ROW = `data::text AS json, version::text, ${ALARM_MS}`;
-const KEY = 'resource = $1 AND key = $2';
-const FENCE = 'FROM evenkeel_fences WHERE resource = $1 AND shard = $3 AND token = $4';
+/** A row whose alarm is about to be tried. Its `alarmAtMs` is already the time of the try after this one. */
+export interface PostponedRow extends Row {
+  /** When this try was due, ms since 1970. */
+  readonly dueAtMs: number;
+  /** The number of this try, from 1. */
+  readonly tries: number;
+}
 
-const SELECT = `SELECT ${ROW} FROM evenkeel_documents WHERE ${KEY}`;
-const UPDATE = `UPDATE evenkeel_documents
-  SET data = $4, alarm_at = $5, alarm_tries = CASE WHEN alarm_at = $5 THEN alarm_tries ELSE 0 END, version = DEFAULT
-  WHERE ${KEY} AND version = $3 RETURNING version::text`;
-const DELETE = `DELETE FROM evenkeel_documents WHERE ${KEY} AND version = $3 RETURNING version::text`;
-const CLAIM = `INSERT INTO evenkeel_fences (resource, shard) VALUES ($1, $2)
-  ON CONFLICT (resource, shard) DO UPDATE SET token = DEFAULT RETURNING token::text`;
-/** The lock makes the next claim wait until this insert has ended. */
-const INSERT = `INSERT INTO evenkeel_documents (resource, key, data, alarm_at) SELECT $1, $2, $5::json, $6::timestamptz ${FENCE} FOR SHARE
-  ON CONFLICT DO NOTHING RETURNING version::text`;
-const STAY_MISSING = `SELECT token::text AS version ${FENCE} AND NOT EXISTS (SELECT FROM evenkeel_documents WHERE ${KEY})`;
-const LIST_DUE = `SELECT key, ${ALARM_MS} FROM evenkeel_documents
-  WHERE resource = $1 AND alarm_at <= now() AND (alarm_at, key) > ($2, $3) ORDER BY alarm_at, key LIMIT $4`;
-const POSTPONE = `UPDATE evenkeel_documents
-  SET alarm_at = now() + least(power(2, least(alarm_tries, 12)), 3600) * interval '1 second',
-    alarm_tries = alarm_tries + 1, version = DEFAULT
-  WHERE ${KEY} AND alarm_at <= now() RETURNING ${ROW}`;
+interface RowText {
+  readonly json: string;
+  readonly version: string;
+  readonly alarm: string | null;
+}
 
-/** The rows of one resource. */
+/** The columns of a result that has a row for some of the items of a shared statement. */
+type Placed<Columns> = Columns & { readonly place: string };
+
+interface Update extends RowText {
+  readonly key: string;
+}
+
+interface RowsOptions {
+  readonly clock: Clock;
+  readonly schema: string | undefined;
+  /** Whether the loads and updates of different keys share statements. */
+  readonly isShared: boolean;
+}
+
+/** Reads and writes the rows of one resource. */
 export class Rows {
   readonly #pool: Pool;
   readonly #resource: string;
+  readonly #options: RowsOptions;
+  readonly #sql: Statements;
+  readonly #selects: SharedStatements<string, Row | null>;
+  readonly #updates: SharedStatements<Update, string | null>;
 
   /** @param resource - its name in any spelling, such as `carts` or `stream:carts`. The table has the shortest. */
-  constructor(pool: Pool, resource: string) {
+  constructor(pool: Pool, resource: string, options: RowsOptions) {
     const { key, name } = parseResource(resource);
     this.#pool = pool;
     this.#resource = parseResource(name).key === key ? name : key;
+    this.#options = options;
+    this.#sql = statementsFor(options.schema);
+    this.#selects = new SharedStatements(options.clock, {
+      alone: (each) => this.#selectOne(each),
+      // After a failure each key tries for itself, so that one broken connection fails no more loads than it must.
+      together: (keys) => this.#selectMany(keys).catch(() => []),
+    });
+    this.#updates = new SharedStatements(options.clock, {
+      alone: (update) => this.#updateOne(update),
+      together: (updates) => this.#updateMany(updates),
+    });
   }
 
   select(key: string): Promise<Row | null> {
-    return this.#row(SELECT, key);
+    return this.#options.isShared ? this.#selects.run(key) : this.#selectOne(key);
   }
 
   /** Replaces a row, or deletes it for `null`. Returns its new version, or `null` if it no longer had this one. */
   replace(key: string, version: string, content: Content | null): Promise<string | null> {
-    if (content === null) return this.#version(DELETE, [key, version]);
-    return this.#version(UPDATE, [key, version, content.json, timeText(content.alarmAtMs)]);
+    if (content === null) return this.#version(this.#sql.delete, [key, version]);
+    const update = { key, version, json: content.json, alarm: timeText(content.alarmAtMs) };
+    return this.#options.isShared ? this.#updates.run(update, content.json.length) : this.#updateOne(update);
   }
 
   /** Gives a shard a new token, so that no write with an earlier one takes effect any more. */
   async claim(shard: number): Promise<string> {
-    const [{ token }] = (await this.#query(CLAIM, [shard])) as [{ token: string }];
-    return token;
+    const [row] = await this.#query<{ token: string }>(this.#sql.claim, [shard]);
+    return row!.token;
   }
 
   /** Like `replace`, for a row that is missing. It also returns `null` if the shard has another token by now. */
@@ -82,14 +105,14 @@ export class Rows {
     content: Content | null,
   ): Promise<string | null> {
     const values = [key, fence.shard, fence.token];
-    if (content === null) return this.#version(STAY_MISSING, values);
-    return this.#version(INSERT, [...values, content.json, timeText(content.alarmAtMs)]);
+    if (content === null) return this.#version(this.#sql.stayMissing, values);
+    return this.#version(this.#sql.insert, [...values, content.json, timeText(content.alarmAtMs)]);
   }
 
-  /** Returns the next alarms that are due by the database's clock, the earliest first. */
+  /** Returns the next alarms that are due by both the database's clock and this worker's, the earliest first. */
   async listDue(after: DueAlarm | undefined, limit: number): Promise<DueAlarm[]> {
-    const values = [timeText(after?.atMs ?? null) ?? '-infinity', after?.key ?? '', limit];
-    const rows = (await this.#query(LIST_DUE, values)) as { key: string; alarm: string }[];
+    const values = [timeText(after?.atMs ?? -Infinity), after?.key ?? '', limit, this.#nowText()];
+    const rows = await this.#query<{ key: string; alarm: string }>(this.#sql.listDue, values);
     return rows.map(({ key, alarm }) => ({ key, atMs: Number(alarm) }));
   }
 
@@ -97,30 +120,70 @@ export class Rows {
    * Puts an alarm that is due off until its next try, and returns the row. Returns `null` if none is due. That happens before
    * each try, so an alarm also backs off if it crashes its worker, and does not run while the database takes no writes.
    */
-  postpone(key: string): Promise<Row | null> {
-    return this.#row(POSTPONE, key);
+  async postpone(key: string): Promise<PostponedRow | null> {
+    type Columns = RowText & { due: string; tries: string };
+    const [row] = await this.#query<Columns>(this.#sql.postpone, [key, this.#nowText()]);
+    return row === undefined ? null : { ...rowOf(row), dueAtMs: Number(row.due), tries: Number(row.tries) };
   }
 
-  async #row(sql: string, key: string): Promise<Row | null> {
-    const [row] = (await this.#query(sql, [key])) as {
-      json: string;
-      version: string;
-      alarm: string | null;
-    }[];
-    if (row === undefined) return null;
-    return { json: row.json, version: row.version, alarmAtMs: row.alarm === null ? null : Number(row.alarm) };
+  async #selectOne(key: string): Promise<Row | null> {
+    const [row] = await this.#query<RowText>(this.#sql.select, [key]);
+    return row === undefined ? null : rowOf(row);
+  }
+
+  async #selectMany(keys: readonly string[]): Promise<(Row | null)[]> {
+    const found = keys.map((): Row | null => null);
+    for (const row of await this.#query<Placed<RowText>>(this.#sql.selectMany, [JSON.stringify(keys)]))
+      found[Number(row.place) - 1] = rowOf(row);
+    return found;
+  }
+
+  #updateOne({ key, version, json, alarm }: Update): Promise<string | null> {
+    return this.#version(this.#sql.update, [key, version, json, alarm]);
+  }
+
+  /** Returns the new versions by position. A row that is locked, outdated or part of a refused statement has none. */
+  async #updateMany(updates: readonly Update[]): Promise<string[]> {
+    const sent = JSON.stringify(updates.map((update, place) => ({ place, ...update })));
+    const versions: string[] = [];
+    try {
+      for (const row of await this.#query<Placed<{ version: string }>>(this.#sql.updateMany, [sent]))
+        versions[Number(row.place)] = row.version;
+    } catch (error) {
+      // If the statement was committed after all, a repetition would look like a conflict, and its edits would count twice.
+      if (!isRefusal(error) && !isCollision(error)) throw error;
+    }
+    return versions;
   }
 
   async #version(sql: string, values: unknown[]): Promise<string | null> {
-    const [row] = (await this.#query(sql, values)) as { version: string }[];
+    const [row] = await this.#query<{ version: string }>(sql, values);
     return row?.version ?? null;
   }
 
-  async #query(sql: string, values: unknown[]): Promise<readonly unknown[]> {
-    return (await this.#pool.query(sql, [this.#resource, ...values])).rows;
+  async #query<Columns>(sql: string, values: unknown[]): Promise<readonly Columns[]> {
+    for (let tries = 1; ; tries++) {
+      try {
+        return (await this.#pool.query(sql, [this.#resource, ...values])).rows as readonly Columns[];
+      } catch (error) {
+        if (!isCollision(error) || tries === MOST_COLLISIONS) throw error;
+      }
+      // The pause is random, so that the statements that have collided do not meet again.
+      await sleep(this.#options.clock, Math.random() * 2 ** tries);
+    }
+  }
+
+  #nowText(): string | null {
+    return timeText(this.#options.clock.wallNow());
   }
 }
 
+function rowOf({ json, version, alarm }: RowText): Row {
+  return { json, version, alarmAtMs: alarm === null ? null : Number(alarm) };
+}
+
+/** An operator may have set an alarm to `infinity`, which no `Date` can hold. */
 function timeText(atMs: number | null): string | null {
-  return atMs === null ? null : new Date(atMs).toISOString();
+  if (atMs === null) return null;
+  return Number.isFinite(atMs) ? new Date(atMs).toISOString() : String(atMs);
 }

@@ -1,57 +1,83 @@
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { tooLate } from '../begun.ts';
-import { KeyQueues } from '../worker/key-queues.ts';
+import { queueIsFull } from '../worker/key-queues.ts';
 import type { KeyScopeHost } from '../worker/keys/key-scope.ts';
 import type { KeyedState } from '../worker/keys/options.ts';
 import { checkWork, type OwnedShard } from '../worker/options.ts';
 import { keyScopeOf } from '../worker/scopes.ts';
-import { draftOf, type Draft } from './draft.ts';
-import type { Edit, PostgresStoreOptions } from './options.ts';
-import type { Content, Row, Rows } from './rows.ts';
+import { Drafts } from './draft.ts';
+import { KeyLine, type LineHost, type Task } from './key-line.ts';
+import type { AlarmTry, Edit, PostgresStoreOptions } from './options.ts';
+import type { Reports } from './reports.ts';
+import type { Content, PostponedRow, Row, Rows } from './rows.ts';
+import type { StoredRow } from './stored-row.ts';
 
 /** An entry of an index takes about 2,700 bytes at most, and has the resource's name too. */
 const MAX_KEY_BYTES = 2_000;
 /** PostgreSQL refuses NUL, and the driver would store all halves of surrogate pairs as the same character. */
 const UNSTORABLE = /\0|\p{Surrogate}/u;
 const DEFAULT_MAX_QUEUED = 1_000;
-/** How often a change is tried while somebody else keeps writing its row. */
-const MOST_TRIES = 5;
-
-/** What a worker knows of a key's row: `null` if there is none, and `undefined` after a write that has not succeeded. */
-export interface Known {
-  row: Row | null | undefined;
-}
+const DEFAULT_WAIT_MS = 30_000;
+/** The part of a hand-over in which changes may still wait for their turn. The rest is for storing and answering. */
+const WAITING_PART = 0.8;
 
 interface Parts<Document> {
   readonly rows: Rows;
-  readonly keys: KeyedState<Known>;
+  readonly keys: KeyedState<StoredRow>;
   readonly clock: Clock;
+  readonly reports: Reports;
   readonly options: PostgresStoreOptions<Document>;
 }
 
-/** The documents of one ownership of a shard. Memory has only what the database has confirmed. */
+/** What the alarms of a shard need to hear of its documents. */
+interface AlarmListener {
+  /** Called when a write has succeeded, with the time of the alarm that the row has now. */
+  onStored(key: string, alarmAtMs: number | null): void;
+  onSlowEdit(key: string, error: EvenkeelError): void;
+}
+
+/** The documents of one ownership of a shard. */
 export class ShardDocuments<Document> {
   readonly shard: OwnedShard;
   /** It is absent if the shard belongs to no worker, as in a program's tests. */
   readonly host: KeyScopeHost | undefined;
+  alarms: AlarmListener | null = null;
   readonly #parts: Parts<Document>;
-  readonly #queues: KeyQueues;
+  readonly #drafts: Drafts<Document>;
+  readonly #lineHost: LineHost;
+  /** The line of each key with unanswered changes. */
+  readonly #lines = new Map<string, KeyLine>();
   /** The token with which this ownership writes missing rows. */
   #token: Promise<string> | null = null;
+  #mayWait = true;
 
   constructor(shard: OwnedShard, parts: Parts<Document>) {
+    const { clock, keys, reports, options } = parts;
+    const { resource } = shard;
     this.shard = shard;
     this.host = keyScopeOf(shard)?.host;
     this.#parts = parts;
-    this.#queues = new KeyQueues(parts.clock);
-    this.host?.saveSignal.addEventListener('abort', () => this.#queues.dissolve());
+    this.#drafts = new Drafts({
+      ...{ resource, clock, reports, options },
+      onSlow: (key, error) => {
+        this.host?.store.count('slow_edits_total');
+        this.alarms?.onSlowEdit(key, error);
+        reports.tell(error);
+      },
+    });
+    this.#lineHost = {
+      ...{ clock, resource, waitMs: options.waitMs ?? DEFAULT_WAIT_MS },
+      use: (key, work) => keys.use(key, work),
+      store: (key, stored, base, content) => this.#store(key, stored, base, content),
+      onIdle: (key) => this.#lines.delete(key),
+    };
+    if (this.host !== undefined) this.#prepareToLeave(this.host);
   }
 
   async read(key: string): Promise<Document | undefined> {
     checkKey('read', key);
-    let row = await this.#parts.keys.use(key, (known) => known.row);
-    if (row === undefined) row = await this.#inTurn(key, (known) => this.#current(key, known));
+    const row = await this.#parts.keys.use(key, (stored) => stored.current());
     if (this.#isLost()) throw this.#hasLeft();
     return row === null ? undefined : (JSON.parse(row.json) as Document);
   }
@@ -59,7 +85,8 @@ export class ShardDocuments<Document> {
   async change<T>(key: string, edit: Edit<Document, T>): Promise<T> {
     checkKey('change', key);
     checkWork('change', edit);
-    return this.#inTurn(key, (known) => this.#apply(key, known, edit));
+    const isAlone = this.#parts.options.groupCommit === false;
+    return this.#inLine(key, { edit: (content) => this.#drafts.make(key, content, edit), isAlone });
   }
 
   async delete(key: string): Promise<boolean> {
@@ -70,97 +97,94 @@ export class ShardDocuments<Document> {
     });
   }
 
-  /** Runs the key's alarm, if it is still due at its turn. */
-  ring(key: string, onAlarm: Edit<Document, unknown>): Promise<void> {
-    return this.#inTurn(key, async (known) => {
-      if (this.shard.signal.aborted) return;
-      const row = await this.#write(known, () => this.#parts.rows.postpone(key));
-      if (row === null) return;
-      known.row = row;
-      const { content } = await this.#draft(key, { json: row.json, alarmAtMs: null }, onAlarm);
-      // If somebody else has written the row meanwhile, that row says whether an alarm is left.
-      await this.#store(key, known, row, content);
-    });
+  /** Whether an edit that has taken too long still has the key. */
+  isStuck(key: string): boolean {
+    return this.#drafts.isStuck(key);
   }
 
-  /** Runs work on a loaded key, after the key's earlier work. A hand-over waits for it, also if no request does. */
-  async #inTurn<T>(key: string, work: (known: Known) => Promise<T>): Promise<T> {
-    const { keys, options } = this.#parts;
+  /**
+   * Runs the key's alarm, if it is still due at its turn.
+   *
+   * @param begin - is called once the database has recorded the try, and returns what the edit is told about it
+   */
+  ring(key: string, onAlarm: Edit<Document, unknown>, begin: (row: PostponedRow) => AlarmTry): Promise<void> {
+    const work = async (stored: StoredRow): Promise<void> => {
+      if (this.shard.signal.aborted || this.#isLost()) return;
+      const row = await stored.write(async () => (await this.#parts.rows.postpone(key)) ?? undefined);
+      if (row === undefined) return;
+      const draft = await this.#drafts.make(key, { json: row.json, alarmAtMs: null }, onAlarm, begin(row));
+      // If somebody else has written the row meanwhile, that row says whether an alarm is left.
+      if ((await this.#store(key, stored, row, draft.content)) !== undefined) draft.onStored?.();
+    };
+    return this.#inLine(key, { work });
+  }
+
+  /** Runs a task after the key's earlier ones. A hand-over waits for it, also if no request does. */
+  async #inLine<T>(key: string, task: Task<T>): Promise<T> {
+    const { maxQueued = DEFAULT_MAX_QUEUED } = this.#parts.options;
+    const line = this.#lines.get(key) ?? new KeyLine(key, this.#lineHost);
+    if (line.unanswered > maxQueued) throw queueIsFull(maxQueued);
+    if (line.isBusy && !this.#mayWait) throw this.#hasLeft();
+    this.#lines.set(key, line);
     const letGo = this.host?.holdSave();
     try {
-      return await this.#queues.run(key, options.maxQueued ?? DEFAULT_MAX_QUEUED, () => keys.use(key, work));
+      return await line.add(task);
     } finally {
       letGo?.();
     }
   }
 
-  async #apply<T>(key: string, known: Known, edit: Edit<Document, T>): Promise<T> {
-    let last: { readonly version: string | undefined; readonly draft: Draft<T> } | undefined;
-    for (let tries = 0; tries < MOST_TRIES; tries++) {
-      const row = await this.#current(key, known);
-      try {
-        // A write that was refused only for its token is repeated without the edit.
-        if (last === undefined || last.version !== row?.version)
-          last = { version: row?.version, draft: await this.#draft(key, row, edit) };
-      } catch (refusal) {
-        if (await this.#isOutdated(key, known, row)) continue;
-        throw refusal;
-      }
-      if (await this.#store(key, known, row, last.draft.content)) return last.draft.result;
-    }
-    const message = `another program or cluster keeps writing this key of ${this.shard.resource}, so the change was not stored`;
-    throw new EvenkeelError('conflict', message, { key });
+  /** Refuses the changes that still wait shortly before the hand-over ends, so that their callers learn that they have not run. */
+  #prepareToLeave({ handOverMs, saveSignal }: KeyScopeHost): void {
+    const { clock } = this.#parts;
+    const refuseWaiting = (): void => {
+      this.#mayWait = false;
+      for (const line of this.#lines.values()) line.refuseWaiting(() => this.#hasLeft());
+    };
+    this.shard.signal.addEventListener('abort', () => {
+      const timer = clock.setTimeout(refuseWaiting, WAITING_PART * handOverMs);
+      saveSignal.addEventListener('abort', () => clock.clearTimeout(timer));
+    });
+    saveSignal.addEventListener('abort', () => {
+      refuseWaiting();
+      this.#drafts.abort();
+    });
   }
 
-  /** An edit that throws sends no write, so only a read shows whether it has judged an old document. */
-  async #isOutdated(key: string, known: Known, row: Row | null): Promise<boolean> {
-    known.row = await this.#parts.rows.select(key).catch(() => row);
-    return known.row?.version !== row?.version;
-  }
-
-  #draft<T>(key: string, stored: Content | null, edit: Edit<Document, T>): Promise<Draft<T>> {
-    return draftOf(edit, stored, { resource: this.shard.resource, key }, this.#parts.options);
-  }
-
-  async #current(key: string, known: Known): Promise<Row | null> {
-    if (known.row === undefined) known.row = await this.#parts.rows.select(key);
-    return known.row;
-  }
-
-  /** Stores the content in place of `row`. Returns `false` if the database has something else by now. */
-  async #store(key: string, known: Known, row: Row | null, content: Content | null): Promise<boolean> {
-    const version = await (row === null
-      ? this.#create(key, known, content)
-      : this.#write(known, () => this.#parts.rows.replace(key, row.version, content)));
-    if (version === null) return false;
-    known.row = content && { ...content, version };
+  async #store(
+    key: string,
+    stored: StoredRow,
+    base: Row | null,
+    content: Content | null,
+  ): Promise<Row | null | undefined> {
+    if (this.#isLost()) throw this.#hasLeft();
+    const row = await stored.write(async () => {
+      const version = await (base === null
+        ? this.#create(key, content)
+        : this.#parts.rows.replace(key, base.version, content));
+      return version === null
+        ? undefined
+        : content && { json: content.json, alarmAtMs: content.alarmAtMs, version };
+    });
+    if (row === undefined) return undefined;
     // The next owner may have loaded the key before this write, so its callers could miss an acknowledged change.
     if (this.#isLost()) throw tooLate();
-    return true;
+    this.alarms?.onStored(key, row?.alarmAtMs ?? null);
+    return row;
   }
 
-  async #create(key: string, known: Known, content: Content | null): Promise<string | null> {
-    const [{ rows }, { shard }] = [this.#parts, this.shard];
-    if (this.#isLost()) throw this.#hasLeft();
+  async #create(key: string, content: Content | null): Promise<string | null> {
+    const { rows } = this.#parts;
+    const { shard } = this.shard;
     const claim = (this.#token ??= rows.claim(shard));
     let version: string | null = null;
     try {
       const token = await claim;
-      return (version = await this.#write(known, () => rows.create(key, { shard, token }, content)));
+      if (this.#isLost()) throw this.#hasLeft();
+      return (version = await rows.create(key, { shard, token }, content));
     } finally {
       // The token may have been replaced, or this write may still be on its way. A new token settles both.
       if (version === null && this.#token === claim) this.#token = null;
-    }
-  }
-
-  /** Sends a statement that returns `null` if it has changed nothing. Unless it succeeds, the row must be read again. */
-  async #write<T>(known: Known, statement: () => Promise<T | null>): Promise<T | null> {
-    if (this.#isLost()) throw this.#hasLeft();
-    let result: T | null = null;
-    try {
-      return (result = await statement());
-    } finally {
-      if (result === null) known.row = undefined;
     }
   }
 

@@ -1,14 +1,15 @@
-import type { EvenkeelError } from '../../errors.ts';
 import { createSystemClock } from '../../platform/clock.ts';
 import { Semaphore } from '../../platform/semaphore.ts';
 import { checkOptions } from '../connecting/option-checks.ts';
 import { stateByKey } from '../worker/keys/state-by-key.ts';
 import type { OwnedShard } from '../worker/options.ts';
-import { keyScopeOf } from '../worker/scopes.ts';
 import { Alarms } from './alarms.ts';
 import { STORE_RULES, type Documents, type PostgresStoreOptions } from './options.ts';
+import { reportsFor } from './reports.ts';
+import { RowCache } from './row-cache.ts';
 import { Rows } from './rows.ts';
-import { ShardDocuments, type Known } from './shard-documents.ts';
+import { ShardDocuments } from './shard-documents.ts';
+import { StoredRow } from './stored-row.ts';
 import { checkPool, checkTables, type Pool } from './tables.ts';
 
 /**
@@ -32,26 +33,43 @@ export function postgresStore<Document = Record<string, unknown>>(
 } {
   checkPool('postgresStore', pool);
   checkOptions('postgresStore', options, STORE_RULES);
-  const { clock = createSystemClock(), loadMs, idleMs, maxKeys, onAlarm, alarmsAtOnce = 5 } = options;
-  const keyed = stateByKey<Known>({
+  const { clock = createSystemClock(), schema, groupCommit: isShared = true } = options;
+  const { loadMs, idleMs, maxKeys, trustMs = 60_000, maxBytes = 64 * 2 ** 20 } = options;
+  const { onAlarm, alarmsAtOnce = 5 } = options;
+  const reports = reportsFor(pool, options.onError);
+  const cache = new RowCache(clock, { trustMs, maxBytes });
+  /** The shards of a resource use the same `Rows`, so that they can share statements. */
+  const rowsByResource = new Map<string, Rows>();
+  const rowsOf = (resource: string): Rows => {
+    const rows = rowsByResource.get(resource) ?? new Rows(pool, resource, { clock, schema, isShared });
+    rowsByResource.set(resource, rows);
+    return rows;
+  };
+  const keyed = stateByKey<StoredRow>({
     ...{ clock, loadMs, idleMs, maxKeys },
-    load: async (key, { resource }) => ({ row: await new Rows(pool, resource).select(key) }),
+    async load(key, { resource }) {
+      const stored = new StoredRow(cache, () => rowsOf(resource).select(key));
+      await stored.reread();
+      return stored;
+    },
   });
   const slots = new Semaphore(alarmsAtOnce);
-  const report = (error: EvenkeelError): void => tell(options.onError ?? print, error);
   /** The alarms of each resource of each worker. A test may give one store to several workers. */
   const alarmsBy = new WeakMap<object, Alarms<Document>>();
   return {
-    check: () => checkTables(pool),
+    check: () => checkTables(pool, schema, reports),
     onActivate(shard) {
       const { resource } = shard;
-      const [rows, keys] = [new Rows(pool, resource), keyed.onActivate(shard)];
-      const documents = new ShardDocuments(shard, { rows, keys, clock, options });
-      // A worker has one tracker of loads for each resource.
-      const owner = keyScopeOf(shard)?.host.loads;
-      if (onAlarm !== undefined && owner !== undefined) {
-        const alarms = alarmsBy.get(owner) ?? new Alarms({ resource, rows, clock, slots, onAlarm, report });
-        alarmsBy.set(owner, alarms);
+      const rows = rowsOf(resource);
+      const keys = keyed.onActivate(shard);
+      const documents = new ShardDocuments(shard, { rows, keys, clock, reports, options });
+      const { host } = documents;
+      if (onAlarm !== undefined && host !== undefined) {
+        // A worker has one tracker of loads for each resource.
+        const alarms =
+          alarmsBy.get(host.loads) ??
+          new Alarms({ resource, rows, clock, slots, onAlarm, reports, record: host.store });
+        alarmsBy.set(host.loads, alarms);
         alarms.add(documents);
       }
       // The state stays the object of `stateByKey`, so that `reload()` concerns one key and not the whole shard.
@@ -62,15 +80,4 @@ export function postgresStore<Document = Record<string, unknown>>(
       } satisfies Documents<Document>);
     },
   };
-}
-
-/** A failure of the program's `onError` must not end the alarms, nor the process. */
-function tell(onError: (error: EvenkeelError) => unknown, error: EvenkeelError): void {
-  Promise.resolve(error)
-    .then((each) => onError(each))
-    .catch(() => print(error));
-}
-
-function print({ message }: EvenkeelError): void {
-  process.stderr.write(`evenkeel: ${message}\n`);
 }

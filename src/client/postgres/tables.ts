@@ -1,5 +1,8 @@
 // The tables of the store, which are a stored format: docs/reference/formats.md says how to change one.
 import { EvenkeelError } from '../../errors.ts';
+import { fieldOf } from '../../platform/thrown.ts';
+import { checkOptions, type Rules } from '../connecting/option-checks.ts';
+import { reportsFor, type Reports } from './reports.ts';
 
 /** What the store needs of a `Pool` of the package `pg`. */
 export interface Pool {
@@ -7,10 +10,35 @@ export interface Pool {
   query(sql: string, values?: unknown[]): Promise<{ readonly rows: readonly unknown[] }>;
 }
 
+/** Where the store's tables are. */
+export interface TableOptions {
+  /** The schema of the tables. By default they are found through the connection's `search_path`. */
+  readonly schema?: string | undefined;
+}
+
+/** A schema's name becomes part of SQL, so it has no character that would need an escape there. */
+export const TABLE_RULES: Rules<TableOptions> = {
+  schema: {
+    expected: 'a name of letters, digits, _ and -, with at most 63 bytes',
+    accepts: (name) =>
+      typeof name === 'string' && /^[\p{L}\p{N}_-]+$/u.test(name) && Buffer.byteLength(name) <= 63,
+  },
+};
+
 const FORMAT = 1;
+const MISSING: ReadonlySet<unknown> = new Set(['42P01', '3F000']);
 
 /** The SQL that makes the store's tables, for a program with migrations of its own. It needs PostgreSQL 13. */
-export const TABLES_SQL: string = `CREATE TABLE IF NOT EXISTS evenkeel_documents (
+export const TABLES_SQL: string = tablesSql(undefined);
+
+export function tableNames(schema: string | undefined): { documents: string; fences: string } {
+  const prefix = schema === undefined ? '' : `"${schema}".`;
+  return { documents: `${prefix}evenkeel_documents`, fences: `${prefix}evenkeel_fences` };
+}
+
+function tablesSql(schema: string | undefined): string {
+  const { documents, fences } = tableNames(schema);
+  return `CREATE TABLE IF NOT EXISTS ${documents} (
   resource text NOT NULL,
   key text COLLATE "C" NOT NULL,
   data json NOT NULL,
@@ -19,52 +47,89 @@ export const TABLES_SQL: string = `CREATE TABLE IF NOT EXISTS evenkeel_documents
   alarm_tries integer NOT NULL DEFAULT 0,
   PRIMARY KEY (resource, key)
 );
-CREATE INDEX IF NOT EXISTS evenkeel_alarms ON evenkeel_documents (resource, alarm_at, key) WHERE alarm_at IS NOT NULL;
-CREATE TABLE IF NOT EXISTS evenkeel_fences (
+CREATE INDEX IF NOT EXISTS evenkeel_alarms ON ${documents} (resource, alarm_at, key) WHERE alarm_at IS NOT NULL;
+CREATE TABLE IF NOT EXISTS ${fences} (
   resource text NOT NULL,
   shard integer NOT NULL,
   token uuid NOT NULL DEFAULT gen_random_uuid(),
   PRIMARY KEY (resource, shard)
 );
-COMMENT ON TABLE evenkeel_documents IS 'evenkeel format ${FORMAT}';
+COMMENT ON TABLE ${documents} IS 'evenkeel format ${FORMAT}';
 `;
-
-/** The lock lets workers start together. Tables that exist are left alone, since even `IF NOT EXISTS` would lock them. */
-const CREATE = `DO $$ BEGIN
-  PERFORM pg_advisory_xact_lock(hashtext('evenkeel_documents'));
-  IF to_regclass('evenkeel_documents') IS NULL OR to_regclass('evenkeel_fences') IS NULL THEN ${TABLES_SQL} END IF;
-END $$`;
-
-const UNDEFINED_TABLE = '42P01';
-
-/** The updates change nothing. They fail like real ones on a standby, or if the user may not write. */
-const INSPECT = `WITH fences AS (UPDATE evenkeel_fences SET token = token WHERE false),
-  documents AS (UPDATE evenkeel_documents SET version = version WHERE false)
-  SELECT obj_description('evenkeel_documents'::regclass, 'pg_class') AS comment`;
+}
 
 /**
  * Makes the store's tables, unless they exist. Every worker may call it at its start.
  *
+ * @param options With `schema`, it makes that schema too if it is missing.
  * @throws the driver's error; `newer_format` if a later release has made the tables.
  */
-export async function createTables(pool: Pool): Promise<void> {
+export async function createTables(pool: Pool, options: TableOptions = {}): Promise<void> {
   checkPool('createTables', pool);
-  await pool.query(CREATE);
-  await checkTables(pool);
+  // A call such as `pools.map(createTables)` passes a number here.
+  const given = typeof options === 'number' ? {} : options;
+  checkOptions('createTables', given, TABLE_RULES);
+  const { schema } = given;
+  const { documents, fences } = tableNames(schema);
+  const createSchema =
+    schema === undefined
+      ? ''
+      : `IF to_regnamespace('"${schema}"') IS NULL THEN CREATE SCHEMA "${schema}"; END IF;`;
+  // The lock lets workers start together. Tables that exist are left alone, since even `IF NOT EXISTS` would lock them.
+  await pool.query(`DO $$ BEGIN
+    PERFORM pg_advisory_xact_lock(hashtext('evenkeel_documents'));
+    ${createSchema}
+    IF to_regclass('${documents}') IS NULL OR to_regclass('${fences}') IS NULL THEN ${tablesSql(schema)} END IF;
+  END $$`);
+  await checkTables(pool, schema, reportsFor(pool));
 }
 
-/** Throws unless the tables exist, can be written, and have a format that this release knows. */
-export async function checkTables(pool: Pool): Promise<void> {
-  const { rows } = await pool.query(INSPECT).catch((cause: { code?: string }) => {
-    if (cause.code !== UNDEFINED_TABLE) throw cause;
-    const message = "the store's tables are missing: call createTables(pool), or run TABLES_SQL";
-    throw Object.assign(new EvenkeelError('not_found', message), { cause });
-  });
-  const [{ comment }] = rows as [{ comment: string | null }];
+interface Inspection {
+  readonly comment: string | null;
+  /** The schema that has the tables, and the first schema of the `search_path`. */
+  readonly found: string | null;
+  readonly first: string | null;
+  readonly timeout: string;
+}
+
+/** Throws unless the tables exist, can be written, and have a format that this release knows. It warns of risky settings. */
+export async function checkTables(pool: Pool, schema: string | undefined, reports: Reports): Promise<void> {
+  const { comment, found, first, timeout } = await inspect(pool, schema);
   const format = Number(/^evenkeel format (\d+)/.exec(comment ?? '')?.[1] ?? FORMAT);
-  if (format <= FORMAT) return;
-  const message = `the table evenkeel_documents has format ${format}, and this release knows only ${FORMAT}: upgrade evenkeel`;
-  throw new EvenkeelError('newer_format', message);
+  if (format > FORMAT) {
+    const message = `the table evenkeel_documents has format ${format}, and this release knows only ${FORMAT}: upgrade evenkeel`;
+    throw new EvenkeelError('newer_format', message);
+  }
+  if (schema === undefined && found !== null && first !== null && found !== first)
+    reports.warn(
+      'other_schema',
+      `the store uses the tables in the schema ${found}, although the search_path begins with ${first}. If they belong to another environment, stop this worker. Name the right schema in the option schema`,
+      { schema: found },
+    );
+  if (timeout === '0' && Boolean(fieldOf(fieldOf(pool, 'options'), 'query_timeout')))
+    reports.warn(
+      'no_statement_timeout',
+      'the pool has a query_timeout, but PostgreSQL has no statement_timeout. A statement that waits for a lock then keeps its connection after the pool has replaced it: set a statement_timeout below the query_timeout',
+    );
+}
+
+/** The updates change nothing. They fail like real ones on a standby, or if the user may not write. */
+async function inspect(pool: Pool, schema: string | undefined): Promise<Inspection> {
+  const { documents, fences } = tableNames(schema);
+  const sql = `WITH fences AS (UPDATE ${fences} SET token = token WHERE false),
+    documents AS (UPDATE ${documents} SET version = version WHERE false)
+    SELECT obj_description('${documents}'::regclass, 'pg_class') AS comment, current_schema()::text AS first,
+      current_setting('statement_timeout') AS timeout,
+      (SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+        WHERE pg_class.oid = '${documents}'::regclass) AS found`;
+  try {
+    return (await pool.query(sql)).rows[0] as Inspection;
+  } catch (cause) {
+    if (!MISSING.has(fieldOf(cause, 'code'))) throw cause;
+    const call = schema === undefined ? 'createTables(pool)' : 'createTables(pool, { schema })';
+    const message = `the store's tables are missing: call ${call}, or run TABLES_SQL`;
+    throw Object.assign(new EvenkeelError('not_found', message), { cause });
+  }
 }
 
 export function checkPool(owner: string, pool: Pool | undefined): void {

@@ -7,6 +7,7 @@ import type {
   RequestCountsMessage,
   StoreCheckMessage,
   UnsavedMessage,
+  AlarmsMessage,
   CertificateMessage,
 } from '../../protocol/index.ts';
 import type { ViewUpdate } from './broker-view.ts';
@@ -68,6 +69,8 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly keyLoads?: (() => readonly KeyLoadsMessage[]) | undefined;
   /** Called before each heartbeat of a worker. Returns how its `check` fares, or `null` if it has none. */
   readonly storeCheck?: (() => StoreCheckMessage | null) | undefined;
+  /** Called before each heartbeat of a worker. Returns its alarms that fail or are late, or `null` if there are none. */
+  readonly alarms?: (() => AlarmsMessage | null) | undefined;
   /** Called before each heartbeat of a worker. Returns the shards whose keys are still to be saved, or `null`. */
   readonly unsaved?: (() => UnsavedMessage | null) | undefined;
   /**
@@ -98,6 +101,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   requests: FUNCTION,
   keyLoads: FUNCTION,
   storeCheck: FUNCTION,
+  alarms: FUNCTION,
   unsaved: FUNCTION,
   otherBrokers: { expected: 'true or false', accepts: (value) => typeof value === 'boolean' },
   encoding: { expected: 'json or msgpack', accepts: (value) => value === 'json' || value === 'msgpack' },

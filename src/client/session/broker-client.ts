@@ -442,11 +442,17 @@ function vitalFields(given: Pick<BrokerClientOptions, 'diskSpace' | 'certificate
   };
 }
 
-function keyFields(given: Pick<BrokerClientOptions, 'keyLoads' | 'storeCheck' | 'unsaved'>): object {
-  const [keyLoads = [], storeCheck, unsaved] = [given.keyLoads?.(), given.storeCheck?.(), given.unsaved?.()];
+function keyFields(
+  given: Pick<BrokerClientOptions, 'keyLoads' | 'storeCheck' | 'alarms' | 'unsaved'>,
+): object {
+  const keyLoads = given.keyLoads?.() ?? [];
+  const storeCheck = given.storeCheck?.();
+  const alarms = given.alarms?.();
+  const unsaved = given.unsaved?.();
   return {
     ...(keyLoads.length > 0 && { keyLoads }),
     ...(storeCheck && { storeCheck }),
+    ...(alarms && { alarms }),
     ...(unsaved && { unsaved }),
   };
 }

@@ -1,44 +1,15 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import { EvenkeelError } from '../../errors.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { asTurn, guardOwnTurn } from './turns.ts';
 
-/**
- * How long a call waits for a turn whose own work has made the call, ms. Nothing shows whether that work awaits it. If
- * it does not, its turn usually ends sooner, and the call runs in order like any other.
- */
-const OWN_TURN_MS = 1_000;
-
-/** The turn of one call. */
-interface Turn {
-  readonly queues: KeyQueues;
-  readonly key: string;
-  /** The turns in whose work the call was made. */
-  outer: readonly Turn[];
-  isOver: boolean;
-  /** Called when the turn ends. */
-  readonly atEnd: (() => void)[];
-}
-
-/** The turn in whose work the present code runs. */
-const present = new AsyncLocalStorage<Turn | undefined>();
-
-/** Returns a function that runs as part of the present turn, also if an event of a socket calls it. */
-export function inPresentTurn<Args extends unknown[], T>(work: (...args: Args) => T): (...args: Args) => T {
-  const turn = present.getStore();
-  return (...args) => present.run(turn, work, ...args);
-}
-
-/** Calls `work` as part of no turn. */
-export function outsideTurns<T>(work: () => T): T {
-  return present.getStore() === undefined ? work() : present.run(undefined, work);
-}
+/** The calls that wait behind the one that has the turn of a key. */
+type Queue = Set<() => void>;
 
 /** Lets the calls of each key take turns, in the order of their arrival. */
 export class KeyQueues {
   readonly #clock: Clock;
-  /** For each key with a call under way, the calls that wait behind it. */
-  readonly #waiting = new Map<string, Set<() => void>>();
+  /** The queue of each key with a call under way. */
+  readonly #waiting = new Map<string, Queue>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -51,22 +22,13 @@ export class KeyQueues {
    * seems to wait for the work that has made it.
    */
   async run<T>(key: string, maxQueued: number, work: () => Promise<T>): Promise<T> {
-    const caller = present.getStore();
-    const outer = caller === undefined ? [] : [caller, ...caller.outer].filter(({ isOver }) => !isOver);
-    const waiting = this.#waiting.get(key);
-    if (waiting === undefined) this.#waiting.set(key, new Set());
-    else if (waiting.size >= maxQueued) throw queueIsFull(maxQueued);
-    else
-      await this.#wait(
-        waiting,
-        outer.find((each) => each.queues === this && each.key === key),
-      );
-    const turn: Turn = { queues: this, key, outer, isOver: false, atEnd: [] };
+    let queue = this.#waiting.get(key);
+    if (queue === undefined) this.#waiting.set(key, (queue = new Set()));
+    else if (queue.size >= maxQueued) throw queueIsFull(maxQueued);
+    else await this.#wait(queue);
     try {
-      return await present.run(turn, work);
+      return await asTurn(queue, work);
     } finally {
-      [turn.isOver, turn.outer] = [true, []];
-      for (const callback of turn.atEnd.splice(0)) callback();
       this.#leave(key);
     }
   }
@@ -77,17 +39,13 @@ export class KeyQueues {
     this.#waiting.clear();
   }
 
-  /** @param own - the turn that holds the key, if its work has made this call */
-  #wait(waiting: Set<() => void>, own: Turn | undefined): Promise<void> {
+  #wait(queue: Queue): Promise<void> {
     return new Promise((wake, reject) => {
-      waiting.add(wake);
-      if (own === undefined) return;
-      const timer = new ResettableTimer(this.#clock);
-      own.atEnd.push(() => timer.clear());
-      timer.set(() => {
-        waiting.delete(wake);
-        reject(waitsForItself());
-      }, OWN_TURN_MS);
+      queue.add(wake);
+      guardOwnTurn(queue, this.#clock, (error) => {
+        queue.delete(wake);
+        reject(error);
+      });
     });
   }
 
@@ -100,13 +58,7 @@ export class KeyQueues {
   }
 }
 
-function queueIsFull(maxQueued: number): EvenkeelError {
+export function queueIsFull(maxQueued: number): EvenkeelError {
   const message = `the queue of this key is full, with ${maxQueued} calls (maxQueued); the work has not begun`;
   return new EvenkeelError('overloaded', message, { reason: 'queue_full' });
-}
-
-function waitsForItself(): EvenkeelError {
-  const message =
-    'this call waits for the turn of its key, which the work that made the call still holds: do its work directly there; it has not begun';
-  return new EvenkeelError('invalid_argument', message, { reason: 'own_turn' });
 }

@@ -1,8 +1,10 @@
 import { EvenkeelError } from '../../errors.ts';
 import { counted } from '../../platform/text/counted.ts';
 import { describeThrown } from '../../platform/thrown.ts';
-import { keyText, type PendingSaves } from './keys/key-scope.ts';
+import type { PendingSaves } from './keys/key-scope.ts';
+import { keyText } from './keys/key-text.ts';
 import { RequestCounts } from './request-counts.ts';
+import { STORE_HELP, StoreRecord } from './store-record.ts';
 
 /**
  * What a worker is doing.
@@ -57,6 +59,7 @@ const HELP = {
   leases_lost_total: 'Times that the worker lost its lease',
   requests_forwarded_total: 'Requests and upgrades that were passed on, or waited for an owner',
   requests_given_up_total: 'Requests and upgrades that the worker answered with 502 or 503',
+  ...STORE_HELP,
 } as const;
 
 type Gauges = Record<'has_lease' | 'shards', number>;
@@ -86,8 +89,9 @@ interface MonitorOptions<Name extends string> {
  */
 export class WorkerMonitor<Name extends string> {
   readonly requests = new RequestCounts();
+  readonly store = new StoreRecord();
   readonly #options: MonitorOptions<Name>;
-  readonly #counts: Record<Exclude<keyof typeof HELP, keyof Gauges>, number> = {
+  readonly #counts: Record<Exclude<keyof typeof HELP, keyof Gauges | keyof typeof STORE_HELP>, number> = {
     requests_in_flight: 0,
     requests_total: 0,
     requests_refused_total: 0,
@@ -124,7 +128,7 @@ export class WorkerMonitor<Name extends string> {
   }
 
   metrics(gauges: Gauges): WorkerMetric[] {
-    const values = { ...gauges, ...this.#counts };
+    const values = { ...gauges, ...this.#counts, ...this.store.metrics() };
     return (Object.keys(HELP) as (keyof typeof HELP)[]).map((name) => ({
       name: `evenkeel_worker_${name}`,
       help: HELP[name],

@@ -156,6 +156,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
     const { keyLoads: loads, saves, handOverMs, saveMs, shards } = this.#host;
     return (this.#keyScope ??= new KeyScope({
       ...{ place: this.#host, shards, loads, saves, releaseMs: handOverMs + saveMs },
+      handOverMs,
+      store: this.#host.monitor.store,
       saveSignal: this.#saving.signal,
       checkLease: () => this.checkLease(),
       hasKey: (key) => shardOf(key, shards) === this.shard.shard,

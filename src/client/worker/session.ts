@@ -124,6 +124,7 @@ export class WorkerSession<Name extends string, State> {
       requests: () => this.monitor.requests.take(),
       keyLoads: () => this.#shards.keyLoads(),
       storeCheck: () => this.#runCheck(),
+      alarms: () => this.monitor.store.message(),
       unsaved: () => this.#shards.unsaved(),
       otherBrokers: false,
       handlers: {

@@ -18,11 +18,12 @@ export class Vitals {
     checking,
     certificate,
     storeCheck,
+    alarms,
   }: HeartbeatParams): void {
     const checkError = storeCheck?.error;
     // Store nothing for a broker that reports no figure. Sound workers report none, and a fleet has thousands
     // of workers.
-    if ((freeBytes ?? diskSpace ?? checking ?? certificate ?? checkError) === undefined)
+    if ((freeBytes ?? diskSpace ?? checking ?? certificate ?? checkError ?? alarms) === undefined)
       return this.forget(broker);
     this.#reported.set(broker, {
       broker,
@@ -30,6 +31,7 @@ export class Vitals {
       ...(freeBytes !== undefined && { freeBytes }),
       ...(diskSpace !== undefined && { diskSpace }),
       ...(checkError !== undefined && { checkError }),
+      ...(alarms && { alarms }),
       ...(checking && { checking }),
       ...(certificate !== undefined && { certificate }),
     });

@@ -265,6 +265,7 @@ function readHeartbeat(f: Fields): BrokerRequest {
     ...readRequestCounts(f),
     ...readKeyLoads(f),
     ...readStoreCheck(f),
+    ...readAlarms(f),
     ...readUnsaved(f),
     ...(freeBytes !== null && { freeBytes }),
     ...(diskSpace !== null && { diskSpace }),
@@ -377,6 +378,22 @@ function readStoreCheck(f: Fields): Pick<HeartbeatParams, 'storeCheck'> {
   if (check === null) return {};
   const [error, hasValues] = [readError(check), optional(check, 'hasValues', boolean)];
   return { storeCheck: { ...(error !== undefined && { error }), ...(hasValues === true && { hasValues }) } };
+}
+
+function readAlarms(f: Fields): Pick<HeartbeatParams, 'alarms'> {
+  const alarms = optional(f, 'alarms', map);
+  if (alarms === null) return {};
+  const failing = optional(alarms, 'failing', map);
+  const late = optional(alarms, 'late', map);
+  const keyOf = (fields: Fields): string => readError(fields, 'key') ?? '';
+  return {
+    alarms: {
+      ...(failing && {
+        failing: { count: integer(failing, 'count'), key: keyOf(failing), error: readError(failing) ?? '' },
+      }),
+      ...(late && { late: { forMs: integer(late, 'forMs'), key: keyOf(late) } }),
+    },
+  };
 }
 
 function readUnsaved(f: Fields): Pick<HeartbeatParams, 'unsaved'> {

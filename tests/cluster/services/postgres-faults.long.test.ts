@@ -20,6 +20,8 @@ const CART: Model<number[], Call['input'], number[]> = {
 };
 const KEYS = Array.from({ length: 24 }, (_, n) => `k${n}`);
 const CALLERS = 12;
+/** These further callers all use the first key at the same moment, so that its changes share writes. */
+const HOT_CALLERS = 5;
 const database = usePostgres();
 
 it('through a deploy, kill -9 and crashes of the database, no change is lost or doubled, and the history is linearizable', async (context) => {
@@ -41,6 +43,12 @@ it('through a deploy, kill -9 and crashes of the database, no change is lost or 
     while (!end.signal.aborted)
       await call(`c${client}`, KEYS[(++next >> 2) % KEYS.length]!, next % 3 === 0 ? null : next);
   });
+  async function callHotKey() {
+    const hot = (client: number) => call(`hot${client}`, KEYS[0]!, ++next % 3 === 0 ? null : next);
+    while (!end.signal.aborted)
+      await Promise.all(Array.from({ length: HOT_CALLERS }, (_, client) => hot(client)));
+  }
+  callers.push(callHotKey());
   const answered = () => history.filter(({ returned }) => returned !== null).length;
   const moreAnswers = (goal = answered() + 300) =>
     until('further answers', () => answered() >= goal, 120_000);

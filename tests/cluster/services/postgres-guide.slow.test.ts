@@ -1,13 +1,17 @@
-// The first program of docs/guides/stores.md and its test, as the page prints them.
+// The programs and statements of docs/guides/stores.md, as the page prints them.
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import pg from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import { startTestCluster } from '../../../src/testing/index.ts';
+import { needs } from '../../support/processes/installed.ts';
+import { postgresProgram, startPgBouncer } from '../../support/processes/postgres.ts';
 import { freePorts, Process, until } from '../../support/processes/cluster.ts';
-import { usePostgres } from '../../support/worlds/postgres-service.ts';
+import { startCarts, usePostgres } from '../../support/worlds/postgres-service.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const PAGE = readFileSync(join(ROOT, 'docs/guides/stores.md'), 'utf8');
@@ -92,4 +96,85 @@ it('the first program gives one id one cart on any worker, and recovers from a s
 it('the test of a route passes', async (context) => {
   const program = run('carts.test.mjs', [], (await database(context)).env);
   expect({ ...(await program.exited), said: program.stdout + program.stderr }).toMatchObject({ code: 0 });
+});
+
+const printed = (file: string) =>
+  new RegExp(`<!-- file: ${file} -->\\n\\n\`\`\`\\w+\\n([^]*?)\`\`\``).exec(PAGE)![1]!;
+const load = (code: string) => import(`data:text/javascript,${encodeURIComponent(code)}`);
+
+it.for(['directly', 'behind PgBouncer'])(
+  'the pool leaves no statement waiting for a lock, %s',
+  async (way, context) => {
+    const { pool: admin, postgres } = await database(context);
+    const { default: limits } = await load(`export default ${/new pg\.Pool\((\{.*\})\)/.exec(PAGE)![1]}`);
+    let { port } = postgres;
+    if (way === 'behind PgBouncer') {
+      needs(context, 'pgbouncer');
+      await admin.query(
+        printed('pgbouncer.sql').replace('carts', `postgres IN DATABASE ${admin.options.database}`),
+      );
+      const bouncer = await startPgBouncer(postgres);
+      onTestFinished(bouncer.stop);
+      port = bouncer.port;
+      delete limits.statement_timeout;
+    }
+    const pool = new pg.Pool({ ...admin.options, ...limits, port }).on('error', () => {});
+    onTestFinished(() => pool.end());
+    const carts = await startCarts(pool);
+    await carts.add('k', 'tea');
+    const migration = await admin.connect();
+    onTestFinished(() => migration.release(true));
+    await migration.query('BEGIN; UPDATE evenkeel_documents SET version = DEFAULT');
+    await expect(carts.add('k', 'jam')).rejects.toThrow('timeout');
+    await until(
+      'no waiting statement',
+      async () => (await admin.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount === 0,
+    );
+    expect(carts.errors).toEqual([]);
+  },
+);
+
+it('sockets hear of stored changes and alarms only', async (context) => {
+  const { announce, socketsByKey } = await load(printed('announce.mjs'));
+  const carts = await startCarts((await database(context)).pool, {
+    onAlarm: (cart, change) => (cart.items.push('rung'), announce(cart, change)),
+  });
+  const heard: string[] = [];
+  socketsByKey.set('k', new Set([{ send: (message: string) => heard.push(message) }]));
+  await expect(
+    carts.change('k', (cart, change) => (announce(cart, change), Promise.reject(new Error('no')))),
+  ).rejects.toThrow('no');
+  await carts.change('k', (cart, change) => (change.setAlarm(0), announce(cart, change)));
+  await until('the alarm', () => heard.length === 2);
+  expect(heard).toEqual(['{"items":[]}', '{"items":["rung"]}']);
+});
+
+it('documents can be queried, and get a new shape in an edit or by SQL', async (context) => {
+  const { pool } = await database(context);
+  const [carts, { upgrade }] = [await startCarts(pool), await load(printed('upgrade.mjs'))];
+  for (const key of ['ann', 'bob', 'bob']) await carts.add(key, 'tea');
+  expect((await pool.query(printed('largest-carts.sql'))).rows).toEqual([
+    { key: 'bob', items: 2 },
+    { key: 'ann', items: 1 },
+  ]);
+  await carts.change('ann', (cart) => upgrade(cart).coupons.push('spring'));
+  expect((await pool.query(printed('migrate.sql'))).rowCount).toBe(1);
+  await carts.add('bob', 'jam');
+  expect([await carts.read('ann'), await carts.read('bob')]).toEqual([
+    { shape: 2, coupons: ['spring'], items: ['tea'] },
+    { shape: 2, coupons: [], items: ['tea', 'tea', 'jam'] },
+  ]);
+});
+
+it('after a restore, changes build on the restored rows at once, and reads show them after trustMs', async (context) => {
+  const { pool, env } = await database(context);
+  const carts = await startCarts(pool, { trustMs: 3_000 });
+  const tool = (name: string, args: string[], input?: Buffer) =>
+    execFileSync(postgresProgram(name), args, { env, input });
+  for (const key of ['changed', 'read']) await carts.add(key, 'kept');
+  const dump = tool('pg_dump', ['-Fc']);
+  for (const key of ['changed', 'read']) await carts.add(key, 'undone');
+  tool('pg_restore', ['--clean', '--single-transaction', '-d', env.PGDATABASE], dump);
+  expect(await carts.add('changed', 'new')).toBe(2);
+  await until('the restored document', async () => (await carts.read('read'))?.items.length === 1);
 });

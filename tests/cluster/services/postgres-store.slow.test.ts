@@ -11,7 +11,7 @@ import {
 import { until } from '../../support/processes/cluster.ts';
 import { needs } from '../../support/processes/installed.ts';
 import { startPgBouncer } from '../../support/processes/postgres.ts';
-import { startCarts, usePostgres, type Cart } from '../../support/worlds/postgres-service.ts';
+import { gate, startCarts, usePostgres, type Cart } from '../../support/worlds/postgres-service.ts';
 
 const database = usePostgres();
 const range = (count: number) => [...Array(count).keys()];
@@ -22,15 +22,9 @@ async function start(context: TestContext, options?: PostgresStoreOptions<Cart>)
   return { pool, carts: await startCarts(pool, options) };
 }
 
-function gate() {
-  let open = () => {};
-  const opened = new Promise<void>((resolve) => (open = resolve));
-  return { opened, open };
-}
-
 describe('changes', () => {
-  it('of one key run in order, also if they are async, and each takes one statement', async (context) => {
-    const { carts } = await start(context);
+  it('of one key run in order, also if they are async, and without group commit each takes one statement', async (context) => {
+    const { carts } = await start(context, { groupCommit: false });
     await carts.add('k', 'first');
     let statements = 0;
     carts.intercept = (_, send) => (statements++, send());

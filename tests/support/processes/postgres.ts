@@ -48,7 +48,7 @@ export class Postgres {
     const { uid, gid, cwd } = postgres.#options;
     if (uid !== undefined && gid !== undefined) chownSync(cwd, uid, gid);
     execFileSync(
-      program('initdb'),
+      postgresProgram('initdb'),
       ['-D', cwd, '-U', 'postgres', '-A', 'trust', '--no-sync'],
       postgres.#options,
     );
@@ -58,7 +58,11 @@ export class Postgres {
 
   async start(): Promise<void> {
     const address = ['-h', '127.0.0.1', '-p', String(this.port)];
-    this.#server = spawn(program('postgres'), ['-D', this.#directory, '-k', '', ...address], this.#options);
+    this.#server = spawn(
+      postgresProgram('postgres'),
+      ['-D', this.#directory, '-k', '', ...address],
+      this.#options,
+    );
     await untilReady(this.port, this.#options);
   }
 
@@ -107,11 +111,11 @@ export async function startPgBouncer(postgres: Postgres) {
 
 async function untilReady(port: number, options: SpawnOptions): Promise<void> {
   await until('Postgres', async () => {
-    const probe = spawn(program('pg_isready'), ['-h', '127.0.0.1', '-p', String(port)], options);
+    const probe = spawn(postgresProgram('pg_isready'), ['-h', '127.0.0.1', '-p', String(port)], options);
     return (await once(probe, 'exit'))[0] === 0;
   });
 }
 
-function program(name: string): string {
+export function postgresProgram(name: string): string {
   return join(postgresPrograms() ?? '', name);
 }

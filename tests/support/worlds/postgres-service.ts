@@ -38,9 +38,19 @@ export function usePostgres() {
   };
 }
 
+export function gate() {
+  let open = () => {};
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  return { opened, open };
+}
+
 /** Workers with the store in one test cluster. A test can hold back, fail or count their statements. */
-export async function startCarts(pool: pg.Pool, options: PostgresStoreOptions<Cart> = {}) {
-  await createTables(pool);
+export async function startCarts(
+  pool: pg.Pool,
+  options: PostgresStoreOptions<Cart> = {},
+  workerOptions = {},
+) {
+  await createTables(pool, { schema: options.schema });
   const cluster = await startTestCluster({ leaseMs: 8_000, timeoutMs: 100_000 });
   onTestFinished(() => cluster.close());
   const workers: JoinedWorker<'carts' | 'profiles', Documents<Cart>>[] = [];
@@ -62,6 +72,7 @@ export async function startCarts(pool: pg.Pool, options: PostgresStoreOptions<Ca
       const onError = (error: EvenkeelError) => void service.errors.push(error);
       const worker = await cluster.join({
         ...{ id, resources: { carts: { shards: 4 }, profiles: { shards: 4 } }, onError: () => {} },
+        ...workerOptions,
         ...postgresStore<Cart>(own, { empty: () => ({ items: [] }), onError, ...options }),
       });
       workers.push(worker);

@@ -465,6 +465,15 @@ groups:
           description: '`evenkeel cluster health` names the worker or release. Check its address and log, or roll back.'
           runbook_url: docs/guides/workers.md#failing-requests-halt-a-rollout
 
+      - alert: EvenkeelAlarmsOverdue
+        expr: max by (job) (evenkeel_health_check_failing{check="alarms"}) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Alarms of a service are overdue'
+          description: '`evenkeel cluster health` names the worker and a key. Read its log.'
+          runbook_url: docs/reference/postgres.md#alarms
+
       - alert: EvenkeelMovesFail
         expr: max by (job) (evenkeel_health_check_failing{check="moves"}) == 1
         for: 15m

@@ -1,5 +1,5 @@
-import { firstLineOf } from '../../session/unserved-report.ts';
 import type { SaveRecord } from '../save-record.ts';
+import type { StoreRecord } from '../store-record.ts';
 import type { KeyLoadTracker } from './key-loads.ts';
 
 /** The values of a shard that are still to be saved. */
@@ -53,6 +53,8 @@ export interface KeyScopeHost {
   readonly shards: number;
   readonly loads: KeyLoadTracker;
   readonly saves: SaveRecord;
+  readonly store: StoreRecord;
+  readonly handOverMs: number;
   /** The sum of `handOverMs` and `saveMs`. */
   readonly releaseMs: number;
   /** The signal that `onDeactivate` will get. */
@@ -119,9 +121,4 @@ export class KeyScope {
   isUsedForOtherKey(key: string): boolean {
     return this.#requests.size > 0 && !this.#requests.has(key);
   }
-}
-
-/** Returns a key as a message shows it: quoted, on one line, and of limited length. Callers choose their keys. */
-export function keyText(key: string): string {
-  return firstLineOf(JSON.stringify(key));
 }

@@ -1,7 +1,8 @@
 import { EvenkeelError } from '../../../errors.ts';
 import { describeThrown } from '../../../platform/thrown.ts';
 import type { OwnedShard } from '../options.ts';
-import { keyText, type KeyScope, type PendingSaves } from './key-scope.ts';
+import type { KeyScope, PendingSaves } from './key-scope.ts';
+import { keyText } from './key-text.ts';
 import { Key, PATIENCE_MS, type KeyHome, type KeyTools } from './key.ts';
 import type { Call } from './open-calls.ts';
 import type { KeyCall, StateByKeyOptions } from './options.ts';

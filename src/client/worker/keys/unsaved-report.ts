@@ -1,7 +1,8 @@
 import { MAX_UNSERVED_SHARDS, type UnsavedMessage } from '../../../protocol/index.ts';
 import { firstLineOf } from '../../session/unserved-report.ts';
 import type { SaveRecord } from '../save-record.ts';
-import { keyText, type PendingSaves } from './key-scope.ts';
+import type { PendingSaves } from './key-scope.ts';
+import { keyText } from './key-text.ts';
 
 /**
  * Returns what a heartbeat says about the shards whose keys are still to be saved, or `null` if there are

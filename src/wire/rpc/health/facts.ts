@@ -53,6 +53,8 @@ export const FACTS = {
   check_failed: ['broker', 'error'],
   key_load_failed: ['shard', 'broker', 'error'],
   saves_stuck: ['broker', 'shards', 'shard', 'keys', 'key', 'error'],
+  alarm_overdue: ['broker', 'key', 'forMs'],
+  alarms_fail: ['broker', 'alarms', 'key', 'error'],
   release_crashing: ['resource', 'release', 'broker'],
   rollout_halted: ['resource', 'release'],
   deploy: ['resource', 'release', 'arrived', 'replaced', 'leftMs'],

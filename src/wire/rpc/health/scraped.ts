@@ -21,6 +21,7 @@ export const SCRAPED_CHECKS: readonly CheckName[] = [
   'addresses',
   'crashes',
   'requests',
+  'alarms',
   'moves',
   'placement',
   'zones',

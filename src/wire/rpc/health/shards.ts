@@ -30,6 +30,7 @@ import {
 } from '../../../views/index.ts';
 import { firstLines, firstOf } from '../../../platform/text/lists.ts';
 import { inSlices } from '../../../platform/slices.ts';
+import { alarmChecks, alarmsSchema } from './alarms.ts';
 import { brokerStateChecks } from './broker-states.ts';
 import { fact } from './facts.ts';
 import { lagChecks } from './lag.ts';
@@ -91,6 +92,7 @@ export const concernsSchema = z.object({
         diskSpace: z.enum(['low', 'full']).exactOptional(),
         checking: z.literal(true).exactOptional(),
         checkError: z.string().exactOptional(),
+        alarms: alarmsSchema.exactOptional(),
         certificate: z
           .object({ expiresAtMs: z.number(), problem: z.string().exactOptional() })
           .exactOptional(),
@@ -126,6 +128,7 @@ export async function shardChecks(
     ),
     ...lagChecks(known?.losing),
     ...ofService,
+    ...alarmChecks(state, known?.vitals),
     ...brokerStateChecks(state, known),
     ...spaceChecks(known?.vitals),
     brokersCheck(state, known, await listDue(state, clock, known?.nowMs ?? state.timeMs)),

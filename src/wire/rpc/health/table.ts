@@ -61,6 +61,7 @@ export const CHECKS = {
   addresses: { severity: 'outage', guide: 'workers', command: BROKERS },
   crashes: { severity: 'risk', guide: 'workers', command: BROKERS },
   requests: { severity: 'outage', guide: 'workers', command: BROKERS },
+  alarms: { severity: 'risk', guide: 'stores', command: BROKERS },
   storage: { severity: 'risk', guide: 'brokers', command: BROKERS },
   space: { severity: 'risk', guide: 'brokers', command: BROKERS },
   stopping: { severity: 'planned', guide: 'brokers', command: BROKERS },

@@ -1,0 +1,60 @@
+import type { Clock } from '../../platform/clock.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+
+const MOST_CALLS = 100;
+/** The documents of one statement, in characters. */
+const MOST_SIZE = 256 * 1_024;
+/** A larger document gains nothing from sharing a statement, and would hold the other documents up. */
+const MOST_SHARED_SIZE = 16 * 1_024;
+
+interface Statements<Item, Result> {
+  /** Handles several items at once. An item whose result is missing gets a statement of its own afterwards. */
+  readonly together: (items: readonly Item[]) => Promise<readonly (Result | undefined)[]>;
+  readonly alone: (item: Item) => Promise<Result>;
+}
+
+interface Call<Item, Result> {
+  readonly item: Item;
+  readonly resolve: (result: Result | Promise<Result>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Lets the calls that arrive in one turn of the event loop share a statement. No call waits for a timer. */
+export class SharedStatements<Item, Result> {
+  readonly #clock: Clock;
+  readonly #statements: Statements<Item, Result>;
+  #next: { readonly calls: Call<Item, Result>[]; size: number } | null = null;
+
+  constructor(clock: Clock, statements: Statements<Item, Result>) {
+    this.#clock = clock;
+    this.#statements = statements;
+  }
+
+  run(item: Item, size = 0): Promise<Result> {
+    if (size > MOST_SHARED_SIZE) return this.#statements.alone(item);
+    const next = this.#next ?? { calls: [], size: 0 };
+    if (this.#next === null)
+      this.#clock.defer(() => {
+        if (this.#next === next) this.#next = null;
+        unawaited(this.#send(next.calls));
+      });
+    return new Promise((resolve, reject) => {
+      next.calls.push({ item, resolve, reject });
+      next.size += size;
+      this.#next = next.calls.length < MOST_CALLS && next.size < MOST_SIZE ? next : null;
+    });
+  }
+
+  async #send(calls: readonly Call<Item, Result>[]): Promise<void> {
+    const { together, alone } = this.#statements;
+    try {
+      const results = calls.length === 1 ? [] : await together(calls.map(({ item }) => item));
+      for (const [at, { item, resolve }] of calls.entries()) {
+        const result = results[at];
+        resolve(result === undefined ? alone(item) : result);
+      }
+    } catch (error) {
+      for (const { reject } of calls) reject(error);
+    }
+  }
+}

@@ -1,0 +1,214 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, expect, it, onTestFinished, type TestContext } from 'vitest';
+import type { PostgresStoreOptions } from '../../../src/client/postgres/index.ts';
+import { gate, startCarts, usePostgres, type Cart } from '../../support/worlds/postgres-service.ts';
+
+const database = usePostgres();
+const range = (count: number) => [...Array(count).keys()];
+
+async function start(context: TestContext, options?: PostgresStoreOptions<Cart>, workerOptions?: object) {
+  const { pool } = await database(context);
+  return { pool, carts: await startCarts(pool, options, workerOptions) };
+}
+
+type Carts = Awaited<ReturnType<typeof startCarts>>;
+const outcomesOf = async (calls: Promise<unknown>[]) =>
+  (await Promise.allSettled(calls)).map((each) =>
+    each.status === 'fulfilled' ? each.value : each.reason.message,
+  );
+
+/** Adds `first` to the key `k`, and holds its write back until `land` is called. Later statements go through `then`. */
+async function holdWrite(carts: Carts, then: Carts['intercept'] = (_, send) => send()) {
+  await carts.change('k', () => {});
+  const [sent, mayLand] = [gate(), gate()];
+  carts.intercept = (_, send) => ((carts.intercept = then), sent.open(), mayLand.opened.then(send));
+  const first = carts.add('k', 'first');
+  await sent.opened;
+  /** Resolves once the edits before it have run. It stores nothing itself. */
+  const edited = () => new Promise((ran) => void carts.change('k', ran).catch(() => {}));
+  return { first, land: () => edited().then(mayLand.open) };
+}
+
+describe('the changes of one key', () => {
+  it('that arrive during a write share the next one, and get no answer before it', async (context) => {
+    const { carts } = await start(context);
+    const seen = { statements: 0, answers: 0, answersBefore: -1, told: [] as number[] };
+    const { land } = await holdWrite(
+      carts,
+      (_, send) => (seen.statements++, (seen.answersBefore = seen.answers), send()),
+    );
+    const calls = range(30).map((n) =>
+      carts
+        .change('k', (cart, { afterStore }) => {
+          afterStore(() => seen.told.push(n));
+          cart.items.push(n);
+          if (n === 7) throw new Error('refused');
+        })
+        .finally(() => seen.answers++),
+    );
+    expect(await carts.read('k')).toEqual({ items: [] });
+    await land();
+    expect((await outcomesOf(calls)).filter(Boolean)).toEqual(['refused']);
+    const kept = range(30).filter((n) => n !== 7);
+    expect(seen).toEqual({ statements: 1, answers: 30, answersBefore: 0, told: kept });
+    expect(await carts.stored()).toEqual({ k: ['first', ...kept] });
+  });
+
+  it('run again in their order if somebody else has written the row', async (context) => {
+    const { carts, pool } = await start(context);
+    const { first, land } = await holdWrite(carts);
+    const calls = [first, carts.add('k', 'a'), carts.add('k', 'b')];
+    await pool.query(`UPDATE evenkeel_documents SET version = DEFAULT, data = '{"items":["gift"]}'`);
+    await land();
+    expect(await Promise.all(calls)).toEqual([2, 3, 4]);
+    expect(await carts.stored()).toEqual({ k: ['gift', 'first', 'a', 'b'] });
+  });
+
+  it.for([true, false])(
+    'are never repeated after a write of unknown outcome, which has landed: %s',
+    async (lands, context) => {
+      const { carts } = await start(context);
+      const later: Promise<unknown>[] = [];
+      const { land } = await holdWrite(carts, async (_, send) => {
+        carts.intercept = (__, next) => next();
+        await new Promise((ran) =>
+          later.push(carts.change('k', (cart) => (ran(0), cart.items.push('later')))),
+        );
+        if (lands) await send();
+        throw new Error('Query read timeout');
+      });
+      const calls = [carts.add('k', 'a'), carts.add('k', 'b')];
+      await land();
+      expect(await outcomesOf(calls)).toEqual(['Query read timeout', 'Query read timeout']);
+      await Promise.all(later);
+      expect(await carts.stored()).toEqual({ k: lands ? ['first', 'a', 'b', 'later'] : ['first', 'later'] });
+    },
+  );
+
+  it('do not fail together for a document that the database refuses', async (context) => {
+    const { carts, pool } = await start(context);
+    await pool.query(
+      `ALTER TABLE evenkeel_documents ADD CONSTRAINT clean CHECK (data::text NOT LIKE '%bad%')`,
+    );
+    const { land } = await holdWrite(carts);
+    const calls = ['a', 'bad', 'b'].map((item) => carts.add('k', item));
+    await land();
+    expect(await outcomesOf(calls)).toEqual([2, expect.stringContaining('"clean"'), 3]);
+  });
+
+  it('keep their order and their async context across a reload and conflicts', async (context) => {
+    const { carts, pool } = await start(context);
+    const tenant = new AsyncLocalStorage<number>();
+    const { first, land } = await holdWrite(carts);
+    const add = (n: number) =>
+      tenant.run(n, () => carts.change('k', (cart) => cart.items.push(tenant.getStore())));
+    const before = add(0);
+    await pool.query('UPDATE evenkeel_documents SET version = DEFAULT');
+    const landing = land();
+    await carts.ownerOf('k').run('carts', 'k', ({ reload }) => reload());
+    await Promise.all([first, before, landing, add(1), add(2)]);
+    expect(await carts.stored()).toEqual({ k: ['first', 0, 1, 2] });
+  });
+});
+
+describe('different keys', () => {
+  const KEYS = ['', `'"\\`, 'ä😀\n', 'NULL', ...range(46).map((n) => `k${n}`)];
+  const addToAll = (carts: Carts, item: unknown) => KEYS.map((key) => carts.add(key, item));
+
+  it('share the statements of their loads and changes', async (context) => {
+    const { carts, pool } = await start(context, { onAlarm() {} });
+    await pool.query(
+      `INSERT INTO evenkeel_documents (resource, key, data) SELECT 'carts', key, json_build_object('items', ARRAY[key]) FROM unnest($1::text[]) key`,
+      [KEYS],
+    );
+    let statements = 0;
+    carts.intercept = (_, send) => (statements++, send());
+    const at = new Date('2100-01-01T00:00:00.123Z');
+    await Promise.all(
+      KEYS.map((key) =>
+        carts.change(key, (cart, change) => (change.setAlarm(at), cart.items.push('\0\ud800'))),
+      ),
+    );
+    const { rows } = await pool.query('SELECT DISTINCT alarm_at FROM evenkeel_documents');
+    expect({ statements, rows, stored: await carts.stored() }).toEqual({
+      statements: 2,
+      rows: [{ alarm_at: at }],
+      stored: Object.fromEntries(KEYS.map((key) => [key, [key, '\0\ud800']])),
+    });
+  });
+
+  it('neither wait for a locked row, nor fail for a refused document', async (context) => {
+    const { carts, pool } = await start(context);
+    await Promise.all(addToAll(carts, 0));
+    await pool.query(`ALTER TABLE evenkeel_documents ADD CHECK (key <> 'k1' OR data::text NOT LIKE '%bad%')`);
+    const other = await pool.connect();
+    onTestFinished(() => other.release());
+    for (const item of ['good', 'bad']) {
+      await other.query(`BEGIN; SELECT FROM evenkeel_documents WHERE key = '' FOR UPDATE`);
+      const [locked, ...free] = addToAll(carts, item);
+      const failures = (await outcomesOf(free)).filter((each) => typeof each === 'string');
+      expect(failures).toHaveLength(item === 'bad' ? 1 : 0);
+      await other.query('COMMIT');
+      await locked;
+    }
+  });
+
+  it('are not written twice after a shared statement of unknown outcome', async (context) => {
+    const { carts } = await start(context);
+    await Promise.all(addToAll(carts, 0));
+    carts.intercept = (_, send) => send().then(() => Promise.reject(new Error('Query read timeout')));
+    expect(new Set(await outcomesOf(addToAll(carts, 1)))).toEqual(new Set(['Query read timeout']));
+    expect(new Set(Object.values(await carts.stored()).map(String))).toEqual(new Set(['0,1']));
+  });
+
+  it('load one by one after their shared load has failed', async (context) => {
+    const { carts } = await start(context);
+    carts.intercept = (sql, send) => (sql.includes('LATERAL') ? Promise.reject(new Error('reset')) : send());
+    expect(await Promise.all(KEYS.map(carts.read))).toEqual(KEYS.map(() => undefined));
+  });
+
+  it('are found through the index, also with old statistics', async (context) => {
+    const { carts, pool } = await start(context);
+    await pool.query(`ALTER TABLE evenkeel_documents SET (autovacuum_enabled = false); ANALYZE;
+      INSERT INTO evenkeel_documents (resource, key, data) SELECT 'carts', 'k' || n, '{"items":[]}' FROM generate_series(0, 99999) n`);
+    const blocks: number[] = [];
+    carts.intercept = async (sql, send, items) => {
+      const client = await pool.connect();
+      await client.query('BEGIN');
+      const { rows } = await client.query(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) ${sql}`, ['carts', items]);
+      await client.query('ROLLBACK').finally(() => client.release());
+      const { Plan: plan } = rows[0]['QUERY PLAN'][0];
+      blocks.push(plan['Shared Hit Blocks'] + plan['Shared Read Blocks']);
+      return send();
+    };
+    await Promise.all(range(10).map((n) => carts.add(`k${n * 9_000}`, n)));
+    expect(blocks).toHaveLength(2);
+    expect(Math.max(...blocks)).toBeLessThan(300);
+  });
+});
+
+it('two writers of the same keys lose no acknowledged change, and store no refused one', async (context) => {
+  const { carts, pool } = await start(context);
+  const services = [carts, await startCarts(pool)];
+  const acknowledged: number[] = [];
+  await Promise.all(
+    range(16).map(async (caller) => {
+      for (let n = 100 * caller; n < 100 * caller + 40; n++) {
+        await services[caller % 2]!.change(`k${n % 3}`, (cart) =>
+          (n % 5 === 0 ? sleep(1) : Promise.resolve()).then(() => cart.items.push(n)),
+        ).then(
+          () => acknowledged.push(n),
+          (error) => expect(error.code).toBe('conflict'),
+        );
+      }
+    }),
+  );
+  expect(acknowledged).not.toEqual([]);
+  const ascending = (a: number, b: number) => a - b;
+  expect(
+    Object.values(await carts.stored())
+      .flat()
+      .sort(ascending),
+  ).toEqual(acknowledged.sort(ascending));
+});
