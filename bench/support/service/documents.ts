@@ -87,9 +87,11 @@ function delayingProxy(port: number): NetServer {
 async function serve([role = '', near = '', delayed = '', id = '', endpoints = '']: string[]): Promise<void> {
   const server = (role === 'proxy' ? delayingProxy(Number(near)) : createServer()).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const pools = { near: poolAt(Number(near)), delayed: poolAt(Number(delayed)) };
-  let pool = pools.near;
-  process.on('message', (way: Way) => (pool = pools[way]));
+  let pool = poolAt(Number(near));
+  process.on('message', (way: Way) => {
+    pool.end().catch(console.error);
+    pool = poolAt(Number(way === 'near' ? near : delayed));
+  });
   const answer =
     role === 'store'
       ? await sharded({ query: (sql, values) => pool.query(sql, values) }, server as Server, id, endpoints)
