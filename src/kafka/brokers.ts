@@ -40,6 +40,8 @@ export interface Brokers {
    * phrase for messages, such as `is cordoned`.
    */
   readonly closed: ReadonlyMap<number, string>;
+  /** The live brokers that are cordoned and not removed. Newer releases of Kafka refuse any target that names one. */
+  readonly cordoned: ReadonlySet<number>;
   /**
    * The rack of each broker. The map is empty if the cluster has no racks, and otherwise has every target.
    */
@@ -118,6 +120,7 @@ export function resolveBrokers(listing: Listing, options: BrokerOptions): Broker
       ...[...broken].map(([id, sign]) => [id, `looks broken (${sign})`] as const),
       ...cordoned.map((id) => [id, CORDONED] as const),
     ]),
+    cordoned: new Set(options.cordoned?.filter((id) => live.has(id) && !remove.includes(id))),
     racks,
     whyNotLive: reported === null ? 'in no Isr, and perhaps down' : `not live in ${source}`,
     notes: [
@@ -134,7 +137,7 @@ export function resolveBrokers(listing: Listing, options: BrokerOptions): Broker
       })),
       ...noteOn(
         'cordoned',
-        'these brokers are cordoned, so a plan gives them no new replica, and no leadership that another can take',
+        'these brokers are cordoned, so a plan gives them no new replica or leadership',
         cordoned,
       ),
       ...noteOn('not_started', `start these brokers first, which are not live in ${source}`, unstarted),
@@ -144,6 +147,17 @@ export function resolveBrokers(listing: Listing, options: BrokerOptions): Broker
         newRacks(racks, add),
       ),
     ],
+  };
+}
+
+/** Returns the brokers as the planner sees them: a partition that changes must leave the cordoned brokers too. */
+export function withCordonedRemoved(brokers: Brokers): Brokers {
+  const { targets, removed, cordoned } = brokers;
+  if (cordoned.size === 0) return brokers;
+  return {
+    ...brokers,
+    targets: targets.filter((id) => !cordoned.has(id)),
+    removed: new Set([...removed, ...cordoned]),
   };
 }
 

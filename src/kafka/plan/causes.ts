@@ -1,5 +1,5 @@
 import type { CopyCause } from '../../../placement/model/index.ts';
-import type { Brokers } from '../brokers.ts';
+import { withCordonedRemoved, type Brokers } from '../brokers.ts';
 import { rackCount } from '../levels.ts';
 import { nameOf, type Sizes } from '../model.ts';
 import { copiesOf, type Change, type Cost } from './change.ts';
@@ -12,7 +12,7 @@ export type Copies = Pick<Cost, 'copies' | 'bytes'>;
  * layouts, and only the plan knows whether a removed broker is down.
  *
  * - `repair` replaces a replica on a broker that is down, or raises the factor.
- * - `drain` replaces a replica on a live broker that is removed.
+ * - `drain` replaces a replica on a live broker that is removed or cordoned.
  * - `zones` puts a partition on more racks, and `levelling` is any other copy for balance. These two are
  *   optional.
  */
@@ -21,7 +21,7 @@ export function splitCopiesByCause(
   brokers: Brokers,
   sizes: Sizes | undefined,
 ): Record<CopyCause, Copies> {
-  const { live, removed, racks } = brokers;
+  const { live, removed, racks } = withCordonedRemoved(brokers);
   const none = (): { copies: number; bytes: number | null } => ({
     copies: 0,
     bytes: sizes === undefined ? null : 0,

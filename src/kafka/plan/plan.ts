@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
-import { brokersToPlanOn, type BrokerOptions, type Brokers } from '../brokers.ts';
+import { brokersToPlanOn, withCordonedRemoved, type BrokerOptions, type Brokers } from '../brokers.ts';
 import {
   ascending,
   groupBy,
@@ -130,7 +130,8 @@ function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: Pl
   const { zonePolicy: policy = 'zone', only, sizes, loads, loadTolerance } = options;
   const all = partitionsOf(listing.topics);
   const spending = policyOf(options);
-  const arrangement = arrange(all, scope, { brokers, policy, spending, only, sizes, loads, loadTolerance });
+  const setting = { brokers: withCordonedRemoved(brokers), spending, only, sizes };
+  const arrangement = arrange(all, scope, { ...setting, policy, loads, loadTolerance });
   const changes = withOrderedFollowers(all, arrangement, brokers, options.reorderFollowers === true);
   const notes = judgeLostRacks(changes, listing, scope.topics, brokers);
   checkBudgetIsKnown(changes, options);
@@ -154,13 +155,15 @@ function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: Pl
     batches,
     disks: checkedDiskUse(listing, batches, options),
     minInsyncReplicas: options.minInsyncReplicas,
-    elections: [...scope.movable.keys()].filter((each) => needsElection(each) && !changed.has(each)),
+    elections: [...scope.movable.keys(), ...scope.besideCordon].filter(
+      (each) => needsElection(each) && !changed.has(each),
+    ),
     hasTrade,
     otherPolicy:
       hasTrade && all.length <= MOST_PARTITIONS_TO_COMPARE
         ? {
             policy: other,
-            changes: changesOf(arrange(all, scope, { brokers, policy: other, spending, only, sizes })),
+            changes: changesOf(arrange(all, scope, { ...setting, policy: other })),
           }
         : null,
   };

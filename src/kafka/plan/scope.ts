@@ -1,16 +1,7 @@
 import { counted } from '../../platform/text/counted.ts';
 import { closedText, type Brokers } from '../brokers.ts';
 import { brokersToStart } from '../input-check.ts';
-import {
-  ascending,
-  groupBy,
-  nameOf,
-  without,
-  type Listing,
-  type Note,
-  type Partition,
-  type Topic,
-} from '../model.ts';
+import { ascending, groupBy, nameOf, type Listing, type Note, type Partition, type Topic } from '../model.ts';
 import { brokersText, inFlightText, invalid, noteOn } from '../words.ts';
 
 /**
@@ -34,6 +25,8 @@ export interface Scope {
   readonly topics: readonly Topic[];
   /** The partitions of those topics that may change, each with the number of replicas that it is to have. */
   readonly movable: ReadonlyMap<Partition, number>;
+  /** The partitions that keep their replicas because one is on a cordoned broker. They can still have an election. */
+  readonly besideCordon: readonly Partition[];
   readonly notes: readonly Note[];
 }
 
@@ -42,7 +35,7 @@ export interface Scope {
  *
  * - `movable`: the plan may change it.
  * - `awaitsSync`: it must change although a replica lags, so its batch may have to wait.
- * - `outOfSync`, `offline`, `noRoom`, `inFlight`, `inDoubt`: it stays as it is, and a note says why.
+ * - `outOfSync`, `offline`, `noRoom`, `inFlight`, `inDoubt`, `besideCordon`: it stays as it is, and a note says why.
  * - `unconcerned`: it stays as it is, because the options ask nothing of it that could be done.
  */
 const FATES = [
@@ -53,6 +46,7 @@ const FATES = [
   'noRoom',
   'inFlight',
   'inDoubt',
+  'besideCordon',
   'unconcerned',
 ] as const;
 type Fate = (typeof FATES)[number];
@@ -95,6 +89,9 @@ function collectScope(
     }
   }
   const offline = byFate.get('offline')!;
+  const besideCordon = byFate.get('besideCordon')!;
+  const cordoned = brokersText(ascending(brokers.cordoned));
+  const orUncordon = brokers.cordoned.size === 0 ? '' : `, or uncordon ${cordoned}`;
   const notes = [
     ...noteOn(
       'no_match',
@@ -113,13 +110,23 @@ function collectScope(
       byFate.get('outOfSync')!.map(nameOf),
     ),
     ...noteOn(
+      'cordoned',
+      `these partitions stay as they are, since Kafka may refuse any change that keeps a replica on a cordoned broker. To change them, uncordon ${cordoned}, or empty it with --remove`,
+      besideCordon.map(nameOf),
+    ),
+    ...noteOn(
+      'cordoned',
+      `these partitions must change, so they also leave the cordoned ${cordoned}, which Kafka may refuse in any new list of replicas`,
+      [...movable.keys()].filter((each) => isBesideCordon(each, brokers)).map(nameOf),
+    ),
+    ...noteOn(
       'awaits_sync',
       'these partitions must change but have a replica out of sync. If that stays, their batch waits until it has caught up',
       byFate.get('awaitsSync')!.map(nameOf),
     ),
     ...noteOn(
       'not_repaired',
-      'too few brokers are left to repair these partitions. Plan them with --add, or a lower --replication-factor',
+      `too few brokers are left to repair these partitions. Plan them with --add, or a lower --replication-factor${orUncordon}`,
       byFate.get('noRoom')!.map(nameOf),
     ),
     ...noteOn(
@@ -138,7 +145,7 @@ function collectScope(
       options.replicationFactor === undefined ? topics.filter(hasMixedFactors).map(({ name }) => name) : [],
     ),
   ];
-  return { topics, movable, notes };
+  return { topics, movable, besideCordon, notes };
 }
 
 /**
@@ -170,6 +177,7 @@ function decideFate(partition: Partition, size: number, brokers: Brokers, { only
   if (lags && !mustChange) return 'outOfSync';
   const hasNoOtherLeader = isr.every((id) => demoted.has(id));
   if (hasNoOtherLeader) return 'unconcerned';
+  if (isBesideCordon(partition, brokers) && !(mustChange && makesCopies)) return 'besideCordon';
   const shortage = makesCopies ? describeShortage(partition, size, brokers) : null;
   if (shortage !== null) throw invalid(shortage);
   return lags ? 'awaitsSync' : 'movable';
@@ -185,6 +193,10 @@ function decideRepair(partition: Partition, size: number, brokers: Brokers): Fat
   if (describeShortage(partition, size, brokers) !== null) return 'noRoom';
   const lags = replicas.some((id) => brokers.targets.includes(id) && state?.isr.includes(id) === false);
   return lags ? 'awaitsSync' : 'movable';
+}
+
+function isBesideCordon({ replicas }: Partition, { cordoned }: Brokers): boolean {
+  return cordoned.size > 0 && replicas.some((id) => cordoned.has(id));
 }
 
 function isOffline({ replicas, state }: Partition, { live }: Brokers): boolean {
@@ -254,13 +266,17 @@ function brokerDown(partition: Partition, { live, removed, whyNotLive }: Brokers
 }
 
 /** Says why too few brokers are left for the partition, or returns `null`. */
-function describeShortage(partition: Partition, size: number, { targets, closed }: Brokers): string | null {
+function describeShortage(
+  partition: Partition,
+  size: number,
+  { targets, closed, cordoned }: Brokers,
+): string | null {
   if (size <= targets.length - closed.size) return null;
-  const barred = without([...closed.keys()], partition.replicas);
+  const barred = [...closed.keys()].filter((id) => cordoned.has(id) || !partition.replicas.includes(id));
   const left = targets.length - barred.length;
   if (size <= left) return null;
   const why = barred.length === 0 ? '' : `, not counting ${closedText(barred, closed)}`;
-  return `${nameOf(partition)} needs ${size} brokers for its replicas, but only ${left} would be left${why}. Use --add, or a lower --replication-factor`;
+  return `${nameOf(partition)} needs ${size} brokers for its replicas, but only ${left} would be left${why}. Use --add, or a lower --replication-factor${barred.some((id) => cordoned.has(id)) ? ', or uncordon it' : ''}`;
 }
 
 function leftAloneNotes(topics: readonly Topic[]): Note[] {

@@ -1,5 +1,6 @@
 import { raisedLosses, worstLoss, type ZoneRisk } from '../../../placement/model/index.ts';
 import type { CopyCause } from '../../../placement/model/index.ts';
+import { withCordonedRemoved } from '../brokers.ts';
 import { measureBalance, type BrokerLevels, type Levels } from '../levels.ts';
 import { partitionsOf, type Note, type Partition, type RackPolicy } from '../model.ts';
 import type { NeededOnly } from './arrange.ts';
@@ -201,7 +202,7 @@ function computeFigures(levels: Levels, planned: ReadonlySet<string>, load: Kafk
  * simple counting if that is higher.
  */
 function computeLowerBound(plan: Plan, before: Levels, after: Levels): Summary['lowerBound'] {
-  const { removed, demoted, targets } = plan.brokers;
+  const { removed, demoted, targets } = withCordonedRemoved(plan.brokers);
   let leaderChanges = 0;
   let copies = 0;
   for (const [{ replicas }, size] of plan.scope.movable) {

@@ -1,9 +1,10 @@
 import { EvenkeelError } from '../../errors.ts';
-import { isSameOrder, nameOf, without, type Note } from '../model.ts';
+import { ascending, isSameOrder, nameOf, without, type Note } from '../model.ts';
 import { reversed, type Move } from '../steps.ts';
 import { listed, noteOn } from '../words.ts';
-import { isDown, partitionIn, type Cluster } from './cluster.ts';
+import { isDown, partitionIn, type Cluster } from './polls/cluster.ts';
 import type { Context } from './context.ts';
+import { uncordonText } from './cordons.ts';
 import { MOST_TRIES } from './pace.ts';
 import {
   describeCauses,
@@ -12,8 +13,8 @@ import {
   isRepair,
   warningsOfCancel,
   whyNotCancel,
-} from './standing.ts';
-import { tidy } from './tidy.ts';
+} from './partition-progress.ts';
+import { tidy } from './ending/tidy.ts';
 
 /** What `--cancel` has done. */
 export interface CancelResult {
@@ -27,17 +28,17 @@ export interface CancelResult {
  * @throws EvenkeelError `conflict` if some stay in flight
  */
 export async function cancelPlan(context: Context, first: Cluster): Promise<CancelResult> {
-  const { observer, pace } = context;
+  const { fullPolls, pace } = context;
   const done: Cancelling = { asked: new Map(), reordered: new Map() };
   let cluster = first;
   for (let round = 0; round < MOST_TRIES; round++) {
     const hasActed = await pace.retried(async (isFirstTry) => {
-      if (!isFirstTry) cluster = await observer.poll();
+      if (!isFirstTry) cluster = await fullPolls.poll();
       return cancelOrReorder(context, cluster, done);
     });
     if (!hasActed) break;
     if (round > 1) await pace.pause(round);
-    cluster = await pace.retried(() => observer.poll());
+    cluster = await pace.retried(() => fullPolls.poll());
   }
   const undone = [...new Map([...done.asked, ...done.reordered]).values()].map(reversed);
   cluster = await tidy(context, cluster, undone);
@@ -59,8 +60,8 @@ interface Cancelling {
  * it has called a tool.
  */
 async function cancelOrReorder(context: Context, cluster: Cluster, done: Cancelling): Promise<boolean> {
-  const { admin, observer, throttles, noteOnce } = context;
-  const moving = observer.inFlight(cluster);
+  const { admin, fullPolls, throttles, cordons, noteOnce } = context;
+  const moving = fullPolls.inFlight(cluster);
   const safe = moving.filter((move) => whyItStays(context, move, cluster) === null);
   if (safe.length > 0) {
     for (const move of safe) done.asked.set(nameOf(move), move);
@@ -73,19 +74,20 @@ async function cancelOrReorder(context: Context, cluster: Cluster, done: Cancell
     await admin.cancel(safe);
     return true;
   }
-  // Kafka refuses a reassignment that names a broker that is down.
+  // Kafka refuses a reassignment that names a broker that is down, and may refuse one that names a cordoned broker.
   const orderable = misordered(context, cluster, done.asked).filter(
-    ({ from }) => !from.some((id) => isDown(cluster, id)),
+    (move) => !move.from.some((id) => isDown(cluster, id)) && cordons.refusedIn(reversed(move)) === undefined,
   );
   if (orderable.length === 0) return false;
   noteOnce(
     `putting back the order of replicas, and so the preferred leaders: ${listed(orderable.map(nameOf))}`,
   );
   for (const move of orderable) done.reordered.set(nameOf(move), move);
-  await admin.execute(orderable.map(reversed), {
+  const { cordoned } = await admin.execute(orderable.map(reversed), {
     isAdditional: cluster.moving.size > 0,
     throttleBytes: null,
   });
+  cordons.noteRefusal(cordoned);
   return true;
 }
 
@@ -98,7 +100,7 @@ function whyItStays({ options }: Context, move: Move, cluster: Cluster): string 
 
 /** @throws EvenkeelError `conflict`, with the causes, if moves of the plan are still in flight */
 function checkNoneInFlight(context: Context, cluster: Cluster): void {
-  const left = context.observer.inFlight(cluster);
+  const left = context.fullPolls.inFlight(cluster);
   if (left.length === 0) return;
   const causes = describeCauses(
     left,
@@ -115,11 +117,18 @@ function describeResult(context: Context, cluster: Cluster, { asked }: Cancellin
     const replicas = isKnown ? partitionIn(cluster, move)?.replicas : undefined;
     return replicas?.length === move.from.length && without(replicas, move.from).length === 0;
   };
-  const text =
-    'these partitions have their old replicas in another order, and so perhaps another preferred leader. Run --cancel again once their brokers are up';
+  const left = misordered(context, cluster, asked);
+  const cordoned = ascending(
+    new Set(left.flatMap((move) => context.cordons.refusedIn(reversed(move)) ?? [])),
+  );
+  const remedy =
+    cordoned.length === 0
+      ? 'Run --cancel again once their brokers are up'
+      : `Kafka refuses to reorder them beside a cordon. For the old order, ${uncordonText(cordoned)} and run --cancel again`;
+  const text = `these partitions have their old replicas in another order, and so perhaps another preferred leader. ${remedy}`;
   return {
     cancelled: [...asked.values()].filter(isBack).map(nameOf),
-    notes: noteOn('not_reordered', text, misordered(context, cluster, asked).map(nameOf)),
+    notes: noteOn('not_reordered', text, left.map(nameOf)),
   };
 }
 

@@ -1,14 +1,15 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { Move, Step, Steps } from '../steps.ts';
-import type { Admin } from './admin.ts';
+import type { Admin } from './tools/admin.ts';
+import type { Cordons } from './cordons.ts';
 import type { Elections } from './elections.ts';
-import type { Neighbours } from './neighbours.ts';
-import type { Observer } from './observer.ts';
+import type { Neighbours } from './throttle/neighbours.ts';
+import type { FullPolls } from './polls/full-poll.ts';
 import type { Pace } from './pace.ts';
-import type { ByteMeter, Progress } from './progress.ts';
-import type { RunRate } from './run-rate.ts';
-import type { Throttles } from './throttles.ts';
-import type { Traffic } from './traffic.ts';
+import type { ByteMeter, Progress } from './progress/byte-meter.ts';
+import type { RunRate } from './throttle/run-rate.ts';
+import type { Throttles } from './throttle/throttles.ts';
+import type { Traffic } from './progress/traffic.ts';
 
 /** What the operator asks of a run. */
 export interface RunOptions {
@@ -27,7 +28,7 @@ export interface RunOptions {
   readonly stallTimeoutMs: number;
   /** Whether to skip the partitions that have changed or cannot start, in place of stopping. */
   readonly keepGoing?: boolean | undefined;
-  /** Whether a batch may start while somebody else's reassignment is in flight. */
+  /** Whether another reassignment may be under way. The run then waits for the brokers whose rates that one owns. */
   readonly additional?: boolean | undefined;
   /** Whether a move may be cancelled even if its partition then falls below `min.insync.replicas`. */
   readonly belowMinIsr?: boolean | undefined;
@@ -63,8 +64,9 @@ export interface Context {
   readonly options: RunOptions;
   readonly clock: Clock;
   readonly admin: Admin;
-  readonly observer: Observer;
+  readonly fullPolls: FullPolls;
   readonly neighbours: Neighbours;
+  readonly cordons: Cordons;
   readonly throttles: Throttles;
   readonly rate: RunRate;
   readonly elections: Elections;

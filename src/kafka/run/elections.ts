@@ -3,10 +3,10 @@ import { counted } from '../../platform/text/counted.ts';
 import { nameOf } from '../model.ts';
 import type { Move, Steps } from '../steps.ts';
 import { listed } from '../words.ts';
-import type { Admin } from './admin.ts';
-import { isDown, partitionIn, type Cluster } from './cluster.ts';
-import { ToolFailure } from './failures.ts';
-import { assessStanding } from './standing.ts';
+import type { Admin } from './tools/admin.ts';
+import { isDown, partitionIn, type Cluster } from './polls/cluster.ts';
+import { ToolFailure } from './tools/failures.ts';
+import { assessProgress } from './partition-progress.ts';
 
 /** How often a partition's election is tried in a row, before it is left for the end of the run. */
 const MOST_ELECTIONS = 3;
@@ -38,7 +38,7 @@ export class Elections {
 
   /** Whether a partition at its target needs an election: its preferred leader could lead, but does not. */
   #isDue(move: Move, cluster: Cluster): boolean {
-    if (assessStanding(move, cluster, this.#plan) !== 'done') return false;
+    if (assessProgress(move, cluster, this.#plan) !== 'done') return false;
     const { leader, isr } = partitionIn(cluster, move)!.state!;
     const preferred = move.to[0]!;
     return leader !== preferred && isr.includes(preferred) && !isDown(cluster, preferred);

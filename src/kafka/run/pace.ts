@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
-import { ToolFailure } from './failures.ts';
+import { ToolFailure } from './tools/failures.ts';
 
 /**
  * The shortest and the longest pause between polls. Each poll starts a Java process, so the pauses grow

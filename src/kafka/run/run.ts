@@ -3,30 +3,31 @@ import type { Clock } from '../../platform/clock.ts';
 import { ascending, groupBy, nameOf, type Note } from '../model.ts';
 import { topicsOf, type Move, type Step, type Steps } from '../steps.ts';
 import { brokersText, listed, noteOn } from '../words.ts';
-import { Admin } from './admin.ts';
-import { BrokerRates } from './broker-rates.ts';
+import { Admin } from './tools/admin.ts';
+import { BrokerRates } from './throttle/broker-rates.ts';
 import { cancelPlan, type CancelResult } from './cancel.ts';
-import { Claims } from './claims.ts';
-import { isDown, partitionIn, type Cluster } from './cluster.ts';
+import { Claims } from './throttle/claims.ts';
+import { isDown, partitionIn, type Cluster } from './polls/cluster.ts';
 import type { Context, RunEvent, RunOptions } from './context.ts';
+import { Cordons } from './cordons.ts';
 import { Elections } from './elections.ts';
-import { evidenceFor } from './evidence.ts';
-import { ToolFailure, unlessToolFailure } from './failures.ts';
-import { Neighbours } from './neighbours.ts';
-import { Observer } from './observer.ts';
+import { confirmEmptiedBrokers } from './ending/emptied-brokers.ts';
+import { ToolFailure, unlessToolFailure } from './tools/failures.ts';
+import { Neighbours } from './throttle/neighbours.ts';
+import { FullPolls } from './polls/full-poll.ts';
 import { Pace } from './pace.ts';
-import { ByteMeter } from './progress.ts';
-import { RunRate } from './run-rate.ts';
-import { isList, partitionOf, type Claim } from './settings.ts';
-import { flightOf, hasTopic, assessStanding, type PartitionStanding } from './standing.ts';
+import { ByteMeter } from './progress/byte-meter.ts';
+import { RunRate } from './throttle/run-rate.ts';
+import { isList, partitionOf, type Claim } from './throttle/settings.ts';
+import { flightOf, hasTopic, assessProgress, type PartitionProgress } from './partition-progress.ts';
 import { StepRun } from './step.ts';
-import { Throttles } from './throttles.ts';
-import { tidy } from './tidy.ts';
-import type { Tools } from './tools.ts';
-import { verdictOn, type RunResult } from './verdict.ts';
-import type { Workspace } from './workspace.ts';
-import { Traffic } from './traffic.ts';
-import type { Terms } from './throttle-plan.ts';
+import { Throttles } from './throttle/throttles.ts';
+import { tidy } from './ending/tidy.ts';
+import type { Tools } from './tools/tools.ts';
+import { resultOf, type RunResult } from './ending/result.ts';
+import type { Workspace } from './directory/workspace.ts';
+import { Traffic } from './progress/traffic.ts';
+import type { Terms } from './throttle/throttle-plan.ts';
 
 export const DEFAULT_STALL_TIMEOUT_MS = 60 * 60_000;
 
@@ -42,6 +43,8 @@ const RATE_REPLACED =
   "another reassignment has replaced the run's rate, and may put it back at its end. Run this plan with --cancel after that, to remove it from";
 const STILL_IN_FLIGHT =
   'Kafka goes on with the batch in flight, and keeps its throttle. Run the same command again to rejoin it, or add --cancel to stop it';
+const RESUME_BESIDE_OTHER =
+  'the run has met another reassignment. Unless that has ended, add --additional when you resume';
 
 /** Everything outside the process that a run uses. */
 export interface RunEnvironment {
@@ -92,8 +95,9 @@ export class Run {
       options,
       clock,
       admin,
-      observer: new Observer(admin, plan, neighbours, note),
+      fullPolls: new FullPolls(admin, plan, neighbours, note),
       neighbours,
+      cordons: new Cordons(),
       throttles: new Throttles(admin, this.#terms),
       rate,
       elections: new Elections(admin, plan, note),
@@ -114,7 +118,7 @@ export class Run {
   finish(): Promise<RunResult> {
     return this.#tidily(async () => {
       const context = this.#context;
-      const { plan, options, outcomes, observer, pace, rate, noteOnce } = context;
+      const { plan, options, outcomes, fullPolls, cordons, pace, rate, noteOnce } = context;
       const steps = this.#chosenSteps();
       const first = await this.#firstPoll();
       await this.#survey(steps, first);
@@ -124,13 +128,18 @@ export class Run {
       const due = [...new Set([...rejoined, ...steps])].filter((step) => !done.has(step));
       if (due.length > 0 && rate.note !== null) noteOnce(rate.note);
       let seen: Cluster | null = first;
-      for (const [at, step] of due.entries()) seen = await this.#runStep(step, seen, due[at + 1]);
+      for (const [at, step] of due.entries()) {
+        // Once a cordon has ruled a move out, later steps may no longer fit the disks. Only the repairs are worth that risk.
+        if (cordons.hasLeftOut && options.keepGoing !== true && step.kind !== 'restore') seen = null;
+        else seen = await this.#runStep(step, seen, due[at + 1]);
+      }
       const arrived = [...outcomes].flatMap(([move, outcome]) =>
         outcome === 'moved' || outcome === 'found' ? [move] : [],
       );
-      const last = await tidy(context, seen ?? (await pace.retried(() => observer.poll())), arrived);
+      const last = await tidy(context, seen ?? (await pace.retried(() => fullPolls.poll())), arrived);
+      if (options.keepGoing !== true) cordons.check();
       const goal = options.step === undefined ? plan : { removed: [], demoted: [] };
-      const result = verdictOn(context, last, await evidenceFor(goal, last, context));
+      const result = resultOf(context, last, await confirmEmptiedBrokers(goal, last, context));
       // After `--step`, the stored rate stays for the run of the next step.
       if (options.step === undefined) await rate.forget();
       return { ...result, notes: [...result.notes, ...this.#throttleLeft(last)] };
@@ -142,7 +151,7 @@ export class Run {
     return this.#tidily(async () => {
       const { cancelled, notes } = await cancelPlan(this.#context, await this.#firstPoll());
       await this.#context.rate.forget();
-      return { cancelled, notes: [...notes, ...this.#throttleLeft(this.#context.observer.last)] };
+      return { cancelled, notes: [...notes, ...this.#throttleLeft(this.#context.fullPolls.last)] };
     });
   }
 
@@ -161,10 +170,10 @@ export class Run {
    * retried, so that a wrong address or password fails at once.
    */
   async #firstPoll(): Promise<Cluster> {
-    const { plan, admin, observer, pace, noteOnce } = this.#context;
+    const { plan, admin, fullPolls, pace, noteOnce } = this.#context;
     const moving = await admin.reassignments();
     const cluster = await pace.retried((isFirstTry) =>
-      observer.poll(undefined, isFirstTry ? moving : undefined),
+      fullPolls.poll(undefined, isFirstTry ? moving : undefined),
     );
     const names = [...plan.topics.keys()];
     if (cluster.hidden.size === 0 && !names.some((name) => hasTopic(cluster, name, plan))) {
@@ -183,8 +192,8 @@ export class Run {
     const { plan, admin, meter, traffic, clock, options, noteOnce } = this.#context;
     traffic.noteForeignLists(cluster, this.#claims);
     const moves = steps.flatMap((step) => (step.kind === 'election' ? [] : step.moves));
-    const having = (...wanted: PartitionStanding[]): Move[] =>
-      moves.filter((move) => wanted.includes(assessStanding(move, cluster, plan)));
+    const having = (...wanted: PartitionProgress[]): Move[] =>
+      moves.filter((move) => wanted.includes(assessProgress(move, cluster, plan)));
     const changed = having('changed').map(nameOf);
     if (changed.length > 0 && options.keepGoing !== true)
       noteOnce(`the run will stop at partitions that have changed since the plan: ${listed(changed)}`);
@@ -248,7 +257,13 @@ export class Run {
       if (throttles.mayReturn(claim, cluster)) return RATE_REPLACED;
       return neighbours.useOf(claim.name) === undefined ? THROTTLE_LEFT : STILL_NEEDED;
     };
-    const byCause = groupBy(this.#claims.all, why);
+    // Beside another run, the record keeps a list for a while after the run's entries have left it.
+    const isGone = (claim: Claim): boolean =>
+      isList(claim) && cluster?.topics.has(claim.name) === true && !this.#claims.isInForce(claim, cluster);
+    const byCause = groupBy(
+      this.#claims.all.filter((claim) => !isGone(claim)),
+      why,
+    );
     return [THROTTLE_LEFT, STILL_NEEDED, RATE_REPLACED, RATE_LEFT].flatMap((text) => {
       const names = (byCause.get(text) ?? []).map(({ type, name }) => `${type.slice(0, -1)} ${name}`);
       return noteOn('throttle_left', text, [...new Set(names)]);
@@ -264,13 +279,16 @@ export class Run {
       return await work();
     } catch (error) {
       if (!this.#isRightCluster) throw error;
-      const { observer, tell } = this.#context;
+      const { fullPolls, tell } = this.#context;
       // After a failed tool, nothing may be in flight despite `isInFlight`, so the release is tried then too.
       const mayRelease =
-        this.#context.throttles.hasClaims && (!observer.isInFlight || error instanceof ToolFailure);
+        this.#context.throttles.hasClaims && (!fullPolls.isInFlight || error instanceof ToolFailure);
       const { isInFlight, last } =
-        (mayRelease ? await this.#releaseOnce().catch(unlessToolFailure) : null) ?? observer;
+        (mayRelease ? await this.#releaseOnce().catch(unlessToolFailure) : null) ?? fullPolls;
       const texts = isInFlight ? [STILL_IN_FLIGHT] : this.#throttleLeft(last).map(({ detail }) => detail);
+      const { neighbours, options } = this.#context;
+      if (neighbours.areExpected && options.additional !== true && this.#context.hasBegun)
+        texts.push(RESUME_BESIDE_OTHER);
       for (const text of texts) tell({ type: 'note', text });
       throw error;
     }
@@ -280,19 +298,20 @@ export class Run {
    * Removes the throttle while the run is failing. It ignores the abort signal, which may be why the run
    * stops.
    */
-  async #releaseOnce(): Promise<Observer> {
+  async #releaseOnce(): Promise<FullPolls> {
     const admin = new Admin(this.#environment.tools, this.#environment.workspace);
-    const observer = new Observer(admin, this.#context.plan, this.#terms.neighbours, () => {});
+    const fullPolls = new FullPolls(admin, this.#context.plan, this.#terms.neighbours, () => {});
     const throttles = new Throttles(admin, this.#terms);
-    for (const isFirstTry of [true, false, false]) {
-      const cluster = await observer.poll();
-      if (observer.isInFlight || !(await throttles.release(cluster, isFirstTry))) break;
+    const isShared = this.#terms.neighbours.areExpected;
+    for (let round = 0; round < 3 + (isShared ? throttles.topics.length : 0); round++) {
+      const cluster = await fullPolls.poll();
+      if (fullPolls.isInFlight || !(await throttles.release(cluster, round === 0, !isShared))) break;
     }
-    return observer;
+    return fullPolls;
   }
 
   #isFinished(move: Move, cluster: Cluster): boolean {
-    const isDone = assessStanding(move, cluster, this.#context.plan) === 'done';
+    const isDone = assessProgress(move, cluster, this.#context.plan) === 'done';
     return isDone && partitionIn(cluster, move)!.state!.leader === move.to[0];
   }
 }

@@ -2,23 +2,23 @@ import { EvenkeelError } from '../../errors.ts';
 import { groupBy, nameOf, without } from '../model.ts';
 import type { Move, Step } from '../steps.ts';
 import { listed } from '../words.ts';
-import { originIn, type Cluster } from './cluster.ts';
+import { originIn, type Cluster } from './polls/cluster.ts';
 import type { Context, Outcome } from './context.ts';
-import { ToolFailure } from './failures.ts';
-import { Probes, type Waiting } from './probes.ts';
+import { ToolFailure } from './tools/failures.ts';
+import { QuickPolls, type Waiting } from './polls/quick-poll.ts';
 import {
   describeCauses,
   changeText,
   isRepair,
-  assessStanding,
+  assessProgress,
   whyNotCancel,
   whyNotEnd,
   whyNotStart,
-  type PartitionStanding,
-} from './standing.ts';
+  type PartitionProgress,
+} from './partition-progress.ts';
 import { Submitter } from './submitter.ts';
-import { StepWatch, type Sight } from './watch.ts';
-import { barredText, hiddenRateText, turnsText } from './rate-text.ts';
+import { StepReport, type StepState } from './progress/step-report.ts';
+import { hiddenRateText, takenText, turnsText } from './throttle/rate-text.ts';
 
 /**
  * How many polls in a row must show an unexpected change before it counts. A broker may learn of a change a
@@ -33,24 +33,24 @@ const POLLS_TO_BELIEVE = 3;
 export class StepRun {
   readonly #step: Step;
   readonly #context: Context;
-  readonly #watch: StepWatch;
-  readonly #probes: Probes;
+  readonly #report: StepReport;
+  readonly #quickPolls: QuickPolls;
   readonly #submitter: Submitter;
   #surprises = 0;
   /** What the step waits for. It is set while there is nothing to do until the cluster changes. */
-  #waiting: (Waiting & Sight) | null = null;
+  #waiting: (Waiting & StepState) | null = null;
 
   constructor(step: Step, context: Context) {
     this.#step = step;
     this.#context = context;
-    this.#watch = new StepWatch(step, context);
-    this.#probes = new Probes(context);
+    this.#report = new StepReport(step, context);
+    this.#quickPolls = new QuickPolls(context);
     this.#submitter = new Submitter(step, context);
   }
 
   /**
    * Runs the step, and returns the poll in which every partition has arrived or is skipped. It acts only on
-   * full polls, and takes one only after it has acted or a probe has found news.
+   * full polls, and takes one only after it has acted or a quick poll has found news.
    *
    * @param seen A fresh poll, if there is one.
    * @param topics The topics that a full poll must show. Default: all.
@@ -69,16 +69,16 @@ export class StepRun {
   }
 
   /**
-   * Takes a full poll. While the step waits it probes first, and returns `null` if the probe finds no news.
+   * Takes a full poll. While the step waits it takes a quick poll first, and returns `null` if the quick poll finds no news.
    */
   async #poll(topics: readonly string[] | undefined): Promise<Cluster | null> {
     const waiting = this.#waiting;
     this.#waiting = null;
-    const finding = waiting && (await this.#probes.next(waiting));
+    const finding = waiting && (await this.#quickPolls.next(waiting));
     if (waiting === null || finding?.isNews !== false) {
-      const { observer, throttles } = this.#context;
-      const wanted = throttles.needsAllTopics(observer.last) ? undefined : topics;
-      return observer.poll(wanted, finding?.isNews ? finding.moving : undefined);
+      const { fullPolls, throttles } = this.#context;
+      const wanted = throttles.needsAllTopics(fullPolls.last) ? undefined : topics;
+      return fullPolls.poll(wanted, finding?.isNews ? finding.moving : undefined);
     }
     const { inFlight, logDirs } = finding;
     this.#submitter.sawInFlight(inFlight ?? []);
@@ -86,7 +86,7 @@ export class StepRun {
       ...waiting,
       ...(inFlight && { inFlight, open: inFlight.length + waiting.blocked.length }),
     };
-    this.#watch.update({ ...this.#waiting, logDirs });
+    this.#report.update({ ...this.#waiting, logDirs });
     return null;
   }
 
@@ -94,14 +94,15 @@ export class StepRun {
   async #advance(cluster: Cluster): Promise<boolean> {
     const context = this.#context;
     const isOpen = (move: Move): boolean => !context.outcomes.has(move);
-    const by = groupBy(this.#step.moves.filter(isOpen), (move) => this.#standingOf(move, cluster));
-    const of = (standing: PartitionStanding): Move[] => by.get(standing) ?? [];
+    const by = groupBy(this.#step.moves.filter(isOpen), (move) => this.#progressOf(move, cluster));
+    const of = (progress: PartitionProgress): Move[] => by.get(progress) ?? [];
     const moving = of('moving');
     this.#submitter.sawInFlight(moving);
     for (const move of of('done')) this.#end(move, this.#submitter.submitted.has(move) ? 'moved' : 'found');
     this.#judgeGone(of('gone'), cluster);
     const isClear = this.#judgeChanged(of('changed'), cluster);
-    const unstarted = [...of('opposite'), ...of('pending')];
+    this.#judgeCordons(of('pending'), cluster);
+    const unstarted = [...of('opposite'), ...of('pending')].filter(isOpen);
     if (isClear && unstarted.length + moving.length === 0) return true;
 
     const obstacles = isClear ? this.#obstaclesTo(unstarted, cluster) : [];
@@ -122,6 +123,7 @@ export class StepRun {
         moving,
         ready,
         obstacles,
+        isBehindOthers: taken !== null || this.#othersInTheWay(unstarted, cluster).length > 0,
         isSure: isClear || this.#surprises >= POLLS_TO_BELIEVE,
       });
     }
@@ -129,11 +131,15 @@ export class StepRun {
   }
 
   /**
-   * Reports what the step waits for. It switches from full polls to probes unless the cluster is expected to
+   * Reports what the step waits for. It switches from full polls to quick polls unless the cluster is expected to
    * change at once.
    */
   #wait(
-    now: Pick<Waiting, 'cluster' | 'moving'> & { ready: Move[]; obstacles: string[]; isSure: boolean },
+    now: Pick<Waiting, 'cluster' | 'moving' | 'isBehindOthers'> & {
+      ready: Move[];
+      obstacles: string[];
+      isSure: boolean;
+    },
   ): void {
     const copying = now.ready.filter((move) => without(move.to, originIn(now.cluster, move)).length > 0);
     const flights = copying.map(
@@ -144,8 +150,15 @@ export class StepRun {
     const active = new Set([...now.moving, ...now.ready]);
     const blocked = this.#step.moves.filter((move) => !this.#context.outcomes.has(move) && !active.has(move));
     const faults = [...now.obstacles, ...describeCauses(now.moving, (move) => whyNotEnd(move, cluster))];
-    const waiting = { cluster, moving, blocked, faults, open: moving.length + blocked.length };
-    if (now.ready.length === 0) this.#watch.update(waiting);
+    const waiting = {
+      cluster,
+      moving,
+      blocked,
+      faults,
+      isBehindOthers: now.isBehindOthers,
+      open: moving.length + blocked.length,
+    };
+    if (now.ready.length === 0) this.#report.update(waiting);
     if (now.isSure && (moving.length > 0 || now.obstacles.length > 0)) this.#waiting = waiting;
   }
 
@@ -171,12 +184,12 @@ export class StepRun {
   }
 
   /**
-   * Like `assessStanding`, but a started move that is back at its start counts as `changed`. Somebody has
+   * Like `assessProgress`, but a started move that is back at its start counts as `changed`. Somebody has
    * cancelled it, and starting it again would overrule them.
    */
-  #standingOf(move: Move, cluster: Cluster): PartitionStanding {
-    const standing = assessStanding(move, cluster, this.#context.plan);
-    return standing === 'pending' && this.#submitter.started.has(move) ? 'changed' : standing;
+  #progressOf(move: Move, cluster: Cluster): PartitionProgress {
+    const progress = assessProgress(move, cluster, this.#context.plan);
+    return progress === 'pending' && this.#submitter.started.has(move) ? 'changed' : progress;
   }
 
   #end(move: Move, outcome: Outcome): void {
@@ -217,17 +230,42 @@ export class StepRun {
     );
   }
 
+  /** Skips the moves that a cordon rules out. */
+  #judgeCordons(pending: readonly Move[], cluster: Cluster): void {
+    const { cordons, noteOnce } = this.#context;
+    for (const move of pending) {
+      const text = cordons.leaveOut(move, cluster, { isRepair: this.#step.kind === 'restore' });
+      if (text === null) continue;
+      noteOnce(text);
+      this.#end(move, 'blocked');
+    }
+  }
+
   /** Returns why another reassignment keeps these moves from their brokers, or `null`. */
   #whyTaken(moves: readonly Move[], cluster: Cluster): string | null {
-    const { throttles, neighbours, rate } = this.#context;
-    const { barred, limits } = throttles.compare(moves, cluster);
-    if (limits.length > 0 && neighbours.mustTakeTurns(moves, cluster))
+    const { throttles, neighbours } = this.#context;
+    const { rates } = throttles.compare(moves, cluster);
+    if (rates.length > 0 && neighbours.mustTakeTurns(moves, cluster))
       return turnsText([...cluster.moving.keys()]);
-    return barred.length > 0 ? barredText(barred, rate.bytes) : null;
+    const taken = rates.filter(({ use }) => use !== undefined);
+    return taken.length > 0 ? takenText(taken) : null;
+  }
+
+  /**
+   * Returns the partitions of others that are in flight on the brokers of these moves. Without `kafka-configs` it returns all
+   * of them, because Kafka's tool would then overwrite their throttles.
+   */
+  #othersInTheWay(moves: readonly Move[], { moving, brokers }: Cluster): string[] {
+    const own = new Set(this.#step.moves.map(nameOf));
+    const needed = new Set(moves.flatMap(({ from, to }) => [...from, ...to]));
+    const isInTheWay = (id: number): boolean => (brokers === null ? moves.length > 0 : needed.has(id));
+    return [...moving].flatMap(([name, { origin, target }]) =>
+      !own.has(name) && [...origin, ...target].some(isInTheWay) ? name : [],
+    );
   }
 
   #hasMovesInFlight(cluster: Cluster): boolean {
-    return this.#step.moves.some((move) => assessStanding(move, cluster, this.#context.plan) === 'moving');
+    return this.#step.moves.some((move) => assessProgress(move, cluster, this.#context.plan) === 'moving');
   }
 
   /** Returns what keeps the moves from starting. */
@@ -241,12 +279,13 @@ export class StepRun {
       for (const cause of causes.splice(0)) noteOnce(`skipping partitions, because ${cause}`);
       for (const move of waiting) if (why(move) !== null) this.#end(move, 'blocked');
     }
-    const own = new Set(this.#step.moves.map(nameOf));
-    const others = [...cluster.moving.keys()].filter((name) => !own.has(name));
-    const isBehindOthers = waiting.length > 0 && others.length > 0 && options.additional !== true;
+    const copies = waiting.filter((move) => cluster.brokers === null || !isRepair(move, cluster));
+    // Repairs never wait. The other copies of their step wait only if another reassignment owns a rate that they need.
+    const mayShare = options.additional === true || copies.length < waiting.length;
+    const others = mayShare ? [] : this.#othersInTheWay(copies, cluster);
     const flag =
-      causes.length > 0 ? '--keep-going to skip these partitions' : '--additional to run beside it';
-    if (isBehindOthers) causes.push(`another reassignment is in flight (${listed(others)})`);
+      causes.length > 0 ? '--keep-going to skip these partitions' : '--additional to take turns with it';
+    if (others.length > 0) causes.push(`another reassignment is in flight (${listed(others)})`);
     const advice = causes.length === 0 ? '' : `. Run it again once that is over, or add ${flag}`;
     const hidden = throttles.compare(waiting, cluster).limits.filter(({ owner }) => owner === 'hidden');
     if (hidden.length > 0) causes.push(hiddenRateText(hidden));

@@ -2,13 +2,15 @@ import { EvenkeelError } from '../../errors.ts';
 import { groupBy, nameOf } from '../model.ts';
 import type { Move, Step } from '../steps.ts';
 import { listed } from '../words.ts';
-import type { Cluster } from './cluster.ts';
+import type { Executed } from './tools/admin.ts';
+import { MOST_CALLS_PER_POLL, nextChangesBesideOthers, POLLS_TO_CONFIRM } from './throttle/beside-others.ts';
+import type { Cluster } from './polls/cluster.ts';
 import type { Context, RatesInForce } from './context.ts';
-import { warningsOfCancel } from './standing.ts';
-import { brokersOf, foreignRateNotes, rateText } from './rate-text.ts';
-import { isList } from './settings.ts';
-import type { Rate } from './broker-rates.ts';
-import type { Change, ThrottlePlan } from './throttle-plan.ts';
+import { warningsOfCancel } from './partition-progress.ts';
+import { brokersOf, foreignRateNotes, rateText } from './throttle/rate-text.ts';
+import { isList } from './throttle/settings.ts';
+import type { Rate } from './throttle/broker-rates.ts';
+import type { Change, ThrottlePlan } from './throttle/throttle-plan.ts';
 
 /** The run stops after making the same call this often in a row without effect. */
 const MOST_CALLS_WITHOUT_EFFECT = 5;
@@ -38,6 +40,8 @@ export class Submitter {
   readonly #context: Context;
   #isAnnounced = false;
   #mayVerify = true;
+  /** How many polls in a row have shown all entries of the pending moves, and none of another run on their brokers. */
+  #confirmations = 0;
   /** The last call that was meant to change the cluster, and how often in a row it was made. */
   #lastCall = { text: '', count: 0 };
 
@@ -71,12 +75,15 @@ export class Submitter {
   async start(pending: readonly Move[], moving: readonly Move[], cluster: Cluster): Promise<boolean> {
     const { throttles, rate, neighbours } = this.#context;
     const moves = [...moving, ...pending];
-    if (moves.length > 0) await rate.save();
+    await rate.save();
     if (!this.#isAnnounced) await throttles.adopt(moving, cluster);
     const plan = throttles.compare(moves, cluster);
     await throttles.forgetRates(cluster, plan.rates);
     if (moves.length > 0) this.#announce(pending, moving, plan);
     const { changes, returns, byExecute } = plan;
+
+    const isShared = neighbours.areExpected && cluster.brokers !== null;
+    if (isShared && !(await this.#throttleBesideOthers(plan, moving, cluster))) return false;
 
     // The settings of finished moves go all at once by `--verify` if that is safe, or else one by one.
     const isCleared = returns.length + plan.leftovers.length > 0 && (await this.#clearAtOnce(cluster));
@@ -84,11 +91,11 @@ export class Submitter {
     // batch needs.
     if (isCleared && byExecute === null) return false;
     const leftovers = isCleared || cluster.brokers === null ? [] : plan.leftovers;
-    const altered = isCleared ? [] : byExecute === null ? this.#nextChanges(plan, leftovers) : returns;
+    const altered = isCleared ? [] : byExecute === null ? nextChanges({ ...plan, leftovers }) : returns;
     if (altered.length > 0) await this.#alter(altered);
-    // Rates that only go back need no poll before `--execute`, unless another run may have acted meanwhile.
-    const isFollowed = byExecute !== null && pending.length > 0 && !neighbours.areExpected;
-    if (altered.length > 0 && !isFollowed) return false;
+    // A few rates that only go back need no poll before `--execute`.
+    const isBrief = new Set(altered.map(({ name }) => name)).size <= MOST_CALLS_PER_POLL;
+    if (altered.length > 0 && !(byExecute !== null && pending.length > 0 && isBrief)) return false;
 
     const throttle = isCleared || changes.length > 0 ? byExecute : null;
     if (throttle === null && pending.length === 0) {
@@ -96,27 +103,33 @@ export class Submitter {
       this.#lastCall = { text: '', count: 0 };
       return true;
     }
-    await this.#execute({ pending, moves, plan, throttle }, cluster);
-    // The old marks go only now, so that a broker which the run keeps is never without one.
+    const isAccepted = await this.#execute({ pending, moves, plan, throttle }, cluster);
+    // The old entries go only now, so that a broker which the run keeps is never without one.
     if (leftovers.length > 0) await throttles.alter(leftovers);
     // If only the throttle was set, the caller polls again soon, so that a copy does not run long without a
     // throttle.
-    return pending.length > 0;
+    return pending.length > 0 && isAccepted;
   }
 
-  /**
-   * Returns the changes to make before the next poll. Rates go back before their marks go. If a broker may be wanted by
-   * another run too, a poll comes between its mark and its rate, so that at least one run sees the other's mark in time.
-   */
-  #nextChanges({ changes, returns }: ThrottlePlan, leftovers: readonly Change[]): readonly Change[] {
-    const { areExpected } = this.#context.neighbours;
-    // A list is written whole, so it is changed from a fresh poll if another run may share it.
-    if (areExpected && returns.length > 0) return returns;
-    const lists = changes.filter(isList);
-    const rates = changes.filter((change) => !isList(change));
-    const isMarking = lists.some(({ values }) => values.length > 0);
-    const mustLook = isMarking && (areExpected || rates.some(({ before }) => before !== undefined));
-    return [...returns, ...lists, ...leftovers, ...(mustLook ? [] : rates)];
+  /** Takes one step towards the throttle of the plan, as `beside-others.ts` describes. Returns whether it is in place. */
+  async #throttleBesideOthers(
+    plan: ThrottlePlan,
+    moving: readonly Move[],
+    cluster: Cluster,
+  ): Promise<boolean> {
+    const owned = new Set(this.#context.throttles.compare(moving, cluster).rates.map(({ name }) => name));
+    const lists = [...plan.changes.filter(isList), ...plan.leftovers];
+    const rates = plan.changes.filter((change) => !isList(change));
+    const takesBrokers = plan.rates.some(({ name }) => !owned.has(name));
+    const isAdding = lists.some(({ values }) => values.length > 0);
+    this.#confirmations = isAdding || !takesBrokers ? 0 : this.#confirmations + 1;
+    // A copy in flight gets its rate at once.
+    const urgent = rates.filter(({ name }) => owned.has(name));
+    const changes =
+      urgent.length > 0 ? urgent : nextChangesBesideOthers([...plan.returns, ...lists], cluster);
+    if (changes.length > 0) return this.#alter(changes);
+    if (takesBrokers && this.#confirmations < POLLS_TO_CONFIRM) return false;
+    return rates.length === 0 || this.#alter(rates);
   }
 
   /** Returns `false`, because only a poll can confirm the changes. */
@@ -134,25 +147,27 @@ export class Submitter {
     return isCleared;
   }
 
-  /** Calls `--execute`, which starts the pending moves, and with a throttle also sets it for all moves. */
-  async #execute({ pending, moves, plan, throttle }: Execution, cluster: Cluster): Promise<void> {
-    const { admin, observer, throttles, options } = this.#context;
+  /** Calls `--execute`, which starts the pending moves, and with a throttle also sets it for all moves. Returns whether Kafka has refused none. */
+  async #execute({ pending, moves, plan, throttle }: Execution, cluster: Cluster): Promise<boolean> {
+    const { admin, fullPolls, throttles, neighbours, cordons } = this.#context;
     for (const move of pending) this.submitted.add(move);
-    observer.isInFlight = true;
+    fullPolls.isInFlight = true;
     // With a throttle, the tool would overwrite the rates of a reassignment that has begun since the poll, so it must refuse then.
-    const isAdditional = cluster.moving.size > 0 || (options.additional === true && throttle === null);
+    const isAdditional = cluster.moving.size > 0 || (neighbours.areExpected && throttle === null);
     const how = { isAdditional, throttleBytes: throttle?.bytes ?? null };
     // Existing rates that already fit are recorded too. Otherwise a later run would think that the batch was
     // started by hand.
     const settings = throttle?.settings ?? plan.rates.filter(({ before }) => before !== undefined);
-    const execute = (): Promise<boolean> =>
+    const execute = (): Promise<Executed> =>
       throttles.make(settings, () => admin.execute(throttle === null ? pending : moves, how));
-    const isTaken = await this.#call(
+    const { isTaken, cordoned } = await this.#call(
       'kafka-reassign-partitions --execute',
       pending.length > 0 ? pending.map(nameOf) : plan.changes.map(settingText),
       execute,
     );
+    cordons.noteRefusal(cordoned);
     if (isTaken) for (const move of pending) this.started.add(move);
+    return cordoned.length === 0;
   }
 
   #announce(pending: readonly Move[], moving: readonly Move[], throttling: ThrottlePlan): void {
@@ -214,6 +229,18 @@ export class Submitter {
     this.#lastCall = { text, count: count + 1 };
     return result;
   }
+}
+
+/**
+ * Returns the changes that a run on its own makes before the next poll. Rates go back before their entries go. A rate that is
+ * already there may belong to a run whose entries the last poll has not shown, so a poll of all topics comes before it is replaced.
+ */
+function nextChanges({ changes, returns, leftovers }: ThrottlePlan): Change[] {
+  const lists = changes.filter(isList);
+  const rates = changes.filter((change) => !isList(change));
+  const mustLook =
+    lists.some(({ values }) => values.length > 0) && rates.some(({ before }) => before !== undefined);
+  return [...returns, ...lists, ...leftovers, ...(mustLook ? [] : rates)];
 }
 
 function settingText({ type, name, key }: Change): string {

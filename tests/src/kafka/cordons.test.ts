@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { cordonedAmong, readBrokerConfigs } from '../../../src/kafka/index.ts';
 import { runCli } from '../../support/worlds/cli.ts';
 import { describeText, topic } from './support/clusters.ts';
-import { FakeKafka } from './support/fake-kafka.ts';
+import { FakeKafka, isMoving } from './support/fake-kafka.ts';
 import { Operator } from './support/runs.ts';
 
 const KEY = 'cordoned.log.dirs';
@@ -37,13 +37,13 @@ describe('a cordoned broker', () => {
       files: { 'topics.txt': describeText(START) },
     });
 
-  it('gets no replica from a plan, and keeps those that it has', () => {
-    const gains = (cordoned: number[]) =>
+  it('gets no replica from a plan, and keeps those of partitions that need not change', () => {
+    const movesOn5 = (cordoned: number[]) =>
       new Operator(new FakeKafka([1, 2, 3, 4, 5], START), { remove: [4], cordoned }).moves.filter(
-        ({ from, to }) => to.includes(5) !== from.includes(5),
+        ({ from, to }) => to.includes(5) || from.includes(5),
       );
-    expect(gains([]).length).toBeGreaterThan(0);
-    expect(gains([5])).toEqual([]);
+    expect(movesOn5([]).length).toBeGreaterThan(0);
+    expect(movesOn5([5])).toEqual([]);
   });
 
   it('gets no replica of a new topic, and is named', async () => {
@@ -57,9 +57,7 @@ describe('a cordoned broker', () => {
       '5',
     );
     expect(out).toMatch(/^[1-4:,]+\n$/);
-    expect(note).toContain(
-      'are cordoned, so a plan gives them no new replica, and no leadership that another can take: 5',
-    );
+    expect(note).toContain('are cordoned, so a plan gives them no new replica or leadership: 5');
   });
 
   it('is the stated cause if too few brokers are left, and must exist', async () => {
@@ -75,5 +73,62 @@ describe('a cordoned broker', () => {
     kafka.brokers.get(2)!.configs.set(KEY, value);
     await expect(operator.finish()).rejects.toThrow('broker 2 is cordoned');
     expect(operator.callsOf('--execute')).toEqual([]);
+  });
+});
+
+describe.each([
+  { kafkaName: 'that refuses every target with a cordoned broker', letsCordonedKeep: false },
+  { kafkaName: 'up to 4.3.1', letsCordonedKeep: true },
+])('a Kafka $kafkaName', ({ letsCordonedKeep }) => {
+  function clusterWith(cordoned: readonly number[]): FakeKafka {
+    const kafka = new FakeKafka([1, 2, 3, 4, 5, 6], topic('t', '1,4,5 4,2,3 5,3,4 4,1,2 5,2,6 1,2,6'));
+    kafka.letsCordonedKeep = letsCordonedKeep;
+    for (const id of cordoned) kafka.brokers.get(id)!.configs.set(KEY, '*');
+    return kafka;
+  }
+  const namesOn = (kafka: FakeKafka, id: number) =>
+    kafka.partitions.filter(({ replicas }) => replicas.includes(id)).map(({ name }) => name);
+
+  it('repairs all partitions of a dead broker while another is cordoned', async () => {
+    const kafka = clusterWith([5]);
+    const before = kafka.settings;
+    kafka.stop(4);
+    await new Operator(kafka, { remove: [4], cordoned: [5], only: 'remove' }).finish();
+    expect([namesOn(kafka, 4), namesOn(kafka, 5), kafka.settings]).toEqual([[], ['t-4'], before]);
+  });
+
+  it('empties two brokers that were both cordoned first', async () => {
+    const kafka = clusterWith([4, 5]);
+    const before = kafka.settings;
+    await new Operator(kafka, { remove: [4, 5], cordoned: [4, 5] }).finish();
+    expect([namesOn(kafka, 4), namesOn(kafka, 5), kafka.settings]).toEqual([[], [], before]);
+  });
+
+  it('cancels the drain of a cordoned broker, and submits no refused target twice', async () => {
+    const kafka = clusterWith([4]);
+    const before = kafka.settings;
+    const operator = new Operator(kafka, { remove: [4], cordoned: [4] });
+    kafka.bytesPerTick = 0;
+    operator.onPause = () => (kafka.partitions.some(isMoving) ? operator.interrupt() : undefined);
+    await expect(operator.finish()).rejects.toThrow('interrupted');
+    operator.calls.length = 0;
+    const { notes } = await operator.cancel();
+    expect([kafka.partitions.filter(isMoving), kafka.settings]).toEqual([[], before]);
+    expect(operator.callsOf('--execute').length).toBeLessThanOrEqual(1);
+    expect(notes.some(({ detail }) => detail.includes('uncordon broker 4'))).toBe(!letsCordonedKeep);
+  });
+
+  it('goes on with the other repairs if a cordon that the plan did not know rules some out', async () => {
+    const kafka = clusterWith([]);
+    kafka.stop(4);
+    const operator = new Operator(kafka, { remove: [4], only: 'remove' });
+    kafka.cordonedAtStart.add(5);
+    const refused = operator.moves
+      .filter(({ from, to }) => to.includes(5) && !(letsCordonedKeep && from.includes(5)))
+      .map(({ partition }) => `t-${partition}`);
+    const ending = await operator.finish().then(() => 'done', String);
+    expect(ending).toContain(refused.length === 0 ? 'done' : 'Make a new plan with --cordoned 5');
+    expect([namesOn(kafka, 4), kafka.settings]).toEqual([refused.sort(), []]);
+    expect(operator.callsOf('--execute').length).toBeLessThanOrEqual(operator.plan.steps.length);
   });
 });

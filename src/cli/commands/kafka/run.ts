@@ -65,7 +65,10 @@ export function defineRun(command: CliCommand, environment: CliEnvironment): voi
     )
     .option('--step <name>', 'run only this step, such as 3 or elect-1')
     .option('--keep-going', 'skip partitions that have changed or cannot start, in place of stopping')
-    .option('--additional', "start batches even while somebody else's reassignment is in flight")
+    .option(
+      '--additional',
+      'run beside another reassignment, and wait for the brokers whose throttle it owns',
+    )
     .option('--below-min-isr', 'cancel moves even if their partitions then fall below min.insync.replicas')
     .option(
       '--stall-timeout <duration>',

@@ -12,6 +12,7 @@ import {
   FOLLOWER_LIST,
   FOLLOWER_RATE,
   isMoving,
+  lacking,
   LEADER_LIST,
   LEADER_RATE,
   PARTITION_BYTES,
@@ -21,15 +22,16 @@ import { ToolCall } from '../support/fake-tools.ts';
 
 /** At this rate a partition is copied in a minute. */
 const FAST = Math.round(PARTITION_BYTES / 60);
-/** How long a run may need to take over a broker that the other has given back. */
-const TAKE_OVER_MS = 120_000;
+/** A resumed run has set its new rate after this many calls of tools. */
+const CALLS_TO_RAISE = 60;
 const DAY_MS = 86_400_000;
 
 interface Job {
   readonly plan: Steps;
-  readonly wish: number;
+  throttleBytes: number;
   readonly records: { claims: string | null; rate: string | null; request: string };
-  isRunning: boolean;
+  /** The calls of tools since the run was last started. */
+  calls: number;
 }
 
 class Scene {
@@ -39,9 +41,9 @@ class Scene {
   /** Under lists of `*`, only its copies show a run. So the manual asks not to interrupt it, nor to let two begin together. */
   readonly hasStars: boolean;
   readonly log: string[] = [];
-  /** The longest time for which a copy of a live run had a rate above that run's wish. */
-  longestExcessMs = 0;
-  readonly #excessMs = new Map<string, number>();
+  /** The copies that had another rate than their run's throttle, or than a lower limit of their broker. */
+  readonly wrongRates = new Set<string>();
+  readonly #limits = new Map<number, number>();
   #nowMs = 0;
   #timers: { atMs: number; fire: () => void }[] = [];
   readonly clock = {
@@ -54,11 +56,13 @@ class Scene {
   constructor(seed: number) {
     const dice = (this.dice = new Dice(seed));
     const ids = Array.from({ length: 5 + dice.below(5) }, (_, at) => at + 1);
+    const cordoned = dice.drawn(ids, dice.below(3));
     const sharesTopics = dice.oneIn(3);
     const rows: { topic: string; partition: number; replicas: number[]; isr: number[]; leader: number }[] =
       [];
     const moveOf = (topic: string) => {
-      const [leader, old, fresh] = dice.drawn(ids, 3) as [number, number, number];
+      const [leader, fresh] = dice.drawn(lacking(ids, cordoned), 2) as [number, number];
+      const [old] = dice.drawn(lacking(ids, [leader, fresh]), 1) as [number];
       const partition = rows.filter((row) => row.topic === topic).length;
       rows.push({ topic, partition, replicas: [leader, old], isr: [leader, old], leader });
       return { topic, partition, from: [leader, old], to: [leader, fresh] };
@@ -72,16 +76,20 @@ class Scene {
       const topics = new Map(steps.map(({ moves }) => [moves[0]!.topic, null]));
       return {
         plan: { steps, topics, throttleBytes: FAST, removed: [], demoted: [] },
-        wish: Math.round(FAST / dice.drawn([1, 2, 5, 10], 1)[0]!),
+        throttleBytes: Math.round(FAST / dice.drawn([1, 2, 5, 10], 1)[0]!),
         records: { claims: null, rate: null, request: '' },
-        isRunning: false,
+        calls: 0,
       };
     });
     this.kafka = new FakeKafka(ids, rows);
     const limited = dice.drawn([[], ids, dice.drawn(ids, 3)], 1)[0]!;
     const limit = String(Math.round(FAST * (dice.oneIn(3) ? 0.3 : 3)));
-    for (const id of limited)
+    for (const id of limited) {
       this.kafka.brokers.get(id)!.configs.set(LEADER_RATE, limit).set(FOLLOWER_RATE, limit);
+      this.#limits.set(id, Number(limit));
+    }
+    for (const id of cordoned) this.kafka.brokers.get(id)!.configs.set('cordoned.log.dirs', '*');
+    this.kafka.letsCordonedKeep = dice.oneIn(2);
     const hasStars = (this.hasStars = dice.oneIn(6));
     for (const { configs } of hasStars ? this.kafka.topics.values() : [])
       configs.set(LEADER_LIST, '*').set(FOLLOWER_LIST, '*');
@@ -94,15 +102,14 @@ class Scene {
   /** Runs the plan to its end. Up to twice, the run is interrupted or killed, and resumed some time later. */
   async operate(job: Job, additional: boolean): Promise<RunResult> {
     for (let stops = this.hasStars ? 0 : this.dice.below(3); ; stops--) {
-      job.isRunning = true;
+      job.calls = 0;
       try {
         return await this.#run(job, additional, stops > 0 ? 1 + this.dice.below(150) : Infinity).finish();
       } catch (error) {
         if (!/^(?:killed|interrupted)$/.test((error as Error).message)) throw error;
-      } finally {
-        job.isRunning = false;
       }
       await this.sleep(1_000 * this.dice.below(300));
+      if (this.dice.oneIn(2)) job.throttleBytes *= 2;
       additional = true;
     }
   }
@@ -133,11 +140,14 @@ class Scene {
       const isOwn = ({ topic, partition }: { topic: string; partition: number }) =>
         `${topic}-${partition}` === each.name;
       const job = this.jobs.find(({ plan }) => plan.steps.some(({ moves }) => moves.some(isOwn)))!;
-      const isWatched = this.jobs.every(({ isRunning, records }) => isRunning || records.claims === null);
-      const excessMs =
-        isWatched && Math.max(...ratesOf(each)) > job.wish ? (this.#excessMs.get(each.name) ?? 0) + ms : 0;
-      this.#excessMs.set(each.name, excessMs);
-      this.longestExcessMs = Math.max(this.longestExcessMs, excessMs);
+      const isRaised = (rate: number, id: number) =>
+        job.calls < CALLS_TO_RAISE || rate >= Math.min(job.throttleBytes, this.#limits.get(id) ?? Infinity);
+      const [sent, received] = ratesOf(each) as [number, number];
+      const isRight =
+        Math.max(sent, received) <= job.throttleBytes &&
+        isRaised(sent, each.leader!) &&
+        isRaised(received, each.adding[0]!);
+      if (!isRight) this.wrongRates.add(`${each.name} at ${sent} and ${received} for ${job.throttleBytes}`);
     }
     // A copy without a throttle is no faster than with a high one, so that it lasts long enough to be noticed.
     kafka.tick((each) =>
@@ -152,10 +162,10 @@ class Scene {
     const say = (text: string) =>
       this.log.push(`${Math.round(this.#nowMs / 1_000)} s, ${this.jobs.indexOf(job)}: ${text}`);
     const stored = (text: string | null) => (text === null ? null : { text, source: 'record' });
-    say(`begins with a wish of ${job.wish}`);
+    say(`begins with a throttle of ${job.throttleBytes}`);
     return new Run(
       job.plan,
-      { additional, throttleBytes: job.wish, stallTimeoutMs: 3_600_000 },
+      { additional, throttleBytes: job.throttleBytes, stallTimeoutMs: 3_600_000 },
       {
         clock: this.clock,
         signal: controller.signal,
@@ -171,6 +181,7 @@ class Scene {
           has: () => true,
           run: async (tool, args) => {
             await this.sleep(2_000 + this.dice.below(3_000));
+            job.calls++;
             if (--callsLeft <= 0 && isKilled) throw new Error('killed');
             if (callsLeft === 0) controller.abort(new EvenkeelError('refused', 'interrupted'));
             if (!['--list', '--describe'].includes(args[0]!))
@@ -184,7 +195,7 @@ class Scene {
 }
 
 it.each(Array.from({ length: scaled(60) }, (_, i) => SEED * 100_000 + i))(
-  'two runs end, keep to their wishes, and leave every setting as it began (seed %i)',
+  'two runs end, copy at their throttles, and leave every setting as it began (seed %i)',
   async (seed) => {
     const scene = new Scene(seed);
     const { dice, kafka, jobs } = scene;
@@ -200,6 +211,6 @@ it.each(Array.from({ length: scaled(60) }, (_, i) => SEED * 100_000 + i))(
       settings: before,
       notes: [],
     });
-    expect(scene.longestExcessMs, log).toBeLessThanOrEqual(TAKE_OVER_MS);
+    expect([...scene.wrongRates], log).toEqual([]);
   },
 );

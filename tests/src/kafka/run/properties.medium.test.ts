@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { EvenkeelError } from '../../../../src/errors.ts';
-import type { Claim } from '../../../../src/kafka/run/settings.ts';
+import type { Claim } from '../../../../src/kafka/run/throttle/settings.ts';
 import { SEED } from '../../../placement/support/seed.ts';
 import { scaled } from '../../../support/scale.ts';
 import { Dice } from '../support/dice.ts';
@@ -24,7 +24,7 @@ const CAUSES: Record<string, RegExp> = {
   refused: /interrupted/,
   stale: /\w-\d+ is (?:on|moving to) \d/,
   conflict: /\w-\d+|Kafka hides .* brokers? \d|stage is done.* on broker \d/,
-  deadline_exceeded: /\w-\d+|Kafka hides .* brokers? \d/,
+  deadline_exceeded: /\w-\d+|Kafka hides .* brokers? \d|has its throttle on brokers? \d.* --delete-config/,
   unavailable: /kafka-[\w-]+ .*(?:failed: |no effect on )\S|cannot check \S/,
 };
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { PlanOptions } from '../../../../src/kafka/index.ts';
-import { rateText } from '../../../../src/kafka/run/rate-text.ts';
+import { rateText } from '../../../../src/kafka/run/throttle/rate-text.ts';
 import { parseBytes } from '../../../../src/platform/text/byte-sizes.ts';
 import { topic } from '../support/clusters.ts';
 import {

@@ -72,27 +72,27 @@ function setLimit(kafka: FakeKafka, bytes: number): void {
 }
 
 describe('a run beside another', () => {
-  async function both(rates: readonly [number, number], target = 3) {
+  it.each([1_000, 9_000, 20_000])(
+    "waits for the other's brokers with a throttle of %i, says why, and changes nothing meanwhile",
+    async (throttleBytes) => {
+      const kafka = cluster();
+      await leaveInFlight(planFor(kafka, ['a-0']), 9_000);
+      const settings = kafka.settings;
+      const second = planFor(kafka, ['b-0']);
+      await leaveWaiting(second, throttleBytes);
+      expect(second.notes).toMatch(/another reassignment \(a-0\).* brokers 1, 2, 3/);
+      expect(kafka.settings).toEqual(settings);
+      expect(isMoving(kafka.partition('b-0'))).toBe(false);
+    },
+  );
+
+  it('takes a broker once the other has left, and neither needs --cancel', async () => {
     const kafka = cluster();
     setLimit(kafka, 30_000);
     const before = kafka.settings;
-    const [first, second] = [planFor(kafka, ['a-0']), planFor(kafka, ['b-0'], target)];
-    await leaveInFlight(first, rates[0]);
-    await leaveInFlight(second, rates[1]);
-    return { kafka, before, first, second };
-  }
-
-  it("copies under the other's lower rate, takes its other brokers, and says so", async () => {
-    const { kafka, second } = await both([3_000, 6_000], 4);
-    expect([1, 4].map((id) => kafka.rateOn(id, FOLLOWER_RATE))).toEqual([3_000, 6_000]);
-    expect(second.notes).toContain(
-      'another reassignment uses brokers 1, 2, so the run copies under the throttle of 3 KB/s',
-    );
-    expect(freeCopies(kafka)).toEqual([]);
-  });
-
-  it('takes a broker once the other has left, and neither needs --cancel', async () => {
-    const { kafka, before, first, second } = await both([3_000, 6_000]);
+    const [first, second] = [planFor(kafka, ['a-0']), planFor(kafka, ['b-0'])];
+    await leaveInFlight(first, 3_000);
+    await leaveWaiting(second, 6_000);
     arrive(kafka, 'a-0');
     expect((await first.finish()).notes).toEqual([]);
     await leaveInFlight(second);
@@ -102,23 +102,42 @@ describe('a run beside another', () => {
     expect([kafka.settings, first.claims, second.claims]).toEqual([before, null, null]);
   });
 
-  it('waits for a broker whose rate is above its wish, and changes nothing meanwhile', async () => {
+  it('gets a higher --throttle while the other waits', async () => {
     const kafka = cluster();
-    await leaveInFlight(planFor(kafka, ['a-0']), 9_000);
-    const [settings, second] = [kafka.settings, planFor(kafka, ['b-0'])];
-    await leaveWaiting(second, 1_000);
-    expect(second.notes).toContain(
-      'another reassignment (a-0) has taken brokers 1, 2, 3, and its throttle of 9 KB/s is above the 1 KB/s of --throttle',
-    );
-    expect(kafka.settings).toEqual(settings);
-    expect(isMoving(kafka.partition('b-0'))).toBe(false);
+    const [first, second] = [planFor(kafka, ['a-0']), planFor(kafka, ['b-0'])];
+    await leaveInFlight(first, 3_000);
+    await leaveWaiting(second, 6_000);
+    await leaveInFlight(first, 9_000);
+    expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(9_000);
   });
 
-  it('raises neither its own rate nor that of the other while both copy', async () => {
-    const { kafka, first, second } = await both([3_000, 6_000]);
-    for (const operator of [first, second]) await leaveInFlight(operator, 9_000);
-    expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(3_000);
-    expect(first.notes).toContain('raises it only once the other has left');
+  it.each([false, true])(
+    'does not wait for a run on other brokers, with --additional %s',
+    async (additional) => {
+      const kafka = new FakeKafka([1, 2, 3, 4, 5, 6], [...topic('a', '1,2'), ...topic('b', '4,5')]);
+      kafka.bytesPerTick = 0;
+      const first = planFor(kafka, ['a-0']);
+      const moves = [{ topic: 'b', partition: 0, from: [4, 5], to: [4, 6] }];
+      const steps = [{ name: '1', kind: 'copy' as const, moves }];
+      const second = new Operator(kafka, { ...first.plan, steps, topics: new Map([['b', null]]) });
+      await leaveInFlight(first, 3_000);
+      await leaveInFlight(second, 6_000, additional);
+      expect([3, 6].map((id) => kafka.rateOn(id, FOLLOWER_RATE))).toEqual([3_000, 6_000]);
+      expect(freeCopies(kafka)).toEqual([]);
+    },
+  );
+
+  it('does not count the wait as a stall while the other copies', async () => {
+    const kafka = cluster();
+    const [first, second] = [planFor(kafka, ['a-0']), planFor(kafka, ['b-0'])];
+    await leaveInFlight(first, 3_000);
+    kafka.bytesPerTick = PARTITION_BYTES / 10_000;
+    second.onPause = () => (second.nowMs > 1_800_000 ? second.interrupt() : undefined);
+    const options = { additional: true, stallTimeoutMs: 300_000 };
+    await expect(second.finish(options)).rejects.toThrow('interrupted');
+    kafka.bytesPerTick = 0;
+    second.onPause = () => {};
+    await expect(second.finish(options)).rejects.toMatchObject({ code: 'deadline_exceeded' });
   });
 
   it('names the command that frees the brokers of an abandoned run', async () => {
@@ -127,7 +146,7 @@ describe('a run beside another', () => {
     await leaveInFlight(first, 9_000);
     arrive(kafka, 'a-0');
     await leaveWaiting(second, 1_000);
-    expect(second.notes).toContain('evenkeel kafka run DIR --cancel with its directory frees them');
+    expect(second.notes).toContain('evenkeel kafka run DIR --cancel with its directory removes the throttle');
     await first.cancel();
     await leaveInFlight(second, 1_000);
     expect(kafka.rateOn(3, FOLLOWER_RATE)).toBe(1_000);
@@ -176,12 +195,14 @@ describe('a run beside another', () => {
     },
   );
 
-  it('takes a broker that has only marks, after a live run would have set its rate', async () => {
+  it('names the command that removes left-over entries, and ignores them without --additional', async () => {
     const kafka = cluster();
     kafka.topics.get('a')!.configs.set(LEADER_LIST, '0:1');
     const before = kafka.settings;
     kafka.bytesPerTick = PARTITION_BYTES;
-    await planFor(kafka, ['b-0']).finish({ additional: true });
+    const operator = planFor(kafka, ['b-0']);
+    await expect(operator.finish({ additional: true })).rejects.toThrow('--entity-name a --delete-config');
+    await operator.finish();
     expect([kafka.settings, [...kafka.unthrottled]]).toEqual([before, []]);
   });
 
@@ -190,7 +211,7 @@ describe('a run beside another', () => {
     const [first, second] = [planFor(kafka, ['a-0']), planFor(kafka, ['a-0'], 4)];
     await leaveInFlight(first);
     kafka.cancel(kafka.partition('a-0'));
-    await leaveInFlight(second);
+    await leaveInFlight(second, undefined, false);
     await first.cancel();
     expect(freeCopies(kafka)).toEqual([]);
     for (const operator of [second, first]) await operator.cancel();
@@ -199,7 +220,7 @@ describe('a run beside another', () => {
 });
 
 describe('a single run', () => {
-  it('needs no further poll to give standing limits back between two batches', async () => {
+  it('needs no further poll to give existing limits back between two batches', async () => {
     const polls = async (limit: number | null) => {
       const kafka = cluster();
       kafka.bytesPerTick = PARTITION_BYTES;
@@ -233,7 +254,7 @@ describe('a single run', () => {
 });
 
 describe('a resumed run', () => {
-  it('does not take left-over marks of its own partition for those of another run', async () => {
+  it('does not take left-over entries of its own partition for those of another run', async () => {
     const kafka = cluster();
     setLimit(kafka, 90_000);
     kafka.topics.get('a')!.configs.set(LEADER_LIST, '0:1,0:4');

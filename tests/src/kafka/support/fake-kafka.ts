@@ -51,6 +51,10 @@ export class FakeKafka {
   readonly defaults = new Map<string, string>();
   /** The topics that the user of the tools may not describe. */
   readonly hidden = new Set<string>();
+  /** Whether a cordoned broker may keep a replica in a reassignment, as it may up to Kafka 4.3.1 (KAFKA-20832). */
+  letsCordonedKeep = false;
+  /** The brokers that are cordoned in their properties, which `kafka-configs` shows only with `--all`. */
+  readonly cordonedAtStart = new Set<number>();
   /** What a replica fetches in one tick. */
   bytesPerTick = PARTITION_BYTES / 4;
   /** The partitions that have lost records, by an unclean election. */
@@ -98,6 +102,13 @@ export class FakeKafka {
 
   partition(name: string): FakePartition {
     return this.partitions.find((each) => each.name === name)!;
+  }
+
+  /** Returns the cordoned broker for which the controller refuses this target. */
+  refusedBroker(partition: FakePartition, target: readonly number[]): number | undefined {
+    const isCordoned = (id: number) =>
+      this.cordonedAtStart.has(id) || this.brokers.get(id)!.configs.has('cordoned.log.dirs');
+    return (this.letsCordonedKeep ? lacking(target, partition.replicas) : target).find(isCordoned);
   }
 
   /** The list becomes the target, followed by the replicas that leave. */

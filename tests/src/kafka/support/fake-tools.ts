@@ -170,7 +170,17 @@ export class ToolCall {
       this.#throttle(rate);
       this.#lines.push(`The inter-broker throttle limit was set to ${rate} B/s`);
     }
-    for (const row of this.rows) kafka.reassign(this.#find(row)!, row.replicas);
+    // The controller judges each partition by itself, so the others start.
+    const refusals: string[] = [];
+    for (const row of this.rows) {
+      const cordoned = kafka.refusedBroker(this.#find(row)!, row.replicas);
+      if (cordoned === undefined) kafka.reassign(this.#find(row)!, row.replicas);
+      else
+        refusals.push(
+          `${nameOf(row)}: The manual partition assignment includes broker ${cordoned}, but all its log directories are cordoned.`,
+        );
+    }
+    if (refusals.length > 0) throw new Failure(`Error reassigning partition(s):\n${refusals.join('\n')}`);
     this.#lines.push(`Successfully started partition reassignments for ${this.rows.map(nameOf).join()}`);
   }
 

@@ -8,8 +8,8 @@ import {
   type Steps,
 } from '../../../../src/kafka/index.ts';
 import { readPlanJson } from '../../../../src/kafka/output/plan-file.ts';
-import type { Tools } from '../../../../src/kafka/run/tools.ts';
-import type { Workspace } from '../../../../src/kafka/run/workspace.ts';
+import type { Tools } from '../../../../src/kafka/run/tools/tools.ts';
+import type { Workspace } from '../../../../src/kafka/run/directory/workspace.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
 import type { FakeKafka } from './fake-kafka.ts';
 import { ToolCall } from './fake-tools.ts';

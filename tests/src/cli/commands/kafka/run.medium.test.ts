@@ -15,7 +15,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findTools, openWorkspace, writePlan } from '../../../../../src/kafka/index.ts';
-import { windowsCommandLine } from '../../../../../src/kafka/run/program.ts';
+import { windowsCommandLine } from '../../../../../src/kafka/run/tools/program.ts';
 import { VirtualClock } from '../../../../support/fakes/virtual-clock.ts';
 import { runCli, type CliOptions } from '../../../../support/worlds/cli.ts';
 import { describeText, topic } from '../../../kafka/support/clusters.ts';

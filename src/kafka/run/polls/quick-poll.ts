@@ -1,12 +1,12 @@
-import type { LogDirs } from '../input/log-dirs.ts';
-import { ascending, isSameOrder, nameOf, without } from '../model.ts';
-import { topicsOf, type Move } from '../steps.ts';
+import type { LogDirs } from '../../input/log-dirs.ts';
+import { ascending, isSameOrder, nameOf, topicOf, without } from '../../model.ts';
+import { topicsOf, type Move } from '../../steps.ts';
 import { partitionIn, type Cluster } from './cluster.ts';
-import type { Context } from './context.ts';
-import { ToolFailure } from './failures.ts';
+import type { Context } from '../context.ts';
+import { ToolFailure } from '../tools/failures.ts';
 
 /**
- * What the probes read, in turn. Every second probe lists the reassignments, and so can see the batch end.
+ * What the quick polls read, in turn. Every second quick poll lists the reassignments, and so can see the batch end.
  */
 const TURNS = ['moving', 'brokers', 'moving', 'topics', 'moving', 'sizes'] as const;
 /** How many readings of the sizes it takes to measure how fast producers write. */
@@ -18,10 +18,12 @@ export interface Waiting {
   readonly moving: readonly Move[];
   /** The moves that cannot start yet. */
   readonly blocked: readonly Move[];
+  /** Whether those moves wait for another reassignment. */
+  readonly isBehindOthers: boolean;
 }
 
 /**
- * The result of a probe. With news, the step needs a full poll, which can reuse `moving`. Without news, the
+ * The result of a quick poll. With news, the step needs a full poll, which can reuse `moving`. Without news, the
  * step goes on waiting.
  */
 export type Finding =
@@ -29,16 +31,16 @@ export type Finding =
   | { readonly isNews: false; readonly inFlight?: readonly Move[]; readonly logDirs?: LogDirs | null };
 
 /**
- * Cheap polls that find out whether a waiting step has to act. Each probe starts one tool, or two just after
+ * Cheap polls that find out whether a waiting step has to act. Each quick poll starts one tool, or two just after
  * a partition has reached its target.
  */
-export class Probes {
+export class QuickPolls {
   readonly #context: Context;
   readonly #turns: readonly (typeof TURNS)[number][];
   #count = 0;
   /** The moves that have reached their targets, according to the last list of reassignments. */
   #arrived: readonly Move[] = [];
-  /** How many of the next probes also read the sizes, whatever their turn. */
+  /** How many of the next quick polls also read the sizes, whatever their turn. */
   #readingsDue = 0;
 
   constructor(context: Context) {
@@ -74,7 +76,11 @@ export class Probes {
       return { isNews: true };
     if (turn === 'brokers') return this.#brokers(waiting);
     if (turn === 'topics') return this.#topics(waiting);
-    return turn === 'sizes' && waiting.moving.length > 0 ? this.#sizes(waiting) : this.#moving(waiting);
+    if (turn === 'moving') return this.#moving(waiting);
+    if (waiting.moving.length > 0) return this.#sizes(waiting);
+    return waiting.isBehindOthers && waiting.cluster.moving.size > 0
+      ? this.#sizesOfOthers(waiting)
+      : this.#moving(waiting);
   }
 
   /**
@@ -121,6 +127,13 @@ export class Probes {
       without(move.to, partitionIn(now, move)!.replicas).length > 0;
     const hasChanged = moves.some((move) => healthOf(move, now) !== healthOf(move, cluster));
     return { isNews: hasChanged || moving.some(isCalledOff) || throttles.differs('topics', moving, now) };
+  }
+
+  /** Reads the sizes of the partitions in flight, which show whether the reassignment that the step waits for gets further. */
+  async #sizesOfOthers({ cluster }: Waiting): Promise<Finding> {
+    const topics = [...new Set([...cluster.moving.keys()].map(topicOf))];
+    const logDirs = await this.#context.admin.logDirs({ topics });
+    return { isNews: false, logDirs: logDirs instanceof ToolFailure ? null : logDirs };
   }
 
   /**

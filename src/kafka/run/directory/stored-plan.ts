@@ -1,14 +1,14 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { EvenkeelError } from '../../errors.ts';
-import { readTextFile } from '../../platform/encoding/text-file.ts';
-import { Paste } from '../input/paste.ts';
-import { nameOf, TOPIC_NAME, without } from '../model.ts';
-import { reassignmentJson } from '../output/json.ts';
-import { PLAN_JSON, readPlanJson } from '../output/plan-file.ts';
-import { DEFAULT_THROTTLE_BYTES, type Move, type Step, type Steps } from '../steps.ts';
-import { invalid } from '../words.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { readTextFile } from '../../../platform/encoding/text-file.ts';
+import { Paste } from '../../input/paste.ts';
+import { nameOf, TOPIC_NAME, without } from '../../model.ts';
+import { reassignmentJson } from '../../output/json.ts';
+import { PLAN_JSON, readPlanJson } from '../../output/plan-file.ts';
+import { DEFAULT_THROTTLE_BYTES, type Move, type Step, type Steps } from '../../steps.ts';
+import { invalid } from '../../words.ts';
 
 const BATCH_FILE = /^batch-(\d+)\.json$/;
 

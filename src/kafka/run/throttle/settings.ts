@@ -1,7 +1,7 @@
 // Kafka's throttle settings: two lists of replicas on each topic, and two rates on each broker.
-import { ascending, groupBy, without } from '../model.ts';
-import type { Move } from '../steps.ts';
-import { originIn, type Cluster } from './cluster.ts';
+import { ascending, groupBy, without } from '../../model.ts';
+import type { Move } from '../../steps.ts';
+import { originIn, type Cluster } from '../polls/cluster.ts';
 
 export const LEADER_LIST = 'leader.replication.throttled.replicas';
 export const FOLLOWER_LIST = 'follower.replication.throttled.replicas';
@@ -32,7 +32,7 @@ export interface Claim extends Setting {
 }
 
 /** An entry of a list of throttled replicas. */
-export interface Mark {
+export interface ThrottleEntry {
   readonly topic: string;
   /** The partition's name, such as `orders-3`. */
   readonly partition: string;
@@ -40,7 +40,7 @@ export interface Mark {
 }
 
 /** Reads an entry such as `3:1`. Returns `null` for `*`. */
-export function markOf(topic: string, entry: string): Mark | null {
+export function readEntry(topic: string, entry: string): ThrottleEntry | null {
   const [, broker] = entry.split(':');
   return broker === undefined ? null : { topic, partition: partitionOf(topic, entry), broker };
 }

@@ -1,11 +1,11 @@
-import { EvenkeelError } from '../../errors.ts';
-import { nameOf, type Note } from '../model.ts';
-import { topicsOf, type Move } from '../steps.ts';
-import { listed, noteOn } from '../words.ts';
-import { partitionIn, type Cluster } from './cluster.ts';
-import type { Context, Outcome } from './context.ts';
-import type { Evidence } from './evidence.ts';
-import { assessStanding } from './standing.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { nameOf, type Note } from '../../model.ts';
+import { topicsOf, type Move } from '../../steps.ts';
+import { listed, noteOn } from '../../words.ts';
+import { partitionIn, type Cluster } from '../polls/cluster.ts';
+import type { Context, Outcome } from '../context.ts';
+import type { EmptiedBrokers } from './emptied-brokers.ts';
+import { assessProgress } from '../partition-progress.ts';
 
 /** What a run has done, and what it saw at its end. */
 export interface RunResult {
@@ -26,18 +26,18 @@ export interface RunResult {
  * Compares the last poll of all topics with the plan, and returns the result of the run.
  * @throws EvenkeelError `unavailable` if elections have had no effect, or a topic is hidden
  */
-export function verdictOn(
+export function resultOf(
   { plan, options, outcomes, elections }: Context,
   cluster: Cluster,
-  evidence: Evidence,
+  brokers: EmptiedBrokers,
 ): RunResult {
   const moves = (...wanted: Outcome[]): Move[] =>
     [...outcomes].flatMap(([move, outcome]) => (wanted.includes(outcome) ? [move] : []));
   const arrived = moves('moved', 'found');
-  const standings = new Map(arrived.map((move) => [move, assessStanding(move, cluster, plan)]));
-  const changedSince = arrived.filter((move) => !['done', 'gone'].includes(standings.get(move)!));
+  const progress = new Map(arrived.map((move) => [move, assessProgress(move, cluster, plan)]));
+  const changedSince = arrived.filter((move) => !['done', 'gone'].includes(progress.get(move)!));
   const unelected = arrived.filter(
-    (move) => standings.get(move) === 'done' && partitionIn(cluster, move)!.state!.leader !== move.to[0],
+    (move) => progress.get(move) === 'done' && partitionIn(cluster, move)!.state!.leader !== move.to[0],
   );
   elections.check(unelected, cluster);
   const unchecked = topicsOf(arrived).filter((topic) => cluster.unseen.has(topic));
@@ -51,10 +51,10 @@ export function verdictOn(
     moved: moves('moved').length,
     alreadyDone: moves('found').filter(({ from, to }) => from.join() !== to.join()).length,
     skipped: outcomes.size - arrived.length,
-    emptied: evidence.emptied,
-    demoted: evidence.demoted,
+    emptied: brokers.emptied,
+    demoted: brokers.demoted,
     notes: [
-      ...evidence.notes,
+      ...brokers.notes,
       ...noteOn(
         'not_confirmed',
         'kafka-topics no longer lists these topics, so their end was not checked',

@@ -1,22 +1,22 @@
-import { EvenkeelError } from '../../errors.ts';
+import { EvenkeelError } from '../../../errors.ts';
 import {
   cordonedAmong,
   cordonsOf,
   readBrokerConfigs,
   type BrokerConfigs,
   type Configs,
-} from '../input/broker-configs.ts';
-import { readLiveDescribe } from '../input/describe.ts';
-import { readLogDirs, type LogDirs } from '../input/log-dirs.ts';
-import { ID_LIST, idsOf } from '../input/paste.ts';
-import { without, type Topic } from '../model.ts';
-import { electionJson, reassignmentJson } from '../output/json.ts';
-import type { Move } from '../steps.ts';
-import type { Cluster, Rates, Reassignment } from './cluster.ts';
+} from '../../input/broker-configs.ts';
+import { readLiveDescribe } from '../../input/describe.ts';
+import { readLogDirs, type LogDirs } from '../../input/log-dirs.ts';
+import { ID_LIST, idsOf } from '../../input/paste.ts';
+import { without, type Topic } from '../../model.ts';
+import { electionJson, reassignmentJson } from '../../output/json.ts';
+import type { Move } from '../../steps.ts';
+import type { Cluster, Rates, Reassignment } from '../polls/cluster.ts';
 import { explained, extractReason, ToolFailure, unlessToolFailure, type ToolResult } from './failures.ts';
 import { MAX_LIST_CHARS, type Tool, type Tools } from './tools.ts';
-import type { Workspace } from './workspace.ts';
-import type { Entity } from './settings.ts';
+import type { Workspace } from '../directory/workspace.ts';
+import type { Entity } from '../throttle/settings.ts';
 
 /**
  * Up to this many partitions, all topics are described even if only some are wanted. That takes little longer
@@ -30,6 +30,16 @@ const IN_FLIGHT = new RegExp(
 );
 /** The settings of a broker that `--verify` deletes. */
 const RATE = /^(?:\w+\.replication\.throttled\.rate|replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second)$/;
+
+const CORDON_REFUSAL = /includes broker (\d+), but all its log directories are cordoned/g;
+
+/** What Kafka has said to `--execute`. */
+export interface Executed {
+  /** Whether it has accepted all moves. */
+  readonly isTaken: boolean;
+  /** The cordoned brokers for which it has refused some moves. It has started the others. */
+  readonly cordoned: readonly number[];
+}
 
 /**
  * The calls to Kafka's tools that a run makes. Each throws `ToolFailure` if the tool fails, or the signal's
@@ -87,7 +97,6 @@ export class Admin {
   /**
    * Starts the moves, or submits moves in flight again. With a throttle, Kafka's tool overwrites the throttle
    * settings of their topics and brokers.
-   * @returns Whether the tool says that Kafka has accepted the moves.
    */
   async execute(
     moves: readonly Move[],
@@ -95,12 +104,18 @@ export class Admin {
       isAdditional,
       throttleBytes,
     }: { readonly isAdditional: boolean; readonly throttleBytes: number | null },
-  ): Promise<boolean> {
-    const { stdout } = await this.#reassign('--execute', moves, [
+  ): Promise<Executed> {
+    const more = [
       ...(isAdditional ? ['--additional'] : []),
       ...(throttleBytes === null ? [] : ['--throttle', String(throttleBytes)]),
-    ]);
-    return stdout.includes('Successfully started');
+    ];
+    const { stdout, stderr } = await this.#reassign(
+      '--execute',
+      moves,
+      more,
+      (result) => cordonsIn(result).length > 0,
+    );
+    return { isTaken: stdout.includes('Successfully started'), cordoned: cordonsIn({ stdout, stderr }) };
   }
 
   async cancel(moves: readonly Move[]): Promise<void> {
@@ -219,9 +234,14 @@ export class Admin {
     action: string,
     moves: readonly Omit<Move, 'from'>[],
     more: readonly string[],
+    isAnswer?: (failed: ToolResult) => boolean,
   ): Promise<ToolResult> {
     const file = this.#workspace.request(reassignmentJson(moves));
-    return this.#call('kafka-reassign-partitions', [action, '--reassignment-json-file', file, ...more]);
+    return this.#call(
+      'kafka-reassign-partitions',
+      [action, '--reassignment-json-file', file, ...more],
+      isAnswer,
+    );
   }
 
   async #read<T>(
@@ -238,15 +258,24 @@ export class Admin {
     }
   }
 
-  async #call(tool: Tool, args: readonly string[]): Promise<ToolResult> {
+  /** @param isAnswer Whether the output of a failed tool is an answer that another try would only repeat. */
+  async #call(
+    tool: Tool,
+    args: readonly string[],
+    isAnswer?: (failed: ToolResult) => boolean,
+  ): Promise<ToolResult> {
     this.#signal?.throwIfAborted();
     const result = await this.#tools.run(tool, args, this.#signal);
     this.#signal?.throwIfAborted();
     this.#hasReached ||= result.isOk;
-    if (result.isOk) return result;
+    if (result.isOk || isAnswer?.(result) === true) return result;
     throw new ToolFailure(
       tool === 'kafka-leader-election' ? tool : `${tool} ${args[0]}`,
-      explained(result, this.#hasReached),
+      explained(result, { tool, args }, this.#hasReached),
     );
   }
+}
+
+function cordonsIn({ stdout, stderr }: Pick<ToolResult, 'stdout' | 'stderr'>): number[] {
+  return Array.from(`${stdout}\n${stderr}`.matchAll(CORDON_REFUSAL), ([, broker]) => Number(broker));
 }

@@ -1,13 +1,13 @@
-import { EvenkeelError } from '../../errors.ts';
-import { counted } from '../../platform/text/counted.ts';
-import type { LogDirs } from '../input/log-dirs.ts';
-import { nameOf, topicOf, type Note, type Partition } from '../model.ts';
-import { topicsOf, type Steps } from '../steps.ts';
-import { brokersText, listed } from '../words.ts';
-import { isDown, type Cluster } from './cluster.ts';
-import type { Context } from './context.ts';
-import { ToolFailure } from './failures.ts';
-import { hasTopic } from './standing.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { counted } from '../../../platform/text/counted.ts';
+import type { LogDirs } from '../../input/log-dirs.ts';
+import { nameOf, topicOf, type Note, type Partition } from '../../model.ts';
+import { topicsOf, type Steps } from '../../steps.ts';
+import { brokersText, listed } from '../../words.ts';
+import { isDown, type Cluster } from '../polls/cluster.ts';
+import type { Context } from '../context.ts';
+import { ToolFailure } from '../tools/failures.ts';
+import { hasTopic } from '../partition-progress.ts';
 
 /**
  * How often the log directories are polled before a leftover counts. A broker deletes a replica only a moment
@@ -21,7 +21,7 @@ type Goal = Pick<Steps, 'removed' | 'demoted'>;
  * The removed and demoted brokers that the run has confirmed, and a note on each broker that it could not
  * confirm.
  */
-export interface Evidence {
+export interface EmptiedBrokers {
   readonly emptied: readonly number[];
   readonly demoted: readonly number[];
   readonly notes: readonly Note[];
@@ -41,7 +41,11 @@ export class StageDone extends EvenkeelError {
  * @param cluster A poll of all topics.
  * @throws EvenkeelError `conflict` if a removed broker has a replica, or a demoted one leads
  */
-export async function evidenceFor(goal: Goal, cluster: Cluster, context: Context): Promise<Evidence> {
+export async function confirmEmptiedBrokers(
+  goal: Goal,
+  cluster: Cluster,
+  context: Context,
+): Promise<EmptiedBrokers> {
   checkStage(goal, cluster, context.plan);
   checkListing(goal, cluster);
   const ids = [...goal.removed, ...goal.demoted];

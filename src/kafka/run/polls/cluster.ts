@@ -1,4 +1,4 @@
-import { nameOf, type Partition, type Replicas, type Topic } from '../model.ts';
+import { nameOf, type Partition, type Replicas, type Topic } from '../../model.ts';
 
 /** A reassignment in flight. */
 export interface Reassignment {

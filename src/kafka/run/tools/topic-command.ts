@@ -1,8 +1,8 @@
-import { EvenkeelError } from '../../errors.ts';
-import type { NewTopic } from '../assign.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import type { NewTopic } from '../../assign.ts';
 import { explained, ToolFailure } from './failures.ts';
 import { MAX_LIST_CHARS, type Tools } from './tools.ts';
-import { readLiveDescribe } from '../input/describe.ts';
+import { readLiveDescribe } from '../../input/describe.ts';
 
 /** How often a new topic is polled for, since a broker may learn of a change a moment late. */
 const MOST_POLLS = 3;
@@ -39,7 +39,7 @@ export function topicArguments(
 export async function runTopicCommand(tools: Tools, args: readonly string[]): Promise<void> {
   const result = await tools.run('kafka-topics', args);
   if (!result.isOk || /^Error while executing/m.test(result.stdout))
-    throw new ToolFailure(`kafka-topics ${args[0]}`, explained(result, true));
+    throw new ToolFailure(`kafka-topics ${args[0]}`, explained(result, { tool: 'kafka-topics', args }, true));
 }
 
 /**

@@ -50,7 +50,7 @@ export async function askCluster(
         ? 'it is not among the tools'
         : result.isOk
           ? 'it has listed nothing'
-          : explained(result, texts.size > 0);
+          : explained(result, { tool, args }, texts.size > 0);
     // Most clusters have no cordon, so only a tool that fails is worth a note.
     if (result === null && input === 'configs') continue;
     const failure = new ToolFailure(tool, reason);

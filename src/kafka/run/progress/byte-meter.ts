@@ -1,6 +1,6 @@
-import type { LogDirs } from '../input/log-dirs.ts';
-import { nameOf, without } from '../model.ts';
-import type { Move } from '../steps.ts';
+import type { LogDirs } from '../../input/log-dirs.ts';
+import { nameOf, without } from '../../model.ts';
+import type { Move } from '../../steps.ts';
 
 /** The time left is estimated from the speed over this period, so that the estimate soon follows a change. */
 const SPEED_WINDOW_MS = 30 * 60_000;

@@ -1,4 +1,5 @@
-import { EvenkeelError } from '../../errors.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { missingRight, type Call } from './rights.ts';
 
 export interface ToolResult {
   readonly isOk: boolean;
@@ -35,10 +36,6 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
   ],
   [/SaslAuthentication/, 'Check the user and the password in --command-config'],
   [/Ssl|SSL/, 'Check the certificates in --command-config'],
-  [
-    /Authorization/,
-    'The user of --command-config must be allowed to describe and alter the cluster and all topics',
-  ],
   [/NoSuchFile|FileNotFound/, 'Check the path of --command-config, and the paths in that file'],
   // A client without TLS takes the server's TLS alert for a huge message length, and runs out of memory.
   [/OutOfMemory|No resolvable bootstrap/, UNREACHABLE],
@@ -65,10 +62,10 @@ export function unlessToolFailure(error: unknown): null {
  * Returns the error of a tool, followed by its likely cause.
  * @param hasReached Whether the cluster has answered an earlier call.
  */
-export function explained(result: ToolResult, hasReached: boolean): string {
+export function explained(result: ToolResult, call: Call, hasReached: boolean): string {
   const reason = extractReason(result);
   const timeout = /Timeout|Timed out/.test(reason) ? (hasReached ? BROKER_SILENT : UNREACHABLE) : undefined;
-  const cause = CAUSES.find(([sign]) => sign.test(reason))?.[1] ?? timeout;
+  const cause = missingRight(call, reason) ?? CAUSES.find(([sign]) => sign.test(reason))?.[1] ?? timeout;
   return cause === undefined ? reason : `${reason.replace(/\.$/, '')}. ${cause}`;
 }
 

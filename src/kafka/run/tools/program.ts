@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
-import { invalid } from '../words.ts';
+import { invalid } from '../../words.ts';
 import type { ToolResult } from './failures.ts';
 
 export const IS_WINDOWS = process.platform === 'win32';

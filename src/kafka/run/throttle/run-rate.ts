@@ -1,10 +1,10 @@
 import { z } from 'zod';
-import { newerFormat } from '../../errors.ts';
-import { Paste } from '../input/paste.ts';
+import { newerFormat } from '../../../errors.ts';
+import { Paste } from '../../input/paste.ts';
 import type { Claims } from './claims.ts';
 import { rateText } from './rate-text.ts';
 import { isList } from './settings.ts';
-import type { Workspace } from './workspace.ts';
+import type { Workspace } from '../directory/workspace.ts';
 
 const FORMAT = 1;
 
@@ -35,7 +35,7 @@ export class RunRate {
       this.note = `the run keeps the throttle of ${rateText(this.bytes)} from the run before it. --throttle changes it`;
   }
 
-  /** Stores the rate for a later run. Call it before a batch is started or rejoined. */
+  /** Stores the rate for a later run. Call it before a batch starts, is rejoined or begins to wait. */
   async save(): Promise<void> {
     if (this.#stored === this.bytes) return;
     await this.#workspace.writeRate(`${JSON.stringify({ format: FORMAT, throttleBytes: this.bytes })}\n`);

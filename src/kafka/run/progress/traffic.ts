@@ -1,13 +1,13 @@
 // Measures what producers write from the growth of partitions, and finds the throttle rate that they leave
 // least of for copies. Example: a partition takes 10 MB/s, and has two followers and a new replica. Its
 // leader then spends 30 MB/s of its rate on new records alone.
-import { bytesText } from '../../platform/text/byte-sizes.ts';
-import type { LogDirs } from '../input/log-dirs.ts';
-import { add, nameOf, type Partition, type Replicas } from '../model.ts';
-import type { Move } from '../steps.ts';
-import type { Claims } from './claims.ts';
-import { isDown, originIn, partitionIn, type Cluster } from './cluster.ts';
-import { rateText } from './rate-text.ts';
+import { bytesText } from '../../../platform/text/byte-sizes.ts';
+import type { LogDirs } from '../../input/log-dirs.ts';
+import { add, nameOf, type Partition, type Replicas } from '../../model.ts';
+import type { Move } from '../../steps.ts';
+import type { Claims } from '../throttle/claims.ts';
+import { isDown, originIn, partitionIn, type Cluster } from '../polls/cluster.ts';
+import { rateText } from '../throttle/rate-text.ts';
 import {
   FOLLOWER_LIST,
   FOLLOWER_RATE,
@@ -16,9 +16,9 @@ import {
   LEADER_RATE,
   rateOn,
   receiversOf,
-} from './settings.ts';
-import type { Rate } from './broker-rates.ts';
-import { sizeOf } from './progress.ts';
+} from '../throttle/settings.ts';
+import type { Rate } from '../throttle/broker-rates.ts';
+import { sizeOf } from './byte-meter.ts';
 
 /** A rate counts as used up once producers take this fraction of it. */
 const USED_UP = 0.9;

@@ -1,11 +1,11 @@
-import { ascending, nameOf, topicOf } from '../model.ts';
-import { reversed, topicsOf, type Move, type Steps } from '../steps.ts';
-import { brokersText, listed } from '../words.ts';
-import type { Admin } from './admin.ts';
+import { ascending, nameOf, topicOf } from '../../model.ts';
+import { reversed, topicsOf, type Move, type Steps } from '../../steps.ts';
+import { brokersText, listed } from '../../words.ts';
+import type { Admin } from '../tools/admin.ts';
 import type { Cluster } from './cluster.ts';
-import { ToolFailure } from './failures.ts';
-import type { Neighbours } from './neighbours.ts';
-import { flightOf } from './standing.ts';
+import { ToolFailure } from '../tools/failures.ts';
+import type { Neighbours } from '../throttle/neighbours.ts';
+import { flightOf } from '../partition-progress.ts';
 
 /**
  * How many polls in a row must lack a topic before it counts as missing, since a tool may fail silently. A
@@ -14,7 +14,7 @@ import { flightOf } from './standing.ts';
 const POLLS_TO_MISS = 3;
 
 /** Polls the cluster in full, and tells the operator about brokers that go down or come back. */
-export class Observer {
+export class FullPolls {
   /** Whether a reassignment of this plan was in flight at the last poll, or has been started since. */
   isInFlight = false;
   /** The result of the last full poll. */
@@ -45,7 +45,7 @@ export class Observer {
 
   /**
    * Polls the cluster. The reassignments are read first, so that a partition that is not in flight is listed
-   * with its final replicas. The rates are read last, so that a broker without marks shows the rate that was given back.
+   * with its final replicas. The rates are read last, so that a broker without entries shows the rate that was given back.
    * @param wanted The topics that matter. Default: all.
    * @param justRead The reassignments, if the caller has just read them.
    */

@@ -1,12 +1,12 @@
 // Compares a cluster's throttle settings with those that the batch in flight needs. Kafka counts all traffic
 // of a listed replica against the rate, even once it is in sync, so our entries for finished moves must leave
 // the lists.
-import { nameOf } from '../model.ts';
-import { topicsOf, type Move } from '../steps.ts';
+import { nameOf } from '../../model.ts';
+import { topicsOf, type Move } from '../../steps.ts';
 import type { BrokerRates, Rate } from './broker-rates.ts';
 import type { Claims } from './claims.ts';
 import type { Neighbours } from './neighbours.ts';
-import { isDown, originIn, type Cluster } from './cluster.ts';
+import { isDown, originIn, type Cluster } from '../polls/cluster.ts';
 import {
   entriesOf,
   FOLLOWER_RATE,
@@ -16,14 +16,14 @@ import {
   LEADER_RATE,
   LISTS,
   listsFor,
-  markOf,
+  readEntry,
   partitionOf,
   rateOn,
   ratesFor,
   receiversOf,
   type Claim,
 } from './settings.ts';
-import { isRepair } from './standing.ts';
+import { isRepair } from '../partition-progress.ts';
 
 /** The throttle that the operator has asked for, and the settings that the run has made for it. */
 export interface Terms {
@@ -46,8 +46,6 @@ export interface ThrottlePlan {
   readonly rates: readonly Rate[];
   /** The rates that limit a copy: the leader rate of each sender, and the follower rate of each receiver. */
   readonly limits: readonly Rate[];
-  /** Those of the limits that another reassignment has, and that are too high for a copy to start. */
-  readonly barred: readonly Rate[];
   /** The moves that lack a replica, and so get no throttle. */
   readonly repairs: readonly Move[];
   /** The repairs that somebody else's list of throttled replicas slows down all the same. */
@@ -80,13 +78,14 @@ export function planThrottles(moves: readonly Move[], cluster: Cluster, terms: T
     .map((rate) => terms.rates.choose(rate, cluster));
   const names = new Set(throttled.map(nameOf));
   // Kafka's tool throttles every reassignment in flight with one rate, and times out on a broker that is
-  // down. So it fits only if neither matters.
+  // down. So it fits only if neither matters, and no other run may be about to take a broker.
   const fitsExecute =
     repairs.size === 0 &&
+    !terms.neighbours.areExpected &&
     [...cluster.moving.keys()].every((name) => names.has(name)) &&
     lists.every((list) => claims.foreignEntries(list, cluster).length === 0) &&
     rates.length === involved.length &&
-    rates.every(({ bytes, owner, use }) => bytes === rates[0]!.bytes && owner === 'run' && use === undefined);
+    rates.every(({ bytes, owner }) => bytes === rates[0]!.bytes && owner === 'run');
   const useExecute = throttled.length > 0 && (fitsExecute || cluster.brokers === null);
   const staying = new Set([...names, ...cluster.moving.keys()]);
   for (const move of repairs) staying.delete(nameOf(move));
@@ -107,8 +106,7 @@ export function planThrottles(moves: readonly Move[], cluster: Cluster, terms: T
   return {
     rates,
     limits,
-    barred: limits.filter((rate) => terms.rates.bars(rate)),
-    returns: returnsOf(claims, cluster, { rates, staying }),
+    returns: returnsOf(terms, cluster, { rates, staying }),
     repairs: [...repairs],
     slowRepairs: [...repairs].filter((move) => isListedByOthers(move, cluster, claims)),
     // Without `kafka-configs`, only the changes that `--execute` makes are possible.
@@ -119,19 +117,32 @@ export function planThrottles(moves: readonly Move[], cluster: Cluster, terms: T
   };
 }
 
-/** Returns the changes that give back the rates of live brokers, except the `rates` and those of partitions that are `staying`. */
+/**
+ * Returns the changes that give back the rates of live brokers, except the `rates`, those of partitions that are `staying`,
+ * and those that another reassignment relies on.
+ */
 export function returnsOf(
-  claims: Claims,
+  { claims, neighbours }: Terms,
   cluster: Cluster,
   { rates, staying }: { readonly rates: readonly Rate[]; readonly staying: ReadonlySet<string> },
 ): Change[] {
-  const marks = claims.all
-    .filter(isList)
-    .flatMap(({ name, values }) => values.flatMap((entry) => markOf(name, entry) ?? []))
-    .filter(({ partition }) => staying.has(partition));
-  const needed = new Set([...rates.map(({ name }) => name), ...marks.map(({ broker }) => broker)]);
+  const entries = claims.all.filter(isList).flatMap((list) => {
+    const present = new Set(entriesOf(list, cluster));
+    return list.values.flatMap((entry) => (present.has(entry) ? (readEntry(list.name, entry) ?? []) : []));
+  });
+  const listed = new Set(entries.map(({ broker }) => broker));
+  const needed = new Set([
+    ...rates.map(({ name }) => name),
+    ...entries.flatMap(({ partition, broker }) => (staying.has(partition) ? broker : [])),
+  ]);
+  // Without our entries, a rate that equals one of ours may have been set by the run that has the broker now.
+  const isReliedOn = (broker: string): boolean => {
+    const use = neighbours.useOf(broker);
+    return use !== undefined && (use.partitions.length > 0 || (use.topics.length > 0 && !listed.has(broker)));
+  };
   return claims.all
-    .filter((claim) => !isList(claim) && !needed.has(claim.name) && claims.needsUndoing(claim, cluster))
+    .filter((claim) => !isList(claim) && !needed.has(claim.name) && !isReliedOn(claim.name))
+    .filter((claim) => claims.needsUndoing(claim, cluster))
     .map((claim) => ({ ...claim, values: [], value: claim.before ?? null }));
 }
 

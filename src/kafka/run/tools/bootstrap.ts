@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { readTextFile } from '../../platform/encoding/text-file.ts';
+import { readTextFile } from '../../../platform/encoding/text-file.ts';
 import { TOOL_INPUTS } from './inputs.ts';
 import { findTools, type ToolOptions, type Tools } from './tools.ts';
 

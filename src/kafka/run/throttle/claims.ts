@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { newerFormat } from '../../errors.ts';
-import { Paste } from '../input/paste.ts';
-import type { Cluster } from './cluster.ts';
+import { newerFormat } from '../../../errors.ts';
+import { Paste } from '../../input/paste.ts';
+import type { Cluster } from '../polls/cluster.ts';
 import { entriesOf, idOf, isList, valueOf, type Claim, type Setting } from './settings.ts';
-import type { Workspace } from './workspace.ts';
+import type { Workspace } from '../directory/workspace.ts';
 
 /**
  * The newest format of the record. Format 2 adds `before`. A release that lacks it would delete a rate that it should

@@ -1,7 +1,7 @@
 import { accessSync, constants, statSync } from 'node:fs';
 import { basename, delimiter, join, resolve } from 'node:path';
-import { EvenkeelError } from '../../errors.ts';
-import type { Clock } from '../../platform/clock.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import type { Clock } from '../../../platform/clock.ts';
 import { BROKER_SILENT, UNREACHABLE, type ToolResult } from './failures.ts';
 import { IS_WINDOWS, runProgram } from './program.ts';
 

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
-import { EvenkeelError } from '../../errors.ts';
-import { codeOf } from '../../platform/disk/errors.ts';
-import { writeWholeFile } from '../../platform/disk/whole-file.ts';
-import { invalid } from '../words.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { codeOf } from '../../../platform/disk/errors.ts';
+import { writeWholeFile } from '../../../platform/disk/whole-file.ts';
+import { invalid } from '../../words.ts';
 
 const LOCK = 'run.lock';
 const REQUEST = 'request.json';
@@ -89,11 +89,11 @@ async function writeRecord(path: string, text: string | null): Promise<void> {
 }
 
 function removeAbandoned(lock: string, note: (text: string) => void): void {
-  const [pid = '', host = hostname(), mark] = readFileSync(lock, 'utf8').trim().split(' ');
+  const [pid = '', host = hostname(), flag] = readFileSync(lock, 'utf8').trim().split(' ');
   if (host !== hostname()) {
     const holder = `process ${pid} on ${host}`;
-    const lapse = mark === RENEWED ? `wait ${ABANDONED_AFTER_MS / 60_000} minutes, or ` : '';
-    if (mark !== RENEWED || Date.now() - statSync(lock).mtimeMs < ABANDONED_AFTER_MS)
+    const lapse = flag === RENEWED ? `wait ${ABANDONED_AFTER_MS / 60_000} minutes, or ` : '';
+    if (flag !== RENEWED || Date.now() - statSync(lock).mtimeMs < ABANDONED_AFTER_MS)
       throw inUse(lock, holder, lapse);
     note(
       `${holder} has not renewed its lock for ${ABANDONED_AFTER_MS / 60_000} minutes, so this run takes the plan over`,

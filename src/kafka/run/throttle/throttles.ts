@@ -1,9 +1,9 @@
-import { groupBy } from '../model.ts';
-import type { Move } from '../steps.ts';
-import type { Admin } from './admin.ts';
+import { groupBy } from '../../model.ts';
+import type { Move } from '../../steps.ts';
+import type { Admin } from '../tools/admin.ts';
 import type { Claims } from './claims.ts';
-import { isDown, partitionIn, type Cluster } from './cluster.ts';
-import { unlessToolFailure } from './failures.ts';
+import { isDown, partitionIn, type Cluster } from '../polls/cluster.ts';
+import { unlessToolFailure } from '../tools/failures.ts';
 import {
   entriesOf,
   idOf,
@@ -17,6 +17,7 @@ import {
   type Claim,
   type Entity,
 } from './settings.ts';
+import { nextChangesBesideOthers } from './beside-others.ts';
 import { planThrottles, returnsOf, type Change, type Terms, type ThrottlePlan } from './throttle-plan.ts';
 
 /**
@@ -66,7 +67,7 @@ export class Throttles {
   }
 
   /**
-   * Whether a poll must show all topics. The run must see the marks of others before it takes a broker that has a rate.
+   * Whether a poll must show all topics. The run must see the entries of others before it takes a broker that has a rate.
    * @param last The poll before it.
    */
   needsAllTopics(last: Cluster | null): boolean {
@@ -129,7 +130,7 @@ export class Throttles {
       async () => {
         for (const own of groupBy(changes, ({ type, name }) => `${type}/${name}`).values()) {
           await this.#admin.alter(own[0]!, new Map(own.map(({ key, value }) => [key, value])));
-          await this.#noteReturned(own.filter((change) => !isList(change) && change.values.length === 0));
+          for (const change of own) if (change.values.length === 0) this.#notHeld.add(idOf(change));
         }
       },
     );
@@ -154,9 +155,10 @@ export class Throttles {
    *
    * @param cluster A poll of all topics.
    * @param mayVerify Whether to try `--verify`, which removes all settings in one call.
+   * @param mayForgetLists Whether entries that this poll lacks are gone for good.
    * @returns Whether it has called a tool. If so, call it again after another poll.
    */
-  async release(cluster: Cluster, mayVerify: boolean): Promise<boolean> {
+  async release(cluster: Cluster, mayVerify: boolean, mayForgetLists: boolean): Promise<boolean> {
     const claims = this.#claims;
     const due = claims.all.filter((each) =>
       isList(each) ? !cluster.unseen.has(each.name) : !isDown(cluster, Number(each.name)),
@@ -170,17 +172,20 @@ export class Throttles {
       if (left.size === 0 && cluster.moving.size === 0) await claims.remove(due);
       return false;
     }
-    await claims.remove(due.filter((each) => isList(each) && !left.has(each)));
+    if (mayForgetLists) await claims.remove(due.filter((each) => isList(each) && !left.has(each)));
     await this.forgetRates(cluster);
     const changes = [
-      ...returnsOf(claims, cluster, { rates: [], staying: new Set(cluster.moving.keys()) }),
+      ...returnsOf(this.#terms, cluster, { rates: [], staying: new Set(cluster.moving.keys()) }),
       ...[...left]
         .filter(isList)
         .map((list) => ({ ...list, values: [], value: this.#restOf(list, cluster) }))
         .filter((change) => change.value === null || change.value !== valueOf(change, cluster)),
     ];
     if (changes.length === 0) return false;
-    if (!(mayVerify && (await this.clearAtOnce(cluster)))) await this.alter(changes);
+    if (!(mayVerify && (await this.clearAtOnce(cluster))))
+      await this.alter(
+        this.#terms.neighbours.areExpected ? nextChangesBesideOthers(changes, cluster) : changes,
+      );
     return true;
   }
 
@@ -190,16 +195,6 @@ export class Throttles {
     const stays = (entry: string): boolean =>
       foreign.has(entry) || cluster.moving.has(partitionOf(claim.name, entry));
     return entriesOf(claim, cluster).filter(stays).join() || null;
-  }
-
-  /** A run that copies on the broker may set the same value at once. No poll could tell that from ours, so ours is forgotten now. */
-  #noteReturned(rates: readonly Claim[]): Promise<void> {
-    for (const rate of rates) this.#notHeld.add(idOf(rate));
-    const isWanted = ({ name }: Claim): boolean => {
-      const use = this.#terms.neighbours.useOf(name);
-      return use !== undefined && use.partitions.length > 0 && use.topics.length > 0;
-    };
-    return this.#claims.remove(rates.filter(isWanted));
   }
 
   #hasForeignRate(cluster: Cluster): boolean {

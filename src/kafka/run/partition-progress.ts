@@ -1,7 +1,8 @@
 import { ascending, isSameOrder, nameOf, without, type Replicas } from '../model.ts';
 import { reversed, type Move, type Steps } from '../steps.ts';
 import { brokersText, listed } from '../words.ts';
-import { isDown, originIn, partitionIn, type Cluster } from './cluster.ts';
+import { isDown, originIn, partitionIn, type Cluster } from './polls/cluster.ts';
+import { cordonedReceiver, uncordonText } from './cordons.ts';
 
 const BELOW_MINIMUM =
   'without their new replicas they would fall below min.insync.replicas, which needs --below-min-isr';
@@ -14,9 +15,9 @@ const BELOW_MINIMUM =
  * - `gone`: its topic was deleted, created again, or hidden.
  * - `changed`: somebody else has given it replicas that the plan does not know, or is doing so.
  */
-export type PartitionStanding = 'pending' | 'moving' | 'done' | 'opposite' | 'gone' | 'changed';
+export type PartitionProgress = 'pending' | 'moving' | 'done' | 'opposite' | 'gone' | 'changed';
 
-export function assessStanding(move: Move, cluster: Cluster, plan: Pick<Steps, 'topics'>): PartitionStanding {
+export function assessProgress(move: Move, cluster: Cluster, plan: Pick<Steps, 'topics'>): PartitionProgress {
   const { from, to } = move;
   const present = partitionIn(cluster, move)?.replicas;
   if (present === undefined || !hasTopic(cluster, move.topic, plan)) return 'gone';
@@ -74,8 +75,9 @@ export function changeText(move: Move, cluster: Cluster): string {
  */
 export function whyNotStart(move: Move, cluster: Cluster): string | null {
   const { replicas } = partitionIn(cluster, move)!;
-  const cordoned = without(move.to, replicas).find((id) => cluster.cordoned.includes(id));
-  if (cordoned !== undefined) return `broker ${cordoned} is cordoned, and takes no new replica`;
+  const cordoned = cordonedReceiver(move, cluster);
+  if (cordoned !== undefined)
+    return `broker ${cordoned} is cordoned, and takes no new replica until you ${uncordonText([cordoned])}`;
   if (move.to.length >= replicas.length) return whyNoCopy(move, cluster);
   const minInSync = cluster.topics.get(move.topic)!.minInSync ?? 1;
   if (move.to.length < minInSync && replicas.length >= minInSync)

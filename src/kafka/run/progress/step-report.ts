@@ -1,14 +1,14 @@
-import { EvenkeelError } from '../../errors.ts';
-import { bytesText } from '../../platform/text/byte-sizes.ts';
-import { exactDuration } from '../../platform/text/durations.ts';
-import type { LogDirs } from '../input/log-dirs.ts';
-import { nameOf, without } from '../model.ts';
-import type { Move, Step } from '../steps.ts';
-import { brokersText } from '../words.ts';
-import type { Context } from './context.ts';
-import type { Lag } from './progress.ts';
-import { describeCauses } from './standing.ts';
-import type { Cluster } from './cluster.ts';
+import { EvenkeelError } from '../../../errors.ts';
+import { bytesText } from '../../../platform/text/byte-sizes.ts';
+import { exactDuration } from '../../../platform/text/durations.ts';
+import type { LogDirs } from '../../input/log-dirs.ts';
+import { nameOf, without } from '../../model.ts';
+import type { Move, Step } from '../../steps.ts';
+import { brokersText } from '../../words.ts';
+import type { Context } from '../context.ts';
+import type { Lag } from './byte-meter.ts';
+import { describeCauses } from '../partition-progress.ts';
+import type { Cluster } from '../polls/cluster.ts';
 
 /**
  * How many measurements in a row must show no gain before a copy counts as slow. A throttled replica fetches
@@ -18,15 +18,17 @@ const SAMPLES_TO_STALL = 3;
 
 const IF_DOWN = '. Start the broker. If it is lost, use --cancel, and make a new plan that removes it';
 
-/** What one poll or probe knows about a waiting step. */
-export interface Sight {
+/** What one full or quick poll knows about a waiting step. */
+export interface StepState {
   readonly cluster: Cluster;
   /** The moves that were in flight at the last full poll, or were started after it. */
   readonly moving: readonly Move[];
-  /** The moves among `moving` that the last probe has seen in flight. Default: all. */
+  /** The moves among `moving` that the last quick poll has seen in flight. Default: all. */
   readonly inFlight?: readonly Move[];
   /** How many of the step's partitions have not arrived. */
   readonly open: number;
+  /** Whether some moves wait for another reassignment. */
+  readonly isBehindOthers: boolean;
   /** What blocks moves, with one line for each cause. */
   readonly faults: readonly string[];
   /**
@@ -40,7 +42,7 @@ export interface Sight {
  * Shows the progress of a step, names what the step waits for, and stops the run if the step stalls for too
  * long.
  */
-export class StepWatch {
+export class StepReport {
   readonly #step: Step;
   readonly #context: Context;
   /** A fingerprint of the open partitions and the faults, and since when it has been the same. */
@@ -54,6 +56,8 @@ export class StepWatch {
    * shown only once.
    */
   #shortage: string | null = null;
+  /** The bytes that the new replicas of other reassignments had at the last measurement, or `null` before the first. */
+  #copiedByOthers: number | null = null;
   #told = { progress: '', waits: '' };
 
   constructor(step: Step, context: Context) {
@@ -65,18 +69,32 @@ export class StepWatch {
    * Reports the progress and the obstacles that a poll shows.
    * @throws EvenkeelError `deadline_exceeded` if the step has stalled
    */
-  update({ cluster, moving, inFlight = moving, open, faults: known, logDirs }: Sight): void {
+  update({
+    cluster,
+    moving,
+    inFlight = moving,
+    open,
+    isBehindOthers,
+    faults: known,
+    logDirs,
+  }: StepState): void {
     const { clock, options, tell } = this.#context;
     const nowMs = clock.now();
     if (logDirs !== undefined) this.#logDirs = logDirs;
     const faults = [...known, ...describeCauses(moving, (move) => whyDiskFails(move, this.#logDirs))];
     const situation = [open, ...faults].join();
-    if (situation !== this.#situation.text) {
+    const waitsForCopies = isBehindOthers && moving.length === 0 && cluster.moving.size > 0;
+    if (
+      situation !== this.#situation.text ||
+      (waitsForCopies && logDirs && this.#haveOthersCopied(cluster, logDirs))
+    ) {
       this.#situation = { text: situation, sinceMs: nowMs };
       this.#samples = [];
     }
-    if (logDirs) this.#measure(moving, inFlight, logDirs, nowMs);
-    if (logDirs) this.#checkTraffic(moving, cluster);
+    if (logDirs && moving.length > 0) {
+      this.#measure(moving, inFlight, logDirs, nowMs);
+      this.#checkTraffic(moving, cluster);
+    }
     if (moving.length > 0) this.#showProgress(this.#step.moves.length - open);
 
     const slow =
@@ -90,12 +108,23 @@ export class StepWatch {
     // A step stalls only with a named cause. Without sizes, a long copy could not be told from a stall.
     const isStalled =
       text !== '' && nowMs - this.#situation.sinceMs >= options.stallTimeoutMs && !this.#hasGained(nowMs);
-    if (!isStalled) return;
+    // Only a fresh measurement can show that the other reassignment has stalled too.
+    if (!isStalled || (waitsForCopies && !logDirs)) return;
     const left = this.#samples.at(-1)?.left ?? 0;
     throw new EvenkeelError(
       'deadline_exceeded',
       `step ${this.#step.name} has got no further for ${exactDuration(options.stallTimeoutMs)}${left === 0 ? '' : `, with ${bytesText(left)} left to copy`}: ${text}${advice}`,
     );
+  }
+
+  /** Whether the reassignments in flight have copied anything since the last measurement. */
+  #haveOthersCopied({ moving }: Cluster, logDirs: LogDirs): boolean {
+    const before = this.#copiedByOthers;
+    this.#copiedByOthers = 0;
+    for (const [name, { origin, target }] of moving)
+      for (const id of without(target, origin))
+        this.#copiedByOthers += logDirs.replicas.get(id)?.get(name) ?? 0;
+    return this.#copiedByOthers !== before;
   }
 
   /**

@@ -1,0 +1,60 @@
+import { EvenkeelError } from '../../errors.ts';
+import { ascending, nameOf, without } from '../model.ts';
+import type { Move } from '../steps.ts';
+import { brokersText, listed } from '../words.ts';
+import { partitionIn, type Cluster } from './polls/cluster.ts';
+
+/**
+ * Knows which moves a cordon rules out. Every Kafka refuses a new replica on a cordoned broker. Releases after 4.3.1 also
+ * refuse a target in which such a broker only keeps its replica (KAFKA-20832), and only that refusal shows which kind it is.
+ */
+export class Cordons {
+  /** The brokers for which Kafka has refused a target. */
+  readonly #refused = new Set<number>();
+  /** The moves that the run has left out, each with its cordoned broker. */
+  readonly #leftOut = new Map<Move, number>();
+
+  get hasLeftOut(): boolean {
+    return this.#leftOut.size > 0;
+  }
+
+  noteRefusal(brokers: readonly number[]): void {
+    for (const id of brokers) this.#refused.add(id);
+  }
+
+  /** Returns a broker of the target for which Kafka has refused a move before. */
+  refusedIn({ to }: Move): number | undefined {
+    return to.find((id) => this.#refused.has(id));
+  }
+
+  /** Leaves the move out, if a cordon rules it out. Returns a line for the operator then, and otherwise `null`. */
+  leaveOut(move: Move, cluster: Cluster, { isRepair }: { readonly isRepair: boolean }): string | null {
+    // Other moves wait for a cordon that the polls show, but a repair must not hold up the repairs after it.
+    const broker = this.refusedIn(move) ?? (isRepair ? cordonedReceiver(move, cluster) : undefined);
+    if (broker === undefined) return null;
+    this.#leftOut.set(move, broker);
+    return `Kafka refuses the moves that name the cordoned broker ${broker}, so the run leaves them out`;
+  }
+
+  /** @throws EvenkeelError `conflict` if the run has left moves out */
+  check(): void {
+    if (!this.hasLeftOut) return;
+    const brokers = ascending(new Set(this.#leftOut.values()));
+    const partitions = [...this.#leftOut.keys()].map(nameOf);
+    throw new EvenkeelError(
+      'conflict',
+      `Kafka refuses to move ${listed(partitions)}, whose targets name the cordoned ${brokersText(brokers)}. Make a new plan with --cordoned ${brokers.join()}, or ${uncordonText(brokers)} and run this plan again`,
+      { partitions },
+    );
+  }
+}
+
+/** Returns a broker that is to get a new replica, and that the poll shows as cordoned. */
+export function cordonedReceiver(move: Move, cluster: Cluster): number | undefined {
+  return without(move.to, partitionIn(cluster, move)!.replicas).find((id) => cluster.cordoned.includes(id));
+}
+
+export function uncordonText(brokers: readonly number[]): string {
+  const name = brokers.length === 1 ? String(brokers[0]) : 'ID';
+  return `uncordon ${brokersText(brokers)} (kafka-configs --bootstrap-server HOST:PORT --alter --entity-type brokers --entity-name ${name} --delete-config cordoned.log.dirs, or in its properties)`;
+}

@@ -1,0 +1,127 @@
+// Finds the brokers that other reassignments own. Kafka does not record who has set a rate, so the lists of throttled replicas
+// stand in for that: a run adds its entries for a broker before it sets the rate, and removes them after it has given the rate back.
+import type { Clock } from '../../../platform/clock.ts';
+import { nameOf, topicOf } from '../../model.ts';
+import type { Move } from '../../steps.ts';
+import type { Claims } from './claims.ts';
+import type { Cluster } from '../polls/cluster.ts';
+import { entriesOf, LISTS, readEntry, type ThrottleEntry } from './settings.ts';
+
+/** A live run starts its next batch within this time, ms. */
+const ACTS_WITHIN_MS = 120_000;
+
+/** How other reassignments use a broker. If both lists are empty, one whose list is `*` has just used it. */
+export interface Use {
+  /** Their partitions that are in flight under a throttle. */
+  readonly partitions: string[];
+  /** The topics whose lists have their entries. */
+  readonly topics: string[];
+}
+
+export class Neighbours {
+  readonly #claims: Claims;
+  readonly #clock: Clock;
+  readonly #isAdditional: boolean;
+  /** The entries that no reassignment needs. Without `--additional`, those are the ones that the first poll finds at rest. */
+  #leftOver: Set<string> | null = null;
+  #uses = new Map<string, Use>();
+  /** The brokers that have entries of others, also if those count as left over. */
+  #listed = new Set<string>();
+  /** When another reassignment was last in flight. With `--additional`, one may have been just before the first poll. */
+  #metAtMs: number | null = null;
+  /** When the last one was in flight whose list is `*`. */
+  #starAtMs = -Infinity;
+  #hasMet = false;
+
+  constructor(claims: Claims, clock: Clock, isAdditional: boolean) {
+    this.#claims = claims;
+    this.#clock = clock;
+    this.#isAdditional = isAdditional;
+  }
+
+  /** Whether the operator has announced another reassignment, or the run has met one. */
+  get areExpected(): boolean {
+    return this.#isAdditional || this.#hasMet;
+  }
+
+  /** Whether another reassignment uses any broker. */
+  get arePresent(): boolean {
+    return this.#uses.size > 0;
+  }
+
+  useOf(broker: string): Use | undefined {
+    return this.#uses.get(broker);
+  }
+
+  /** Whether another run may still put an old rate back on this broker. One that was abandoned does so at its `--cancel`. */
+  mayRestore(broker: string): boolean {
+    return this.#uses.has(broker) || this.#listed.has(broker);
+  }
+
+  /**
+   * Whether these copies must wait until no other reassignment has been in flight for a while. A list that is `*` takes no
+   * entries, so runs take turns if either moves such a topic.
+   */
+  mustTakeTurns(copies: readonly Move[], cluster: Cluster): boolean {
+    const hasStar = copies.some(({ topic }) => listsEverything(topic, cluster));
+    return copies.length > 0 && this.#isRecent(hasStar ? (this.#metAtMs ?? -Infinity) : this.#starAtMs);
+  }
+
+  /**
+   * Learns from a full poll.
+   * @param own The moves of this plan that are in flight.
+   */
+  see(cluster: Cluster, own: readonly Move[]): void {
+    const nowMs = this.#clock.now();
+    const uses = new Map<string, Use>();
+    const useOf = (broker: string): Use =>
+      uses.get(broker) ?? uses.set(broker, { partitions: [], topics: [] }).get(broker)!;
+    const ownNames = new Set(own.map(nameOf));
+    const others = new Map([...cluster.moving].filter(([partition]) => !ownNames.has(partition)));
+    const entries = this.#foreignEntries(cluster);
+    this.#listed = new Set(entries.map(({ broker }) => broker));
+    for (const { broker, topic } of this.#withoutLeftOver(entries, others)) useOf(broker).topics.push(topic);
+
+    const listedPartitions = new Set(entries.map(({ partition }) => partition));
+    this.#metAtMs ??= this.#isAdditional && own.length === 0 ? nowMs : -Infinity;
+    for (const [partition, { origin, target }] of others) {
+      const topic = topicOf(partition);
+      const hasStar = listsEverything(topic, cluster);
+      this.#metAtMs = nowMs;
+      if (hasStar) this.#starAtMs = nowMs;
+      // A reassignment without a throttle, such as a repair, owns no rate.
+      if (hasStar || listedPartitions.has(partition))
+        for (const broker of new Set([...origin, ...target]))
+          useOf(String(broker)).partitions.push(partition);
+    }
+    if (this.#isRecent(this.#starAtMs)) for (const id of cluster.brokers?.keys() ?? []) useOf(String(id));
+    this.#uses = uses;
+    this.#hasMet ||= uses.size + others.size > 0;
+  }
+
+  #isRecent(atMs: number): boolean {
+    return this.#clock.now() - atMs < ACTS_WITHIN_MS;
+  }
+
+  #foreignEntries(cluster: Cluster): ThrottleEntry[] {
+    return [...cluster.topics.values()].flatMap(({ name, throttled }) =>
+      [...throttled.keys()]
+        .flatMap((key) => this.#claims.foreignEntries({ type: 'topics', name, key }, cluster))
+        .flatMap((entry) => readEntry(name, entry) ?? []),
+    );
+  }
+
+  #withoutLeftOver(entries: readonly ThrottleEntry[], others: Cluster['moving']): ThrottleEntry[] {
+    const leftOver = (this.#leftOver ??= new Set(this.#isAdditional ? [] : entries.map(textOf)));
+    for (const entry of entries) if (others.has(entry.partition)) leftOver.delete(textOf(entry));
+    return entries.filter((entry) => !leftOver.has(textOf(entry)));
+  }
+}
+
+function listsEverything(name: string, cluster: Cluster): boolean {
+  return LISTS.some((key) => entriesOf({ type: 'topics', name, key }, cluster).includes('*'));
+}
+
+function textOf({ partition, broker }: ThrottleEntry): string {
+  return `${partition}:${broker}`;
+}
