@@ -83,7 +83,7 @@ export class Submitter {
     const { changes, returns, byExecute } = plan;
 
     const isShared = neighbours.areExpected && cluster.brokers !== null;
-    if (isShared && !(await this.#throttleBesideOthers(plan, moving, cluster))) return false;
+    if (isShared && !(await this.#throttleBesideOthers(plan, { moving, pending }, cluster))) return false;
 
     // The settings of finished moves go all at once by `--verify` if that is safe, or else one by one.
     const isCleared = returns.length + plan.leftovers.length > 0 && (await this.#clearAtOnce(cluster));
@@ -114,7 +114,7 @@ export class Submitter {
   /** Takes one step towards the throttle of the plan, as `beside-others.ts` describes. Returns whether it is in place. */
   async #throttleBesideOthers(
     plan: ThrottlePlan,
-    moving: readonly Move[],
+    { moving, pending }: Record<'moving' | 'pending', readonly Move[]>,
     cluster: Cluster,
   ): Promise<boolean> {
     const owned = new Set(this.#context.throttles.compare(moving, cluster).rates.map(({ name }) => name));
@@ -125,6 +125,8 @@ export class Submitter {
     this.#confirmations = isAdding || !takesBrokers ? 0 : this.#confirmations + 1;
     // A copy in flight gets its rate at once.
     const urgent = rates.filter(({ name }) => owned.has(name));
+    const isEntering = isAdding && moving.length === 0 && plan.leftovers.length === 0;
+    if (isEntering && !this.#context.neighbours.areSteadyAround(pending)) return false;
     const changes =
       urgent.length > 0 ? urgent : nextChangesBesideOthers([...plan.returns, ...lists], cluster);
     if (changes.length > 0) return this.#alter(changes);

@@ -60,7 +60,7 @@ describe.each([
   ...SETS_OF_NEWEST_FORMATS.map((set) => ({ set, scene: 'kafka-lowered-rate' })),
   { set: '0.7.0' as const, scene: 'kafka-shared-rate' },
 ])('the scene $scene of $set', ({ set, scene }) => {
-  test("a Kafka plan in mid-run goes on to its end, and gives somebody else's throttle back", async () => {
+  function stoppedRun() {
     const { files, settings, settingsBefore, partitions } = readFixture<KafkaFixture>(set, scene);
     const format = scene === 'kafka-shared-rate' ? 3 : SETS_OF_NEWEST_FORMATS.includes(set) ? 2 : 1;
     expect(JSON.parse(files['throttles.json']!)).toMatchObject({ format });
@@ -80,6 +80,21 @@ describe.each([
     const operator = new Operator(kafka, readPlanJson(files['plan.json']!, 'plan.json'));
     operator.claims = files['throttles.json']!;
     operator.rate = files['rate.json'] ?? null;
+    return { kafka, operator, settingsBefore };
+  }
+
+  test("a Kafka plan in mid-run can be cancelled, which gives somebody else's throttle back", async () => {
+    const { kafka, operator, settingsBefore } = stoppedRun();
+    await operator.cancel();
+    expect([kafka.partitions.filter(isMoving), kafka.settings, operator.claims]).toEqual([
+      [],
+      settingsBefore,
+      null,
+    ]);
+  });
+
+  test("a Kafka plan in mid-run goes on to its end, and gives somebody else's throttle back", async () => {
+    const { kafka, operator, settingsBefore } = stoppedRun();
     await operator.finish();
     for (const { topic, partition, to } of operator.moves)
       expect(kafka.partition(`${topic}-${partition}`)).toMatchObject({ replicas: to, leader: to[0] });

@@ -10,6 +10,9 @@ import { entriesOf, LISTS, readEntry, type ThrottleEntry } from './settings.ts';
 /** A live run starts its next batch within this time, ms. */
 const ACTS_WITHIN_MS = 120_000;
 
+/** A run that is between two batches changes its entries or starts a copy within this many polls of another run. */
+const POLLS_BETWEEN_BATCHES = 3;
+
 /** How other reassignments use a broker. If both lists are empty, one whose list is `*` has just used it. */
 export interface Use {
   /** Their partitions that are in flight under a throttle. */
@@ -32,6 +35,8 @@ export class Neighbours {
   /** When the last one was in flight whose list is `*`. */
   #starAtMs = -Infinity;
   #hasMet = false;
+  /** The entries of others in the latest polls, oldest first. */
+  readonly #history: (ThrottleEntry & { readonly isMoving: boolean })[][] = [];
 
   constructor(claims: Claims, clock: Clock, isAdditional: boolean) {
     this.#claims = claims;
@@ -68,6 +73,19 @@ export class Neighbours {
   }
 
   /**
+   * Whether the entries of others have stayed the same for some polls, in the topics and on the brokers of these moves. If not,
+   * another run may be between two batches. One that knows of no other then starts the next without looking again.
+   */
+  areSteadyAround(moves: readonly Move[]): boolean {
+    const topics = new Set(moves.map(({ topic }) => topic));
+    const brokers = new Set(moves.flatMap(({ from, to }) => [...from, ...to].map(String)));
+    const polls = this.#history.map((entries) =>
+      JSON.stringify(entries.filter(({ topic, broker }) => topics.has(topic) || brokers.has(broker))),
+    );
+    return polls.length === POLLS_BETWEEN_BATCHES && new Set(polls).size === 1;
+  }
+
+  /**
    * Learns from a full poll.
    * @param own The moves of this plan that are in flight.
    */
@@ -79,6 +97,8 @@ export class Neighbours {
     const ownNames = new Set(own.map(nameOf));
     const others = new Map([...cluster.moving].filter(([partition]) => !ownNames.has(partition)));
     const entries = this.#foreignEntries(cluster);
+    this.#history.push(entries.map((entry) => ({ ...entry, isMoving: others.has(entry.partition) })));
+    if (this.#history.length > POLLS_BETWEEN_BATCHES) this.#history.shift();
     this.#listed = new Set(entries.map(({ broker }) => broker));
     for (const { broker, topic } of this.#withoutLeftOver(entries, others)) useOf(broker).topics.push(topic);
 
