@@ -284,7 +284,7 @@ for word; do case $last in *-json-file)
 esac; last=$word; done`;
 
   function runByRecipe(change = (text: string) => text) {
-    const recipe = blocksOf(readPage('docs/guides/kafka.md')).find(({ text }) =>
+    const recipe = blocksOf(readPage('docs/guides/kafka-runs.md')).find(({ text }) =>
       text.includes('kubectl exec'),
     )!;
     renameSync(
