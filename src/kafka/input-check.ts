@@ -96,7 +96,7 @@ export function checkRacksAreNotLost(placements: readonly Placement[], brokers: 
     : ['may', `, say with --racks ${first}=RACK that its rack has other brokers`];
   throw invalid(
     `broker ${first} ${why}, so new replicas ${may} share a rack that they need not share, and stay there. ` +
-      `${why === CORDONED ? 'Uncordon' : 'Start'} ${brokersText(missed)} and list the cluster again${ask}, or give up on ${missed.length === 1 ? 'it' : 'them'} with --remove ${missed.join()}`,
+      `${why === CORDONED ? 'Uncordon' : 'Start'} ${brokersText(missed)} and list the cluster again${ask}, or${why === CORDONED ? ', if it is to go for good,' : ''} give up on ${missed.length === 1 ? 'it' : 'them'} with --remove ${missed.join()}`,
   );
 }
 

@@ -155,9 +155,10 @@ function planScope(listing: Listing, brokers: Brokers, scope: Scope, options: Pl
     batches,
     disks: checkedDiskUse(listing, batches, options),
     minInsyncReplicas: options.minInsyncReplicas,
-    elections: [...scope.movable.keys(), ...scope.besideCordon].filter(
-      (each) => needsElection(each) && !changed.has(each),
-    ),
+    elections: [
+      ...scope.movable.keys(),
+      ...scope.besideCordon.filter(({ replicas }) => !brokers.demoted.has(replicas[0]!)),
+    ].filter((each) => needsElection(each) && !changed.has(each)),
     hasTrade,
     otherPolicy:
       hasTrade && all.length <= MOST_PARTITIONS_TO_COMPARE

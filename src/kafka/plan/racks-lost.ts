@@ -32,7 +32,7 @@ export function judgeLostRacks(
   const share = missed.every((id) => brokers.racks.has(id)) ? 'share' : 'may share';
   return noteOn(
     'racks_given_up',
-    `without ${brokersText(missed)}, some new replicas ${share} a rack that they need not share. That is safer than a dead replica. After you have started or mended ${missed.length === 1 ? 'it' : 'them'}, run \`evenkeel kafka plan\` on a new listing, without --only, to spread these partitions again`,
+    `without ${brokersText(missed)}, some new replicas ${share} a rack that they need not share. That is safer than a dead replica. After you have started or repaired ${missed.length === 1 ? 'it' : 'them'}, run \`evenkeel kafka plan\` on a new listing, without --only, to spread these partitions again`,
     crowded.map(({ partition }) => nameOf(partition)),
   );
 }

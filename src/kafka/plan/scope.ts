@@ -224,7 +224,7 @@ function chosenTopics(topics: readonly Topic[], { include, exclude = [] }: Scope
     new Set(
       patterns.flatMap((pattern) => {
         const found = topics.filter(({ name }) => matches(pattern, name));
-        // A standing exclusion such as `__*` need not match in every cluster.
+        // A habitual exclusion such as `__*` need not match in every cluster.
         const isOptional = flag === '--exclude' && /^[\w.-]*\*[\w.*-]*$/.test(pattern);
         if (found.length > 0 || isOptional) return found;
         const rule = 'It takes names, in which * stands for any text, and no regular expressions';

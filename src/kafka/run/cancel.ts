@@ -87,7 +87,7 @@ async function cancelOrReorder(context: Context, cluster: Cluster, done: Cancell
     isAdditional: cluster.moving.size > 0,
     throttleBytes: null,
   });
-  cordons.noteRefusal(cordoned);
+  cordons.noteRefusals(orderable.map(reversed), cordoned);
   return true;
 }
 

@@ -11,6 +11,8 @@ import { partitionIn, type Cluster } from './polls/cluster.ts';
 export class Cordons {
   /** The brokers for which Kafka has refused a target. */
   readonly #refused = new Set<number>();
+  /** Whether Kafka has refused a target in which the cordoned broker only kept its replica. */
+  #refusesKeeping = false;
   /** The moves that the run has left out, each with its cordoned broker. */
   readonly #leftOut = new Map<Move, number>();
 
@@ -18,13 +20,15 @@ export class Cordons {
     return this.#leftOut.size > 0;
   }
 
-  noteRefusal(brokers: readonly number[]): void {
-    for (const id of brokers) this.#refused.add(id);
+  /** @param refusals The cordoned broker for each partition that Kafka has refused among these moves. */
+  noteRefusals(moves: readonly Move[], refusals: ReadonlyMap<string, number>): void {
+    for (const id of refusals.values()) this.#refused.add(id);
+    this.#refusesKeeping ||= moves.some((move) => move.from.includes(refusals.get(nameOf(move)) ?? NaN));
   }
 
-  /** Returns a broker of the target for which Kafka has refused a move before. */
-  refusedIn({ to }: Move): number | undefined {
-    return to.find((id) => this.#refused.has(id));
+  /** Returns a broker of the target for which Kafka's earlier refusals show that it would refuse this move too. */
+  refusedIn({ from, to }: Move): number | undefined {
+    return (this.#refusesKeeping ? to : without(to, from)).find((id) => this.#refused.has(id));
   }
 
   /** Leaves the move out, if a cordon rules it out. Returns a line for the operator then, and otherwise `null`. */

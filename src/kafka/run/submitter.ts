@@ -93,7 +93,8 @@ export class Submitter {
     const leftovers = isCleared || cluster.brokers === null ? [] : plan.leftovers;
     const altered = isCleared ? [] : byExecute === null ? nextChanges({ ...plan, leftovers }) : returns;
     if (altered.length > 0) await this.#alter(altered);
-    // A few rates that only go back need no poll before `--execute`.
+    // If the run has only given a few brokers their old rates back, the last poll is still fresh enough for
+    // `--execute`.
     const isBrief = new Set(altered.map(({ name }) => name)).size <= MOST_CALLS_PER_POLL;
     if (altered.length > 0 && !(byExecute !== null && pending.length > 0 && isBrief)) return false;
 
@@ -104,7 +105,8 @@ export class Submitter {
       return true;
     }
     const isAccepted = await this.#execute({ pending, moves, plan, throttle }, cluster);
-    // The old entries go only now, so that a broker which the run keeps is never without one.
+    // The entries of the last batch are removed only after the new ones are set. Otherwise another run could
+    // take a broker in between.
     if (leftovers.length > 0) await throttles.alter(leftovers);
     // If only the throttle was set, the caller polls again soon, so that a copy does not run long without a
     // throttle.
@@ -154,7 +156,8 @@ export class Submitter {
     const { admin, fullPolls, throttles, neighbours, cordons } = this.#context;
     for (const move of pending) this.submitted.add(move);
     fullPolls.isInFlight = true;
-    // With a throttle, the tool would overwrite the rates of a reassignment that has begun since the poll, so it must refuse then.
+    // `--execute --throttle` would overwrite the rates of a reassignment that has begun since the poll.
+    // Without `--additional`, Kafka's tool refuses in that case.
     const isAdditional = cluster.moving.size > 0 || (neighbours.areExpected && throttle === null);
     const how = { isAdditional, throttleBytes: throttle?.bytes ?? null };
     // Existing rates that already fit are recorded too. Otherwise a later run would think that the batch was
@@ -167,9 +170,9 @@ export class Submitter {
       pending.length > 0 ? pending.map(nameOf) : plan.changes.map(settingText),
       execute,
     );
-    cordons.noteRefusal(cordoned);
+    cordons.noteRefusals(pending, cordoned);
     if (isTaken) for (const move of pending) this.started.add(move);
-    return cordoned.length === 0;
+    return cordoned.size === 0;
   }
 
   #announce(pending: readonly Move[], moving: readonly Move[], throttling: ThrottlePlan): void {

@@ -132,3 +132,25 @@ describe.each([
     expect(operator.callsOf('--execute').length).toBeLessThanOrEqual(operator.plan.steps.length);
   });
 });
+
+it('a demoted broker is not elected for a partition that a cordon leaves alone', () => {
+  const kafka = new FakeKafka([1, 2, 3, 4, 5], topic('t', '4,5,1 4,2,3'));
+  kafka.partition('t-0').leader = 1;
+  const { moves } = new Operator(kafka, { demote: [4], cordoned: [5] });
+  expect(moves.filter(({ to }) => to[0] === 4)).toEqual([]);
+});
+
+it('a refused new replica does not rule out the repairs that only keep one, up to Kafka 4.3.1', async () => {
+  const kafka = new FakeKafka([1, 2, 3, 4, 5], topic('t', '1,4 5,4'));
+  kafka.letsCordonedKeep = true;
+  kafka.cordonedAtStart.add(5);
+  kafka.stop(4);
+  const moves = [
+    { topic: 't', partition: 0, from: [1, 4], to: [1, 5] },
+    { topic: 't', partition: 1, from: [5, 4], to: [5, 2] },
+  ];
+  const steps = moves.map((move, at) => ({ name: `${at + 1}`, kind: 'restore' as const, moves: [move] }));
+  const plan = { steps, throttleBytes: 50_000, removed: [], demoted: [], topics: new Map([['t', null]]) };
+  await expect(new Operator(kafka, plan).finish()).rejects.toThrow('Kafka refuses to move t-0,');
+  expect(kafka.partition('t-1').replicas).toEqual([5, 2]);
+});

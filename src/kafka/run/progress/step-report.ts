@@ -109,7 +109,8 @@ export class StepReport {
     const isStalled =
       text !== '' && nowMs - this.#situation.sinceMs >= options.stallTimeoutMs && !this.#hasGained(nowMs);
     // Only a fresh measurement can show that the other reassignment has stalled too.
-    if (!isStalled || (waitsForCopies && !logDirs)) return;
+    const awaitsSizes = waitsForCopies && logDirs === undefined && this.#context.admin.has('kafka-log-dirs');
+    if (!isStalled || awaitsSizes) return;
     const left = this.#samples.at(-1)?.left ?? 0;
     throw new EvenkeelError(
       'deadline_exceeded',

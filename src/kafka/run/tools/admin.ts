@@ -31,14 +31,14 @@ const IN_FLIGHT = new RegExp(
 /** The settings of a broker that `--verify` deletes. */
 const RATE = /^(?:\w+\.replication\.throttled\.rate|replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second)$/;
 
-const CORDON_REFUSAL = /includes broker (\d+), but all its log directories are cordoned/g;
+const CORDON_REFUSAL = /(\S+-\d+): .*includes broker (\d+), but all its log directories are cordoned/g;
 
 /** What Kafka has said to `--execute`. */
 export interface Executed {
   /** Whether it has accepted all moves. */
   readonly isTaken: boolean;
-  /** The cordoned brokers for which it has refused some moves. It has started the others. */
-  readonly cordoned: readonly number[];
+  /** The partitions that it has refused, each with the cordoned broker. It has started the others. */
+  readonly cordoned: ReadonlyMap<string, number>;
 }
 
 /**
@@ -113,7 +113,7 @@ export class Admin {
       '--execute',
       moves,
       more,
-      (result) => cordonsIn(result).length > 0,
+      (result) => cordonsIn(result).size > 0,
     );
     return { isTaken: stdout.includes('Successfully started'), cordoned: cordonsIn({ stdout, stderr }) };
   }
@@ -276,6 +276,7 @@ export class Admin {
   }
 }
 
-function cordonsIn({ stdout, stderr }: Pick<ToolResult, 'stdout' | 'stderr'>): number[] {
-  return Array.from(`${stdout}\n${stderr}`.matchAll(CORDON_REFUSAL), ([, broker]) => Number(broker));
+function cordonsIn({ stdout, stderr }: Pick<ToolResult, 'stdout' | 'stderr'>): Map<string, number> {
+  const refusals = `${stdout}\n${stderr}`.matchAll(CORDON_REFUSAL);
+  return new Map(Array.from(refusals, ([, partition, broker]) => [partition!, Number(broker)]));
 }

@@ -140,6 +140,14 @@ describe('a run beside another', () => {
     await expect(second.finish(options)).rejects.toMatchObject({ code: 'deadline_exceeded' });
   });
 
+  it('stops waiting after --stall-timeout if it cannot see the sizes', async () => {
+    const kafka = cluster();
+    await leaveInFlight(planFor(kafka, ['a-0']), 3_000);
+    const second = planFor(kafka, ['b-0']);
+    second.missing.add('kafka-log-dirs');
+    await expect(second.finish({ additional: true })).rejects.toMatchObject({ code: 'deadline_exceeded' });
+  });
+
   it('names the command that frees the brokers of an abandoned run', async () => {
     const kafka = cluster();
     const [first, second] = [planFor(kafka, ['a-0']), planFor(kafka, ['b-0'])];
