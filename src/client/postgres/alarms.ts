@@ -43,7 +43,10 @@ interface Unfinished {
 interface Owned<Document> {
   readonly documents: ShardDocuments<Document>;
   /** For each key whose alarm runs, when it was due, and the function that frees its slot. */
-  readonly running: Map<string, { readonly atMs: number; readonly freeSlot: () => void }>;
+  readonly running: Map<
+    string,
+    { readonly atMs: number; readonly freeSlot: () => void; readonly end: () => void }
+  >;
   readonly unfinished: Map<string, Unfinished>;
 }
 
@@ -86,7 +89,7 @@ export class Alarms<Document> {
     };
     signal.addEventListener('abort', () => {
       if (this.#owned.get(shard) === owned) this.#owned.delete(shard);
-      for (const { freeSlot } of owned.running.values()) freeSlot();
+      for (const { end } of owned.running.values()) end();
       if (this.#owned.size === 0) this.#timer.clear();
     });
     this.#searchSoon();
@@ -166,16 +169,14 @@ export class Alarms<Document> {
     const pause = new ResettableTimer(clock);
     let take = (): void => {};
     await new Promise<void>((resolve) => slots.enter((take = resolve)));
-    const freeSlot = (): void => {
-      pause.clear();
-      slots.leave(take);
-    };
+    const freeSlot = (): void => slots.leave(take);
     const end = (): void => {
+      pause.clear();
       owned.running.delete(key);
       freeSlot();
     };
     if (owned.documents.shard.signal.aborted) return freeSlot();
-    owned.running.set(key, { atMs, freeSlot });
+    owned.running.set(key, { atMs, freeSlot, end });
     unawaited(this.#try(owned, key).then((pauseMs) => (pauseMs > 0 ? pause.set(end, pauseMs) : end())));
   }
 

@@ -34,7 +34,7 @@ export interface Change<Document> {
    * Calls `callback` once this edit is stored, in the order of the key's changes. It is not called for an edit that throws,
    * runs again or has an unknown outcome.
    */
-  afterStore(callback: () => unknown): void;
+  afterStore(this: void, callback: () => unknown): void;
 }
 
 /** Changes a document in place. It gets a copy, so nothing remains of an edit that throws. */

@@ -1,4 +1,4 @@
-// The tables of the store, which are a stored format: docs/reference/formats.md says how to change one.
+// The tables of the store, which are a stored format: docs/internals/formats.md says how to change one.
 import { EvenkeelError } from '../../errors.ts';
 import { fieldOf } from '../../platform/thrown.ts';
 import { checkOptions, type Rules } from '../connecting/option-checks.ts';

@@ -251,3 +251,25 @@ it('values that do not come back as they were are stored, with one warning for e
   for (const item of [new Set([1]), new Map(), '🍵'.slice(0, 1), '\0']) await carts.add('k', item);
   expect(reasonsOf(carts)).toEqual(['lost_collection', 'unreadable_text']);
 });
+
+it('an alarm that was refused behind slow edits of its key fires after them', async (context) => {
+  const onAlarm = (cart: Cart) => void cart.items.push('alarm');
+  const { carts } = await start(context, { onAlarm, waitMs: 1_500, editMs: 1_500 });
+  await carts.change('k', (_, change) => change.setAlarm(Date.now() + 100));
+  await Promise.allSettled([800, 2_500].map((ms) => carts.change('k', () => sleep(ms))));
+  await until('the alarm to fire', () => metricOf(carts, 'alarms_total') === 1);
+});
+
+it('a trigger with a code of its own fails only the change at fault', async (context) => {
+  const { pool, carts } = await start(context);
+  const keys = ['a', 'b', 'c'];
+  for (const key of keys) await carts.add(key, 'first');
+  await pool.query(`
+    CREATE FUNCTION judge() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+      IF new.key = 'a' THEN RAISE 'bad document' USING ERRCODE = 'U0001'; END IF;
+      RETURN new;
+    END $$;
+    CREATE TRIGGER judge BEFORE UPDATE ON evenkeel_documents FOR EACH ROW EXECUTE FUNCTION judge()`);
+  const outcomes = await Promise.allSettled(keys.map((key) => carts.add(key, 'second')));
+  expect(outcomes.map(({ status }) => status)).toEqual(['rejected', 'fulfilled', 'fulfilled']);
+});
