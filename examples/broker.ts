@@ -15,7 +15,7 @@ let lastLine = '';
 const broker = new BrokerClient({
   endpoints,
   // The store's id says that a restart has lost nothing, so the shards come back. That is true here, because there is
-  // nothing to lose. A broker with records keeps a random id beside them (docs/reference/protocol.md).
+  // nothing to lose. A broker with records keeps a random id beside them (docs/spec/protocol.md).
   registration: { id, addresses: { data: '127.0.0.1:9000' }, storeId: `no-records-${id}` },
   handlers: {
     onRegistered(incarnation, resumed, revision) {

@@ -33,8 +33,8 @@ export interface Memo {
 /** Whether nothing that matters has changed since the remembered layout, so that another would be the same. */
 export function isCurrent(memo: Memo, pass: Pass, vacant: Vacancies): boolean {
   const { cluster, nowMs } = pass;
-  const { layout: standing, events } = cluster.facts;
-  if (nowMs >= memo.expiresAtMs || memo.layoutId !== standing?.id) return false;
+  const { layout: current, events } = cluster.facts;
+  if (nowMs >= memo.expiresAtMs || memo.layoutId !== current?.id) return false;
   // If no move is left, a new event may turn out to move nothing, and is then answered at once.
   if (cluster.queue.isEmpty && memo.firstUnanswered !== events[0]?.serial) return false;
   return memo.vacancyKey === vacancyKey(pass, vacant, memo.awaitsWorkers);

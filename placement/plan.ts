@@ -17,7 +17,7 @@ import {
   type Step,
 } from './model/index.ts';
 import { Planner, type Run } from './planner.ts';
-import { runStanding } from './meanwhile/standing.ts';
+import { runCurrent } from './meanwhile/current-layout.ts';
 import { Cluster, obstacleTo, Pass, stopWait, type QueuedMove } from './walk/index.ts';
 
 /**
@@ -48,10 +48,10 @@ export function planCluster(cluster: Cluster, snapshot: PlacementSnapshot, repor
   return describe(pass, new Planner(cluster).run(pass), snapshot);
 }
 
-/** Like `plan`, for the standing layout while the next one is computed. */
+/** Like `plan`, for the current layout while the next one is computed. */
 export function standingPlan(snapshot: PlacementSnapshot, reports: Reports): Plan {
   const pass = new Pass(new Cluster(snapshot), snapshot.nowMs, reports);
-  return describe(pass, runStanding(pass), snapshot);
+  return describe(pass, runCurrent(pass), snapshot);
 }
 
 function describe(pass: Pass, { result, queue, preview, explainer }: Run, snapshot: PlacementSnapshot): Plan {

@@ -1,4 +1,4 @@
-import { besideStanding, collectCauses, overlooksLate, replan, type Replanned } from './replan.ts';
+import { besideCurrent, collectCauses, overlooksLate, replan, type Replanned } from './replan.ts';
 import { layout, PLACED, reasons, type ComputedLayout, type Reasons } from './layout/index.ts';
 import {
   awaitsColdStart,
@@ -43,7 +43,7 @@ import { reliefMoves } from './service/index.ts';
 import {
   findServicesAlone,
   isFinal,
-  joinWithStanding,
+  joinWithCurrent,
   takeBasis,
   waitsForWorker,
   withOtherFindings,
@@ -82,11 +82,11 @@ export interface Run {
 /** A layout for the current pass, and how it came about. */
 interface Candidate {
   readonly layout: ComputedLayout;
-  /** Whether the layout only places new resources, so that the standing layout can stay. */
-  readonly isBesideStanding: boolean;
+  /** Whether the layout only places new resources, so that the current layout can stay. */
+  readonly isBesideCurrent: boolean;
   /** Present if the layout is only that of some services. */
   readonly alone?: ServicesAlone;
-  /** Whether the layout only tries again to place new shards. It then skips the copies that the standing layout skips. */
+  /** Whether the layout only tries again to place new shards. It then skips the copies that the current layout skips. */
   readonly keepsLeaders?: boolean;
   /** The layout's `inputKey`, or `null` if the layout cannot be reused. */
   readonly key: string | null;
@@ -94,7 +94,7 @@ interface Candidate {
 
 /**
  * Runs passes over a cluster. A pass computes a new layout if events ask for one, and then takes the next
- * steps towards the standing layout.
+ * steps towards the current layout.
  */
 export class Planner {
   readonly #cluster: Cluster;
@@ -124,7 +124,7 @@ export class Planner {
   /**
    * Like `pass`, and also returns the moves that are left, and their reasons.
    *
-   * @param postponesLayout - whether to follow the standing layout even if a new one is needed
+   * @param postponesLayout - whether to follow the current layout even if a new one is needed
    * @internal
    */
   run(pass: Pass, postponesLayout = false): Run {
@@ -179,9 +179,9 @@ export class Planner {
   #replan(pass: Pass, vacant: Vacancies, promoted: number): Replanning {
     const candidate = this.#findLayout(pass, vacant, promoted);
     const hasGivenLeaders = promoted + this.#giveLeaders(pass, candidate.layout, vacant) > 0;
-    const because = candidate.isBesideStanding ? [] : causesToRecord(pass, hasGivenLeaders);
+    const because = candidate.isBesideCurrent ? [] : causesToRecord(pass, hasGivenLeaders);
     const { layout: made, alone } = candidate;
-    const next = alone ? joinWithStanding(pass, alone, made, because) : replan(pass, made, because);
+    const next = alone ? joinWithCurrent(pass, alone, made, because) : replan(pass, made, because);
     const use = decideUse(pass, next, hasGivenLeaders);
     if (use === 'adopt' || isFinal(pass.cluster)) this.#renewBasis(candidate);
     this.#memo = remember(pass, vacant, { candidate, next, use, hasGivenLeaders });
@@ -202,20 +202,20 @@ export class Planner {
     if (alone !== null && this.#memo !== null) {
       const made = layout(alone.snapshot, pass.reports, { keepsLeaders: onlyRetriesPlacement(pass, vacant) });
       const { findings } = this.#memo;
-      return { layout: withOtherFindings(made, alone, findings), isBesideStanding: false, alone, key: null };
+      return { layout: withOtherFindings(made, alone, findings), isBesideCurrent: false, alone, key: null };
     }
 
     const snapshot = afterSteps(pass);
-    const beside = promoted > 0 ? null : besideStanding(pass, snapshot);
-    if (beside !== null) return { layout: beside, isBesideStanding: true, key: null };
+    const beside = promoted > 0 ? null : besideCurrent(pass, snapshot);
+    if (beside !== null) return { layout: beside, isBesideCurrent: true, key: null };
 
-    // If the pass only tries again to place new shards, other leaders might undo moves of the standing layout.
+    // If the pass only tries again to place new shards, other leaders might undo moves of the current layout.
     const keepsLeaders = onlyRetriesPlacement(pass, vacant);
     const key = keepsLeaders ? null : inputKey(pass);
     const found =
       reusablePreview(this.#memo, key, pass.nowMs) ?? layout(snapshot, pass.reports, { keepsLeaders });
     this.#reasons = found.reasons;
-    return { layout: found, isBesideStanding: false, keepsLeaders, key };
+    return { layout: found, isBesideCurrent: false, keepsLeaders, key };
   }
 
   /**
@@ -248,14 +248,12 @@ function onlyRetriesPlacement(pass: Pass, vacant: Vacancies): boolean {
   return facts.layout !== null && unplaced > 0 && vacant.size === 0 && collectCauses(pass).length === 0;
 }
 
-/** Returns the causes for the new header. A layout that has given leaders must replace the standing layout. */
+/** Returns the causes for the new header. A layout that has given leaders must replace the current layout. */
 function causesToRecord(pass: Pass, hasGivenLeaders: boolean): Cause[] {
   const causes = collectCauses(pass);
-  const hasStanding = pass.cluster.facts.layout !== null;
-  const replacesStanding = causes.some(({ event }) => EVENTS[event].replaces);
-  return hasGivenLeaders && hasStanding && !replacesStanding
-    ? [...causes, { event: 'leader_needed' }]
-    : causes;
+  const hasCurrent = pass.cluster.facts.layout !== null;
+  const replacesCurrent = causes.some(({ event }) => EVENTS[event].replaces);
+  return hasGivenLeaders && hasCurrent && !replacesCurrent ? [...causes, { event: 'leader_needed' }] : causes;
 }
 
 function decideUse(pass: Pass, next: Replanned, hasGivenLeaders: boolean): Use {
@@ -277,12 +275,12 @@ function remember(
     hasGivenLeaders,
   }: { candidate: Candidate; next: Replanned; use: Use; hasGivenLeaders: boolean },
 ): Memo {
-  const { layout: standing, events } = pass.cluster.facts;
+  const { layout: current, events } = pass.cluster.facts;
   const { layout: made, key } = candidate;
   const awaitsWorkers = awaitsColdStart(pass, made, vacant);
   return {
     findings: findingsToReport(pass, made, vacant),
-    layoutId: use === 'adopt' ? next.decided.header.id : standing?.id,
+    layoutId: use === 'adopt' ? next.decided.header.id : current?.id,
     vacancyKey: hasGivenLeaders ? null : vacancyKey(pass, vacant, awaitsWorkers),
     expiresAtMs: made.expiresAtMs ?? Infinity,
     awaitsWorkers,
@@ -304,13 +302,13 @@ function findingsToReport({ cluster }: Pass, made: ComputedLayout, vacant: Vacan
   };
 }
 
-/** Whether a layout must be written now: none stands, the standing one has expired, or the wait for more events is over. */
+/** Whether a layout must be written now: none stands, the current one has expired, or the wait for more events is over. */
 function isDue(pass: Pass): boolean {
-  const { layout: standing, events } = pass.cluster.facts;
+  const { layout: current, events } = pass.cluster.facts;
   const dueMs =
-    standing === null
+    current === null
       ? 0
-      : Math.min(decideSettling(pass.cluster, events, pass.nowMs).dueAtMs, standing.expiresAtMs ?? Infinity);
+      : Math.min(decideSettling(pass.cluster, events, pass.nowMs).dueAtMs, current.expiresAtMs ?? Infinity);
   return pass.cluster.assignments.size > 0 && (pass.nowMs >= dueMs || overlooksLate(pass));
 }
 

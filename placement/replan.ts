@@ -44,9 +44,9 @@ export interface Replanned {
  */
 export function collectCauses(pass: Pass): Cause[] {
   const { cluster, nowMs, policy } = pass;
-  const { layout: standing, events } = cluster.facts;
+  const { layout: current, events } = cluster.facts;
   const noted = [...new Map(events.map(({ cause }) => [JSON.stringify(cause), cause])).values()];
-  const expiresAtMs = standing?.expiresAtMs ?? Infinity;
+  const expiresAtMs = current?.expiresAtMs ?? Infinity;
   if (nowMs < expiresAtMs && !overlooksLate(pass)) return noted;
   const lost = [...cluster.brokers.values()].flatMap((row) => {
     // A worker's shards have failed over long ago, so its loss must not replace the layout.
@@ -58,18 +58,18 @@ export function collectCauses(pass: Pass): Cause[] {
   return [...noted, broker === undefined ? { event: 'time_passed' } : { event: 'broker_lost', broker }];
 }
 
-/** Turns a layout into a header and aims to write. If the standing layout is still as good, that layout stays. */
+/** Turns a layout into a header and aims to write. If the current layout is still as good, that layout stays. */
 export function replan(pass: Pass, made: ComputedLayout, because: readonly Cause[]): Replanned {
   const { cluster } = pass;
-  const { layout: standing, events } = cluster.facts;
+  const { layout: current, events } = cluster.facts;
   const answers = events.at(-1)?.serial ?? 0;
   const expiresAtMs = expiryMs(pass, made);
   const rows = aimedRows(pass, made);
   const queue = new MoveQueue(cluster, rows);
   const aims = selectAimsToWrite(pass, made, rows);
   const mustReplace = because.some(({ event }) => EVENTS[event].replaces);
-  if (standing !== null && !mustReplace && mayStay(pass, standing, { made, queue, aims, rows }))
-    return { decided: { header: { ...standing, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
+  if (current !== null && !mustReplace && mayStay(pass, current, { made, queue, aims, rows }))
+    return { decided: { header: { ...current, expiresAtMs }, aims: [], answers }, queue: cluster.queue };
   const header = createHeader(pass, made, queue, { because, expiresAtMs });
   return { decided: { header, aims, answers }, queue };
 }
@@ -100,7 +100,7 @@ function expiryMs(pass: Pass, made: ComputedLayout): number | null {
   return isInDoubt ? Math.min(made.expiresAtMs ?? Infinity, recheckAtMs(pass)) : made.expiresAtMs;
 }
 
-/** A new layout that may replace the standing one. */
+/** A new layout that may replace the current one. */
 interface Rival {
   readonly made: ComputedLayout;
   /** The assignments, each with the aim that the new layout gives it. */
@@ -109,21 +109,21 @@ interface Rival {
   readonly aims: readonly AimRow[];
 }
 
-/** Whether the standing layout can still be finished, and is worth as much as the new layout. */
-function mayStay(pass: Pass, standing: LayoutHeader, rival: Rival): boolean {
+/** Whether the current layout can still be finished, and is worth as much as the new layout. */
+function mayStay(pass: Pass, current: LayoutHeader, rival: Rival): boolean {
   const { made, queue, aims } = rival;
-  const { assignments, queue: standingQueue } = pass.cluster;
-  const lacksNeededMoves = queue.left.needed > standingQueue.left.needed;
-  if (!isAsGood(made, standing) || lacksNeededMoves || countsOnLaggard(standingQueue)) return false;
-  if (lacksServiceMoves(pass, standing, rival)) return false;
-  if (movesToLate(pass, standingQueue) > movesToLate(pass, queue)) return false;
+  const { assignments, queue: currentQueue } = pass.cluster;
+  const lacksNeededMoves = queue.left.needed > currentQueue.left.needed;
+  if (!isAsGood(made, current) || lacksNeededMoves || countsOnLaggard(currentQueue)) return false;
+  if (lacksServiceMoves(pass, current, rival)) return false;
+  if (movesToLate(pass, currentQueue) > movesToLate(pass, queue)) return false;
   // An operator has given up the optional moves, so a gain in load or homes must not bring them back.
-  if (standing.discarded) return true;
-  if (made.load?.suitsStanding === false) return false;
+  if (current.discarded) return true;
+  if (made.load?.suitsCurrent === false) return false;
   if (aims.some((aim) => changesHome(assignments.get(aim.shard)!, aim))) return false;
-  if (!standingQueue.isEmpty) return true;
-  // The standing layout is finished. It stays only if the new layout adds neither a move nor a proof.
-  const isAsProven = (made.minimumLeaderMoves === null) === (standing.minimumLeaderMoves === null);
+  if (!currentQueue.isEmpty) return true;
+  // The current layout is finished. It stays only if the new layout adds neither a move nor a proof.
+  const isAsProven = (made.minimumLeaderMoves === null) === (current.minimumLeaderMoves === null);
   return queue.isEmpty && isAsProven;
 }
 
@@ -134,11 +134,11 @@ function createHeader(
   queue: MoveQueue,
   { because, expiresAtMs }: Pick<LayoutHeader, 'because' | 'expiresAtMs'>,
 ): LayoutHeader {
-  const standing = cluster.facts.layout;
+  const current = cluster.facts.layout;
   const cutOvers = steps.filter(({ step }) => step === 'cutOver').length;
   const inFlight = queue.lanes.flying.filter(({ copied }) => copied).length;
   return {
-    id: (standing?.id ?? 0) + 1,
+    id: (current?.id ?? 0) + 1,
     revision: 0,
     madeAtMs: nowMs,
     expiresAtMs,
@@ -193,7 +193,7 @@ function recheckAtMs({ nowMs, policy }: Pass): number {
 }
 
 /**
- * Whether the standing layout has moves to a broker that has become late since the layout was made. No event
+ * Whether the current layout has moves to a broker that has become late since the layout was made. No event
  * reports that, so each pass checks.
  */
 export function overlooksLate(pass: Pass): boolean {
@@ -228,19 +228,19 @@ function changesHome(row: Assignment, { home, leader }: AimRow): boolean {
 }
 
 /**
- * Whether the new layout moves more shards of services than the standing one. The moves are counted, because the two
+ * Whether the new layout moves more shards of services than the current one. The moves are counted, because the two
  * objectives may cover only the streams.
  *
- * If an operator has discarded the standing moves, they must not come back this way. A service then counts only if its
+ * If an operator has discarded the current moves, they must not come back this way. A service then counts only if its
  * deploy has ended since, because the deploy has put moves off that the operator never saw.
  */
-function lacksServiceMoves({ cluster, nowMs }: Pass, standing: LayoutHeader, { made, rows }: Rival): boolean {
+function lacksServiceMoves({ cluster, nowMs }: Pass, current: LayoutHeader, { made, rows }: Rival): boolean {
   if (made.objectiveOfStreams === undefined) return false;
   const hasEndedDeploy = (workers: readonly Broker[]): boolean =>
-    deployAmong(workers, standing.madeAtMs) !== null && deployAmong(workers, nowMs) === null;
+    deployAmong(workers, current.madeAtMs) !== null && deployAmong(workers, nowMs) === null;
   const services = new Set(
     [...cluster.workersOf].flatMap(([key, workers]) =>
-      !standing.discarded || hasEndedDeploy(workers) ? key : [],
+      !current.discarded || hasEndedDeploy(workers) ? key : [],
     ),
   );
   const count = (all: Iterable<Assignment>): number =>
@@ -251,42 +251,42 @@ function lacksServiceMoves({ cluster, nowMs }: Pass, standing: LayoutHeader, { m
 /** Whether the new layout's objective equals the header's. After services were laid out alone, that is the streams' part. */
 function isAsGood(
   { objective, objectiveOfStreams, conflicts, skipBalancingCopies }: ComputedLayout,
-  standing: LayoutHeader,
+  current: LayoutHeader,
 ): boolean {
-  const promised = namedObjective(standing.objective.after);
+  const promised = namedObjective(current.objective.after);
   const reaches = (parts: readonly (keyof Objective)[]): boolean =>
     [objective, objectiveOfStreams].some((each) =>
       parts.every((name) => each?.after[name] === promised[name]),
     );
   // Under a budget, only `unmet` is compared. What is left of the budget may buy different copies than those
-  // that the standing layout has left, so the other parts would differ.
-  if (standing.deferred !== undefined) return reaches(['unmet']);
+  // that the current layout has left, so the other parts would differ.
+  if (current.deferred !== undefined) return reaches(['unmet']);
   // A search that is cut off balances the copies differently whenever it begins from other rows. That explains a
   // difference only if both layouts were allowed the same copies.
-  if (conflicts.some(isCutOff) && skipBalancingCopies === standing.sparesCopies)
+  if (conflicts.some(isCutOff) && skipBalancingCopies === current.sparesCopies)
     return reaches(['unmet', 'leadersPerResource', 'leaderTotals', 'zoneViolations']);
   return reaches(LASTING_PARTS);
 }
 
 /**
- * Places new resources as if every shard had reached its aim, so that the standing layout can stay and keep
+ * Places new resources as if every shard had reached its aim, so that the current layout can stay and keep
  * its approval.
  *
  * @returns `null` if anything else has happened, or if the new shards need other moves, or capacity that is
  * not free yet.
  */
-export function besideStanding(pass: Pass, snapshot: PlacementSnapshot): ComputedLayout | null {
-  const { layout: standing, policy } = snapshot;
+export function besideCurrent(pass: Pass, snapshot: PlacementSnapshot): ComputedLayout | null {
+  const { layout: current, policy } = snapshot;
   const { queue } = pass.cluster;
   const replacing = collectCauses(pass).filter(({ event }) => EVENTS[event].replaces);
-  if (standing === null || policy.approval === 'none' || queue.left.optional === 0) return null;
+  if (current === null || policy.approval === 'none' || queue.left.optional === 0) return null;
   if (replacing.length === 0 || replacing.some(({ event }) => event !== 'resource_created')) return null;
   if (pass.cluster.unserved.size > 0 || countsOnLaggard(queue)) return null;
   const made = layout({ ...snapshot, assignments: snapshot.assignments.map(arrived) }, pass.reports);
   const added = new Map<string, number>();
   for (const { replicas } of made.aims) for (const id of replicas) added.set(id, (added.get(id) ?? 0) + 1);
   const fits = [...added].every(([id, count]) => count <= pass.freeCapacity(id));
-  return fits && isAsGood(made, standing) && made.aims.every(({ reason }) => reason === 'new') ? made : null;
+  return fits && isAsGood(made, current) && made.aims.every(({ reason }) => reason === 'new') ? made : null;
 }
 
 function arrived(row: Assignment): Assignment {

@@ -36,7 +36,7 @@ import { MoveQueue, shardsOf, type Cluster, type Pass } from './walk/index.ts';
 const FEW_SHARDS = 1_000;
 
 /**
- * The brokers and resources for which the standing layout was made. The state keeps only a few events of each kind, so
+ * The brokers and resources for which the current layout was made. The state keeps only a few events of each kind, so
  * only a comparison with these rows shows all that has changed.
  */
 export interface Basis extends Pick<Cluster, 'brokers' | 'resources'> {
@@ -58,7 +58,7 @@ export function waitsForWorker(cluster: Cluster): boolean {
   );
 }
 
-/** Whether the standing layout has answered every event, and has put nothing off. */
+/** Whether the current layout has answered every event, and has put nothing off. */
 export function isFinal({ facts: { layout, events } }: Cluster): boolean {
   return events.length === 0 && layout?.expiresAtMs === null && layout.sparesCopies !== 'resting';
 }
@@ -85,9 +85,9 @@ export interface ServicesAlone {
 /** Returns the services that need a layout, or `null` if the whole cluster may need one. */
 export function findServicesAlone(pass: Pass, vacant: Vacancies, basis: Basis): ServicesAlone | null {
   const { cluster, written, nowMs } = pass;
-  const { layout: standing } = cluster.facts;
-  if (standing === null || standing.discarded || cluster.workersOf.size === 0) return null;
-  if (cluster.resources.size < 2 || nowMs >= (standing.expiresAtMs ?? Infinity)) return null;
+  const { layout: current } = cluster.facts;
+  if (current === null || current.discarded || cluster.workersOf.size === 0) return null;
+  if (cluster.resources.size < 2 || nowMs >= (current.expiresAtMs ?? Infinity)) return null;
   const keys = findConcerned(pass, vacant, basis);
   if (keys === null) return null;
   const ids = new Set<string>();
@@ -165,8 +165,8 @@ function areApart(
   );
 }
 
-/** Joins the new aims of the services with the standing aims of all other shards. */
-export function joinWithStanding(
+/** Joins the new aims of the services with the current aims of all other shards. */
+export function joinWithCurrent(
   pass: Pass,
   { has, measured }: ServicesAlone,
   made: ComputedLayout,
@@ -174,7 +174,7 @@ export function joinWithStanding(
 ): Replanned {
   const { cluster, written } = pass;
   const own = replanSome(pass, made, because, has);
-  const standing = cluster.facts.layout!;
+  const current = cluster.facts.layout!;
   const kept = [...cluster.underWay.values()].flatMap((row) =>
     has(row.shard) ? [] : (written.get(row.shard) ?? row),
   );
@@ -193,23 +193,23 @@ export function joinWithStanding(
     price[copyCauseOf(reason)] = { copies: copies + 1, bytes: storedBytes(bytes + (row.sizeBytes ?? 0)) };
   }
   const { id, revision, madeAtMs } = own.header;
-  const { sparesCopies, load, gain, deferred } = standing;
-  const objective = withoutServices(standing.objective, measured);
+  const { sparesCopies, load, gain, deferred } = current;
+  const objective = withoutServices(current.objective, measured);
   const { leaderMoves, copies } = queue.left;
-  const expiresAtMs = Math.min(standing.expiresAtMs ?? Infinity, own.header.expiresAtMs ?? Infinity);
+  const expiresAtMs = Math.min(current.expiresAtMs ?? Infinity, own.header.expiresAtMs ?? Infinity);
   const header: LayoutHeader = {
     ...{ id, revision, madeAtMs, because, objective, leaderMoves, copies, discarded: false },
     expiresAtMs: expiresAtMs === Infinity ? null : expiresAtMs,
-    approved: own.header.approved || (standing.approved && hasOptionalLeft),
+    approved: own.header.approved || (current.approved && hasOptionalLeft),
     minimumLeaderMoves:
-      standing.minimumLeaderMoves === null || own.header.minimumLeaderMoves === null ? null : leaderMoves,
-    copiesLowerBound: Math.max(0, Math.min(copies, copies - (standing.copies - standing.copiesLowerBound))),
-    minimumCopies: standing.minimumCopies === null ? null : copies,
+      current.minimumLeaderMoves === null || own.header.minimumLeaderMoves === null ? null : leaderMoves,
+    copiesLowerBound: Math.max(0, Math.min(copies, copies - (current.copies - current.copiesLowerBound))),
+    minimumCopies: current.minimumCopies === null ? null : copies,
     ...(sparesCopies && { sparesCopies }),
     ...(queue.bytesLeft > 0 && { copyBytes: queue.bytesLeft }),
     ...(queue.bytesLeft > 0 && queue.unsizedLeft > 0 && { unsizedCopies: queue.unsizedLeft }),
     ...(load && { load }),
-    ...(standing.price && copies > 0 && { price }),
+    ...(current.price && copies > 0 && { price }),
     ...(gain && hasOptionalLeft && { gain }),
     ...(deferred && { deferred }),
   };
@@ -218,15 +218,15 @@ export function joinWithStanding(
 
 /**
  * Takes the services' part out of a header's objective, since their new layout outdates it. The streams' part still
- * holds, and tells the next whole layout whether the standing one may stay.
+ * holds, and tells the next whole layout whether the current one may stay.
  */
 function withoutServices(
-  standing: LayoutHeader['objective'],
+  current: LayoutHeader['objective'],
   { objective, objectiveOfStreams }: Basis['measured'],
 ): LayoutHeader['objective'] {
-  const promised = namedObjective(standing.after);
+  const promised = namedObjective(current.after);
   const isOfWholeLayout = LASTING_PARTS.every((name) => promised[name] === objective.after[name]);
-  if (!isOfWholeLayout || objectiveOfStreams === undefined) return standing;
+  if (!isOfWholeLayout || objectiveOfStreams === undefined) return current;
   return { before: objectiveList(objectiveOfStreams.before), after: objectiveList(objectiveOfStreams.after) };
 }
 

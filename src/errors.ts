@@ -88,7 +88,7 @@ export class EvenkeelError extends Error {
   }
 }
 
-/** Returns `newer_format` for data that a later release has written (docs/reference/formats.md). */
+/** Returns `newer_format` for data that a later release has written (docs/internals/formats.md). */
 export function newerFormat(what: string, format: number, newest: number): EvenkeelError {
   const message = `${what} has format ${format}, which a newer release wrote; this one reads up to ${newest}. Use the newer release`;
   return new EvenkeelError('newer_format', message, { format, newest });

@@ -72,6 +72,7 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm run docs
+      - run: npm run site:build
 
   image:
     runs-on: ubuntu-latest

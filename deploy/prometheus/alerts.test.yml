@@ -389,7 +389,7 @@ tests:
           - exp_labels: { job: evenkeel, severity: warning, broker: b1 }
             exp_annotations:
               summary: 'Broker b1 is evicted'
-              description: 'Mend and readmit the broker, or remove it.'
+              description: 'Fix and readmit the broker, or remove it.'
               runbook_url: docs/guides/brokers.md#evict-a-broker
 
   - name: a broker's unhealthy disk, but not one that only a stale node reports

@@ -33,7 +33,7 @@ function createDocuments(): Hocuspocus {
         }
       });
     },
-    // A stateless message asks what is stored. The provider's `hasUnsyncedChanges` cannot tell: see docs/guides/http.md.
+    // A stateless message asks what is stored. The provider's `hasUnsyncedChanges` cannot tell: see docs/reference/http.md#yjs.
     async onStateless({ document, connection }) {
       connection.sendStateless(Buffer.from(encodeSnapshot(snapshot(document))).toString('base64'));
     },

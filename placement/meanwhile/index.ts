@@ -2,4 +2,4 @@
 export { failoverBy } from '../failover.ts';
 export { standingPlan } from '../plan.ts';
 export { LeaderCounts } from './leader-counts.ts';
-export { runStanding } from './standing.ts';
+export { runCurrent } from './current-layout.ts';

@@ -1,4 +1,4 @@
-// Finds the workers and releases that cannot load keys, by the rules in docs/guides/stores.md ("When a worker loses its shards").
+// Finds the workers and releases that cannot load keys, by the rules in docs/reference/keys.md ("When a worker loses its shards").
 //
 // A failed load does not say whether the key, the worker or the store is at fault. So only two signs count. A worker
 // that has never loaded a key has next to nothing to lose, and a program's `check` does not depend on any key.

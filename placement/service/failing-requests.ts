@@ -79,7 +79,8 @@ function sumByRelease(brokers: Iterable<Broker>, traffic: readonly WorkerTraffic
   const byWorker = new Map(traffic.map((each) => [each.broker, each]));
   const releases = new Map<string, Release>();
   for (const worker of [...brokers].filter(isServing)) {
-    const [release, own] = [releaseOf(worker), byWorker.get(worker.id)];
+    const release = releaseOf(worker);
+    const own = byWorker.get(worker.id);
     for (const resource of resourcesOf(worker)) {
       const key = `${resource} ${release}`;
       const sum = releases.get(key) ?? {

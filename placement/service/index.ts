@@ -8,7 +8,7 @@ export * from './failing-requests.ts';
 export * from './failing-saves.ts';
 export * from './services.ts';
 export * from './spare.ts';
-export * from './standing.ts';
+export * from './tiers.ts';
 export * from './trial.ts';
 export { failingMoves, movesOffFailingKeyLoads } from './moves/failing-handlers.ts';
 export { reliefMoves } from './moves/relief.ts';

@@ -16,7 +16,7 @@ import { isInCrashLoop } from './crash.ts';
 import type { PassView } from './pass-view.ts';
 import { resourcesOf } from './services.ts';
 import { isSpare } from './spare.ts';
-import { pickBest, compareRanks, successorRank, type Rank } from './standing.ts';
+import { pickBest, compareRanks, successorRank, type Rank } from './tiers.ts';
 
 /**
  * The progress of one pass in dividing the shards of a resource's stopping workers among the other workers.
@@ -186,7 +186,7 @@ export function ownerForSurplus(service: Service, takers: readonly Broker[]): Br
 }
 
 /**
- * Returns the workers of a release on trial that can take a shard. They all have the same standing, so the
+ * Returns the workers of a release on trial that can take a shard. They all have the same tier, so the
  * caller may use the first.
  */
 export function ownersForTrial(pass: PassView, untried: readonly Broker[]): Broker[] {

@@ -1,9 +1,9 @@
 import { isLive, type Broker } from '../model/index.ts';
 import type { Deploy } from './deploy.ts';
 import type { PassView } from './pass-view.ts';
-import { isInGoodStanding } from './standing.ts';
+import { isTrusted } from './tiers.ts';
 
-/** No worker keeps more than this many times its equal share, whatever the standings of the workers are. */
+/** No worker keeps more than this many times its equal share, whatever the tiers of the workers are. */
 const MOST_SHARES = 2;
 /** The number of a resource's shards that all workers of a release on trial may have together. */
 export const TRIAL_QUOTA = 1;
@@ -73,7 +73,7 @@ export class Quotas {
       (worker) =>
         isLive(worker) &&
         worker.shutdown === undefined &&
-        (isInGoodStanding(worker) || cluster.leadershipsIn(this.#service.resource, worker.id) > 0),
+        (isTrusted(worker) || cluster.leadershipsIn(this.#service.resource, worker.id) > 0),
     );
     const best = zones.find((zone) => staying.some((worker) => worker.zone === zone));
     const workers = best === undefined ? staying : staying.filter(({ zone }) => zone === best);

@@ -2,7 +2,7 @@ import { computeArrivals, isLive, type Arrivals, type Assignment, type Broker } 
 import { deployAmong, type Deploy } from './deploy.ts';
 import type { PassView } from './pass-view.ts';
 import { Quotas } from './quotas.ts';
-import { standingOf, type Standing } from './standing.ts';
+import { tierOf, type Tier } from './tiers.ts';
 import { TIMES } from './times.ts';
 
 export interface ServicePass extends PassView {
@@ -37,8 +37,8 @@ export class Service {
       .reduce((latest, { registeredAtMs }) => Math.max(latest, registeredAtMs + TIMES.verdictMs), 0);
   }
 
-  standingOf(worker: Broker): Standing {
-    return standingOf(worker, this.deploy);
+  tierOf(worker: Broker): Tier {
+    return tierOf(worker, this.deploy);
   }
 
   /**

@@ -152,7 +152,7 @@ export class Cluster {
     return (this.#workersOf = new Map([...found].sort(([a], [b]) => compareStrings(a, b))));
   }
 
-  /** The moves that are left until the standing layout is reached. */
+  /** The moves that are left until the current layout is reached. */
   get queue(): MoveQueue {
     this.#updates = 0;
     return (this.#queue ??= new MoveQueue(this, this.#underWay.values()));

@@ -91,7 +91,7 @@ function listWithoutOwners(
 }
 
 /**
- * Whether new streams wait for their own layout, since no other event replaces the standing one. That layout
+ * Whether new streams wait for their own layout, since no other event replaces the current one. That layout
  * seldom moves other shards, and keeps an approval. The layout that follows an interim pass must balance the totals
  * again, and needs a new approval.
  */

@@ -20,7 +20,7 @@ import type { Cluster } from './cluster.ts';
 export interface Settling {
   /** When the events must be answered, cluster time in ms; `Infinity` if there are none. */
   readonly dueAtMs: number;
-  /** Whether the events will replace the standing layout, so that its optional moves should not start. */
+  /** Whether the events will replace the current layout, so that its optional moves should not start. */
   readonly isOutdated: boolean;
 }
 

@@ -51,10 +51,11 @@ function manifest() {
 
 function readme() {
   const [counter] = /(?<=<!-- file: counter\.mjs -->\s+)```js[^]*?\n```/.exec(
-    readFileSync(join(ROOT, 'README.md'), 'utf8'),
+    readFileSync(join(ROOT, 'docs/tutorial-service.md'), 'utf8'),
   );
-  return readFileSync(join(import.meta.dirname, 'README.template'), 'utf8').replace('{counter}', () =>
-    counter.replace("'evenkeel/client'", "'@evenkeel/client'"),
+  return readFileSync(join(import.meta.dirname, 'README.template'), 'utf8').replace(
+    '{counter}',
+    () => counter,
   );
 }
 

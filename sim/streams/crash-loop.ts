@@ -46,7 +46,7 @@ class CrashLoop {
   async run(work: Work, fillers: number): Promise<void> {
     const { admin, world } = this.#site;
     await this.#build(fillers, work === 'planned balance' ? BROKERS.slice(0, -1) : BROKERS);
-    // The pause keeps the moves of the standing layout back until the loop has begun.
+    // The pause keeps the moves of the current layout back until the loop has begun.
     const isPlannedBefore = work === 'planned drain' || work === 'planned balance';
     if (isPlannedBefore) await admin.call('placement.pause');
     if (work === 'planned drain') await admin.call('broker.drain', { id: 'b4' });

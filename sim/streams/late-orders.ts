@@ -79,7 +79,7 @@ class LateOrders {
     await this.#untilLevel();
   }
 
-  /** For how long the standing layout has been outdated, ms. */
+  /** For how long the current layout has been outdated, ms. */
   #outdatedMs = 0;
 
   /** Layouts must finish under a stream of orders. */

@@ -32,13 +32,13 @@ export function* layoutPart(state: ClusterState, { part, aims, last }: CommandOf
 }
 
 function* commit(state: ClusterState, header: LayoutHeader): Sliced<Outcome> {
-  const { layout: standing } = state;
+  const { layout: current } = state;
   const { id, expiresAtMs } = header;
-  if (id === standing?.id) {
-    if (expiresAtMs !== standing.expiresAtMs) state.setLayout({ ...standing, expiresAtMs });
+  if (id === current?.id) {
+    if (expiresAtMs !== current.expiresAtMs) state.setLayout({ ...current, expiresAtMs });
     return done({ id });
   }
-  const next = (standing?.id ?? 0) + 1;
+  const next = (current?.id ?? 0) + 1;
   if (id !== next) return refuse('stale', `layout ${id} came in place of layout ${next}`);
   const aimed = new ShardMap<true>();
   for (let part = 0; part < state.layoutParts.rows.size; part++) {

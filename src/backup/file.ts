@@ -1,4 +1,4 @@
-// A backup file has a first line, a line of JSON, a snapshot, and the SHA-256 of all that (docs/reference/formats.md).
+// A backup file has a first line, a line of JSON, a snapshot, and the SHA-256 of all that (docs/internals/formats.md).
 //
 // The CLIs of 0.3.0 and 0.4.0 decode that snapshot before they store the file, and refuse any field that they do not know.
 // They do ignore unknown keys of the JSON. So the snapshot stays in the form of 0.3.0, and the whole state goes into the JSON.

@@ -23,7 +23,7 @@ const ROWS_PER_STEP = 2_000;
  */
 export function* exportCluster(state: StateView, nowMs: number): Generator<void, ClusterFile, void> {
   const taken = state.assignments.list();
-  const standing = { layout: state.layout, events: state.events };
+  const layoutState = { layout: state.layout, events: state.events };
   const rows = {
     // Modes whose time is over are left out. The leader may not have ended them yet, but a file with one is
     // invalid.
@@ -34,7 +34,7 @@ export function* exportCluster(state: StateView, nowMs: number): Generator<void,
     stops: state.stops,
   };
   let layout = layoutToExport(
-    standing,
+    layoutState,
     yield* some(taken, ({ aim, move }) => aim !== undefined || move !== null),
   );
   if (layout !== undefined) {

@@ -110,7 +110,7 @@ export const policyPatchSchema = z
 
 const counter = z.int().min(0).max(MAX_COUNTER);
 
-/** The newest format of the file (docs/reference/formats.md). */
+/** The newest format of the file (docs/internals/formats.md). */
 export const FILE_VERSION = 2;
 const NO_VERSION = 'is missing (1). An export in YAML ends with it, so the file may be cut off';
 

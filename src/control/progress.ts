@@ -37,7 +37,7 @@ function wantsNothing({ steps, decided, pending, left }: PlanSummary): boolean {
 
 /**
  * Returns how far the moves to the layout have come, according to a pass that has seen every change before
- * the call. During a long layout, it reports on the standing one.
+ * the call. During a long layout, it reports on the current one.
  */
 export async function reportProgress(leaderTerm: LeaderTerm, state: StateView): Promise<PlacementProgress> {
   const { value, ...planning } = await leaderTerm.passes.reads.summary();

@@ -120,7 +120,8 @@ export function assignTopic(listing: Listing, options: AssignOptions): NewTopic 
     replicas,
     state: null,
   }));
-  const [own, all] = [old.concat(added), existing.concat(added)];
+  const own = old.concat(added);
+  const all = existing.concat(added);
   const levels = measureBalance(all, brokers);
   const cluster = { listing, brokers, minInsyncReplicas };
   const { rackLosses } = computeRackLosses(own, cluster);
@@ -162,14 +163,14 @@ function factorToGrow(
     throw invalid(
       `${name} exists, and has ${counted(old.length, 'partition')}. To grow it, give --partitions a larger total`,
     );
-  const mend = `evenkeel kafka plan --include ${name} --replication-factor ${replicationFactor ?? factor}`;
+  const repair = `evenkeel kafka plan --include ${name} --replication-factor ${replicationFactor ?? factor}`;
   if (old.some(({ replicas }) => replicas.length !== factor))
     throw invalid(
-      `the partitions of ${name} differ in their number of replicas. Mend that first, with ${mend}`,
+      `the partitions of ${name} differ in their number of replicas. Fix that first, with ${repair}`,
     );
   if (replicationFactor !== undefined && replicationFactor !== factor)
     throw invalid(
-      `${name} has ${counted(factor, 'replica')}, and so must its new partitions. To change that, use ${mend}`,
+      `${name} has ${counted(factor, 'replica')}, and so must its new partitions. To change that, use ${repair}`,
     );
   return factor;
 }

@@ -127,7 +127,7 @@ export function resolveBrokers(listing: Listing, options: BrokerOptions): Broker
       ...noteOn('maybe_down', 'these brokers count as live, but are in no Isr', unconfirmed),
       ...[...broken].map(([id, sign]): Note => ({
         code: 'broker_broken',
-        detail: `broker ${id} looks broken (${sign}), so a plan gives it no new replica or leadership. Mend it, or empty it with --remove ${id}`,
+        detail: `broker ${id} looks broken (${sign}), so a plan gives it no new replica or leadership. Repair it, or empty it with --remove ${id}`,
         names: [String(id)],
       })),
       ...[...brokenAmong([...remove, ...demote], errors)].map(([id, sign]): Note => ({

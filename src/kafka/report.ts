@@ -140,7 +140,7 @@ function stateNotes(partitions: readonly Partition[], listing: Listing, brokers:
     ...noteOn('out_of_sync', `${of(lagging)} have a replica that is out of sync`, lagging),
     ...noteOn(
       'not_elected',
-      `${of(unelected)} are not led by their preferred leader. An election mends that without a copy, once that replica is in sync`,
+      `${of(unelected)} are not led by their preferred leader. An election fixes that without a copy, once that replica is in sync`,
       unelected,
     ),
   ];

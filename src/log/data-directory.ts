@@ -15,7 +15,7 @@ import { decodeBootCount, encodeBootCount } from './records.ts';
 
 /**
  * The newest format of the directory. It rises whenever anything in the directory changes its form
- * (docs/reference/formats.md).
+ * (docs/internals/formats.md).
  */
 const FORMAT_VERSION = 2;
 const VOID = 'void';

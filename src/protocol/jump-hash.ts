@@ -15,7 +15,7 @@ const scratch = new Uint8Array(1_024);
 /**
  * Returns the shard a key belongs to, by jump consistent hashing (Lamping and Veach, 2014) of the 64-bit
  * FNV-1a hash of its UTF-8 bytes. Growing from n to n+1 shards moves 1 key in n+1, always to the new shard.
- * Do not change it: every client in every language must agree (docs/reference/protocol.md has test vectors).
+ * Do not change it: every client in every language must agree (docs/spec/protocol.md has test vectors).
  * @param shards at least 1
  * @returns 0 to `shards - 1`
  */

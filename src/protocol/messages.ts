@@ -5,7 +5,7 @@ import { REQUEST_JSON } from '../platform/encoding/lengths.ts';
 import { decodeFrame, encodeFrame } from '../platform/encoding/msgpack.ts';
 import { parseStrictJson } from '../platform/encoding/strict-json.ts';
 
-/** The path of the protocol on every node, and its two encodings (docs/reference/protocol.md). */
+/** The path of the protocol on every node, and its two encodings (docs/spec/protocol.md). */
 export const BROKER_PATH = '/broker';
 export const JSON_SUBPROTOCOL = 'evenkeel.broker.v1+json';
 export const MSGPACK_SUBPROTOCOL = 'evenkeel.broker.v1+msgpack';

@@ -92,7 +92,9 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
   checkOptions('startTestCluster', options, RULES);
   const { leaseMs = DEFAULT_LEASE_MS, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   await checkRealTimers();
-  const [clock, net, failure] = [createSystemClock(), createWebSocketNet(), new AbortController()];
+  const clock = createSystemClock();
+  const net = createWebSocketNet();
+  const failure = new AbortController();
   const node = await startTestNode({ clock, net, leaseMs, onFatal: (error) => failure.abort(error) });
   return buildTestCluster({
     clock,

@@ -6,7 +6,7 @@ import { Ledger } from '../chaos/ledger.ts';
 import { Load } from '../chaos/load.ts';
 import { Rig } from '../chaos/rig.ts';
 import { blocksOf, commandsOf } from '../docs/blocks.ts';
-import { readPage } from '../docs/pages.ts';
+import { readPage } from '../../scripts/reference/pages.ts';
 import { rpc, until } from '../support/processes/cluster.ts';
 
 const GUIDE = blocksOf(readPage('docs/guides/backup.md')).flatMap(commandsOf);

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { blocksOf, isAsShown } from '../docs/blocks.ts';
-import { readPage } from '../docs/pages.ts';
+import { readPage } from '../../scripts/reference/pages.ts';
 import { needs } from '../support/processes/installed.ts';
 import { Tmux } from '../support/processes/tmux.ts';
 

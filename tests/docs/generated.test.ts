@@ -3,17 +3,21 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import * as model from '../../placement/model/index.ts';
 import { tableOf } from '../support/field-docs.ts';
-import { methodReference, methodTable } from './api-reference.ts';
-import { commandReference, connectionOptions, serveOptions } from './command-reference.ts';
-import { causeTable, findingTable } from './condition-reference.ts';
-import { historyEvents, layoutEvents } from './event-reference.ts';
-import { finalActTable } from './final-act-reference.ts';
-import { LIMITS, limitTable } from './limit-reference.ts';
-import { alerts, metrics } from './metric-reference.ts';
-import { readPage, ROOT } from './pages.ts';
-import { roleTables } from './roles.ts';
-import { featureTable, versionTable } from './version-reference.ts';
-import { workerTimes } from './times-reference.ts';
+import { methodReference, methodTable } from '../../scripts/reference/api-reference.ts';
+import {
+  commandReference,
+  connectionOptions,
+  serveOptions,
+} from '../../scripts/reference/command-reference.ts';
+import { causeTable, findingTable } from '../../scripts/reference/condition-reference.ts';
+import { historyEvents, layoutEvents } from '../../scripts/reference/event-reference.ts';
+import { finalActTable } from '../../scripts/reference/final-act-reference.ts';
+import { LIMITS, limitTable } from '../../scripts/reference/limit-reference.ts';
+import { alerts, metrics } from '../../scripts/reference/metric-reference.ts';
+import { readPage, ROOT } from '../../scripts/reference/pages.ts';
+import { roleTables } from '../../scripts/reference/roles.ts';
+import { featureTable, versionTable } from '../../scripts/reference/version-reference.ts';
+import { workerTimes } from '../../scripts/reference/times-reference.ts';
 
 type Section = readonly [page: string, name: string, generate: () => string | Promise<string>];
 
@@ -42,7 +46,7 @@ const SECTIONS: readonly Section[] = [
   ['events.md', 'layout events', layoutEvents],
   ['events.md', 'history events', historyEvents],
   ['../internals/workers.md', 'times', workerTimes],
-  ['formats.md', 'features', featureTable],
+  ['../internals/formats.md', 'features', featureTable],
   ['compatibility.md', 'cluster versions', versionTable],
   ['metrics.md', 'metrics', metrics],
   ['metrics.md', 'alerts', alerts],

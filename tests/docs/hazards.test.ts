@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { readPage, ROOT } from './pages.ts';
+import { readPage, ROOT } from '../../scripts/reference/pages.ts';
 
 const [, section = ''] = readPage('docs/internals/testing.md').split('\n## Hazards\n');
 const LISTED = Array.from(section.matchAll(/^(\d+)\. /gm), ([, number]) => Number(number));

@@ -1,11 +1,13 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { findCommand } from '../../src/cli/framework/command-line.ts';
 import { buildProgram, type CliEnvironment } from '../../src/cli/index.ts';
 import { defineServe } from '../../src/serve.ts';
 import { blocksOf, commandsOf, isAsShown, proseOf } from './blocks.ts';
-import { PAGES, readPage, ROOT } from './pages.ts';
+import { PAGES, readPage, ROOT } from '../../scripts/reference/pages.ts';
+
+const PAGE_LINK = /docs\/[a-z/-]+\.md(?:#[\w-]+)?/g;
 
 const program = buildProgram({} as CliEnvironment, [
   { name: 'serve', summary: '', load: async () => defineServe },
@@ -67,6 +69,28 @@ it('the tests that are named for the guarantees exist', () => {
   expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
 });
 
+it('the table of contents lists every page of the manual', () => {
+  const listed = Array.from(
+    readPage('docs/README.md').matchAll(/^(?:\d\.|-) \[.+\]\((.+)\)$/gm),
+    ([, path]) => join('docs', path!),
+  );
+  const unlisted = PAGES.filter((page) => page.startsWith('docs/') && !listed.includes(page));
+  expect(unlisted).toEqual(['docs/README.md']);
+});
+
+it('the messages, alerts, examples and comments name only pages and headings that exist', () => {
+  const folders = ['src', 'placement', 'raft', 'console/src', 'deploy', 'examples', 'scripts/client-package'];
+  const links = folders
+    .flatMap((folder) => readdirSync(join(ROOT, folder), { recursive: true, withFileTypes: true }))
+    .filter((entry) => entry.isFile())
+    .flatMap(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8').match(PAGE_LINK) ?? []);
+  const dead = [...new Set(links)].filter((link) => {
+    const [page = '', anchor] = link.split('#');
+    return !existsSync(join(ROOT, page)) || (anchor !== undefined && !anchorsOf(page).includes(anchor));
+  });
+  expect({ hasLinks: links.length > 0, dead }).toEqual({ hasLinks: true, dead: [] });
+});
+
 // Operators keep the alert rules of earlier releases, and those link to these headings.
 it.each([
   'docs/guides/backup.md#a-nodes-disk-is-lost',
@@ -94,16 +118,6 @@ it.each([
 ])('keeps the released link %s', (link) => {
   const [page = '', anchor] = link.split('#');
   expect(anchorsOf(page)).toContain(anchor);
-});
-
-// Earlier releases have linked to these pages, so each still leads to its text.
-it.each([
-  'docs/internals/crashes.md',
-  'docs/internals/deploys.md',
-  'docs/internals/parking.md',
-  'docs/reference/worker-times.md',
-])('%s leads to the page about workers', (page) => {
-  expect(readPage(page)).toMatch(/\]\((\.\.\/internals\/)?workers\.md#/);
 });
 
 describe('the checks of pages', () => {

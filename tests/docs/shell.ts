@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { MAIN } from '../support/processes/cluster.ts';
 import type { Command } from './blocks.ts';
-import { ROOT } from './pages.ts';
+import { ROOT } from '../../scripts/reference/pages.ts';
 
 const END = 'end of the command: ';
 

@@ -7,7 +7,7 @@ import { Pass } from '../../placement/walk/index.ts';
 import { WhatIfCluster } from '../../placement/what-if/cluster.ts';
 import { parseClusterFile } from '../../src/cluster-file/index.ts';
 
-/** Whether a standing layout that is worse in one part outlasts a copy's catch-up, whose search is cut off. */
+/** Whether a current layout that is worse in one part outlasts a copy's catch-up, whose search is cut off. */
 function stays(worse: keyof Objective, more: Partial<LayoutHeader> = {}) {
   const cluster = new WhatIfCluster(parseClusterFile(drawCluster(60, 7).text));
   const made = layout(cluster.snapshot(), undefined, { mostSteps: 0 });
@@ -21,7 +21,7 @@ function stays(worse: keyof Objective, more: Partial<LayoutHeader> = {}) {
 }
 
 describe('a search that is cut off', () => {
-  it('leaves a layout standing that only balances the copies differently', () => {
+  it('leaves a layout current that only balances the copies differently', () => {
     expect([stays('copiesPerResource'), stays('copyTotals')]).toEqual([true, true]);
   });
 

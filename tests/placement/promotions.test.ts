@@ -8,7 +8,7 @@ import { MODE } from './support/random-rules.ts';
 import { assignment, broker, clusterOf, NO_REPORTS, resource, snapshot } from './support/rows.ts';
 import { SEED } from './support/seed.ts';
 
-const STANDINGS: Record<string, Partial<Broker>> = {
+const TIERS: Record<string, Partial<Broker>> = {
   live: {},
   damped: { damping: MODE },
   cordoned: { cordon: MODE },
@@ -39,8 +39,8 @@ function split(file: ClusterFile): number[] {
   return ['a', 'b'].map((id) => promotions.filter(({ to }) => to === id).length);
 }
 
-describe.each(Object.entries(STANDINGS))('two brokers that are %s', (_name, standing) => {
-  const two = [broker('a', standing), broker('b', standing)];
+describe.each(Object.entries(TIERS))('two brokers that are %s', (_name, tier) => {
+  const two = [broker('a', tier), broker('b', tier)];
 
   it.each([20, 2 * scaled(1_000)])('get half of %i promotions each', (shards) => {
     expect(split(afterLoss(two, [onBoth(shards)]))).toEqual([shards / 2, shards / 2]);
@@ -58,44 +58,42 @@ describe.each(Object.entries(STANDINGS))('two brokers that are %s', (_name, stan
   });
 
   it('share promotions by weight', () => {
-    const weighted = [broker('a', { ...standing, weight: 3 }), broker('b', standing)];
+    const weighted = [broker('a', { ...tier, weight: 3 }), broker('b', tier)];
     expect(split(afterLoss(weighted, [onBoth(20)]))).toEqual([15, 5]);
   });
 });
 
 it(`promotions are level within every rank (${scaled(500)} clusters, seed ${SEED})`, { timeout: 0 }, () => {
-  const standings = Object.values(STANDINGS);
+  const standings = Object.values(TIERS);
   let compared = 0;
   for (let seed = SEED; seed < SEED + scaled(500); seed++) {
     const roll = dice(Math.imul(seed, 0x85ebca6b));
     const pick = <T>(list: readonly T[]): T => list[roll(1_009) % list.length]!;
     const drawn = [pick(standings), pick(standings)];
-    const standingOf = new Map(Array.from({ length: 3 + roll(5) }, (_, b) => [`b${b}`, pick(drawn)]));
+    const tierOf = new Map(Array.from({ length: 3 + roll(5) }, (_, b) => [`b${b}`, pick(drawn)]));
     const some = (count: number): string[] => {
-      const left = [...standingOf.keys()];
+      const left = [...tierOf.keys()];
       return Array.from({ length: count }, () => left.splice(roll(1_009) % left.length, 1)[0]!);
     };
     const resources = Array.from({ length: 1 + roll(3) }, () => {
       const followers = 2 + roll(2);
       return Array.from({ length: 1 + roll(24) }, () => some(followers));
     });
-    const others = [...standingOf].map(([id, standing]) => broker(id, standing));
+    const others = [...tierOf].map(([id, tier]) => broker(id, tier));
     const file = afterLoss(others, resources);
     const { steps, decided } = new Planner(new Cluster(snapshot(file))).pass(0, NO_REPORTS);
     const promotions = steps.filter(({ step }) => step === 'promote');
     expect(promotions).toHaveLength(file.assignments.length);
     const aimed = new Map(decided!.aims.map(({ shard, leader }) => [shard, leader]));
-    const best = [STANDINGS['live'], STANDINGS['damped']].find((one) =>
-      [...standingOf.values()].includes(one!),
-    );
+    const best = [TIERS['live'], TIERS['damped']].find((one) => [...tierOf.values()].includes(one!));
     for (const { shard, to } of promotions) {
       // The best rank also takes hand-overs, and its promotions allow for those.
-      const leaderOf = (step: Step) => (standingOf.get(to!) === best && aimed.get(step.shard)) || step.to;
+      const leaderOf = (step: Step) => (tierOf.get(to!) === best && aimed.get(step.shard)) || step.to;
       if (leaderOf(promotions.find((step) => step.shard === shard)!) !== to) continue;
       const own = promotions.filter((step) => splitShard(step.shard).resource === splitShard(shard).resource);
       const led = (id: string | null): number => own.filter((step) => leaderOf(step) === id).length;
       const { inSync } = file.assignments.find((row) => row.shard === shard)!;
-      for (const id of inSync.filter((each) => each !== to && standingOf.get(each) === standingOf.get(to!))) {
+      for (const id of inSync.filter((each) => each !== to && tierOf.get(each) === tierOf.get(to!))) {
         expect(led(to) - led(id), `seed ${seed}: ${shard} went to ${to}, not ${id}`).toBeLessThanOrEqual(1);
         compared++;
       }

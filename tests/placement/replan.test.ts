@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { replan, besideStanding, collectCauses } from '../../placement/replan.ts';
+import { replan, besideCurrent, collectCauses } from '../../placement/replan.ts';
 import { layout, type ComputedLayout } from '../../placement/layout/index.ts';
 import type { ShardAim } from '../../placement/layout/index.ts';
 import { namedObjective } from '../../placement/model/index.ts';
@@ -205,7 +205,7 @@ describe('a new resource beside a layout that awaits approval', () => {
     const facts = { layout: layoutHeader(), events: CREATED, ...scene.facts };
     const { pass } = passOver({ ...STANDING, ...scene, brokers: { ...BROKERS, ...scene.brokers }, facts });
     pass.cluster.setResource('stream:t', replicated('t', 2));
-    return besideStanding(pass, pass.cluster.snapshotAt(0))?.aims.map(({ shard }) => shard);
+    return besideCurrent(pass, pass.cluster.snapshotAt(0))?.aims.map(({ shard }) => shard);
   }
 
   it('is placed as if the moves had been made, also into the last free places', () => {

@@ -148,9 +148,10 @@ async function round(
 ): Promise<number> {
   const agent = new Agent({ keepAlive: true });
   const beganMs = performance.now();
+  const mostRequests = isCold ? keys : Infinity;
   let count = 0;
   const caller = async (): Promise<void> => {
-    while (performance.now() < beganMs + ROUND_MS && !(isCold && count >= keys))
+    while (performance.now() < beganMs + ROUND_MS && count < mostRequests)
       await ask(servers[++count % servers.length]!.port, agent, method, firstKey + (count % keys));
   };
   await Promise.all(Array.from({ length: IN_FLIGHT }, caller));

@@ -36,7 +36,9 @@ export function Figures({ checks, shares, brokers, moves }: Props): JSX.Element 
 
 function ShardFigures({ checks, placed }: Pick<Props, 'checks'> & { readonly placed: number }): JSX.Element {
   const failing = (name: string): number => checks.find((check) => check.name === name)?.shards ?? 0;
-  const [unserved, refusing, short] = [failing('leaders'), failing('appends'), failing('copies')];
+  const unserved = failing('leaders');
+  const refusing = failing('appends');
+  const short = failing('copies');
   const scaledToZero = checks.flatMap(({ findings = [] }) =>
     findings.filter(({ code }) => code === 'scaled_to_zero'),
   );

@@ -15,7 +15,7 @@ import {
   type Policy,
   type Ruled,
 } from '../../model/index.ts';
-import { deployAmong, LAST_PLACE, placeOf, standingOf, type Deploy } from '../../service/index.ts';
+import { deployAmong, LAST_PLACE, placeOf, tierOf, type Deploy } from '../../service/index.ts';
 import { NO_CAP, shares, type Shares } from './shares.ts';
 
 /** The group of the live brokers that are alone in their zones. */
@@ -30,7 +30,7 @@ export const VACANT = 1;
  */
 export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 20 + LAST_PLACE } as const;
 
-const STANDING_WORDS = {
+const TIER_WORDS = {
   ready: null,
   onTrial: 'of a release that has not served a shard yet',
   damped: 'damping',
@@ -283,7 +283,7 @@ export class BrokerTable {
    * Describes the broker's state for people: its lifecycle, or for a live broker the constraint or mode that
    * limits it.
    */
-  standing(b: number): string {
+  stateText(b: number): string {
     const row = this.rows[b]!;
     return isLive(row)
       ? ((this.#rules && brokenConstraint(row, this.#rules)) ??
@@ -295,6 +295,6 @@ export class BrokerTable {
 
   #whyLate(row: Broker): string | null {
     if (this.#circumstances.late?.has(row.id) === true) return 'late to confirm';
-    return STANDING_WORDS[standingOf(row, this.deploy)];
+    return TIER_WORDS[tierOf(row, this.deploy)];
   }
 }

@@ -199,7 +199,7 @@ export class LayoutInput {
   }
 
   /**
-   * Returns, for each shard, the leader that the standing layout aims at, or the current leader if the shard
+   * Returns, for each shard, the leader that the current layout aims at, or the current leader if the shard
    * has no aim.
    */
   aimedLeaders(): Int32Array {

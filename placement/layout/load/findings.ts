@@ -5,8 +5,8 @@ export interface LoadRatios {
   /** The ratio once the moves in flight have finished, without the moves of this layout. */
   readonly before: number;
   readonly after: number;
-  /** Whether finishing the standing layout would balance the load about as well as this layout does. */
-  readonly suitsStanding: boolean;
+  /** Whether finishing the current layout would balance the load about as well as this layout does. */
+  readonly suitsCurrent: boolean;
 }
 
 /** What the load stage has to report. */

@@ -68,7 +68,7 @@ export const balanceLoad: Stage = (cluster, targets, given) => {
     ratios: {
       before: highestRatio(cluster, ratios, today),
       after: ratios.busiest.ratio,
-      suitsStanding: isAboutAsBalanced(cluster, cluster.aimedLeaders(), ratios, limit),
+      suitsCurrent: isAboutAsBalanced(cluster, cluster.aimedLeaders(), ratios, limit),
     },
     conflicts: loadConflicts(ratios, tolerance, state?.hasBudget ?? true),
   };

@@ -33,7 +33,7 @@ export function remainingBudget({ snapshot, shards, moves }: LayoutInput): Cost 
   const flying = [...moves].filter(([, { copied }]) => copied).map(([s]) => shards.sizes[s]!);
   const left = less(budget, { copies: flying.length, bytes: flying.reduce((sum, size) => sum + size, 0) });
   if (layout?.deferred === undefined || isOutdated(events)) return left;
-  // The standing layout has already spent the budget. A routine event, such as new loads, must not grant the
+  // The current layout has already spent the budget. A routine event, such as new loads, must not grant the
   // budget again, so only what is still aimed at may be spent.
   const aimed = { copies: 0, bytes: 0 };
   shards.rows.forEach((row, s) => {

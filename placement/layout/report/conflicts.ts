@@ -127,14 +127,14 @@ export function findRuleConflicts(
     const why =
       brokers.takes[b] === 1
         ? 'no other broker can take the rest'
-        : `${brokers.standing(b)} keeps them there`;
+        : `${brokers.stateText(b)} keeps them there`;
     add({ rule: 'max_shards', broker: brokers.id(b) }, [
       `it keeps ${total[b]} copies, above its maxShards ${brokers.cap[b]}: ${why}`,
     ]);
   }
   for (const b of cluster.absent) {
     add({ rule: 'resting', broker: brokers.id(b) }, [
-      `its leaderships are away (${brokers.standing(b)}), and no copy is made to balance them`,
+      `its leaderships are away (${brokers.stateText(b)}), and no copy is made to balance them`,
     ]);
   }
   return rows;

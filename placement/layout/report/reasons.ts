@@ -121,7 +121,7 @@ export class Reasons {
     if (s === NONE) return PLACED;
     const brokers = this.#cluster.pool(s);
     const [from = NONE, to = NONE] = [ids.from, ids.to].map((id) => brokers.find(id ?? ''));
-    const { counts, shares, totals, text: countsText } = this.#standing(s, role);
+    const { counts, shares, totals, text: countsText } = this.#sharesOf(s, role);
     const text = reason === 'load' ? (b: number) => this.#carries(b) : countsText;
     const ends = [from, to].filter((b) => b !== NONE);
     const isResourceUneven = ends.some((b) => outside(shares, b, counts[b]!) > 0);
@@ -195,7 +195,7 @@ export class Reasons {
     const lines = row.replicas.map((id) => {
       const b = brokers.indexOf(id);
       const { zone } = brokers.rows[b]!;
-      const who = `${id} (${brokers.standing(b)}${zone === null ? '' : `, zone ${zone}`})`;
+      const who = `${id} (${brokers.stateText(b)}${zone === null ? '' : `, zone ${zone}`})`;
       if (isWorker) return `${who} has ${this.#totals.follower[b]} shards in all`;
       const sync = row.inSync.includes(id) ? 'in sync' : 'out of sync';
       const limit = brokers.rows[b]!.maxShards === null ? '' : ` of ${brokers.cap[b]}`;
@@ -206,7 +206,7 @@ export class Reasons {
         ? []
         : [`its load is ${loadText(row.load)}, and ${row.leader} ${this.#carries(leader)}`];
     return [
-      `${row.leader} leads and ${service}: it ${this.#standing(s, 'leader').text(leader)}`,
+      `${row.leader} leads and ${service}: it ${this.#sharesOf(s, 'leader').text(leader)}`,
       ...lines,
       ...load,
     ];
@@ -234,10 +234,10 @@ export class Reasons {
   #bar(s: number, b: number, { role, from }: { role: MoveRole; from: number }): string | null {
     const { copies, behind, failures, free, shards } = this.#cluster;
     const brokers = this.#cluster.pool(s);
-    if (brokers.takes[b] === 0 || brokers.late[b]! > 0) return brokers.standing(b);
+    if (brokers.takes[b] === 0 || brokers.late[b]! > 0) return brokers.stateText(b);
     if (role === 'leader' && brokers.rank[b] !== brokers.rank[brokers.leading[0]!])
       return brokers.rank[b] === RANK.damped
-        ? brokers.standing(b)
+        ? brokers.stateText(b)
         : `not in leader zone ${brokers.zoneName(brokers.leading[0]!)}`;
     if (copies.has(s, b) && role === 'follower') return 'has a copy';
     if (failures.bars(s, b) || failures.shuns(b)) return 'moves to it failed';
@@ -256,7 +256,7 @@ export class Reasons {
   /**
    * Returns the counts and shares of the shard's resource, and a function that describes them for one broker.
    */
-  #standing(
+  #sharesOf(
     s: number,
     role: MoveRole,
   ): { counts: Int32Array; shares: Shares; totals: Shares; text: (b: number) => string } {
@@ -272,7 +272,7 @@ export class Reasons {
     const text = (b: number): string => (texts[b] ??= textOf(b));
     const textOf = (b: number): string => {
       const has = `${role === 'leader' ? 'leads' : 'has'} ${counts[b]} of ${resourceKeys[r]}`;
-      if (pool.standing(b) !== pool.lifecycle(b)) return `${has} (${pool.standing(b)})`;
+      if (pool.stateText(b) !== pool.lifecycle(b)) return `${has} (${pool.stateText(b)})`;
       return `${has} (floor ${shares.floor[b]}, ceiling ${shares.ceiling[b]}) and ${this.#totals[role][b]} in all (${totals.floor[b]} to ${totals.ceiling[b]})`;
     };
     return { counts, shares, totals, text };
@@ -311,7 +311,8 @@ function findNearestRivals(
   barOf: (b: number) => string | null,
 ): Rival[] {
   const nearest: Rival[] = [];
-  let [worstRank, worstOver] = [Infinity, Infinity];
+  let worstRank = Infinity;
+  let worstOver = Infinity;
   for (const b of brokers) {
     const above = counts[b]! - shares.ceiling[b]!;
     const over = total[b]! - totals.exact[b]!;

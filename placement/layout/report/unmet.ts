@@ -145,7 +145,7 @@ function whyShort(
 }
 
 function named(brokers: BrokerTable, list: readonly number[]): string {
-  return list.map((b) => `${brokers.id(b)} (${brokers.standing(b)})`).join(', ');
+  return list.map((b) => `${brokers.id(b)} (${brokers.stateText(b)})`).join(', ');
 }
 
 function atCap({ brokers }: LayoutInput, b: number): string {

@@ -218,7 +218,8 @@ function estimateOutcome(
   const copies = new Float64Array(brokers.nowhere);
   /** For each zone, the number of shards whose appends would stop if the zone were lost. */
   const stopped = new Map<string, number>();
-  let [onFewerZones, crowded] = [0, 0];
+  let onFewerZones = 0;
+  let crowded = 0;
   for (const kind of kinds) {
     const { pool, rule, shards } = kind;
     const parts = copyParts(pool, ruleOf(kind));

@@ -252,7 +252,7 @@ function explainRefusal(
   const { open, rows, cap } = brokers;
   if (brokers.lacksWorkers) return { as: 'waiting', reason: 'no_worker', detail: NO_WORKER };
   if (open.length === 0) {
-    const each = rows.map(({ id }, b) => `${id} ${brokers.standing(b)}`).join(', ');
+    const each = rows.map(({ id }, b) => `${id} ${brokers.stateText(b)}`).join(', ');
     const detail =
       each === ''
         ? 'no broker has registered'

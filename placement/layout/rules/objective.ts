@@ -112,8 +112,11 @@ function measureBrokers(
   { has, liveList }: Scope,
 ): BrokerParts {
   const { brokers, pools } = cluster;
-  const [led, copied] = [brokers.counts(), brokers.counts()];
-  const [allLed, allCopied, misplaced] = [brokers.counts(), brokers.counts(), brokers.counts()];
+  const led = brokers.counts();
+  const copied = brokers.counts();
+  const allLed = brokers.counts();
+  const allCopied = brokers.counts();
+  const misplaced = brokers.counts();
   let leadersPerResource = 0;
   let copiesPerResource = 0;
   pools.forEach(({ excluded }, r) => {

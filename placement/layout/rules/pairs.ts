@@ -95,7 +95,8 @@ export const evenPairs: Stage = (cluster, targets, given) => {
   for (let round = 0; round < MOST.rounds && pairs.hasTies(); round++) {
     const before = exchanged;
     const copied = copiedIn(draft);
-    const [all, moving] = [new Holdings(draft, draft.freeShards), new Holdings(draft, copied)];
+    const all = new Holdings(draft, draft.freeShards);
+    const moving = new Holdings(draft, copied);
     for (const s of copied.filter((each) => scoreOf(each, round) % copied.length < MOST.shardsPerRound)) {
       pulse();
       for (let position = copies.first[s]!; position < copies.end[s]!; position++) {

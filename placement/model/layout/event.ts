@@ -14,7 +14,7 @@ import type { StepName } from '../shard/step.ts';
  *
  * - `settles`: the layout is made once no further event has come for `settleMs`. Otherwise it is made at
  *   once.
- * - `replaces`: the new layout always replaces the standing layout. Otherwise it does so only if it reaches a
+ * - `replaces`: the new layout always replaces the current layout. Otherwise it does so only if it reaches a
  *   different result.
  */
 export const EVENTS = {
@@ -97,7 +97,7 @@ export function withEvent(events: readonly PendingEvent[], next: PendingEvent): 
   return [...events.filter((event) => event !== replaced), next];
 }
 
-/** Whether one of these events replaces the standing layout. */
+/** Whether one of these events replaces the current layout. */
 export function isOutdated(events: readonly PendingEvent[]): boolean {
   return events.some(({ cause }) => EVENTS[cause.event].replaces);
 }

@@ -11,7 +11,7 @@ const objective = { type: 'list', of: { type: 'counter' }, min: 7, max: 7 } as c
 const ratio = { type: 'number', min: 0, max: MAX_COUNTER } as const;
 
 /**
- * The fields of the standing layout's header. The rest of the layout is stored in the rows, as their `aim`.
+ * The fields of the current layout's header. The rest of the layout is stored in the rows, as their `aim`.
  */
 export const layoutFields = {
   id: { type: 'counter', meaning: 'counts the layouts of the cluster' },
@@ -130,7 +130,7 @@ export interface AimRow extends Aim, Pick<Assignment, 'home'> {
  */
 export interface DecidedLayout {
   /**
-   * The new header. If its id is that of the standing layout, the standing layout stays, and only takes the
+   * The new header. If its id is that of the current layout, the current layout stays, and only takes the
    * new `expiresAtMs`.
    */
   readonly header: LayoutHeader;

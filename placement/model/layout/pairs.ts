@@ -37,7 +37,9 @@ export class SharedShards<Id> {
    * shard has two copies.
    */
   worst(): WorstPair<Id> | null {
-    let [first, second, most] = [0, 0, 0];
+    let first = 0;
+    let second = 0;
+    let most = 0;
     this.#shared.forEach((row, a) =>
       row?.forEach((shared, b) => shared > most && ([first, second, most] = [b, a, shared])),
     );

@@ -2,7 +2,7 @@ import { compareShards, failsEverywhere } from '../../model/index.ts';
 import { Successors } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
 import type { ServicePass } from '../service.ts';
-import { isInGoodStanding } from '../standing.ts';
+import { isTrusted } from '../tiers.ts';
 
 /**
  * Yields a hand-over for each shard whose handler keeps failing, to a worker on which the shard has not
@@ -38,7 +38,7 @@ export function* movesOffFailingKeyLoads(pass: ServicePass): Iterable<ServiceMov
       if (pass.ephemeralSlots.isSpent) return;
       if (!workers.includes(row.leader)) continue;
       const to = successors.choose(row, undefined);
-      if (to === undefined || !isInGoodStanding(pass.cluster.brokers.get(to)!)) continue;
+      if (to === undefined || !isTrusted(pass.cluster.brokers.get(to)!)) continue;
       yield {
         row,
         to,

@@ -3,7 +3,7 @@ import type { Service, ServicePass } from '../service.ts';
 import { watchedUntilMs } from './suspects.ts';
 import { ownerForSurplus } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
-import { isInGoodStanding } from '../standing.ts';
+import { isTrusted } from '../tiers.ts';
 import { TIMES } from '../times.ts';
 
 /**
@@ -20,7 +20,7 @@ export function* reliefMoves(pass: ServicePass, settlingSinceMs: number): Iterab
   for (const [key, workers] of cluster.workersOf) {
     if (!cluster.resources.has(key) || !cluster.hasOwnPace(`${key}/0`)) continue;
     const service = pass.service(key);
-    // If the shards have loads, the standing layout may have left a worker with few shards on purpose. Then
+    // If the shards have loads, the current layout may have left a worker with few shards on purpose. Then
     // only workers that have joined since count as settling.
     const sinceMs =
       cluster.assignments.get(`${key}/0`)?.load === undefined && settlingSinceMs < Infinity
@@ -28,7 +28,7 @@ export function* reliefMoves(pass: ServicePass, settlingSinceMs: number): Iterab
         : settlingSinceMs;
     const isSettling = (to: Broker): boolean =>
       to.registeredAtMs >= sinceMs || service.balancesAtMs(to) > pass.nowMs;
-    if (workers.some((worker) => service.standingOf(worker) !== 'ready' || isSettling(worker)))
+    if (workers.some((worker) => service.tierOf(worker) !== 'ready' || isSettling(worker)))
       yield* relieve(pass, service, isSettling);
   }
 }
@@ -46,12 +46,7 @@ function* relieve(
     Array.from(pass.reports.mayLeave ?? [], (shard) => pass.cluster.failing.get(shard)?.leader),
   );
   const takers = workers.filter((worker) => {
-    if (
-      !isInGoodStanding(worker) ||
-      failing.has(worker.id) ||
-      !quotas.isUnder(worker) ||
-      pass.isLate(worker.id)
-    )
+    if (!isTrusted(worker) || failing.has(worker.id) || !quotas.isUnder(worker) || pass.isLate(worker.id))
       return false;
     // No row changes when the worker's grace time ends, so ask for a pass at that time.
     pass.wakeAt(Math.max(worker.registeredAtMs + TIMES.graceMs, pass.nowMs + pass.policy.passIntervalMs));
@@ -71,7 +66,7 @@ function* relieve(
       watchedUntilMs(pass, row) > pass.nowMs
     )
       continue;
-    const isHeld = deploy !== null || service.standingOf(from) !== 'ready';
+    const isHeld = deploy !== null || service.tierOf(from) !== 'ready';
     const mayTake = (to: Broker): boolean =>
       (isHeld || isSettling(to)) && quotas.isUnder(to) && hasSlot(from.id, to.id) && pass.mayHold(row, to.id);
     const to = ownerForSurplus(service, takers.filter(mayTake));

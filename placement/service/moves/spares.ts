@@ -2,7 +2,7 @@ import { Successors } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
 import type { ServicePass } from '../service.ts';
 import { isSpare } from '../spare.ts';
-import { isInGoodStanding } from '../standing.ts';
+import { isTrusted } from '../tiers.ts';
 
 /** Yields the hand-overs that empty a spare, which is a worker that is about to try a parked shard. */
 export function* spareMoves(pass: ServicePass): Iterable<ServiceMove> {
@@ -15,7 +15,7 @@ export function* spareMoves(pass: ServicePass): Iterable<ServiceMove> {
       if (pass.ephemeralSlots.isSpent) return;
       if (!spares.some(({ id }) => id === row.leader)) continue;
       const to = successors.choose(row, undefined);
-      if (to === undefined || !isInGoodStanding(brokers.get(to)!)) continue;
+      if (to === undefined || !isTrusted(brokers.get(to)!)) continue;
       yield { row, to, rule: 'suspect', detail: `${row.leader} makes room to try a parked shard` };
     }
   }

@@ -12,7 +12,7 @@ import { ownersForTrial, Successors } from '../next-owner.ts';
 import type { ServiceMove } from '../pass-view.ts';
 import { TRIAL_QUOTA } from '../quotas.ts';
 import { resourcesOf } from '../services.ts';
-import { pickBest } from '../standing.ts';
+import { pickBest } from '../tiers.ts';
 import { suitsTrial } from '../trial.ts';
 
 /**

@@ -39,7 +39,7 @@ import { noneNamed } from '../../errors.ts';
 import { changeStore } from './stranded.ts';
 import { isUntried } from './verdicts.ts';
 
-/** Registers a broker as a new incarnation (`docs/reference/protocol.md`). */
+/** Registers a broker as a new incarnation (`docs/spec/protocol.md`). */
 export function* registerBroker(
   state: ClusterState,
   { broker, lineage, silentSinceMs, follows, trials }: CommandOf<'registerBroker'>,

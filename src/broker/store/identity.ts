@@ -11,7 +11,7 @@ import { isOldBrokerIdentity } from '../../upgrade/3a7cf9e/broker-directory.ts';
 
 /**
  * The newest format of the directory. It rises whenever anything in the directory changes its form
- * (docs/reference/formats.md).
+ * (docs/internals/formats.md).
  */
 const FORMAT_VERSION = 3;
 /** A directory has this format until a log in it is trimmed, so that its broker can go back to an earlier release. */

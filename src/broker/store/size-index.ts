@@ -74,7 +74,8 @@ export class SizeIndex {
 
   /** Returns how many of the oldest records can be removed while `keptBytes` remain. */
   recordsBeyond(keptBytes: number): number {
-    let [records, excess] = [0, this.#bytes - keptBytes];
+    let records = 0;
+    let excess = this.#bytes - keptBytes;
     for (const run of this.#runs) {
       if (excess <= 0) break;
       records += excess >= run.bytes ? run.records : Math.floor((run.records * excess) / run.bytes);

@@ -91,7 +91,8 @@ export class SpaceGauge {
    */
   judge(): DiskSpace {
     if (this.#options.clock.now() - this.#free.atMs >= FREE_AGE_MS) unawaited(this.measure());
-    const [free, working] = [this.#freeBytes ?? Infinity, this.#workingBytes];
+    const free = this.#freeBytes ?? Infinity;
+    const working = this.#workingBytes;
     // A full disk needs a little extra room to count as not full. Otherwise each compaction would let a few
     // appends through.
     this.#isFull = free < (this.#isFull ? 1.6 : 1.5) * working;

@@ -224,7 +224,8 @@ export class StoredLog implements LogStorage {
   /** Takes sizes from a summary, for the records that the log still has. Returns the offset after the last of them. */
   #takeSizes({ start, epochs, runs }: LogSummary, from: number): number {
     const until = Math.min(endOfCommonRecords(epochs, this.#meta.epochs), this.#meta.end);
-    let [runEnd, at] = [start, from];
+    let runEnd = start;
+    let at = from;
     for (const [records, bytes] of runs) {
       runEnd += records;
       const taken = Math.min(runEnd, until) - at;

@@ -1,4 +1,4 @@
-/** The rules that `broker check` can find broken. docs/reference/broker-check.md lists them. */
+/** The rules that `broker check` can find broken. docs/spec/broker-check.md lists them. */
 export const RULES = {
   answer:
     'answer each line "serving?" on standard input with one line "serving SHARD=EPOCH ...", and flush it',

@@ -61,8 +61,7 @@ async function join(trial: Trial, { first, second }: Pair): Promise<void> {
 
 async function keys(_: Trial, { first }: Pair): Promise<string | void> {
   const shards = first.program?.shardsOfKeys ?? null;
-  if (shards === null)
-    return 'the program has printed no line "shards-of-keys" (docs/reference/broker-check.md)';
+  if (shards === null) return 'the program has printed no line "shards-of-keys" (docs/spec/broker-check.md)';
   judgeKeys(first.id, shards);
 }
 

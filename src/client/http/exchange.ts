@@ -24,7 +24,7 @@ const REVIEW_MS = 20;
  */
 const ABANDONED_TURN_MS = 60_000;
 /**
- * The same while a `use` of the key runs that began in this turn, ms. That work is the route's own as a rule,
+ * The same while a `use` of the key runs that began in this turn, ms. That work is the route's own in most cases,
  * but it may be a socket's, which can last for days.
  */
 const WORKING_TURN_MS = 600_000;

@@ -20,7 +20,8 @@ export function watchSilence(
   const socket = socketOf(request, response);
   if (socket === null) return () => {};
   const timer = new ResettableTimer(clock);
-  let [movedBytes, silentMs] = [-1, 0];
+  let movedBytes = -1;
+  let silentMs = 0;
   const look = (): void => {
     const { bytesRead, bytesWritten, writableLength } = socket;
     const isRead = !request.destroyed && request.readableLength < request.readableHighWaterMark;

@@ -210,7 +210,9 @@ export class AppendQueue {
   }
 
   #groupSize(): number {
-    let [size, records, bytes] = [0, 0, 0];
+    let size = 0;
+    let records = 0;
+    let bytes = 0;
     for (const next of this.#unwritten) {
       records += next.records.length;
       if (records > MAX_RECORDS_PER_APPEND || bytes >= WRITE_BYTES) break;

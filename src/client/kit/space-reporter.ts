@@ -54,7 +54,8 @@ export class SpaceReporter {
     const found = judgeSpace(storage);
     const space = refusesAppends(found) ? 'full' : found === 'ok' ? 'ok' : 'low';
     if (space === this.#space) return;
-    [this.#space, this.#sinceMs] = [space, clock.now()];
+    this.#space = space;
+    this.#sinceMs = clock.now();
     log[space === 'ok' ? 'info' : 'warn']({}, TEXTS[space]);
   }
 }

@@ -27,7 +27,8 @@ export function ownerInResponse(response: unknown): Owner | null {
 /** Returns the newer owner that an error names in `data.owner`, as `worker.run` and the kit do. */
 export function ownerInError(error: unknown): Owner | null {
   const owner = fieldOf(fieldOf(error, 'data'), 'owner');
-  const [leader, epoch] = [fieldOf(owner, 'leader'), fieldOf(owner, 'epoch')];
+  const leader = fieldOf(owner, 'leader');
+  const epoch = fieldOf(owner, 'epoch');
   return typeof leader === 'string' && Number.isSafeInteger(epoch) ? { leader, epoch: Number(epoch) } : null;
 }
 

@@ -434,7 +434,8 @@ function spaceFields(bytes: number | null | undefined): { freeBytes?: number } {
 }
 
 function vitalFields(given: Pick<BrokerClientOptions, 'diskSpace' | 'certificate' | 'checking'>): object {
-  const [diskSpace, certificate] = [given.diskSpace?.(), given.certificate?.()];
+  const diskSpace = given.diskSpace?.();
+  const certificate = given.certificate?.();
   return {
     ...(diskSpace && { diskSpace }),
     ...(certificate && { certificate }),

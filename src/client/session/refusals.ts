@@ -27,7 +27,7 @@ export type NextStep =
   /** Stop for good, because another process has registered as this broker. */
   | 'exit';
 
-/** Returns what a broker does after an error of `register`. The cases are the tables of docs/reference/protocol.md. */
+/** Returns what a broker does after an error of `register`. The cases are the tables of docs/spec/protocol.md. */
 export function stepAfter({ code, data }: EvenkeelError, attempt: RegisterAttempt): NextStep {
   const { kind, canSendInventory, hadTheId, hasUnanswered } = attempt;
   if (code === 'must_register' && kind === 'resume') return 'register';

@@ -331,7 +331,7 @@ export class Registrar {
       // The error is fatal, since nodes of that release never share a cluster with newer ones.
       throw this.#fatal(
         'upgrade_required',
-        'the nodes run release 0.0.0, and this broker needs 0.1.0 or later: upgrade the nodes first (docs/guides/upgrade.md)',
+        'the nodes run release 0.0.0, and this broker needs 0.1.0 or later: upgrade the nodes first (docs/archive/upgrades.md)',
       );
     }
   }

@@ -64,7 +64,7 @@ interface Session {
 
 /**
  * The two waits of a controlled shutdown: for the hand-over, and for the end of the lease
- * (docs/reference/protocol.md). Each repeats its request, and has a time limit.
+ * (docs/spec/protocol.md). Each repeats its request, and has a time limit.
  */
 export class Shutdown {
   /** An error for each wait that was given up. */

@@ -4,7 +4,10 @@ import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { FIRST_MS_PER_SAVE, type SaveRecord } from './save-record.ts';
 
 const REVIEW_MS = 50;
-/** The next shard leaves once the saves that are already due would take the store less than this, ms. */
+/**
+ * A stopping worker gives up its next shard once the store could finish the pending saves within this time,
+ * ms.
+ */
 const BACKLOG_MS = 2_000;
 /** The saves of a shard that was let go are expected within this time. Later, it no longer delays others. */
 const EXPECTED_MS = 1_000;
@@ -59,7 +62,10 @@ export class Departure {
   readonly #letGoAtMs = new Map<string, number>();
   /** Whether any shard has had to wait for its turn. */
   readonly #hasTurns: boolean;
-  /** Since when the nodes have owed an answer to the announcement of a turn, or `Infinity` if they owe none. */
+  /**
+   * When the worker told the nodes which shards leave next, if they have not answered yet. Otherwise it is
+   * `Infinity`.
+   */
   #announcedAtMs = Infinity;
   #isAlone = false;
 
@@ -127,9 +133,12 @@ export class Departure {
   /** Lets more shards go if it is time, and returns whether the cluster must hear of that. */
   #review(): boolean {
     const { clock, saves, shards, handOverMs, endMs } = this.#options;
-    const [nowMs, before] = [clock.now(), this.later.size];
+    const nowMs = clock.now();
+    const before = this.later.size;
     const msPerSave = saves.msPerSave ?? FIRST_MS_PER_SAVE;
-    let [neededMs, backlogMs, troubledKeys] = [0, 0, 0];
+    let neededMs = 0;
+    let backlogMs = 0;
+    let troubledKeys = 0;
     for (const [id, { savableKeys, isSaving, pendingSaves }] of shards) {
       // The keys of a stuck shard count too, since the store may yet take them.
       if (pendingSaves?.isStuck === true) neededMs += (savableKeys + pendingSaves.keys) * msPerSave;

@@ -297,7 +297,8 @@ export class Ownership<Name extends string, State> implements RequestScope {
   }
 
   #reportLoss(): void {
-    const [{ monitor }, keys] = [this.#host, this.#keyScope];
+    const { monitor } = this.#host;
+    const keys = this.#keyScope;
     const names = keys?.held.flatMap(({ unsaved }) => unsaved.map(({ name }) => name)) ?? [];
     if (names.length > 0) monitor.keysLost(this.shard, names, this.pendingSaves);
     else if (this.#wholeState === undefined) monitor.lostBeforeSave(this.shard);

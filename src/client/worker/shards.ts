@@ -95,7 +95,8 @@ export class WorkerShards<Name extends string, State> {
     for (const resource of options.resources) {
       const exclusivity = new Exclusivity(resource, (error) => options.monitor.report(error));
       const runners = new Map<number, ShardRunner<Name, State>>();
-      const [record, keyLoads] = [new ResourceRecord(runners), new KeyLoadTracker(clock)];
+      const record = new ResourceRecord(runners);
+      const keyLoads = new KeyLoadTracker(clock);
       const table = { ...resource, runners, exclusivity, record, keyLoads };
       this.#tables.set(resource.given, table).set(resource.key, table);
     }
@@ -313,7 +314,10 @@ export class WorkerShards<Name extends string, State> {
       if (pendingSaves !== null) yield [shard, pendingSaves];
   }
 
-  /** Returns the shards with unsaved values while the `check` fails. Their hand-over would only stall, and be called off. */
+  /**
+   * While the `check` fails, returns the shards that have unsaved values. They stay here, because a hand-
+   * over could not save them.
+   */
   #keptWithoutStore(): string[] {
     const { error, hasValues = false } = this.#options.check?.report(this.valueAtMs) ?? {};
     if (error === undefined || hasValues) return [];

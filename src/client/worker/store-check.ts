@@ -36,7 +36,10 @@ export class StoreCheck {
     if (this.#openSinceMs === null || this.#isLongAgo(this.#openSinceMs)) unawaited(this.#call());
   }
 
-  /** @param valueAtMs - when a load last returned a value. In a rush, the check waits in the same pool as the loads. */
+  /**
+   * @param valueAtMs - when a load last returned a value. That shows that the store works, even if the check
+   * is stuck behind many loads in the program's pool.
+   */
   report(valueAtMs: number): StoreCheckMessage {
     const { error } = this;
     if (error === null) return {};
@@ -50,7 +53,11 @@ export class StoreCheck {
     await Promise.resolve();
     try {
       if ((await this.#check()) === false) this.#error = 'check has returned false';
-      else [this.hasPassed, this.#triedSinceMs, this.#error] = [true, null, NO_ANSWER];
+      else {
+        this.hasPassed = true;
+        this.#triedSinceMs = null;
+        this.#error = NO_ANSWER;
+      }
     } catch (cause) {
       this.#error = errorLineOf(cause);
     }

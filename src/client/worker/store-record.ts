@@ -20,12 +20,15 @@ export const STORE_HELP = {
   slow_edits_total: 'Edits of documents that have outlasted editMs',
 } as const;
 
-/** An alarm that is less late than this is not worth a word to the nodes, ms. */
+/** The worker tells the nodes of a late alarm only if it is at least this late, ms. */
 const WORTH_TELLING_MS = 10_000;
 
 type Counter = Extract<keyof typeof STORE_HELP, `${string}_total`>;
 
-/** Collects what a worker's store on PostgreSQL has to say, for the worker's metrics and heartbeats. */
+/**
+ * Collects the counters and the state of the alarms of a worker's store on PostgreSQL, for the worker's
+ * metrics and heartbeats.
+ */
 export class StoreRecord {
   readonly #counts: Record<Counter, number> = {
     alarms_total: 0,

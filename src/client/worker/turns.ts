@@ -30,7 +30,7 @@ export function inPresentTurn<Args extends unknown[], T>(work: (...args: Args) =
   return (...args) => present.run(turn, work, ...args);
 }
 
-/** Calls `work` as part of no turn. */
+/** Calls `work` outside any turn, so that the calls which it makes do not count as made by the present turn. */
 export function outsideTurns<T>(work: () => T): T {
   return present.getStore() === undefined ? work() : present.run(undefined, work);
 }

@@ -21,7 +21,10 @@ export function isLarge({ assignments }: StateView): boolean {
   return assignments.size > LARGE_SHARDS;
 }
 
-/** Services are laid out alone, which is quick in any cluster, and a pass ends a hand-over without a layout. */
+/**
+ * Only durable shards need this shortcut. The layout of a service is quick in any cluster, and a pass ends a
+ * hand-over without a layout.
+ */
 function patienceFor({ shard, leader, state: rowState }: AssignmentRow, state: StateView): number {
   const isHandedOver = rowState === 'draining' && isServing(state.brokers.get(leader));
   return isLarge(state) && isDurable(state, shard) && !isHandedOver ? 0 : LAYOUT_PATIENCE_MS;
@@ -36,9 +39,12 @@ export class Failover {
   readonly #options: Omit<PassesOptions, 'host'>;
   readonly #unserved: UnservedShards;
   #round: Promise<void> | null = null;
-  /** The leaders of a large cluster, for as long as one round after another promotes. */
+  /**
+   * The count of leaders on each broker of a large cluster. It is kept for as long as each round of
+   * failovers promotes a shard.
+   */
   #leaders: LeaderCounts | null = null;
-  /** What the slice that is being written was decided on. */
+  /** The facts on which the slice of failovers that is being written was decided. */
   #premises: Premises;
   #closed = false;
 
@@ -107,7 +113,8 @@ export class Failover {
     const { state } = this.#options;
     const nowMs = this.#options.nowMs();
     const open = shards.flatMap((shard) => {
-      const [outage, row] = [this.#unserved.get(shard), state.assignments.get(shard)];
+      const outage = this.#unserved.get(shard);
+      const row = state.assignments.get(shard);
       if (row === undefined || outage?.epoch !== row.epoch || (outage.failoverAtMs ?? nowMs) > nowMs)
         return [];
       return isVacant(state, row) || unconfirmed.has(shard) ? [{ outage, row }] : [];

@@ -10,11 +10,14 @@ import type { PlanSummary } from '../planner/plan-summary.ts';
 import { isLarge, type Failover } from './failover.ts';
 import type { UnservedShards } from './unserved-shards.ts';
 
-/** The longest that a layout is postponed, ms. */
+/** The longest time for which a layout is postponed, ms. */
 const MOST_MS = 30_000;
 /** Shards that wait for longer than this without any change are stuck, and may need the layout, ms. */
 const STILL_MS = 1_000;
-/** Fewer shards than this open all the time, as moves end. */
+/**
+ * With fewer waiting shards than this, the cluster does not count as recovering, because ordinary moves
+ * always leave a few shards opening.
+ */
 const MANY_SHARDS = 100;
 const LOOK_EVERY_MS = 50;
 /** The most unheard brokers that a postponement names. */
@@ -57,12 +60,12 @@ interface Parts {
  * Postpones the next layout of a large cluster while many durable shards are being served again, or while a broker is
  * unheard and may be about to fail. That layout would take half of the CPU, and be outdated when it ends.
  *
- * Only the layout waits: passes go on with the moves of the standing one. It waits for 30 s at most, because a broker in
+ * Only the layout waits: passes go on with the moves of the current one. It waits for 30 s at most, because a broker in
  * a crash loop looks like an outage that never ends. It does not wait if it answers an operator's order or starts a repair.
  */
 export class ServeFirst implements LayoutGate {
   readonly #parts: Parts;
-  /** When the layout that is owed was first postponed, cluster time in ms; `null` if none is owed. */
+  /** When the next layout was first postponed, cluster time in ms, or `null` if no layout is waiting. */
   #sinceMs: number | null = null;
   #isPostponed = false;
   #isServing = false;
@@ -128,7 +131,7 @@ export class ServeFirst implements LayoutGate {
     return this.#leftMs() > 0 && !isOrdered && !this.#isRepairDue();
   }
 
-  /** Whether the copies of some broker have come to count as lost since the standing layout was made. */
+  /** Whether the copies of some broker have come to count as lost since the current layout was made. */
   #isRepairDue(): boolean {
     const { layout, policy } = this.#parts.state;
     const nowMs = this.#parts.nowMs();

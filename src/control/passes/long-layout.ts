@@ -2,7 +2,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
 import { LAYOUT_PATIENCE_MS } from './interim-passes.ts';
 
-/** An answer. It has `planningForMs` if it comes from the standing layout, while another is computed. */
+/** An answer. It has `planningForMs` if it comes from the current layout, while another is computed. */
 export interface Prompt<T> {
   readonly value: T;
   readonly planningForMs?: number;
@@ -39,8 +39,8 @@ export class LongLayout {
     this.#isLong = false;
   }
 
-  /** Returns the answer of `fresh`. If a layout is long, or becomes so first, it returns that of `standing`, and says so. */
-  async answer<T>(fresh: () => Promise<T>, standing: () => Promise<T>): Promise<Prompt<T>> {
+  /** Returns the answer of `fresh`. If a layout is long, or becomes so first, it returns that of `current`, and says so. */
+  async answer<T>(fresh: () => Promise<T>, current: () => Promise<T>): Promise<Prompt<T>> {
     if (!this.#isLong) {
       let wake = (): void => {};
       const becomesLong = new Promise<null>((resolve) => this.#waiters.add((wake = () => resolve(null))));
@@ -49,7 +49,7 @@ export class LongLayout {
       if (first !== null) return first;
     }
     const planningForMs = this.#elapsedMs();
-    return { value: await standing(), planningForMs };
+    return { value: await current(), planningForMs };
   }
 
   #elapsedMs(): number {

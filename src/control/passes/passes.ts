@@ -99,7 +99,7 @@ export class Passes {
   #restMs({ hasMoved, isStuck }: PassOutcome, tookMs: number): number {
     const { state } = this.#options;
     if (hasMoved) return 0;
-    // Nothing does the urgent work during a rest, so a long layout does not earn a long one.
+    // No failover is planned during the pause, so the pause after a long layout is kept short.
     const mostMs = patienceMs(state);
     if (tookMs > mostMs) return mostMs;
     return isStuck ? state.policy.passIntervalMs : tookMs;

@@ -9,7 +9,7 @@ import type { PassesOptions, PassRunner } from './runner.ts';
 type FullPlan = Plan & { readonly revision: number };
 type Answer<T> = Prompt<T> & { readonly postponed?: Postponement };
 
-/** Answers the commands that show a plan. While a new layout is postponed or takes long, they get the standing one. */
+/** Answers the commands that show a plan. While a new layout is postponed or takes long, they get the current one. */
 export class PlanReads {
   readonly #options: PassesOptions;
   readonly #results: PassResults;
@@ -31,7 +31,8 @@ export class PlanReads {
       () => this.#results.current(),
       async () => {
         const plan = await host.standingSummary(this.#input);
-        // Only a layout finds out which shards fit nowhere, so the last one's findings stand.
+        // Only a layout finds out which shards fit nowhere, so the answer repeats what the last layout
+        // found.
         const { unplaceable, unspread } = this.#results.last?.plan ?? plan;
         return { plan: { ...plan, unplaceable, unspread }, layout: state.layout };
       },
@@ -42,7 +43,7 @@ export class PlanReads {
 
   plan(): Promise<Answer<FullPlan>> {
     const { host, state } = this.#options;
-    return this.#freshOrStanding(
+    return this.#freshOrCurrent(
       () => this.planNow(),
       async () => ({ revision: state.revision, ...(await host.standingPlan(this.#input)) }),
     );
@@ -50,9 +51,9 @@ export class PlanReads {
 
   explain(shard: string): Promise<Answer<Explanation | null>> {
     const { host } = this.#options;
-    return this.#freshOrStanding(
+    return this.#freshOrCurrent(
       () => host.ask('explain', shard, this.#input),
-      () => host.ask('explainStanding', shard, this.#input),
+      () => host.ask('explainCurrent', shard, this.#input),
     );
   }
 
@@ -82,10 +83,10 @@ export class PlanReads {
   }
 
   /** A fresh answer needs a layout of its own, which would take the CPU that a postponement is meant to save. */
-  async #freshOrStanding<T>(fresh: () => Promise<T>, standing: () => Promise<T>): Promise<Answer<T>> {
+  async #freshOrCurrent<T>(fresh: () => Promise<T>, current: () => Promise<T>): Promise<Answer<T>> {
     const postponed = this.#options.gate?.().postponement ?? null;
     return postponed === null
-      ? this.#longLayout.answer(fresh, standing)
-      : { value: await standing(), postponed };
+      ? this.#longLayout.answer(fresh, current)
+      : { value: await current(), postponed };
   }
 }

@@ -86,7 +86,8 @@ export class Premises {
     const keepsRules = policyEvent(then.policy, now.policy) === null;
     const holds = (row: PlacementRow): boolean => {
       const current = now.assignments.get(row.shard);
-      // No pause and no slot holds a new leader back, so those are not what such a step was decided on.
+      // A step that gives a shard a leader ignores pauses and slots, so a change to those does not make it
+      // stale.
       const givesLeader = row.step === 'place' || row.step === 'promote';
       return (
         (current?.generation ?? 0) <= row.expect &&
@@ -129,7 +130,7 @@ function comparing<Row>(
   };
 }
 
-/** Leaves out what no decision reads. */
+/** Returns the row without the fields that no decision of the planner reads. */
 function withoutDescription(row: ResourceRow): object {
   const { revision: _revision, labels: _labels, protected: _protected, ...rest } = row;
   return rest;

@@ -7,7 +7,7 @@ import {
   type InterimScope,
 } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
-import { runStanding, standingPlan } from '../../../placement/meanwhile/index.ts';
+import { runCurrent, standingPlan } from '../../../placement/meanwhile/index.ts';
 import type { AimRow, Plan, PlacementSnapshot, Step } from '../../../placement/model/index.ts';
 import type { StateView } from '../../state/index.ts';
 import { summarizePass, type PlanSummary } from './plan-summary.ts';
@@ -43,7 +43,10 @@ export interface PlannerHost {
   interim?(scope: InterimScope, input: () => PlanInput): Promise<InterimResult | null>;
   /** Makes a plan with all its lists and levels, to show to an operator. */
   fullPlan(input: () => PlanInput): Promise<Plan>;
-  /** Like `fullPlan`, for the standing layout. It does not wait for a layout that is being computed. */
+  /**
+   * Like `fullPlan`, for the current layout. It does not wait for a layout that is being computed. This method and the next
+   * keep their names because a program may pass its own host to `NodeOptions.planner`.
+   */
   standingPlan(input: () => PlanInput): Promise<Plan>;
   /** Returns the summary of that plan. */
   standingSummary(input: () => PlanInput): Promise<PlanSummary>;
@@ -61,7 +64,8 @@ export interface PlannerHost {
 
 export function factsOf(state: StateView): Facts {
   const { policy, firstRegisteredAtMs, layout, stops, clusterVersion } = state;
-  // A step is refused because something has overtaken it. If that change matters to the layout, it has an event of its own.
+  // A refused step needs no new layout. It was refused because of a later change, and a change that matters
+  // to the layout raises its own event.
   const events = state.events.filter(({ cause }) => cause.event !== 'row_refused');
   return { policy, firstRegisteredAtMs, layout, events, stops, clusterVersion };
 }
@@ -123,7 +127,7 @@ export class InlinePlanner implements PlannerHost {
   async standingSummary(input: () => PlanInput): Promise<PlanSummary> {
     const { nowMs, reports } = input();
     return summarizePass(
-      runStanding(new Pass(new Cluster(takeSnapshot(this.#state, nowMs)), nowMs, reports)).result,
+      runCurrent(new Pass(new Cluster(takeSnapshot(this.#state, nowMs)), nowMs, reports)).result,
     );
   }
 

@@ -24,7 +24,7 @@ export interface PlanInput {
   /** Cluster time, whole ms. */
   readonly nowMs: number;
   readonly reports: Reports;
-  /** Whether a pass must go on with the standing layout, even if it needs a new one. */
+  /** Whether a pass must go on with the current layout, even if it needs a new one. */
   readonly postponesLayout?: boolean;
 }
 

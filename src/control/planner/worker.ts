@@ -1,7 +1,7 @@
 import { parentPort, receiveMessageOnPort, type MessagePort } from 'node:worker_threads';
 import { Cluster, interimPass, Pass } from '../../../placement/walk/index.ts';
 import { plan, Planner } from '../../../placement/index.ts';
-import { runStanding, standingPlan } from '../../../placement/meanwhile/index.ts';
+import { runCurrent, standingPlan } from '../../../placement/meanwhile/index.ts';
 import { withPulses } from '../../../placement/layout/index.ts';
 import {
   resourceKey,
@@ -68,7 +68,10 @@ class PlannerThread {
   readonly #port: MessagePort;
   /** The messages that have come during a pass, whose rows must not change under it. */
   readonly #putOff: ToPlanner[] = [];
-  /** The rows of that pass with those messages applied, once a call in its middle has needed them. */
+  /**
+   * The rows of the running pass, with the queued messages applied. They are built when a call first needs
+   * them during the layout.
+   */
   #present: Cluster | null = null;
   #listenAtMs = 0;
 
@@ -84,7 +87,10 @@ class PlannerThread {
     }
   }
 
-  /** Serves the calls that need no layout in the middle of one. That needs neither a further thread nor a copy of the rows. */
+  /**
+   * Answers the calls that need no layout, while a layout is being computed. Answering here saves a further
+   * thread and a copy of the rows.
+   */
   readonly #listen = (): void => {
     if (performance.now() < this.#listenAtMs) return;
     let restMs = LISTEN_EVERY_MS;
@@ -95,7 +101,8 @@ class PlannerThread {
         const beganAtMs = performance.now();
         const answer = withPulses(null, () => this.#answer(message.id, message.call));
         this.#port.postMessage(answer, []);
-        // A stream of questions leaves the layout half of the time. Interim passes rest by themselves.
+        // If operators keep asking questions, the layout still gets half of this thread's time. Interim
+        // passes limit their own share.
         if (message.call.call !== 'interim') restMs += performance.now() - beganAtMs;
       } else {
         this.#putOff.push(message);
@@ -167,7 +174,7 @@ class PlannerThread {
       case 'standingPlan':
         return this.#show(call, params, standingPlan);
       case 'standingSummary':
-        return this.#summarizeStanding(params);
+        return this.#summarizeCurrent(params);
       case 'question':
         return answerQuestion(this.#snapshot(params), params.input.reports, params.question);
       case 'rows':
@@ -199,10 +206,10 @@ class PlannerThread {
     return { steps: steps.slice(0, MAX_INTERIM_STEPS), nextDeadlineMs };
   }
 
-  #summarizeStanding({ input, facts }: PlannerFacts): PlannerCalls['standingSummary']['answer'] {
+  #summarizeCurrent({ input, facts }: PlannerFacts): PlannerCalls['standingSummary']['answer'] {
     const cluster = this.#present ?? this.#cluster;
     cluster.facts = facts;
-    return summarizePass(runStanding(new Pass(cluster, input.nowMs, input.reports)).result);
+    return summarizePass(runCurrent(new Pass(cluster, input.nowMs, input.reports)).result);
   }
 
   /** Makes a plan with all its lists, for an operator. */

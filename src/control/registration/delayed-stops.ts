@@ -2,8 +2,18 @@ import { isServing } from '../../../placement/model/index.ts';
 import { DEFAULT_STOP_MS } from '../../protocol/index.ts';
 import type { ShutdownParams } from '../../node/index.ts';
 import { rowsWithCopyOn, type StateView } from '../../state/index.ts';
-import type { LeaderTerm } from '../leader-term.ts';
+import type { Leases } from '../leases/leases.ts';
 import type { ControlLog } from '../options.ts';
+import type { TermReports } from '../reports/term-reports.ts';
+
+/** What this file needs of the Raft leader's term. */
+interface Term {
+  readonly leases: Leases;
+  readonly reports: TermReports;
+  nowMs(): number;
+  sleep(ms: number): Promise<void>;
+  assertLeading(): void;
+}
 
 /** The part of a broker's time limit that the wait may take. The rest is for its hand-overs. */
 const PART_OF_LIMIT = 0.75;
@@ -17,13 +27,13 @@ type Stop = Pick<ShutdownParams, 'broker' | 'incarnation' | 'timeoutMs'>;
  * a rolling upgrade, in which the broker that stops is of an older release.
  */
 export class DelayedStops {
-  readonly #term: LeaderTerm;
+  readonly #term: Term;
   readonly #state: StateView;
   readonly #log: ControlLog;
   /** For each broker that has had to wait, when its wait ends at the latest, cluster time in ms. */
   readonly #asked = new Map<string, { readonly incarnation: number; readonly untilMs: number }>();
 
-  constructor(term: LeaderTerm, state: StateView, log: ControlLog) {
+  constructor(term: Term, state: StateView, log: ControlLog) {
     this.#term = term;
     this.#state = state;
     this.#log = log;

@@ -19,7 +19,7 @@ import { currentRow } from '../leases/contact.ts';
 const ADOPT_MS = WRITE_DEADLINE_MS - 1_000;
 
 /**
- * Registers a broker, or resumes the registration that the broker names (`docs/reference/protocol.md`).
+ * Registers a broker, or resumes the registration that the broker names (`docs/spec/protocol.md`).
  *
  * @throws EvenkeelError `broker_connected` if another process is connected under this id, `wrong_cluster` if the
  *   cluster does not continue the broker's history
@@ -223,14 +223,14 @@ export async function inventory(
       'wrong_cluster',
       'this store is not from before a restore of this cluster: register instead',
     );
-  const standing = hasFeature(state, 'evidence') && compareWithBackup(state, lineage, seen);
+  const comparison = hasFeature(state, 'evidence') && compareWithBackup(state, lineage, seen);
   const resources = hasFeature(state, 'finalExclusivity')
     ? part.resources
     : part.resources.map(({ exclusive: _exclusive, ...resource }) => resource);
   const { value } = await leaderTerm.propose({
     type: 'takeInventory',
     isEmpty: false,
-    ...standing,
+    ...comparison,
     ...part,
     resources,
   });

@@ -56,8 +56,10 @@ export class CopyGain {
     const period = this.#period;
     const hasFallen = lag < lagOf(this.#last) && lag < (1 - CLEAR_FALL) * period.lowestBefore;
     const recovers = hasFallen && lag >= this.#lowest && sample.atMs - this.atMs >= periodMs;
-    if (lag < this.#lowestEver) [this.#lowestEver, this.#setbacks] = [lag, 0];
-    else if ((recovers || sample.offset < this.#last.offset) && this.#setbacks++ < MAX_SETBACKS)
+    if (lag < this.#lowestEver) {
+      this.#lowestEver = lag;
+      this.#setbacks = 0;
+    } else if ((recovers || sample.offset < this.#last.offset) && this.#setbacks++ < MAX_SETBACKS)
       this.#lowest = recovers ? Infinity : lag;
     if (lag < this.#lowest) this.#gain = sample;
     this.#lowest = Math.min(this.#lowest, lag);

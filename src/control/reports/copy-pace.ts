@@ -53,7 +53,8 @@ export class CopyPace {
   }
 
   figures(): Omit<CatchUp, 'broker'> {
-    const [first, last] = [this.#window[0]!, this.#last];
+    const first = this.#window[0]!;
+    const last = this.#last;
     const recordsLeft = lagOf(last);
     const ms = last.atMs - first.atMs;
     if (ms < MIN_WINDOW_MS)

@@ -1,7 +1,7 @@
 import { CsvError, parse } from 'csv-parse/sync';
 import { MAX_LOAD } from '../../../placement/model/index.ts';
 import { quote } from '../../command/names.ts';
-import { withoutFence } from '../../platform/encoding/fence.ts';
+import { withoutCodeBlock } from '../../platform/encoding/code-block.ts';
 import { nameOf, type Loads } from '../model.ts';
 import { invalid } from '../words.ts';
 import { Paste } from './paste.ts';
@@ -45,7 +45,7 @@ interface Entry {
  * @throws EvenkeelError `invalid_argument`, with the line
  */
 export function readLoads(pasted: string, source: string): Loads {
-  const text = withoutFence(pasted);
+  const text = withoutCodeBlock(pasted);
   const kind = text.trim() === '' ? null : nameToolOutput(new Paste(text, source));
   if (kind !== null)
     throw invalid(`${source} is a listing of ${kind}. --load takes CSV with rows such as orders,0,1500`);

@@ -59,7 +59,7 @@ export class Elections {
    * Holds elections for these moves, and repeats those that have had no effect. Returns whether it has called
    * the tool.
    */
-  async mend(moves: readonly Move[], cluster: Cluster): Promise<boolean> {
+  async electPreferred(moves: readonly Move[], cluster: Cluster): Promise<boolean> {
     // A poll that was taken before the last election cannot show its effect, so that election is not
     // repeated.
     const earlier = cluster === this.#actedOn ? this.#unconfirmed : new Map<Move, number>();

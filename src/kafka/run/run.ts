@@ -129,7 +129,8 @@ export class Run {
       if (due.length > 0 && rate.note !== null) noteOnce(rate.note);
       let seen: Cluster | null = first;
       for (const [at, step] of due.entries()) {
-        // Once a cordon has ruled a move out, later steps may no longer fit the disks. Only the repairs are worth that risk.
+        // A move that a cordon has ruled out frees no disk space, on which later steps may rely. So only the
+        // steps with repairs go on.
         if (cordons.hasLeftOut && options.keepGoing !== true && step.kind !== 'restore') seen = null;
         else seen = await this.#runStep(step, seen, due[at + 1]);
       }
@@ -241,7 +242,7 @@ export class Run {
       tell({ type: 'progress', step, arrived, ...meter.progress });
     await throttles.forgetCleared(ended, topicsOf(step.moves));
     // The elections for the last step take place at the end of the run.
-    if (next !== undefined) await elections.mend(step.moves, ended);
+    if (next !== undefined) await elections.electPreferred(step.moves, ended);
     return ended === seen ? null : ended;
   }
 
@@ -257,7 +258,8 @@ export class Run {
       if (throttles.mayReturn(claim, cluster)) return RATE_REPLACED;
       return neighbours.useOf(claim.name) === undefined ? THROTTLE_LEFT : STILL_NEEDED;
     };
-    // Beside another run, the record keeps a list for a while after the run's entries have left it.
+    // Beside another run, `throttles.json` still names a topic's list for some polls after our entries were
+    // removed from it.
     const isGone = (claim: Claim): boolean =>
       isList(claim) && cluster?.topics.has(claim.name) === true && !this.#claims.isInForce(claim, cluster);
     const byCause = groupBy(

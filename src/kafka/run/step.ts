@@ -110,7 +110,8 @@ export class StepRun {
     const copies = ready.filter((move) => !isRepair(move, cluster) && !cluster.moving.has(nameOf(move)));
     const taken = this.#whyTaken(copies, cluster);
     if (taken !== null) {
-      // The run keeps no broker for moves that wait, so two runs never wait for each other. Repairs do not wait.
+      // A waiting move gives up all its brokers, so two runs cannot block each other for ever. Repairs do
+      // not wait.
       obstacles.push(taken);
       ready = ready.filter((move) => !copies.includes(move));
     }

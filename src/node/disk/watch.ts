@@ -87,7 +87,8 @@ export class DiskWatch {
     // The query may hang with the disk. Until it returns, the polls go on with the last answer.
     if (!this.#isAsking) await this.#askDisk();
     if (this.#stopped) return;
-    const [freeBytes, lost] = [this.#freeBytes, this.#lost];
+    const freeBytes = this.#freeBytes;
+    const lost = this.#lost;
     const syncMs = syncs.takeLongestMs();
     const nearlyFull = freeBytes !== null && freeBytes < reserveBytes;
     const before = this.#status;

@@ -175,7 +175,8 @@ export class Reclaimer {
   /** Bisects the range for a key that ends a slice of half to all of `SLICE_BYTES`. */
   async #findSliceEnd({ gte, lt }: KeyRange): Promise<Uint8Array> {
     if ((await this.#sizeOf({ gte, lt })) <= SLICE_BYTES) return lt;
-    let [low, high] = [gte, lt];
+    let low = gte;
+    let high = lt;
     for (let middle = keyBetween(low, high); middle !== null; middle = keyBetween(low, high)) {
       const bytes = await this.#sizeOf({ gte, lt: middle });
       if (bytes > SLICE_BYTES) high = middle;

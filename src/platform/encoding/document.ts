@@ -1,5 +1,5 @@
 import { EvenkeelError } from '../../errors.ts';
-import { withoutFence } from './fence.ts';
+import { withoutCodeBlock } from './code-block.ts';
 import { keyProblem, parseStrictJson } from './strict-json.ts';
 import { positionOf } from '../text/text-position.ts';
 import { MAX_DEPTH, parseYaml } from './yaml.ts';
@@ -24,7 +24,7 @@ const SLICE_CHARS = 64 * 1024;
  * @throws EvenkeelError `invalid_argument` or `limit_exceeded`, with the line
  */
 export function parseDocument(pasted: string, name: string): unknown {
-  const text = withoutFence(pasted);
+  const text = withoutCodeBlock(pasted);
   if (LOOKS_LIKE_JSON.test(text)) {
     try {
       return parseStrictJson(text, name, JSON_LIMITS);

@@ -57,7 +57,8 @@ export async function takeLifeLock(name: string): Promise<LifeLock | null> {
 }
 
 function exchangeTokens(key: string, server: Server): LifeLock {
-  const [path, secret] = [join(DIRECTORY, key), randomUUID()];
+  const path = join(DIRECTORY, key);
+  const secret = randomUUID();
   const predecessor = writtenAtMs(path) === null ? null : hashOf(key, readFileSync(path, 'utf8'));
   rmSync(path, { force: true });
   writeFileSync(path, secret, { flag: 'wx', mode: 0o600 });

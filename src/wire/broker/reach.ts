@@ -14,10 +14,8 @@ export function reachOfRequest(request: BrokerRequest, state: StateView): Reach 
       // The resources of the broker that has this id now count too. Otherwise a team could end another team's
       // worker by taking its id.
       const before = state.brokers.get(request.broker.id);
-      const [named, taken] = [
-        reachOfBroker(request.broker.labels),
-        before ? reachOfBroker(before.labels) : [],
-      ];
+      const named = reachOfBroker(request.broker.labels);
+      const taken = before ? reachOfBroker(before.labels) : [];
       return named && taken && [...named, ...taken];
     }
     case 'watch':

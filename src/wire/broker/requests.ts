@@ -348,7 +348,8 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
   const resources = optional(f, 'keyLoads', shards);
   if (resources === null) return {};
   const keyLoads = resources.map((each) => {
-    const [loaded, failed] = [optional(each, 'loaded', map), optional(each, 'failed', map)];
+    const loaded = optional(each, 'loaded', map);
+    const failed = optional(each, 'failed', map);
     return {
       resource: string(each, 'resource'),
       ...(loaded && { loaded: { agoMs: integer(loaded, 'agoMs'), tookMs: integer(loaded, 'tookMs') } }),
@@ -359,7 +360,8 @@ function readKeyLoads(f: Fields): Pick<HeartbeatParams, 'keyLoads'> {
 }
 
 function readFailedKeyLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
-  const [inARow, mostKeys] = [optional(f, 'inARow', integer), optional(f, 'mostKeys', integer)];
+  const inARow = optional(f, 'inARow', integer);
+  const mostKeys = optional(f, 'mostKeys', integer);
   const failsCallers = optional(f, 'failsCallers', boolean);
   return {
     agoMs: integer(f, 'agoMs'),
@@ -376,7 +378,8 @@ function readFailedKeyLoads(f: Fields): NonNullable<KeyLoadsMessage['failed']> {
 function readStoreCheck(f: Fields): Pick<HeartbeatParams, 'storeCheck'> {
   const check = optional(f, 'storeCheck', map);
   if (check === null) return {};
-  const [error, hasValues] = [readError(check), optional(check, 'hasValues', boolean)];
+  const error = readError(check);
+  const hasValues = optional(check, 'hasValues', boolean);
   return { storeCheck: { ...(error !== undefined && { error }), ...(hasValues === true && { hasValues }) } };
 }
 
@@ -405,7 +408,8 @@ function readUnsaved(f: Fields): Pick<HeartbeatParams, 'unsaved'> {
       return ids as string[];
     throw invalid(`unsaved.${key}`, `a list of at most ${MAX_UNSERVED_SHARDS} ids of shards`);
   };
-  const [error, key] = [readError(unsaved), readError(unsaved, 'key')];
+  const error = readError(unsaved);
+  const key = readError(unsaved, 'key');
   return {
     unsaved: {
       ...{ saving: idsIn('saving'), stuck: idsIn('stuck'), stuckKeys: integer(unsaved, 'stuckKeys') },

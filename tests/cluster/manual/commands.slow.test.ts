@@ -13,7 +13,7 @@ import {
   type Command,
 } from '../../docs/blocks.ts';
 import { DevCluster } from '../../docs/dev-cluster.ts';
-import { PAGES, readPage } from '../../docs/pages.ts';
+import { PAGES, readPage } from '../../../scripts/reference/pages.ts';
 import { Shell } from '../../docs/shell.ts';
 
 const TOOLS = /\b(?:curl|jq|openssl|promtool|python3)(?= )/g;
@@ -21,9 +21,9 @@ const TOOLS = /\b(?:curl|jq|openssl|promtool|python3)(?= )/g;
 const runnable = (block: Block): Command[] =>
   block.mayRun ? commandsOf(block).filter((command) => !isProjectTask(command)) : [];
 
-/** The tutorial comes last, because it kills a broker. The README needs a cluster without credentials. */
+/** The tutorial comes last, because it kills a broker. The first service needs a cluster without credentials. */
 const WITH_COMMANDS = PAGES.filter(
-  (page) => page !== 'README.md' && blocksOf(readPage(page)).flatMap(runnable).length > 0,
+  (page) => page !== 'docs/tutorial-service.md' && blocksOf(readPage(page)).flatMap(runnable).length > 0,
 ).sort((a, b) => Number(a === 'docs/tutorial.md') - Number(b === 'docs/tutorial.md'));
 
 let cluster: DevCluster;
@@ -53,11 +53,13 @@ it.for(WITH_COMMANDS)('the commands of %s work, and print what it shows', async 
   await follow(cluster.localize(readPage(page)), cluster.env, context);
 });
 
-it('the example of the README runs as pasted', async (context) => {
+it('the first service runs as pasted', async (context) => {
   const plain = await Cluster.start({ nodes: 1 });
   context.onTestFinished(() => plain.stop());
   const ports = await freePorts(2);
-  const text = readPage('README.md').replaceAll(/\b870([12])\b/g, (_, n) => String(ports[n - 1]));
+  const text = readPage('docs/tutorial-service.md').replaceAll(/\b870([12])\b/g, (_, n) =>
+    String(ports[n - 1]),
+  );
   expect(text).toContain('$ node counter.mjs');
   await follow(text, { EVENKEEL_ENDPOINTS: plain.endpoints }, context);
 });

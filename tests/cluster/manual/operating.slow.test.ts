@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { freePorts } from '../../support/processes/cluster.ts';
 import { blocksOf, commandsOf } from '../../docs/blocks.ts';
-import { readPage } from '../../docs/pages.ts';
+import { readPage } from '../../../scripts/reference/pages.ts';
 import { Shell } from '../../docs/shell.ts';
 
 /** Returns the lines of a block that needs more than the one cluster of `commands.slow.test.ts`. */

@@ -30,9 +30,12 @@ let cluster: Cluster;
 beforeAll(async () => {
   cluster = await Cluster.start({ nodes: 1 });
   const [, counter] = /<!-- file: counter.mjs -->\s+```js\n([^]*?)```/.exec(
-    readFileSync(join(ROOT, 'README.md'), 'utf8'),
+    readFileSync(join(ROOT, 'docs/tutorial-service.md'), 'utf8'),
   )!;
-  writeFileSync(join(cluster.directory, 'counter.mjs'), counter!);
+  writeFileSync(
+    join(cluster.directory, 'counter.mjs'),
+    counter!.replace('@evenkeel/client', 'evenkeel/client'),
+  );
   writeFileSync(join(cluster.directory, 'waiting.mjs'), WAITING);
   mkdirSync(join(cluster.directory, 'node_modules'));
   symlinkSync(ROOT, join(cluster.directory, 'node_modules/evenkeel'));

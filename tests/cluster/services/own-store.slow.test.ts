@@ -1,4 +1,4 @@
-// The store that docs/guides/stores.md prints for `load` and `unload`, on a real PostgreSQL.
+// The store that docs/guides/own-store.md prints for `load` and `unload`, on a real PostgreSQL.
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished, type TestContext } from 'vitest';
 import { stateByKey, type KeyedState, type Worker } from '../../../src/client/index.ts';
@@ -7,7 +7,7 @@ import { usePostgres } from '../../support/worlds/postgres-service.ts';
 
 type Document = { count?: number };
 
-const PAGE = readFileSync(new URL('../../../docs/guides/stores.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../../../docs/guides/own-store.md', import.meta.url), 'utf8');
 const code = PAGE.split('<!-- file: store.mjs -->\n\n```js\n')[1]!.split('```')[0]!;
 const { TABLE, fencedStore } = await import(
   `data:text/javascript;base64,${Buffer.from(code).toString('base64')}`

@@ -1,4 +1,4 @@
-// The programs and statements of docs/guides/stores.md, as the page prints them.
+// The programs and statements of the guides about the store on PostgreSQL, as the pages print them.
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,9 @@ import { freePorts, Process, until } from '../../support/processes/cluster.ts';
 import { startCarts, usePostgres } from '../../support/worlds/postgres-service.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
-const PAGE = readFileSync(join(ROOT, 'docs/guides/stores.md'), 'utf8');
+const PAGE = ['stores', 'documents', 'testing']
+  .map((name) => readFileSync(join(ROOT, `docs/guides/${name}.md`), 'utf8'))
+  .join('\n');
 const database = usePostgres();
 
 /** Runs a file of the page in a project that has installed its packages. */

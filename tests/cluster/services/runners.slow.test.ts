@@ -2,11 +2,11 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { startTestCluster } from '../../../src/testing/index.ts';
 import { blocksOf } from '../../docs/blocks.ts';
-import { readPage, ROOT } from '../../docs/pages.ts';
+import { readPage, ROOT } from '../../../scripts/reference/pages.ts';
 import { Process } from '../../support/processes/cluster.ts';
 
 it('a test cluster runs under Jest, with the settings of the guide', async () => {
-  const block = blocksOf(readPage('docs/guides/services.md')).find(({ text }) => text.includes('"jest"'));
+  const block = blocksOf(readPage('docs/guides/testing.md')).find(({ text }) => text.includes('"jest"'));
   const { jest, scripts } = JSON.parse(block!.text) as { jest: object; scripts: { test: string } };
   const config = { ...jest, rootDir: ROOT, roots: ['tests/support/jest'], testRegex: 'service\\.mjs$' };
   const env = { NODE_OPTIONS: /--\S+/.exec(scripts.test)![0] };

@@ -10,7 +10,7 @@ function hex(key: string) {
   return ((BigInt(high) << 32n) | BigInt(low)).toString(16);
 }
 
-/** The formula of docs/reference/protocol.md. */
+/** The formula of docs/spec/protocol.md. */
 function documented(key: string, shards: number) {
   let hash = 0xcbf29ce484222325n;
   for (const byte of Buffer.from(key)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
@@ -40,8 +40,8 @@ describe('shardOfKey', () => {
     expect(hex('foobar')).toBe('85944171f73967e8');
   });
 
-  it('matches the vectors in docs/reference/protocol.md', () => {
-    const page = readFileSync(join(import.meta.dirname, '../../../docs/reference/protocol.md'), 'utf8');
+  it('matches the vectors in docs/spec/protocol.md', () => {
+    const page = readFileSync(join(import.meta.dirname, '../../../docs/spec/protocol.md'), 'utf8');
     const rows = [...page.matchAll(/^\| (`[^`]*`|\(empty\)) \|((?: +\d+ +\|){6})$/gm)];
     expect(rows).toHaveLength(5);
     for (const [, name = '', cells = ''] of rows) {

@@ -27,7 +27,7 @@ interface Frame {
 }
 
 /**
- * A broker that the test controls, written from docs/reference/protocol.md alone. It has no data, obeys every row at
+ * A broker that the test controls, written from docs/spec/protocol.md alone. It has no data, obeys every row at
  * once, and stops at the steps that the test holds back.
  */
 export class HandBroker {

@@ -307,7 +307,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Broker {{ $labels.broker }} is evicted'
-          description: 'Mend and readmit the broker, or remove it.'
+          description: 'Fix and readmit the broker, or remove it.'
           runbook_url: docs/guides/brokers.md#evict-a-broker
 
       - alert: EvenkeelBrokerDiskLow

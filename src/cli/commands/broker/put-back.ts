@@ -116,7 +116,8 @@ async function* splitIntoBatches(log: KeptLog, from: number): AsyncGenerator<str
     const { text, size } = decodeRecord(record);
     if (batch.length === BATCH.records || bytes + size > BATCH.bytes) {
       yield batch;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     batch.push(text);
     bytes += size;

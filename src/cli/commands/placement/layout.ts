@@ -8,7 +8,7 @@ import { clusterCommand, viewCommand } from '../../framework/cluster-command.ts'
 import type { CliCommand } from '../../framework/command.ts';
 import type { CliEnvironment } from '../../framework/environment.ts';
 import { counted } from '../../framework/output/output.ts';
-import { laterLines, layoutText, standingLines } from './plan-text.ts';
+import { laterLines, layoutText, currentLayoutLines } from './plan-text.ts';
 import { barText } from '../../framework/output/progress.ts';
 import { withWait } from '../../framework/wait/wait.ts';
 import { progressText, waitIfAsked, workOf } from '../../framework/wait/placed.ts';
@@ -78,9 +78,9 @@ function statusText(status: Status, withBar: boolean): string {
       timeLeftMs === null ? 'the time left is not known' : `about ${durationText(timeLeftMs)} to go`;
     lines.push(`${counted(movesInFlight, 'move')} in flight, ${time}`);
   }
-  const standing = standingLines(status);
-  lines.push(...standing);
-  if (pending !== null && standing.length === 0)
+  const current = currentLayoutLines(status);
+  lines.push(...current);
+  if (pending !== null && current.length === 0)
     lines.push(`next layout in ${durationText(pending.inMs)} (${causesText(pending.because)})`);
   lines.push(...status.waiting.map(({ reason, count, detail }) => `${count} waiting, ${reason}: ${detail}`));
   for (const { leftMs, ...stop } of status.stops ?? [])

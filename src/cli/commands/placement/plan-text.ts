@@ -52,13 +52,13 @@ interface NextLayout {
   readonly postponed?: Postponed;
 }
 
-/** Returns a line that says why an answer shows the standing layout and not a new one, if it does. */
-export function standingLines({ planningForMs, postponed }: NextLayout): string[] {
+/** Returns a line that says why an answer shows the current layout and not a new one, if it does. */
+export function currentLayoutLines({ planningForMs, postponed }: NextLayout): string[] {
   if (postponed !== undefined)
-    return [`a new layout waits ${postponementText(postponed)}: this is the standing one, whose moves go on`];
+    return [`a new layout waits ${postponementText(postponed)}: this is the current one, whose moves go on`];
   if (planningForMs === undefined) return [];
   return [
-    `a new layout is being computed (${durationText(planningForMs)} so far): this is the standing one, which lacks the latest changes`,
+    `a new layout is being computed (${durationText(planningForMs)} so far): this is the current one, which lacks the latest changes`,
   ];
 }
 
@@ -138,14 +138,14 @@ export function planText(
   wide: boolean,
 ): string {
   const { layout, pending, moves, steps, totals, paused } = plan;
-  const standing = standingLines(plan);
-  const isPreview = pending !== null && standing.length === 0;
+  const current = currentLayoutLines(plan);
+  const isPreview = pending !== null && current.length === 0;
   const head = [
     ...(paused ? [WAITS.paused] : []),
     ...(layout === null ? [] : [layoutText(layout, isPreview ? 'preview' : undefined)]),
     ...(isFinished(plan) ? ['this layout is finished: none of its moves is left'] : []),
     ...(isPreview ? [WAITS.settling] : []),
-    ...standing,
+    ...current,
   ];
   const moved = { leaderMoves: 'LEADER MOVES', copies: 'COPIES', drops: 'DROPS' };
   const flow = {

@@ -38,7 +38,8 @@ export function finalQuestions(changes: readonly Change[]): Question[] {
         .filter(({ before, after }) => findFinalActs(before, after).includes(act))
         .map(({ before }) => nameOf(before)),
     );
-  const [shared, grown] = [named('endExclusivity'), named('addShards')];
+  const shared = named('endExclusivity');
+  const grown = named('addShards');
   return [
     deleted.length > 0 && finalAct('deleteMany', deletion, cutOffCautions(deleted)),
     shared !== '' &&
@@ -57,7 +58,8 @@ export function omissionQuestions(changes: readonly Change[]): Question[] {
   const lowered: string[] = [];
   for (const { before, after } of alterations(changes)) {
     copies += before.shards * Math.max(0, before.replicationFactor - after.replicationFactor);
-    const [from, to] = [before.minInSync ?? 1, after.minInSync ?? 1];
+    const from = before.minInSync ?? 1;
+    const to = after.minInSync ?? 1;
     if (to < from) lowered.push(`${nameOf(before)} from ${from} to ${to}`);
   }
   return [

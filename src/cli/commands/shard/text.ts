@@ -5,7 +5,7 @@ import { catchUpText } from '../../../views/catch-up-text.ts';
 import { causeText, conditionText } from '../../../views/condition-text.ts';
 import { counted, table, type Column } from '../../framework/output/output.ts';
 import { historyTable } from '../history/table.ts';
-import { standingLines } from '../placement/plan-text.ts';
+import { currentLayoutLines } from '../placement/plan-text.ts';
 
 export type ShardList = Omit<AdminResult<'shard.list'>, 'next'>;
 
@@ -121,7 +121,7 @@ export function explainedText(explained: AdminResult<'shard.explain'>): string {
   const waits = waiting
     .filter(({ reason }) => moves.every(({ state }) => state !== reason))
     .map(({ reason, detail }) => `waiting: ${reason}: ${detail}`);
-  const rest = [...steps, ...waits, ...standingLines(explained)];
+  const rest = [...steps, ...waits, ...currentLayoutLines(explained)];
   return [
     now,
     ...place,

@@ -8,7 +8,8 @@ export function withProgress<T>(
 ): T {
   if (status === null) return plan();
   const beganMs = clock.now();
-  let [steps, shownSeconds] = [0, 0];
+  let steps = 0;
+  let shownSeconds = 0;
   try {
     return withPulses(() => {
       steps++;

@@ -181,7 +181,8 @@ export class Follower {
 
   acknowledged(end: number): void {
     const { clock, log } = this.#leader;
-    const [sent, atMs] = [this.#underWay, clock.now()];
+    const sent = this.#underWay;
+    const atMs = clock.now();
     if (!this.#keepsUp) this.#lateAtMs = atMs;
     this.#end = Math.max(this.#end, end);
     this.#nearInMs = sent !== null && end >= sent.logEnd ? atMs - sent.atMs : null;
@@ -250,7 +251,9 @@ export class Follower {
    * is too slow. The copy then lags and leaves the in-sync set, unless the shard needs it for `minInSync`.
    */
   #excuseWait(): void {
-    const [leader, copy, nowMs] = [this.#leader, this.#broker, this.#leader.clock.now()];
+    const leader = this.#leader;
+    const copy = this.#broker;
+    const nowMs = this.#leader.clock.now();
     const fromMs = this.#queuedSinceMs ?? nowMs;
     this.#queuedSinceMs = nowMs;
     const isTooSlow = (this.#link?.busyForMs ?? 0) > BURST_MS || leader.hasFasterCopy(this.#end);
@@ -286,7 +289,8 @@ export class Follower {
 
   async #read({ records, bytes }: Amount): Promise<void> {
     const { log, clock, reads } = this.#leader;
-    const [copy, message] = [this.#broker, this.#underWay];
+    const copy = this.#broker;
+    const message = this.#underWay;
     this.#leader.take({ type: 'waits', copy, nowMs: clock.now() });
     const found = await reads.measure(() => log.readFitting(this.#end, records, bytes));
     if (this.#underWay !== message) return;

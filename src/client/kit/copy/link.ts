@@ -114,7 +114,8 @@ export class Link {
       this.#inTurn = null;
     }
     if (this.#hasMoved && this.#clock.now() >= this.#toldAtMs + NEWS_EVERY_MS) {
-      [this.#hasMoved, this.#toldAtMs] = [false, this.#clock.now()];
+      this.#hasMoved = false;
+      this.#toldAtMs = this.#clock.now();
       for (const sender of this.#waiting) sender.onProgress();
     }
     if (this.#waiting.size > 0) this.#pollSoon();

@@ -13,7 +13,9 @@ export class BatchPeriod {
 
   /** Notes a successful save. Returns how long a batch takes if the save opens a further one, and otherwise `null`. */
   note(beganAtMs: number, nowMs: number): number | null {
-    const [silentMs, tookMs, previous] = [nowMs - this.#savedAtMs, nowMs - beganAtMs, this.#batch];
+    const silentMs = nowMs - this.#savedAtMs;
+    const tookMs = nowMs - beganAtMs;
+    const previous = this.#batch;
     this.#savedAtMs = nowMs;
     if (silentMs <= (1 - TOGETHER_PART) * tookMs) {
       if (previous !== null && beganAtMs >= previous.atMs) this.#batch = null;

@@ -59,7 +59,10 @@ export class KeyLoadTracker {
     return this.#lastSuccess !== null;
   }
 
-  /** Whether a trial must go on, because no value has come, and the first load is recent or several keys are open or failed. */
+  /**
+   * Whether the release's trial must go on. That is so while no load has returned a value, and either the
+   * first load began recently or the loads of several keys are open or have failed.
+   */
   get isInDoubt(): boolean {
     if (this.valueAtMs > -Infinity || this.#firstLoadAtMs === null) return false;
     const keys = new Set([...this.#failed.keys(), ...Array.from(this.#open, ({ key }) => key)]);
@@ -106,7 +109,8 @@ export class KeyLoadTracker {
   /** Returns what a heartbeat says about the resource, or `null` if no load has succeeded or failed yet. */
   report(resource: string): KeyLoadsMessage | null {
     this.#failLateLoads();
-    const [success, failed] = [this.#lastSuccess, this.#describeFailures()];
+    const success = this.#lastSuccess;
+    const failed = this.#describeFailures();
     if (success === null && failed === null) return null;
     const loaded = success && { agoMs: this.#agoMs(success.atMs), tookMs: success.tookMs };
     return { resource, ...(loaded && { loaded }), ...(failed && { failed }) };
@@ -116,7 +120,8 @@ export class KeyLoadTracker {
     if (this.#lastFailure === null) return null;
     const { atMs, shard, error } = this.#lastFailure;
     const inARow = [...this.#failed.values()];
-    // Callers join a load that hangs, so no new load would show that its key still fails.
+    // Later callers of a key wait for its hanging load and start no new one. So the hanging load itself must
+    // keep counting as a failure.
     const hangs = inARow.some((load) => !load.hasEnded && this.#isOverdue(load));
     return {
       shard,

@@ -166,7 +166,10 @@ export class Key<Value = unknown> {
   }
 
   release(): void {
-    if (--this.users === 0 && this.#isSpoilt) [this.isStale, this.#isSpoilt] = [true, false];
+    if (--this.users === 0 && this.#isSpoilt) {
+      this.isStale = true;
+      this.#isSpoilt = false;
+    }
     this.advance();
   }
 
@@ -262,7 +265,10 @@ export class Key<Value = unknown> {
     if (call.aborted.wasHeard) return this.#loadFailed(call, null);
     if (!this.#returned(call)) return;
     if (this.#call !== null) this.#home.tools.calls.unwatch(this.#call);
-    [this.#phase, this.#call, this.#patience, this.value] = ['loaded', null, 1, value];
+    this.#phase = 'loaded';
+    this.#call = null;
+    this.#patience = 1;
+    this.value = value;
     this.#timer.clear();
     this.#valueSignal = call.aborted;
     this.#abortCalls();
@@ -347,7 +353,8 @@ export class Key<Value = unknown> {
       this.#giveUp(call, steps * stepMs);
       call.aborted.abort();
     });
-    [this.#phase, this.#call] = [phase, call];
+    this.#phase = phase;
+    this.#call = call;
     this.#calls.add(call);
     return call;
   }
@@ -365,7 +372,8 @@ export class Key<Value = unknown> {
 
   #giveUp(call: Call, afterMs: number): void {
     this.#home.tools.calls.unwatch(call);
-    [this.#call, this.stalledMs] = [null, 0];
+    this.#call = null;
+    this.stalledMs = 0;
     // More time helps only a call that the giving up aborts. Under `loadMs`, a load's signal has aborted long before.
     if (this.#phase !== 'loading' || !call.aborted.isAborted) this.#patience *= 2;
     if (this.#phase === 'loading') this.#becomeEmpty();
@@ -376,7 +384,10 @@ export class Key<Value = unknown> {
   /** Notes the end of a call, and returns whether its result counts. */
   #returned(call: Call): boolean {
     this.#home.tools.calls.returned(call);
-    if (call === this.#call) [this.#call, this.stalledMs] = [null, 0];
+    if (call === this.#call) {
+      this.#call = null;
+      this.stalledMs = 0;
+    }
     return this.#calls.delete(call);
   }
 

@@ -70,7 +70,8 @@ export class KeyedShard<Value> implements ShardValues {
     this.#checkKey(name);
     checkWork('use', work);
     this.#checkOpen();
-    const [keys, { scope }] = [this.#open(), this.#holder];
+    const keys = this.#open();
+    const { scope } = this.#holder;
     const isShared = scope?.isUsedForOtherKey(name) === true;
     let key = keys.get(name) ?? null;
     if (key?.take() !== true) key = null;

@@ -64,7 +64,8 @@ export class OwedSaves<Value> {
   await(keys: readonly Key<Value>[], by: 'handOver' | 'trial'): void {
     for (const key of keys) this.add(key);
     this.#awaitedBy = this.isEmpty ? null : by;
-    [this.#progressAtMs, this.#isStuck] = [this.#options.clock.now(), false];
+    this.#progressAtMs = this.#options.clock.now();
+    this.#isStuck = false;
   }
 
   add(key: Key<Value>): void {
@@ -76,9 +77,11 @@ export class OwedSaves<Value> {
 
   delete(key: Key<Value>): void {
     if (!this.#dueAtMs.delete(key)) return;
-    const [wasStuck, nowMs] = [this.#isStuck, this.#options.clock.now()];
+    const wasStuck = this.#isStuck;
+    const nowMs = this.#options.clock.now();
     if (wasStuck) this.#slowMs = key.failure === null ? nowMs - this.#progressAtMs : 0;
-    [this.#progressAtMs, this.#isStuck] = [nowMs, false];
+    this.#progressAtMs = nowMs;
+    this.#isStuck = false;
     if (this.isEmpty) {
       this.#awaitedBy = null;
       this.#timer.clear();

@@ -156,7 +156,9 @@ export class ShardKeys<Value> implements KeyHome<Value> {
   }
 
   open(holder: Holder): void {
-    [this.holder, this.#isOpen, this.#isHurried] = [holder, true, false];
+    this.holder = holder;
+    this.#isOpen = true;
+    this.#isHurried = false;
     for (const key of this.#loaded) this.tools.room.add(key);
     this.#closing?.resolve();
   }

@@ -21,7 +21,8 @@ export function concludeExperiments(
 
 function followed(facts: Facts, experiment: Experiment): Experiment | null {
   const { assignments, brokers } = facts.state;
-  const [row, worker] = [assignments.get(experiment.shard), brokers.get(experiment.worker.id)];
+  const row = assignments.get(experiment.shard);
+  const worker = brokers.get(experiment.worker.id);
   const owner = row && brokers.get(row.leader);
   if (worker?.incarnation !== experiment.worker.incarnation || !isServing(worker)) return null;
   if (row === undefined || owner === undefined || row.parked !== undefined) return null;

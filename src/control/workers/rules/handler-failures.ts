@@ -12,7 +12,7 @@ import {
 import {
   backOffMs,
   blameFor,
-  isInGoodStanding,
+  isTrusted,
   suitsTrial,
   TIMES,
   type Blame,
@@ -178,7 +178,7 @@ function gatherEvidence(
   for (const worker of facts.workersOf(resource).filter(isServing)) {
     const rows = ownedBy(facts.state, worker).filter(({ shard }) => shard.startsWith(`${resource}/`));
     const serves = facts.isHeard(worker) && rows.some((row) => assessShard(facts, row, worker) === 'works');
-    const isIdle = rows.length === 0 && isLive(worker) && isInGoodStanding(worker);
+    const isIdle = rows.length === 0 && isLive(worker) && isTrusted(worker);
     const fails = (): boolean =>
       recovering.has(worker.id) ||
       rows.some((row) => assessShard(facts, row, worker) === 'fails' && !hasFailedElsewhere(row));

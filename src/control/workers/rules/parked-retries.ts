@@ -11,7 +11,7 @@ import {
 } from '../../../../placement/model/index.ts';
 import {
   pickBest,
-  isInGoodStanding,
+  isTrusted,
   isSpare,
   resourcesOf,
   TIMES,
@@ -83,7 +83,7 @@ function chooseSpare(
   workers: readonly BrokerRow[],
 ): BrokerRow | undefined {
   const { paused, approval } = policyInForce(state.policy);
-  const isHealthy = (worker: BrokerRow): boolean => isLive(worker) && isInGoodStanding(worker);
+  const isHealthy = (worker: BrokerRow): boolean => isLive(worker) && isTrusted(worker);
   const fresh = new Set(findNewReleaseWorkers(workers, parked));
   const best = pickBest(workers.filter(isHealthy), (worker) => [
     Number(!fresh.has(worker)),

@@ -109,7 +109,8 @@ function crashCounts(incidents: readonly Incident[]): Map<string, number> {
 }
 
 function withCrashOf(worker: BrokerRow, incidents: readonly Incident[]): Incident[] {
-  const [resources, counts] = [resourcesOf(worker), crashCounts(incidents)];
+  const resources = resourcesOf(worker);
+  const counts = crashCounts(incidents);
   return [
     ...incidents.filter((each) => each.kind !== 'crashes' || !resources.includes(each.resource)),
     ...resources.map((resource): Incident => ({

@@ -13,7 +13,8 @@ const MOST_ROUNDS = 5;
  */
 export async function tidy(context: Context, seen: Cluster, moves: readonly Move[]): Promise<Cluster> {
   const { fullPolls, neighbours, throttles, elections, pace } = context;
-  // Beside another run, one round changes few lists, and that run may bring removed entries back.
+  // More rounds are needed beside another run. Each round then changes only a few lists, and the other run
+  // may write our removed entries back.
   const isShared = neighbours.areExpected && seen.brokers !== null && throttles.hasClaims;
   const mostRounds = MOST_ROUNDS + (isShared ? throttles.topics.length + 3 * POLLS_TO_CONFIRM : 0);
   let cluster = seen;
@@ -23,7 +24,7 @@ export async function tidy(context: Context, seen: Cluster, moves: readonly Move
       if (!isFirstTry) cluster = await fullPolls.poll();
       const hasReleased =
         !fullPolls.isInFlight && (await throttles.release(cluster, round === 0, pollsToGo === 0));
-      return (await elections.mend(moves, cluster)) || hasReleased;
+      return (await elections.electPreferred(moves, cluster)) || hasReleased;
     });
     if (hasActed) pollsToGo = isShared ? POLLS_TO_CONFIRM : 0;
     else if (pollsToGo-- === 0) break;

@@ -137,7 +137,8 @@ export class Traffic {
 
 function usesOfMoves(moves: readonly Move[], cluster: Cluster): Use[] {
   return moves.flatMap((move) => {
-    const [origin, receivers] = [originIn(cluster, move), receiversOf(move, cluster)];
+    const origin = originIn(cluster, move);
+    const receivers = receiversOf(move, cluster);
     return listRateUses(
       { ...partitionIn(cluster, move)!, replicas: [...origin, ...receivers] },
       origin,

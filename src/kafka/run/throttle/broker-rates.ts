@@ -26,7 +26,10 @@ export class BrokerRates {
   readonly #throttleBytes: number;
   readonly #claims: Claims;
   readonly #neighbours: Neighbours;
-  /** The rates that this process has set, by `idOf`. If Kafka hides a value, only this tells it. */
+  /**
+   * The rates that this process has set, by `idOf`. Some releases of Kafka hide a rate's value, and then
+   * only this map has it.
+   */
   readonly #set = new Map<string, string>();
 
   constructor(throttleBytes: number, claims: Claims, neighbours: Neighbours) {

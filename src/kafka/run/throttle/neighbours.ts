@@ -13,7 +13,10 @@ const ACTS_WITHIN_MS = 120_000;
 /** A run that is between two batches changes its entries or starts a copy within this many polls of another run. */
 const POLLS_BETWEEN_BATCHES = 3;
 
-/** How other reassignments use a broker. If both lists are empty, one whose list is `*` has just used it. */
+/**
+ * How other reassignments use a broker. Both fields are empty if a topic whose list of throttled replicas is
+ * `*` was moved a moment ago.
+ */
 export interface Use {
   /** Their partitions that are in flight under a throttle. */
   readonly partitions: string[];
@@ -25,14 +28,17 @@ export class Neighbours {
   readonly #claims: Claims;
   readonly #clock: Clock;
   readonly #isAdditional: boolean;
-  /** The entries that no reassignment needs. Without `--additional`, those are the ones that the first poll finds at rest. */
+  /**
+   * The throttle entries that an earlier reassignment has left behind. Without `--additional`, these are the
+   * entries of the first poll whose partitions are not in flight.
+   */
   #leftOver: Set<string> | null = null;
   #uses = new Map<string, Use>();
   /** The brokers that have entries of others, also if those count as left over. */
   #listed = new Set<string>();
   /** When another reassignment was last in flight. With `--additional`, one may have been just before the first poll. */
   #metAtMs: number | null = null;
-  /** When the last one was in flight whose list is `*`. */
+  /** When another reassignment last moved a topic whose list of throttled replicas is `*`. */
   #starAtMs = -Infinity;
   #hasMet = false;
   /** The entries of others in the latest polls, oldest first. */

@@ -135,7 +135,8 @@ export function returnsOf(
     ...rates.map(({ name }) => name),
     ...entries.flatMap(({ partition, broker }) => (staying.has(partition) ? broker : [])),
   ]);
-  // Without our entries, a rate that equals one of ours may have been set by the run that has the broker now.
+  // If our entries for a broker are gone, another run may own it now. Its rate must stay, even if the value
+  // happens to equal ours.
   const isReliedOn = (broker: string): boolean => {
     const use = neighbours.useOf(broker);
     return use !== undefined && (use.partitions.length > 0 || (use.topics.length > 0 && !listed.has(broker)));

@@ -31,7 +31,10 @@ export class Throttles {
   readonly #admin: Admin;
   readonly #claims: Claims;
   readonly #terms: Terms;
-  /** The rates that this process has given back or failed to set, by `idOf`. Another value there has replaced nothing of ours. */
+  /**
+   * The rates that this process has given back or failed to set, by `idOf`. If one of them has another value
+   * now, nobody has overwritten our rate.
+   */
   readonly #notHeld = new Set<string>();
 
   constructor(admin: Admin, terms: Terms) {
@@ -84,7 +87,10 @@ export class Throttles {
     return claims.remove(visible.filter(isSettled));
   }
 
-  /** Whether another reassignment has replaced our rate. It may have taken ours for the broker's old one, and put that back. */
+  /**
+   * Whether our rate may come back on a broker. A reassignment that has overwritten it takes it for the
+   * broker's own limit, and restores it at its end.
+   */
   mayReturn(rate: Claim, cluster: Cluster): boolean {
     const isOurs = rate.values.length > 0 && !this.#notHeld.has(idOf(rate));
     const isReplaced = !this.#claims.isInForce(rate, cluster) && valueOf(rate, cluster) !== rate.before;
@@ -115,7 +121,8 @@ export class Throttles {
    */
   async make<T>(settings: readonly Claim[], set: () => Promise<T>): Promise<T> {
     await this.#claims.add(settings);
-    // Kafka refuses a call if another run has been quicker, and the rates are that run's then.
+    // The settings count as ours only once the call has succeeded, because Kafka refuses it if another run
+    // has started first.
     for (const setting of settings) this.#notHeld.add(idOf(setting));
     const result = await set();
     for (const setting of settings) this.#notHeld.delete(idOf(setting));

@@ -62,7 +62,7 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Advised) => 
       : ''),
   slow_activation: readTheLog,
   unreported: readTheLog,
-  parked: ({ shard }) => `mend the cause, then run evenkeel shard resume ${shard}`,
+  parked: ({ shard }) => `fix the cause, then run evenkeel shard resume ${shard}`,
   too_few_in_sync: () => 'start missing brokers, or lower minInSync',
   appends_stall: ({ broker }, { full }) =>
     full?.has(broker ?? '') === true
@@ -105,11 +105,9 @@ export function serviceChecks(
 function leadersCheck(counts: readonly CauseCount[], state: Rows): Finding {
   const among = (...wanted: string[]): CauseCount[] =>
     counts.filter(({ condition }) => wanted.includes(condition));
-  const [unserved, unknown, moving] = [
-    among('unserved'),
-    among('unknown'),
-    among('starting', 'handing_over'),
-  ];
+  const unserved = among('unserved');
+  const unknown = among('unknown');
+  const moving = among('starting', 'handing_over');
   const leaderless = sum(unserved) + sum(moving);
   const parts = [
     ...(leaderless > 0 ? [`${counted(leaderless, 'shard')} without a serving leader`] : []),
@@ -159,7 +157,7 @@ function workersCheck({ state, observed }: Observed, counts: readonly CauseCount
       stuck.length === 0 && sick.some(({ broker }) => keyLoadErrors.get(broker) === undefined);
     const error = example ? ` (on ${example.broker}: ${example.error})` : '';
     problems.push(
-      `handlers have failed on ${firstOf(sick.map(({ broker }) => broker))}${error}: read the log of each${needsRestart ? ', and restart it once it is mended' : ''}`,
+      `handlers have failed on ${firstOf(sick.map(({ broker }) => broker))}${error}: read the log of each${needsRestart ? ', and restart it once it is fixed' : ''}`,
     );
   }
   const notes = unused.map(({ resource }) => `${resource} has no workers, and none has crashed`);
@@ -180,7 +178,7 @@ function stuckText({ broker, shards, shard, keys, key, error }: StuckSaves): str
   const example = key === undefined ? '' : ` (${keys === 1 ? 'the key is' : 'one of the keys is'} ${key})`;
   return (
     `${broker} cannot save ${counted(keys, 'key')} (${error}), so ${shards === 1 ? shard : `${shards} of its shards`} cannot move${example}: ` +
-    `mend the cause, because a stop of the worker would lose their changes, or give those up with \`evenkeel shard discard-unsaved ${shard}\``
+    `fix the cause, because a stop of the worker would lose their changes, or give those up with \`evenkeel shard discard-unsaved ${shard}\``
   );
 }
 

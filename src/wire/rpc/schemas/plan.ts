@@ -34,7 +34,7 @@ export const plannedMoveSchema = stepRowSchema
 
 export const planningSchema = counterSchema
   .exactOptional()
-  .describe('for how long the next layout has been computed, if this answer shows the standing one instead');
+  .describe('for how long the next layout has been computed, if this answer shows the current one instead');
 
 export const postponedSchema = z
   .object({

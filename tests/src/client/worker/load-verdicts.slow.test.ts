@@ -1,4 +1,4 @@
-// The table of scenes in docs/guides/stores.md, drawn from seeds.
+// The table of situations in docs/reference/keys.md, drawn from seeds.
 import { expect, it } from 'vitest';
 import { scaled } from '../../../support/scale.ts';
 import { KeyedService } from '../../../support/worlds/keyed-service.ts';

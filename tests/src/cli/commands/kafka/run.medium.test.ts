@@ -21,7 +21,7 @@ import { runCli, type CliOptions } from '../../../../support/worlds/cli.ts';
 import { describeText, topic } from '../../../kafka/support/clusters.ts';
 import { on, planOf } from '../../../kafka/support/plans.ts';
 import { blocksOf } from '../../../../docs/blocks.ts';
-import { readPage } from '../../../../docs/pages.ts';
+import { readPage } from '../../../../../scripts/reference/pages.ts';
 
 /** All of Kafka's tools, for a cluster that goes through the listings `0`, `1` and `2`. */
 const TOOL = String.raw`#!/bin/sh

@@ -2,7 +2,7 @@ import type { Option } from 'commander';
 import { CONNECTION_GROUP } from '../../src/cli/framework/connection.ts';
 import type { CliCommand } from '../../src/cli/index.ts';
 import { SERVE_OPTIONS } from '../../src/config.ts';
-import { allCommands } from '../support/worlds/cli.ts';
+import { allCommands } from '../../tests/support/worlds/cli.ts';
 import { code, table } from './pages.ts';
 
 /** Markdown would take a placeholder such as `<id>` for a tag. */

@@ -5,10 +5,10 @@ import { collectCauses } from '../replan.ts';
 import { advanceMovesInFlight, vacancies, type Pass } from '../walk/index.ts';
 
 /**
- * Describes the standing layout while the next one is computed. It computes none itself, so it has no findings, starts
+ * Describes the current layout while the next one is computed. It computes none itself, so it has no findings, starts
  * no move, and always has a layout `pending`.
  */
-export function runStanding(pass: Pass): Run {
+export function runCurrent(pass: Pass): Run {
   const { cluster, nowMs, reports } = pass;
   const { queue, facts } = cluster;
   advanceMovesInFlight(pass, vacancies(pass));

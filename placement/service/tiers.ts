@@ -5,41 +5,41 @@ import { isReplacedBy, type Deploy } from './deploy.ts';
 import { resourcesOf } from './services.ts';
 
 /**
- * The standings of a worker, the most preferred first. A worker that is not `ready` gets only the shards that
+ * The tiers of a worker, the most preferred first. A worker that is not `ready` gets only the shards that
  * no better worker can take. Whether a worker can take shards at all is decided as for any broker: it may be
  * cordoned, stopping or gone.
  */
-const STANDINGS = ['ready', 'outgoing', 'damped', 'onTrial'] as const;
-export type Standing = (typeof STANDINGS)[number];
+const TIERS = ['ready', 'outgoing', 'damped', 'onTrial'] as const;
+export type Tier = (typeof TIERS)[number];
 
 /**
- * Returns the standing of a worker.
+ * Returns the tier of a worker.
  *
  * @param deploy - the deploy of the resource in question, if one is under way
  */
-export function standingOf(worker: Broker, deploy: Deploy | null): Standing {
+export function tierOf(worker: Broker, deploy: Deploy | null): Tier {
   if (worker.untried === true) return 'onTrial';
   if (worker.damping !== undefined && resourcesOf(worker).length > 0) return 'damped';
   return isReplacedBy(deploy, worker) ? 'outgoing' : 'ready';
 }
 
-const DAMPED_PLACE = STANDINGS.indexOf('damped');
+const DAMPED_PLACE = TIERS.indexOf('damped');
 /**
  * The place of a broker that has missed a deadline to confirm. Such a broker may be dead, so it comes after
- * every standing.
+ * every tier.
  */
-export const LAST_PLACE = STANDINGS.length;
+export const LAST_PLACE = TIERS.length;
 
 /** Returns a broker's place in the order of preference, from 0 to `LAST_PLACE`. */
 export function placeOf(
   broker: Broker,
   { deploy, isLate }: Pick<Circumstances, 'deploy' | 'isLate'>,
 ): number {
-  return isLate === true ? LAST_PLACE : STANDINGS.indexOf(standingOf(broker, deploy));
+  return isLate === true ? LAST_PLACE : TIERS.indexOf(tierOf(broker, deploy));
 }
 
 /** Whether nothing is known against a worker, and no operator keeps shards from it. */
-export function isInGoodStanding(worker: Broker): boolean {
+export function isTrusted(worker: Broker): boolean {
   return worker.untried !== true && whyNoNewLeaders(worker) === null;
 }
 
@@ -62,7 +62,7 @@ interface Circumstances {
 }
 
 /**
- * Ranks a candidate as the next leader of one shard, by its standing and by what is known about that shard.
+ * Ranks a candidate as the next leader of one shard, by its tier and by what is known about that shard.
  */
 export function successorRank(candidate: Broker, known: Circumstances): Rank {
   return [
@@ -70,7 +70,7 @@ export function successorRank(candidate: Broker, known: Circumstances): Rank {
     known.failedMoves ?? 0,
     // The deploy is left out here and counts last, because a worker that the deploy replaces is still better
     // than a worker that fails or is full. A cordoned broker ranks with the damped workers.
-    Math.max(placeOf(candidate, { ...known, deploy: null }), isInGoodStanding(candidate) ? 0 : DAMPED_PLACE),
+    Math.max(placeOf(candidate, { ...known, deploy: null }), isTrusted(candidate) ? 0 : DAMPED_PLACE),
     Number(known.isFailing === true),
     Number(known.isFull === true),
     placeOf(candidate, known),
