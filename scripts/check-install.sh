@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Installs the package into a scratch project, from the tarball and from the git URL of the last commit, and balances the
-# example there. Then it installs the client alone, and runs its README's counter.
-# Needs a build and the npm registry. `--tarball` leaves out the git URL, which takes a build of its own.
+# example there. Then it installs the client alone, and runs its README's counter. Last, it installs both by name from a
+# registry on loopback. It needs a build and the npm registry.
+# `--tarball` leaves out the git URL and the registry. `--release FOLDER` checks only the packages of that folder, by name.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
+[ "${1:-}" != --release ] || exec bash "$root/scripts/registry/check.sh" "$2"
 scratch=$(mktemp -d)
 # `timeout` has a process group of its own, which Ctrl-C does not reach.
 trap 'kill $(jobs -p) 2>/dev/null || true; rm -rf "$scratch"' EXIT
@@ -51,3 +53,8 @@ if grep hasInstallScript package-lock.json || find node_modules -name '*.node' |
 fi
 timeout 2m node "$root/scripts/client-package/run-counter.mjs" &
 wait $!
+
+[ "${1:-}" != --tarball ] || exit 0
+cd "$root"
+GITHUB_SERVER_URL=https://example.org GITHUB_REPOSITORY=owner/evenkeel npm run --silent publish:release -- pack "$scratch/release" npm
+bash scripts/registry/check.sh "$scratch/release"

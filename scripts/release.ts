@@ -1,13 +1,15 @@
 // Makes a release of the project in the current folder: `npm run release -- VERSION [--dry-run]` (CONTRIBUTING.md).
-// It writes, commits and tags on this machine only. Pushing and publishing stay with the person who releases.
+// It writes, commits and tags on this machine only. Pushing the tag starts the workflow that publishes.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { entriesOf } from './publish/changelog.ts';
+import { INSTALL_PAGE, INSTALL_STEPS, publishedSteps } from './publish/install-steps.ts';
+import { findRepository } from './publish/repository.ts';
+import { Refused } from './publish/tools.ts';
 
 const UNRELEASED = '## Unreleased';
 const CHART = 'deploy/helm/evenkeel/Chart.yaml';
-const CHANGED = ['package.json', 'package-lock.json', 'src/version.ts', 'CHANGELOG.md', CHART];
-
-class Refused extends Error {}
+const CHANGED = ['package.json', 'package-lock.json', 'src/version.ts', 'CHANGELOG.md', CHART, INSTALL_PAGE];
 
 function git(...args: string[]): string {
   return execFileSync('git', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
@@ -31,12 +33,6 @@ function isNewer(version: string, than: string): boolean {
   return at >= 0 && (a[at] ?? 0) > (b[at] ?? 0);
 }
 
-/** What the changelog says of the next release. */
-function entriesOf(changelog: string): string {
-  const [, rest = ''] = changelog.split(`${UNRELEASED}\n`);
-  return (rest.split(/^## /m)[0] ?? '').trim();
-}
-
 /** Throws `Refused` unless the version can be released from the checkout as it is. */
 function check(version: string): void {
   const { version: current } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
@@ -47,7 +43,7 @@ function check(version: string): void {
   if (git('tag', '--list', `v${version}`) !== '') throw new Refused(`the tag v${version} exists already`);
   const changes = git('status', '--porcelain');
   if (changes !== '') throw new Refused(`commit or remove these changes first:\n${changes}`);
-  if (entriesOf(changelog) === '') {
+  if (entriesOf(changelog, 'Unreleased') === '') {
     throw new Refused(`CHANGELOG.md has no entry under "${UNRELEASED}": say what is new for users`);
   }
 }
@@ -66,6 +62,7 @@ function release(version: string): void {
     edit(CHART, /(?<=^(?:version|appVersion): ).*/gm, version);
     const date = new Date().toISOString().slice(0, 10);
     edit('CHANGELOG.md', UNRELEASED, `${UNRELEASED}\n\n## ${version} (${date})`);
+    edit(INSTALL_PAGE, INSTALL_STEPS, publishedSteps(findRepository(process.env)));
     // Files that no source makes any more would be packed too.
     rmSync('dist', { recursive: true, force: true });
     npm('run', 'build');
@@ -85,11 +82,11 @@ try {
   check(version);
   if (args.includes('--dry-run')) {
     console.log(
-      `${version} can be released. Its changelog:\n\n${entriesOf(readFileSync('CHANGELOG.md', 'utf8'))}`,
+      `${version} can be released. Its changelog:\n\n${entriesOf(readFileSync('CHANGELOG.md', 'utf8'), 'Unreleased')}`,
     );
   } else {
     release(version);
-    console.log(`released ${version} on this machine; CONTRIBUTING.md says how to publish it`);
+    console.log(`released ${version} on this machine; git push --follow-tags publishes it`);
   }
 } catch (error) {
   if (!(error instanceof Refused)) throw error;

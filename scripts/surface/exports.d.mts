@@ -1,1 +1,3 @@
-export function exportLines(root: string): Promise<{ exports: string[]; required: string[] }>;
+export function exportLines(
+  root: string,
+): Promise<{ exports: string[]; required: string[]; options: string[] }>;

@@ -5,13 +5,14 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { CompilerState, Extractor, ExtractorConfig, ExtractorLogLevel } from '@microsoft/api-extractor';
 import { ApiItemContainerMixin, ApiModel } from '@microsoft/api-extractor-model';
+import { pathsBehindOptions } from './behind-options.mjs';
 import { line, nameOf } from './record.ts';
 import { isOurs, requiredLines } from './required.mjs';
 
 /**
  * @param {string} root the folder of a built package
- * @returns {Promise<{ exports: string[], required: string[] }>} a line for each export, each member of a class or interface,
- *   and each key of a table; and a line for each type with the fields that an object of it must have
+ * @returns {Promise<{ exports: string[], required: string[], options: string[] }>} a line for each export, each member of a class or interface,
+ *   and each key of a table; a line for each type with the fields that an object of it must have; and the fields behind options
  */
 export async function exportLines(root) {
   const { name, exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
@@ -22,7 +23,7 @@ export async function exportLines(root) {
   const configOf = (file) => configure({ root, file, files, modelFile });
   try {
     const compilerState = CompilerState.create(configOf(files[0]));
-    const lines = { exports: [], required: [] };
+    const lines = { exports: [], required: [], options: [] };
     for (const [path, { types, default: code }] of entries) {
       const { succeeded } = Extractor.invoke(configOf(join(root, types)), { compilerState, messageCallback });
       if (!succeeded) throw new Error(`API Extractor cannot read ${types}`);
@@ -35,6 +36,7 @@ export async function exportLines(root) {
       const inEntry = (each) => `${name}${path.slice(1)} ${each}`;
       lines.exports.push(...own.map(inEntry));
       lines.required.push(...requiredLines(compilerState.program, join(root, types)).map(inEntry));
+      lines.options.push(...pathsBehindOptions(compilerState.program, join(root, types)).map(inEntry));
     }
     return lines;
   } finally {

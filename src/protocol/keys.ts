@@ -1,5 +1,11 @@
 // What a worker that keeps its state in a store says in its heartbeats.
 
+/** The type of some deprecated fields of `KeyLoadsMessage`. */
+interface FailedKeysMessage {
+  readonly keys: number;
+  readonly shards: readonly number[];
+}
+
 /** The last success and the latest failures in loading one resource's keys on a worker. Times count back from the heartbeat, ms. */
 export interface KeyLoadsMessage {
   /** The resource's key, such as `stream:carts`. */
@@ -10,7 +16,20 @@ export interface KeyLoadsMessage {
     readonly agoMs: number;
     /** How long it took. */
     readonly tookMs: number;
+    /** @deprecated The nodes ignore it. */
+    readonly meanMs?: number;
+    /** @deprecated The nodes ignore it. */
+    readonly quickestMs?: number;
   };
+  /** @deprecated The nodes ignore it. */
+  readonly overdue?: {
+    readonly keys: number;
+    readonly firstAgoMs: number;
+    readonly shard: number;
+    readonly needsMs: number;
+  };
+  /** @deprecated The nodes ignore it. */
+  readonly counts?: { readonly shards: number; readonly failed: number; readonly certain: number };
   /** The last load that has failed. */
   readonly failed?: {
     /** When it failed. */
@@ -31,6 +50,14 @@ export interface KeyLoadsMessage {
     readonly firstAgoMs: number;
     /** Whether one of those keys has got a status from 500 on, or its load has taken the whole time limit. */
     readonly failsCallers?: boolean;
+    /** @deprecated The nodes ignore it. */
+    readonly recent?: FailedKeysMessage;
+    /** @deprecated The nodes ignore it. */
+    readonly certain?: FailedKeysMessage;
+    /** @deprecated The nodes ignore it. */
+    readonly unanswered?: FailedKeysMessage;
+    /** @deprecated The nodes ignore it. */
+    readonly emptyShard?: number;
   };
 }
 

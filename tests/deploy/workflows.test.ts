@@ -5,7 +5,12 @@ import { parse } from 'yaml';
 import { ROOT, runTool } from './tools.ts';
 
 it('actionlint accepts the workflows', () => {
-  expect(runTool('actionlint', ['.github/workflows/ci.yml', '.github/workflows/nightly.yml'])).toBe('');
+  expect(
+    runTool(
+      'actionlint',
+      ['ci', 'nightly', 'release'].map((name) => `.github/workflows/${name}.yml`),
+    ),
+  ).toBe('');
 });
 
 it('a job that calls conda runs on an image that has it', () => {

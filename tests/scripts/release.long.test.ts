@@ -22,7 +22,10 @@ beforeEach(() => {
   mkdirSync(join(project, CHART, '..'), { recursive: true });
   write(CHART, 'apiVersion: v2\nversion: 0.1.0\nappVersion: 0.1.0\n');
   write('.gitignore', '*.tgz\ndist\n');
+  mkdirSync(join(project, 'docs'));
+  write('docs/install.md', readFileSync(join(ROOT, 'docs/install.md'), 'utf8'));
   git('init', '--quiet');
+  git('remote', 'add', 'origin', 'git@example.org:Owner/small.git');
   git('config', 'user.name', 'Somebody');
   git('config', 'user.email', 'somebody@example.org');
   commit();
@@ -47,6 +50,7 @@ function release(...args: string[]): { code: number | null; out: string; error: 
   const { status, stdout, stderr } = spawnSync(process.execPath, [...script, ...args], {
     cwd: project,
     encoding: 'utf8',
+    env: { ...process.env, GITHUB_REPOSITORY: undefined },
   });
   return { code: status, out: stdout, error: stderr };
 }
@@ -75,6 +79,9 @@ it('a release sets the version everywhere, dates the changelog, packs, commits a
   expect(readFileSync(join(project, 'CHANGELOG.md'), 'utf8')).toMatch(
     /## Unreleased\n\n## 0\.2\.0 \(\d{4}-\d\d-\d\d\)\n\n- Brokers have names/,
   );
+  const install = readFileSync(join(project, 'docs/install.md'), 'utf8');
+  expect(install).toMatch(/npm install --global evenkeel\n[^]*ghcr\.io\/owner\/small:/);
+  expect(install).not.toContain('.tgz');
   // Nothing has been written for the next release yet.
   expect(release('0.3.0')).toMatchObject({ code: 1, error: expect.stringContaining('no entry') as string });
 });

@@ -1,0 +1,19 @@
+version: 2
+updates:
+  - package-ecosystem: npm
+    directories: [/, /scripts/api-docs, /scripts/site, /scripts/registry]
+    schedule:
+      interval: weekly
+    # A release that turns out to be malicious is usually withdrawn within days.
+    cooldown:
+      default-days: 7
+    groups:
+      minor:
+        update-types: [minor, patch]
+  - package-ecosystem: github-actions
+    directory: /
+    schedule:
+      interval: weekly
+    groups:
+      actions:
+        patterns: ['*']

@@ -1,0 +1,25 @@
+// The install steps of the manual. They name no package of a registry until a release has published it.
+import type { Repository } from './repository.ts';
+
+export const INSTALL_PAGE = 'docs/install.md';
+export const INSTALL_STEPS = /(?<=<!-- install steps -->\n)[^]*(?=<!-- end of install steps -->)/;
+
+export function publishedSteps({ image, charts }: Repository): string {
+  return `
+## Install the command
+
+\`\`\`sh
+npm install --global evenkeel
+\`\`\`
+
+For containers, each release also has the image \`${image}:VERSION\`, and the Helm chart \`oci://${charts}/evenkeel\`, which uses that image.
+
+## Add evenkeel to a project
+
+\`\`\`sh
+npm install @evenkeel/client
+npm install --save-dev evenkeel
+\`\`\`
+
+`;
+}

@@ -1,0 +1,100 @@
+// Publishes the files of a release. Each step first looks at what is there, so it can be repeated after a failure: it skips a file
+// that is published already, and refuses to replace another file of the same version.
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { ReleaseFolder } from './files.ts';
+import { lookUp, Refused, run } from './tools.ts';
+
+export const TARGETS = {
+  npm: publishPackages,
+  image: publishImage,
+  chart: publishChart,
+  notes: publishNotes,
+};
+
+/** What an OCI registry says of a name that it lacks. GitHub's says `denied` until a package's first push. */
+const NOT_IN_REGISTRY = /manifest unknown|name unknown|not found|denied/i;
+
+/** A registry on this machine, as in a test, has no certificate. */
+const isLocal = (name: string): boolean => /^(?:127\.0\.0\.1|localhost)[:/]/.test(name);
+
+/** @param isSame Whether the published file is ours, or `null` if there is none. */
+function publishOnce(name: string, isSame: boolean | null, publish: () => void): void {
+  if (isSame === false)
+    throw new Refused(
+      `${name} is published with other contents. Publish the folder of that first try, or release a new version`,
+    );
+  if (isSame === null) publish();
+  console.log(`${name} ${isSame === null ? 'is now' : 'was already'} published`);
+}
+
+function publishPackages(folder: ReleaseFolder): void {
+  const { version, files } = folder.release;
+  // Only a workflow can sign a statement of provenance.
+  const provenance = process.env['ACTIONS_ID_TOKEN_REQUEST_URL'] === undefined ? [] : ['--provenance'];
+  const packages = {
+    evenkeel: `evenkeel-${version}.tgz`,
+    '@evenkeel/client': `evenkeel-client-${version}.tgz`,
+  };
+  for (const [name, file] of Object.entries(packages)) {
+    const path = folder.path(file);
+    // Some releases of npm print nothing for a missing version of a known package.
+    const found =
+      lookUp('npm', ['view', `${name}@${version}`, 'dist.integrity', '--prefer-online'], /E404/) || null;
+    publishOnce(`${name}@${version}`, found === null ? null : found === files[file], () =>
+      run('npm', ['publish', path, '--access', 'public', ...provenance]),
+    );
+  }
+}
+
+function publishImage(folder: ReleaseFolder): void {
+  const { image, version } = folder.release;
+  const source = `docker-archive:${folder.path('image.tar')}`;
+  const target = `docker://${image}:${version}`;
+  const tls = `tls-verify=${!isLocal(image)}`;
+  // The layers are compressed on their way, but the digest of the configuration covers their contents and stays the same.
+  const idOf = (manifest: string): string =>
+    (JSON.parse(manifest) as { config: { digest: string } }).config.digest;
+  const found = lookUp('skopeo', ['inspect', '--raw', `--${tls}`, target], NOT_IN_REGISTRY);
+  const isSame = found === null ? null : idOf(found) === idOf(run('skopeo', ['inspect', '--raw', source]));
+  publishOnce(`${image}:${version}`, isSame, () => run('skopeo', ['copy', `--dest-${tls}`, source, target]));
+}
+
+function publishChart(folder: ReleaseFolder): void {
+  const { charts, version } = folder.release;
+  const path = folder.path('chart.tgz');
+  const flags = isLocal(charts) ? ['--plain-http'] : [];
+  const scratch = mkdtempSync(join(tmpdir(), 'evenkeel-chart-'));
+  try {
+    const pull = [
+      'pull',
+      `oci://${charts}/evenkeel`,
+      '--version',
+      version,
+      '--destination',
+      scratch,
+      ...flags,
+    ];
+    const isSame =
+      lookUp('helm', pull, NOT_IN_REGISTRY) === null
+        ? null
+        : readFileSync(join(scratch, `evenkeel-${version}.tgz`)).equals(readFileSync(path));
+    publishOnce(`${charts}/evenkeel:${version}`, isSame, () =>
+      run('helm', ['push', path, `oci://${charts}`, ...flags]),
+    );
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+function publishNotes(folder: ReleaseFolder): void {
+  const { url, version } = folder.release;
+  const release = [`v${version}`, '--repo', url];
+  const notes = ['--title', `evenkeel ${version}`, '--notes-file', folder.path('notes.md')];
+  const found = lookUp('gh', ['release', 'view', ...release], /release not found/);
+  // Notes may have been corrected by hand since, so existing ones stay.
+  publishOnce(`the release v${version}`, found === null ? null : true, () =>
+    run('gh', ['release', 'create', ...release, '--verify-tag', ...notes]),
+  );
+}
