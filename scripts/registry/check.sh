@@ -10,7 +10,7 @@ trap 'kill $(jobs -p) 2>/dev/null || true; rm -rf "$scratch"' EXIT
 
 npm ci --prefix "$here" --ignore-scripts --no-audit --no-fund --loglevel error
 PATH=$here/node_modules/.bin:$PATH
-port=$(node -e 'const s = net.createServer().listen(0, "127.0.0.1", () => { console.log(`${s.address().port}`); s.close(); })')
+port=$(node -e 'const s = net.createServer().listen(0, "127.0.0.1", () => { console.log(String(s.address().port)); s.close(); })')
 registry=http://127.0.0.1:$port/
 
 # Our own names have no uplink, so that a package of somebody else can never stand in for them.
@@ -60,6 +60,7 @@ for manager in npm pnpm yarn; do
   timeout 5m "${add[@]}" --ignore-scripts -D evenkeel
   balances "${run[@]}"
   timeout 2m node "$root/scripts/client-package/run-counter.mjs"
+  "${run[@]}" evenkeel security init --dir secrets --members n1=127.0.0.1 >/dev/null
   cp node_modules/evenkeel/examples/kafka/* .
   "${run[@]}" evenkeel kafka plan --topics topics.txt --brokers brokers.txt --remove 4 --out plan | grep 'new copies:'
 done
