@@ -55,6 +55,12 @@ timeout 2m node "$root/scripts/client-package/run-counter.mjs" &
 wait $!
 
 [ "${1:-}" != --tarball ] || exit 0
+
+echo "installing ${sources[1]} globally"
+npm_config_prefix=$scratch/global timeout 10m npm install --global --install-links --ignore-scripts=false --no-audit --no-fund \
+  --loglevel error "${sources[1]}"
+"$scratch/global/bin/evenkeel" --version
+
 cd "$root"
 GITHUB_SERVER_URL=https://example.org GITHUB_REPOSITORY=owner/evenkeel npm run --silent publish:release -- pack "$scratch/release" npm
 bash scripts/registry/check.sh "$scratch/release"

@@ -1,5 +1,5 @@
 import { execSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -16,6 +16,7 @@ it.each([
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   mkdirSync(join(cwd, 'dist/old'), { recursive: true });
   writeFileSync(join(cwd, 'package.json'), JSON.stringify({ scripts: { build: 'mkdir -p dist/new' } }));
+  cpSync(join(import.meta.dirname, '../../scripts/prepare.mjs'), join(cwd, 'scripts/prepare.mjs'));
   execSync(scripts.prepare, { cwd, env: { ...process.env, npm_config_ignore_scripts: ignoresScripts } });
   expect(readdirSync(join(cwd, 'dist'))).toEqual(files);
 });

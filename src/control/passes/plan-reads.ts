@@ -53,7 +53,7 @@ export class PlanReads {
     const { host } = this.#options;
     return this.#freshOrCurrent(
       () => host.ask('explain', shard, this.#input),
-      () => host.ask('explainCurrent', shard, this.#input),
+      () => host.ask('explainStanding', shard, this.#input),
     );
   }
 

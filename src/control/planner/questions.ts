@@ -29,8 +29,8 @@ export interface PlannerAnswers {
   abandon: string | null;
   /** `null` if the shard does not exist. */
   explain: Explanation | null;
-  /** Like `explain`, from the current layout. */
-  explainCurrent: Explanation | null;
+  /** Like `explain`, from the current layout. The name stays because a program's own `PlannerHost` receives it. */
+  explainStanding: Explanation | null;
   preview: Preview;
 }
 
@@ -41,7 +41,7 @@ export interface PlannerSubjects {
   cancelAll: Scope;
   abandon: string;
   explain: string;
-  explainCurrent: string;
+  explainStanding: string;
   preview: Intent;
 }
 
@@ -68,7 +68,7 @@ export function answerQuestion(
       return previewLayout(snapshot, reports, question.subject);
     case 'explain':
       return explainShard(snapshot, reports, question.subject);
-    case 'explainCurrent':
+    case 'explainStanding':
       return explainShard(snapshot, reports, question.subject, standingPlan(snapshot, reports));
   }
 }

@@ -10,7 +10,7 @@ import type { PlannerAnswers, PlannerSubjects } from './questions.ts';
 import { WorkerPlanner, type WorkerPlannerOptions } from './worker-planner.ts';
 
 /** The questions that only read. */
-const READS: ReadonlySet<keyof PlannerSubjects> = new Set(['explain', 'explainCurrent', 'preview']);
+const READS: ReadonlySet<keyof PlannerSubjects> = new Set(['explain', 'explainStanding', 'preview']);
 /**
  * The thread for reads ends after this long without a read. An open console reads the plan at least once a
  * minute, so it keeps the thread alive.

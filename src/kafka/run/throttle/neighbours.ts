@@ -14,7 +14,7 @@ const ACTS_WITHIN_MS = 120_000;
 const POLLS_BETWEEN_BATCHES = 3;
 
 /**
- * How other reassignments use a broker. Both fields are empty if a topic whose list of throttled replicas is
+ * How other reassignments use a broker. If both fields are empty, a topic whose list of throttled replicas is
  * `*` was moved a moment ago.
  */
 export interface Use {
