@@ -315,8 +315,8 @@ export class WorkerShards<Name extends string, State> {
   }
 
   /**
-   * While the `check` fails, returns the shards that have unsaved values. They stay here, because a hand-
-   * over could not save them.
+   * While the `check` fails, returns the shards that have unsaved values. They stay here, because a
+   * hand-over could not save them.
    */
   #keptWithoutStore(): string[] {
     const { error, hasValues = false } = this.#options.check?.report(this.valueAtMs) ?? {};

@@ -69,7 +69,7 @@ it.each([
   ['confirm', { incarnation: 2 ** 53 - 1, shards: [{ shard: 's/0', generation: 0 }] }],
   ['leave', { incarnation: 1, drain: false, leaseEnded: true }],
   ['leave', { incarnation: 1, drain: true }],
-  ['shutdown', { incarnation: 1, step: 'stopped' }],
+  ['shutdown', { incarnation: 1, step: 'stopping', timeoutMs: 20_000 }],
 ])('the request %s keeps every field of %j', (type, fields) => {
   expect(readRequest(type, fields)).toEqual({ type, ...fields });
 });
