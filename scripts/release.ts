@@ -9,7 +9,16 @@ import { Refused } from './publish/tools.ts';
 
 const UNRELEASED = '## Unreleased';
 const CHART = 'deploy/helm/evenkeel/Chart.yaml';
-const CHANGED = ['package.json', 'package-lock.json', 'src/version.ts', 'CHANGELOG.md', CHART, INSTALL_PAGE];
+const SURFACE = 'surface/exports.txt';
+const CHANGED = [
+  SURFACE,
+  'package.json',
+  'package-lock.json',
+  'src/version.ts',
+  'CHANGELOG.md',
+  CHART,
+  INSTALL_PAGE,
+];
 
 function git(...args: string[]): string {
   return execFileSync('git', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
@@ -60,6 +69,7 @@ function release(version: string): void {
     npm('version', version, '--allow-same-version', '--no-git-tag-version', '--ignore-scripts');
     edit('src/version.ts', /'\d+\.\d+\.\d+'/, `'${version}'`);
     edit(CHART, /(?<=^(?:version|appVersion): ).*/gm, version);
+    edit(SURFACE, /(?<=\bVERSION = ")\d+\.\d+\.\d+/g, version);
     const date = new Date().toISOString().slice(0, 10);
     edit('CHANGELOG.md', UNRELEASED, `${UNRELEASED}\n\n## ${version} (${date})`);
     edit(INSTALL_PAGE, INSTALL_STEPS, publishedSteps(findRepository(process.env)));
@@ -86,7 +96,7 @@ try {
     );
   } else {
     release(version);
-    console.log(`released ${version} on this machine; git push --follow-tags publishes it`);
+    console.log(`released ${version} on this machine; git push origin v${version} publishes it`);
   }
 } catch (error) {
   if (!(error instanceof Refused)) throw error;

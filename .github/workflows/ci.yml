@@ -74,6 +74,20 @@ jobs:
       - run: npm run docs
       - run: npm run site:build
 
+  # The steps of a release that need no tag, so that they do not first fail after a tag is pushed.
+  pack:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: node scripts/publish/main.ts pack release npm chart image site
+      - run: npm run check:install -- --release release
+
   image:
     runs-on: ubuntu-latest
     timeout-minutes: 15

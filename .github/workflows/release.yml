@@ -61,7 +61,7 @@ jobs:
           NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
 
   containers:
-    needs: pack
+    needs: npm
     runs-on: ubuntu-latest
     timeout-minutes: 15
     permissions:
@@ -88,7 +88,7 @@ jobs:
 
   # The site tells readers to install by name, so it waits until that works.
   site:
-    needs: [npm, containers]
+    needs: containers
     runs-on: ubuntu-latest
     timeout-minutes: 15
     permissions:
@@ -109,7 +109,7 @@ jobs:
           artifact_name: site-${{ github.run_attempt }}
 
   notes:
-    needs: [npm, containers]
+    needs: containers
     runs-on: ubuntu-latest
     timeout-minutes: 15
     permissions:

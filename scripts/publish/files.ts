@@ -9,6 +9,8 @@ const RECORD = 'release.json';
 
 export interface Release extends Repository {
   readonly version: string;
+  /** Whether all parts were packed, which is done only from a clean checkout of the tag. Other folders are for tests. */
+  readonly isWhole: boolean;
   /** The SHA-512 of each file of the folder, in the form of npm's `integrity`. */
   readonly files: Readonly<Record<string, string>>;
 }
@@ -18,12 +20,12 @@ function integrityOf(path: string): string {
 }
 
 /** Records what the folder contains now. */
-export function seal(folder: string, version: string, repository: Repository): void {
+export function seal(folder: string, facts: Omit<Release, 'files'>): void {
   const names = readdirSync(folder, { withFileTypes: true }).flatMap((entry) =>
     entry.isFile() ? entry.name : [],
   );
   const files = Object.fromEntries(names.map((name) => [name, integrityOf(join(folder, name))]));
-  const release: Release = { version, ...repository, files };
+  const release: Release = { ...facts, files };
   writeFileSync(join(folder, RECORD), `${JSON.stringify(release, null, 2)}\n`);
 }
 

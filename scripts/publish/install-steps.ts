@@ -12,7 +12,7 @@ export function publishedSteps({ image, charts }: Repository): string {
 npm install --global evenkeel
 \`\`\`
 
-For containers, each release also has the image \`${image}:VERSION\`, and the Helm chart \`oci://${charts}/evenkeel\`, which uses that image.
+For containers, each release also has the image \`${image}:VERSION\` for linux/amd64, and the Helm chart \`oci://${charts}/evenkeel\`, which uses that image.
 
 ## Add evenkeel to a project
 

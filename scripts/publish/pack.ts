@@ -32,11 +32,16 @@ export const PARTS = {
 };
 export type Part = keyof typeof PARTS;
 
-/** @throws Refused if the folder is not empty, or if a release with notes is not made from its tag */
+/** @throws Refused if the folder is not empty, or if a whole release is not made from its tag */
 export function pack(folder: string, parts: readonly Part[], repository: Repository): void {
   const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
   if (existsSync(folder) && readdirSync(folder).length > 0) throw new Refused(`${folder} is not empty`);
-  if (parts.includes('notes')) checkTag(version);
+  const isWhole = Object.keys(PARTS).every((part) => parts.includes(part as Part));
+  if (isWhole) {
+    checkTag(version);
+    // The workflow has just built and tested `dist`. On another machine, it may be of another branch.
+    if (process.env['GITHUB_ACTIONS'] === undefined) run('npm', ['run', 'prepare', '--ignore-scripts=false']);
+  }
   mkdirSync(folder, { recursive: true });
   const scratch = mkdtempSync(join(tmpdir(), 'evenkeel-pack-'));
   try {
@@ -44,7 +49,7 @@ export function pack(folder: string, parts: readonly Part[], repository: Reposit
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
-  seal(folder, version, repository);
+  seal(folder, { version, isWhole, ...repository });
 }
 
 function checkTag(version: string): void {
@@ -54,7 +59,7 @@ function checkTag(version: string): void {
     throw new Refused(
       `package.json has the version ${version}, so the release must be made from the tag v${version}`,
     );
-  const changes = run('git', ['status', '--porcelain', '--untracked-files=no']);
+  const changes = run('git', ['status', '--porcelain']);
   if (changes !== '') throw new Refused(`the checkout differs from its tag:\n${changes}`);
 }
 
@@ -92,15 +97,24 @@ function packChart({ folder, scratch, version, repository }: Job): void {
   if (withImage === text) throw new Refused('the chart has no empty image.repository to fill in');
   writeFileSync(values, withImage);
   run('helm', ['package', chart, '--destination', scratch]);
+  run('helm', ['template', 'evenkeel', join(scratch, `evenkeel-${version}.tgz`)]);
   // Helm gives its file the same name as npm does.
   cpSync(join(scratch, `evenkeel-${version}.tgz`), join(folder, 'chart.tgz'));
 }
 
 function packImage({ folder, version, repository: { image, url } }: Job): void {
   const name = `${image}:${version}`;
-  run('docker', ['build', '--tag', name, '--label', `org.opencontainers.image.source=${url}`, '.']);
-  const printed = run('docker', ['run', '--rm', name, '--version']);
-  if (!printed.includes(version)) throw new Refused(`the image prints the version ${printed}`);
+  run('docker', [
+    'build',
+    '--platform',
+    'linux/amd64',
+    '--tag',
+    name,
+    '--label',
+    `org.opencontainers.image.source=${url}`,
+    '.',
+  ]);
+  run('docker', ['run', '--rm', name, 'dev', '--until-level', '--timeout', '60s', '--port', '0']);
   run('docker', ['save', '--output', join(folder, 'image.tar'), name]);
 }
 

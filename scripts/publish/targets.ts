@@ -19,6 +19,11 @@ const NOT_IN_REGISTRY = /manifest unknown|name unknown|not found|denied/i;
 /** A registry on this machine, as in a test, has no certificate. */
 const isLocal = (name: string): boolean => /^(?:127\.0\.0\.1|localhost)[:/]/.test(name);
 
+function checkDestination({ release }: ReleaseFolder, registry: string): void {
+  if (!release.isWhole && !isLocal(registry.replace(/^https?:\/\//, '')))
+    throw new Refused(`only a whole release from a tag may go to ${registry}: pack it without naming parts`);
+}
+
 /** @param isSame Whether the published file is ours, or `null` if there is none. */
 function publishOnce(name: string, isSame: boolean | null, publish: () => void): void {
   if (isSame === false)
@@ -31,6 +36,7 @@ function publishOnce(name: string, isSame: boolean | null, publish: () => void):
 
 function publishPackages(folder: ReleaseFolder): void {
   const { version, files } = folder.release;
+  checkDestination(folder, run('npm', ['config', 'get', 'registry']));
   // Only a workflow can sign a statement of provenance.
   const provenance = process.env['ACTIONS_ID_TOKEN_REQUEST_URL'] === undefined ? [] : ['--provenance'];
   const packages = {
@@ -50,6 +56,7 @@ function publishPackages(folder: ReleaseFolder): void {
 
 function publishImage(folder: ReleaseFolder): void {
   const { image, version } = folder.release;
+  checkDestination(folder, image);
   const source = `docker-archive:${folder.path('image.tar')}`;
   const target = `docker://${image}:${version}`;
   const tls = `tls-verify=${!isLocal(image)}`;
@@ -63,6 +70,7 @@ function publishImage(folder: ReleaseFolder): void {
 
 function publishChart(folder: ReleaseFolder): void {
   const { charts, version } = folder.release;
+  checkDestination(folder, charts);
   const path = folder.path('chart.tgz');
   const flags = isLocal(charts) ? ['--plain-http'] : [];
   const scratch = mkdtempSync(join(tmpdir(), 'evenkeel-chart-'));
@@ -90,6 +98,7 @@ function publishChart(folder: ReleaseFolder): void {
 
 function publishNotes(folder: ReleaseFolder): void {
   const { url, version } = folder.release;
+  checkDestination(folder, url);
   const release = [`v${version}`, '--repo', url];
   const notes = ['--title', `evenkeel ${version}`, '--notes-file', folder.path('notes.md')];
   const found = lookUp('gh', ['release', 'view', ...release], /release not found/);

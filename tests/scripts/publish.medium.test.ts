@@ -41,7 +41,7 @@ it('a file that has changed since it was packed is not published', () => {
   const folder = mkdtempSync(join(tmpdir(), 'evenkeel-publish-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'chart.tgz'), 'tested');
-  seal(folder, '1.2.1', findRepository(ENV));
+  seal(folder, { version: '1.2.1', isWhole: false, ...findRepository(ENV) });
   expect(new ReleaseFolder(folder).path('chart.tgz')).toBe(join(folder, 'chart.tgz'));
   writeFileSync(join(folder, 'chart.tgz'), 'built again');
   expect(() => new ReleaseFolder(folder).path('chart.tgz')).toThrow('is not the file that was packed');

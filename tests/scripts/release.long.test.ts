@@ -22,6 +22,8 @@ beforeEach(() => {
   mkdirSync(join(project, CHART, '..'), { recursive: true });
   write(CHART, 'apiVersion: v2\nversion: 0.1.0\nappVersion: 0.1.0\n');
   write('.gitignore', '*.tgz\ndist\n');
+  mkdirSync(join(project, 'surface'));
+  write('surface/exports.txt', 'small VERSION :: VERSION = "0.1.0"\n');
   mkdirSync(join(project, 'docs'));
   write('docs/install.md', readFileSync(join(ROOT, 'docs/install.md'), 'utf8'));
   git('init', '--quiet');
@@ -70,7 +72,7 @@ it('a release sets the version everywhere, dates the changelog, packs, commits a
   expect(git('describe')).toBe('v0.2.0');
   expect(existsSync(join(project, 'small-0.2.0.tgz'))).toBe(true);
   expect(existsSync(join(project, 'small-client-0.2.0.tgz'))).toBe(true);
-  for (const path of ['package.json', 'package-lock.json', 'src/version.ts']) {
+  for (const path of ['package.json', 'package-lock.json', 'src/version.ts', 'surface/exports.txt']) {
     expect(readFileSync(join(project, path), 'utf8')).toContain('0.2.0');
   }
   expect(readFileSync(join(project, CHART), 'utf8')).toBe(
