@@ -71,13 +71,13 @@ function statusText(status: Status, withBar: boolean): string {
   const { layout, pending, movesInFlight, timeLeftMs } = status;
   const { done, total } = workOf(status);
   const lines = [layout === null ? 'no layout yet: no shard is placed' : layoutText(layout)];
-  if (status.paused) lines.push('placement is paused: no move starts until `evenkeel placement resume`');
   if (total > 0) lines.push(`${withBar ? `${barText(done, total)} ` : ''}${progressText(status)}`);
   if (done < total) {
     const time =
       timeLeftMs === null ? 'the time left is not known' : `about ${durationText(timeLeftMs)} to go`;
     lines.push(`${counted(movesInFlight, 'move')} in flight, ${time}`);
   }
+  if (status.paused) lines.push('placement is paused: no move starts until `evenkeel placement resume`');
   const current = currentLayoutLines(status);
   lines.push(...current);
   if (pending !== null && current.length === 0)
