@@ -1,4 +1,4 @@
-// The tests of the last two releases that may fail with this package. A break has no place here: mend it.
+// The tests of the last two releases that may fail with this package. A break has no place here: fix it.
 import type { Release } from '../../support/fixtures.ts';
 
 export interface Difference {
@@ -20,5 +20,19 @@ export const DIFFERENCES: readonly Difference[] = [
     failure: /expected true to be undefined/,
     reason:
       'Release 0.7.0 excused a failed load if its route answered 404, which hid a broken release. Health still passes, but it has a note on that load.',
+  },
+  {
+    releases: ['0.8.0'],
+    test: 'tests/cluster/services/postgres-store.slow.test.ts > changes > of one key run in order, also if they are async, and each takes one statement',
+    failure: /expected \{ statements: [12]?\d, stored: .* to deeply equal \{ statements: 30, /,
+    reason:
+      'Changes of one key share their writes, so they take fewer statements. They are stored in the same order.',
+  },
+  {
+    releases: ['0.8.0'],
+    test: 'tests/cluster/services/postgres-faults.long.test.ts > through a deploy, kill -9 and crashes of the database, no change is lost or doubled, and the history is linearizable',
+    failure: /ended with 0: evenkeel: the pool has a query_timeout, but PostgreSQL has no statement_timeout/,
+    reason:
+      "The test wants a worker to print nothing, but the store warns once of that release's pool, which can use up the database's connections.",
   },
 ];
