@@ -10,7 +10,7 @@ function linesOf(page: string, words: string): string[] {
   return commandsOf(block!).map(({ line }) => line);
 }
 
-const [serve = ''] = linesOf('docs/guides/deploy.md', 'evenkeel serve');
+const [serve = ''] = linesOf('docs/guides/deploy.md', 'evenkeel serve --node-id n1 --cluster-id prod');
 const [drain = '', remove = ''] = linesOf('docs/guides/brokers.md', 'broker remove');
 const copy = linesOf('docs/guides/recovery.md', 'old:7401');
 const ports = await freePorts(8);
