@@ -21,7 +21,7 @@ function stays(worse: keyof Objective, more: Partial<LayoutHeader> = {}) {
 }
 
 describe('a search that is cut off', () => {
-  it('leaves a layout current that only balances the copies differently', () => {
+  it('keeps the current layout if the new one only balances the copies differently', () => {
     expect([stays('copiesPerResource'), stays('copyTotals')]).toEqual([true, true]);
   });
 

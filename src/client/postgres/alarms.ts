@@ -42,7 +42,7 @@ interface Unfinished {
 
 interface Owned<Document> {
   readonly documents: ShardDocuments<Document>;
-  /** For each key whose alarm runs, when it was due, and the function that frees its slot. */
+  /** For each key whose alarm runs: when it was due, a function that frees only its slot, and one that ends it. */
   readonly running: Map<
     string,
     { readonly atMs: number; readonly freeSlot: () => void; readonly end: () => void }
