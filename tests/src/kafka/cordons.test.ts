@@ -37,6 +37,14 @@ describe('a cordoned broker', () => {
       files: { 'topics.txt': describeText(START) },
     });
 
+  it('makes a plan fail if it keeps a demoted broker from giving up a leadership', async () => {
+    expect(await cli('plan', '--demote', '4', '--cordoned', '2')).toMatchObject({
+      code: 4,
+      out: expect.stringContaining('uncordon'),
+    });
+    expect(await cli('plan', '--demote', '4', '--cordoned', '3')).toMatchObject({ code: 0 });
+  });
+
   it('gets no replica from a plan, and keeps those of partitions that need not change', () => {
     const movesOn5 = (cordoned: number[]) =>
       new Operator(new FakeKafka([1, 2, 3, 4, 5], START), { remove: [4], cordoned }).moves.filter(
