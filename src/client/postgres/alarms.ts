@@ -12,12 +12,13 @@ import type { AlarmTry, Edit } from './options.ts';
 import type { Reports } from './reports.ts';
 import type { DueAlarm, PostponedRow, Rows } from './rows.ts';
 import type { ShardDocuments } from './shard-documents.ts';
+import { isAboutRow } from './sql-states.ts';
 
 /** The pause between two searches for alarms that are due, ms. */
 const POLL_MS = 500;
 /** How many alarms one statement lists. */
 const PAGE = 500;
-/** How long an alarm keeps its slot if its try could not begin, as while the database takes no writes, ms. */
+/** How long an alarm pauses if its try could not begin, as while the database takes no writes, ms. */
 const PAUSE = { firstMs: 1_000, maxMs: 10_000 };
 
 interface AlarmsOptions<Document> {
@@ -180,8 +181,8 @@ export class Alarms<Document> {
     unawaited(this.#try(owned, key).then((pauseMs) => (pauseMs > 0 ? pause.set(end, pauseMs) : end())));
   }
 
-  /** Returns for how long the alarm keeps its slot afterwards, ms. */
-  async #try({ documents, unfinished }: Owned<Document>, key: string): Promise<number> {
+  /** Returns for how long the alarm pauses afterwards, ms. */
+  async #try({ documents, unfinished, running }: Owned<Document>, key: string): Promise<number> {
     const { resource, onAlarm, record } = this.#options;
     const begun: { alarm?: Unfinished } = {};
     const begin = ({ dueAtMs, alarmAtMs, tries }: PostponedRow): AlarmTry => {
@@ -207,6 +208,8 @@ export class Alarms<Document> {
       if (documents.shard.signal.aborted) return 0;
       record.count('alarm_failures_total');
       if (this.#pauses === null) this.#report(`${alarm} cannot begin, and perhaps others too`, cause, key);
+      // The slot is kept during the pause only if the next alarm would fail in the same way.
+      if (isAboutRow(cause)) running.get(key)?.freeSlot();
       return (this.#pauses ??= new Backoff(PAUSE)).next();
     }
   }

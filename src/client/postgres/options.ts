@@ -79,14 +79,16 @@ export interface PostgresStoreOptions<Document>
   readonly waitMs?: number | undefined;
   /** How long an edit may run before it is reported and its `signal` aborts, ms; 30,000 by default. */
   readonly editMs?: number | undefined;
-  /** With `false`, every change and load has a statement of its own, as a trigger that keeps a history needs. */
+  /** Whether changes and loads share statements. By default they do, unless the table has a trigger, constraint or policy of yours. */
   readonly groupCommit?: boolean | undefined;
   /** How long a document is read from memory after the database has last confirmed it, ms; 60,000 by default. */
   readonly trustMs?: number | undefined;
   /** The most memory that the documents of a worker take, at two bytes for each character; 64 MiB by default. */
   readonly maxBytes?: number | undefined;
-  /** Gets the failures of alarms, slow edits and warnings. By default they are written to standard error. */
+  /** Gets the failures of alarms, and slow edits. By default they are written to standard error. */
   readonly onError?: ((error: EvenkeelError) => void) | undefined;
+  /** Gets each kind of probable mistake once, such as a `Map` in a document. By default they are written to standard error. */
+  readonly onWarning?: ((warning: EvenkeelError) => void) | undefined;
 }
 
 const DAY_MS = 86_400_000;
@@ -105,4 +107,5 @@ export const STORE_RULES: Rules<PostgresStoreOptions<unknown>> = {
   trustMs: wholeNumber(0),
   maxBytes: wholeNumber(0),
   onError: FUNCTION,
+  onWarning: FUNCTION,
 };

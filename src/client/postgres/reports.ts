@@ -1,42 +1,49 @@
 import { EvenkeelError } from '../../errors.ts';
 
-type OnError = (error: EvenkeelError) => unknown;
+type Listener = (error: EvenkeelError) => unknown;
 
-/** Tells the program what goes wrong in the background, through its `onError` or on standard error. */
+/** Tells the program what goes wrong in the background, through its listeners or on standard error. */
 export class Reports {
-  readonly #onError: OnError;
-  readonly #warned = new Set<string>();
+  readonly #onError: Listener;
+  readonly #onWarning: Listener;
+  readonly #warned: Set<string>;
 
-  constructor(onError: OnError) {
+  constructor(onError: Listener, onWarning: Listener, warned: Set<string>) {
     this.#onError = onError;
+    this.#onWarning = onWarning;
+    this.#warned = warned;
   }
 
-  /** A failure of the program's `onError` must not end the alarms, nor the process. */
   tell(error: EvenkeelError): void {
-    Promise.resolve(error)
-      .then((each) => this.#onError(each))
-      .catch(() => print(error));
+    send(error, this.#onError);
   }
 
   hasWarned(reason: string): boolean {
     return this.#warned.has(reason);
   }
 
-  /** Reports a probable mistake that the store accepts. Each reason is reported once. */
+  /** Reports a probable mistake that the store accepts, once for each reason. `onError` never gets it, since that may page somebody. */
   warn(reason: string, message: string, data: object = {}): void {
     if (this.hasWarned(reason)) return;
     this.#warned.add(reason);
-    this.tell(new EvenkeelError('invalid_argument', message, { reason, ...data }));
+    send(new EvenkeelError('invalid_argument', message, { reason, ...data }), this.#onWarning);
   }
 }
 
-/** The reports of each pool whose program has no `onError`. `createTables` and the store share them, so each warning is printed once. */
-const printing = new WeakMap<object, Reports>();
+/** The reasons that have been printed for each pool. `createTables` and the store share them, so each warning is printed once. */
+const printed = new WeakMap<object, Set<string>>();
 
-export function reportsFor(pool: object, onError?: OnError): Reports {
-  if (onError !== undefined) return new Reports(onError);
-  if (!printing.has(pool)) printing.set(pool, new Reports(print));
-  return printing.get(pool)!;
+export function reportsFor(pool: object, onError: Listener = print, onWarning?: Listener): Reports {
+  if (onWarning !== undefined) return new Reports(onError, onWarning, new Set());
+  if (!printed.has(pool)) printed.set(pool, new Set());
+  return new Reports(onError, print, printed.get(pool)!);
+}
+
+/** A failure of the program's listener must not end the alarms, nor the process. */
+function send(error: EvenkeelError, listener: Listener): void {
+  Promise.resolve(error)
+    .then(listener)
+    .catch(() => print(error));
 }
 
 function print({ message }: EvenkeelError): void {

@@ -34,6 +34,12 @@ export class RowCache {
     return entry === undefined || this.#isOld(entry, this.#clock.now()) ? undefined : entry.row;
   }
 
+  /** Whether half of the time for which the row is trusted has passed. */
+  isAgeing(owner: object): boolean {
+    const confirmedAtMs = this.#entries.get(owner)?.confirmedAtMs ?? -Infinity;
+    return this.#clock.now() - confirmedAtMs >= this.#limits.trustMs / 2;
+  }
+
   set(owner: object, row: Row | null): void {
     const nowMs = this.#clock.now();
     this.forget(owner);

@@ -1,6 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import { sleep } from '../../platform/waits.ts';
 import { parseResource } from '../keys.ts';
+import type { GroupCommit } from './group-commit.ts';
 import { SharedStatements } from './shared-statements.ts';
 import { isCollision, isRefusal } from './sql-states.ts';
 import { statementsFor, type Statements } from './statements.ts';
@@ -50,8 +51,7 @@ interface Update extends RowText {
 interface RowsOptions {
   readonly clock: Clock;
   readonly schema: string | undefined;
-  /** Whether the loads and updates of different keys share statements. */
-  readonly isShared: boolean;
+  readonly groupCommit: GroupCommit;
 }
 
 /** Reads and writes the rows of one resource. */
@@ -70,26 +70,28 @@ export class Rows {
     this.#resource = parseResource(name).key === key ? name : key;
     this.#options = options;
     this.#sql = statementsFor(options.schema);
-    this.#selects = new SharedStatements(options.clock, {
+    this.#selects = new SharedStatements({
       alone: (each) => this.#selectOne(each),
       // After a failure each key tries for itself, so that one broken connection fails no more loads than it must.
       together: (keys) => this.#selectMany(keys).catch(() => []),
     });
-    this.#updates = new SharedStatements(options.clock, {
+    this.#updates = new SharedStatements({
       alone: (update) => this.#updateOne(update),
       together: (updates) => this.#updateMany(updates),
     });
   }
 
   select(key: string): Promise<Row | null> {
-    return this.#options.isShared ? this.#selects.run(key) : this.#selectOne(key);
+    return this.#options.groupCommit.isOn() ? this.#selects.run(key) : this.#selectOne(key);
   }
 
   /** Replaces a row, or deletes it for `null`. Returns its new version, or `null` if it no longer had this one. */
   replace(key: string, version: string, content: Content | null): Promise<string | null> {
     if (content === null) return this.#version(this.#sql.delete, [key, version]);
     const update = { key, version, json: content.json, alarm: timeText(content.alarmAtMs) };
-    return this.#options.isShared ? this.#updates.run(update, content.json.length) : this.#updateOne(update);
+    return this.#options.groupCommit.isOn()
+      ? this.#updates.run(update, content.json.length)
+      : this.#updateOne(update);
   }
 
   /** Gives a shard a new token, so that no write with an earlier one takes effect any more. */
@@ -131,8 +133,12 @@ export class Rows {
     return row === undefined ? null : rowOf(row);
   }
 
-  async #selectMany(keys: readonly string[]): Promise<(Row | null)[]> {
-    const found = keys.map((): Row | null => null);
+  /**
+   * Returns the rows that it finds, by position. That does not prove the others missing: the statement runs in the async
+   * context of one caller, for whom the pool may have chosen another tenant.
+   */
+  async #selectMany(keys: readonly string[]): Promise<Row[]> {
+    const found: Row[] = [];
     for (const row of await this.#query<Placed<RowText>>(this.#sql.selectMany, [JSON.stringify(keys)]))
       found[Number(row.place) - 1] = rowOf(row);
     return found;

@@ -7,6 +7,7 @@ import type { KeyedState } from '../worker/keys/options.ts';
 import { checkWork, type OwnedShard } from '../worker/options.ts';
 import { keyScopeOf } from '../worker/scopes.ts';
 import { Drafts } from './draft.ts';
+import type { GroupCommit } from './group-commit.ts';
 import { KeyLine, type LineHost, type Task } from './key-line.ts';
 import type { AlarmTry, Edit, PostgresStoreOptions } from './options.ts';
 import type { Reports } from './reports.ts';
@@ -27,6 +28,7 @@ interface Parts<Document> {
   readonly keys: KeyedState<StoredRow>;
   readonly clock: Clock;
   readonly reports: Reports;
+  readonly groupCommit: GroupCommit;
   readonly options: PostgresStoreOptions<Document>;
 }
 
@@ -77,7 +79,7 @@ export class ShardDocuments<Document> {
 
   async read(key: string): Promise<Document | undefined> {
     checkKey('read', key);
-    const row = await this.#parts.keys.use(key, (stored) => stored.current());
+    const row = await this.#parts.keys.use(key, (stored) => stored.forReader());
     if (this.#isLost()) throw this.#hasLeft();
     return row === null ? undefined : (JSON.parse(row.json) as Document);
   }
@@ -85,7 +87,7 @@ export class ShardDocuments<Document> {
   async change<T>(key: string, edit: Edit<Document, T>): Promise<T> {
     checkKey('change', key);
     checkWork('change', edit);
-    const isAlone = this.#parts.options.groupCommit === false;
+    const isAlone = !this.#parts.groupCommit.isOn();
     return this.#inLine(key, { edit: (content) => this.#drafts.make(key, content, edit), isAlone });
   }
 

@@ -1,5 +1,8 @@
-import type { Clock } from '../../platform/clock.ts';
+import { AsyncResource } from 'node:async_hooks';
 import { unawaited } from '../../platform/unawaited.ts';
+
+// A program's test may fake the timers later. Its changes must not hang until it advances them.
+const { setImmediate } = globalThis;
 
 const MOST_CALLS = 100;
 /** The documents of one statement, in characters. */
@@ -8,25 +11,24 @@ const MOST_SIZE = 256 * 1_024;
 const MOST_SHARED_SIZE = 16 * 1_024;
 
 interface Statements<Item, Result> {
-  /** Handles several items at once. An item whose result is missing gets a statement of its own afterwards. */
+  /** Handles several items at once. An item whose result is missing gets a statement of its own afterwards, in its caller's async context. */
   readonly together: (items: readonly Item[]) => Promise<readonly (Result | undefined)[]>;
   readonly alone: (item: Item) => Promise<Result>;
 }
 
 interface Call<Item, Result> {
   readonly item: Item;
+  readonly scope: AsyncResource;
   readonly resolve: (result: Result | Promise<Result>) => void;
   readonly reject: (error: unknown) => void;
 }
 
 /** Lets the calls that arrive in one turn of the event loop share a statement. No call waits for a timer. */
 export class SharedStatements<Item, Result> {
-  readonly #clock: Clock;
   readonly #statements: Statements<Item, Result>;
   #next: { readonly calls: Call<Item, Result>[]; size: number } | null = null;
 
-  constructor(clock: Clock, statements: Statements<Item, Result>) {
-    this.#clock = clock;
+  constructor(statements: Statements<Item, Result>) {
     this.#statements = statements;
   }
 
@@ -34,12 +36,12 @@ export class SharedStatements<Item, Result> {
     if (size > MOST_SHARED_SIZE) return this.#statements.alone(item);
     const next = this.#next ?? { calls: [], size: 0 };
     if (this.#next === null)
-      this.#clock.defer(() => {
+      setImmediate(() => {
         if (this.#next === next) this.#next = null;
         unawaited(this.#send(next.calls));
       });
     return new Promise((resolve, reject) => {
-      next.calls.push({ item, resolve, reject });
+      next.calls.push({ item, scope: new AsyncResource('evenkeel.statement'), resolve, reject });
       next.size += size;
       this.#next = next.calls.length < MOST_CALLS && next.size < MOST_SIZE ? next : null;
     });
@@ -49,9 +51,9 @@ export class SharedStatements<Item, Result> {
     const { together, alone } = this.#statements;
     try {
       const results = calls.length === 1 ? [] : await together(calls.map(({ item }) => item));
-      for (const [at, { item, resolve }] of calls.entries()) {
+      for (const [at, { item, scope, resolve }] of calls.entries()) {
         const result = results[at];
-        resolve(result === undefined ? alone(item) : result);
+        resolve(result === undefined ? scope.runInAsyncScope(alone, null, item) : result);
       }
     } catch (error) {
       for (const { reject } of calls) reject(error);

@@ -4,6 +4,7 @@ import { checkOptions } from '../connecting/option-checks.ts';
 import { stateByKey } from '../worker/keys/state-by-key.ts';
 import type { OwnedShard } from '../worker/options.ts';
 import { Alarms } from './alarms.ts';
+import { GroupCommit } from './group-commit.ts';
 import { STORE_RULES, type Documents, type PostgresStoreOptions } from './options.ts';
 import { reportsFor } from './reports.ts';
 import { RowCache } from './row-cache.ts';
@@ -33,15 +34,16 @@ export function postgresStore<Document = Record<string, unknown>>(
 } {
   checkPool('postgresStore', pool);
   checkOptions('postgresStore', options, STORE_RULES);
-  const { clock = createSystemClock(), schema, groupCommit: isShared = true } = options;
+  const { clock = createSystemClock(), schema } = options;
   const { loadMs, idleMs, maxKeys, trustMs = 60_000, maxBytes = 64 * 2 ** 20 } = options;
   const { onAlarm, alarmsAtOnce = 5 } = options;
-  const reports = reportsFor(pool, options.onError);
+  const reports = reportsFor(pool, options.onError, options.onWarning);
+  const groupCommit = new GroupCommit(pool, { clock, schema, reports, chosen: options.groupCommit });
   const cache = new RowCache(clock, { trustMs, maxBytes });
   /** The shards of a resource use the same `Rows`, so that they can share statements. */
   const rowsByResource = new Map<string, Rows>();
   const rowsOf = (resource: string): Rows => {
-    const rows = rowsByResource.get(resource) ?? new Rows(pool, resource, { clock, schema, isShared });
+    const rows = rowsByResource.get(resource) ?? new Rows(pool, resource, { clock, schema, groupCommit });
     rowsByResource.set(resource, rows);
     return rows;
   };
@@ -57,12 +59,15 @@ export function postgresStore<Document = Record<string, unknown>>(
   /** The alarms of each resource of each worker. A test may give one store to several workers. */
   const alarmsBy = new WeakMap<object, Alarms<Document>>();
   return {
-    check: () => checkTables(pool, schema, reports),
+    async check() {
+      await checkTables(pool, schema, reports);
+      await groupCommit.look();
+    },
     onActivate(shard) {
       const { resource } = shard;
       const rows = rowsOf(resource);
       const keys = keyed.onActivate(shard);
-      const documents = new ShardDocuments(shard, { rows, keys, clock, reports, options });
+      const documents = new ShardDocuments(shard, { rows, keys, clock, reports, groupCommit, options });
       const { host } = documents;
       if (onAlarm !== undefined && host !== undefined) {
         // A worker has one tracker of loads for each resource.

@@ -19,6 +19,13 @@ export class StoredRow {
     return known === undefined ? this.reread() : known;
   }
 
+  /** Like `current`, but it confirms an ageing row in the background, so that the reads of a key in use outlast a short outage. */
+  forReader(): Row | null | Promise<Row | null> {
+    const row = this.current();
+    if (this.#selecting === null && this.#cache.isAgeing(this)) this.reread().catch(() => {});
+    return row;
+  }
+
   reread(): Promise<Row | null> {
     if (this.#selecting !== null) return this.#selecting;
     const selecting: Promise<Row | null> = this.#select().then(

@@ -1,7 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describe, expect, it, onTestFinished, type TestContext } from 'vitest';
-import type { PostgresStoreOptions } from '../../../src/client/postgres/index.ts';
+import { describe, expect, it, onTestFinished, vi, type TestContext } from 'vitest';
+import { createTables, type PostgresStoreOptions } from '../../../src/client/postgres/index.ts';
+import { createSystemClock } from '../../../src/platform/clock.ts';
+import { until } from '../../support/processes/cluster.ts';
 import { gate, startCarts, usePostgres, type Cart } from '../../support/worlds/postgres-service.ts';
 
 const database = usePostgres();
@@ -168,6 +170,43 @@ describe('different keys', () => {
     expect(await Promise.all(KEYS.map(carts.read))).toEqual(KEYS.map(() => undefined));
   });
 
+  it('are read and written in the async context of their own caller, if the pool depends on it', async (context) => {
+    const tenant = new AsyncLocalStorage<number>();
+    const pools = [(await database(context)).pool, (await database(context)).pool];
+    for (const [n, pool] of pools.entries()) {
+      await createTables(pool);
+      await pool.query(
+        `INSERT INTO evenkeel_documents (resource, key, data) VALUES ('carts', 'k${n}', '{"items":["old"]}')`,
+      );
+    }
+    const carts = await startCarts({
+      query: (sql, values) => pools[tenant.getStore() ?? 0].query(sql, values),
+    });
+    const asEach = (call) => Promise.all([0, 1].map((n) => tenant.run(n, () => call(`k${n}`))));
+    expect(await asEach(carts.read)).toEqual([{ items: ['old'] }, { items: ['old'] }]);
+    let runs = 0;
+    expect(await asEach((key) => carts.change(key, (cart) => (runs++, cart.items.push('new'))))).toEqual([
+      2, 2,
+    ]);
+    expect(runs).toBe(2);
+  });
+
+  it('do not fail together if the pool wraps the error of a refused document', async (context) => {
+    const { carts, pool } = await start(context, { groupCommit: true });
+    await Promise.all(addToAll(carts, 0));
+    await pool.query(`ALTER TABLE evenkeel_documents ADD CHECK (key <> 'k1') NOT VALID`);
+    carts.intercept = (_, send) => send().catch((cause) => Promise.reject(new Error('failed', { cause })));
+    expect((await outcomesOf(addToAll(carts, 1))).filter((each) => each !== 2)).toEqual(['failed']);
+  });
+
+  it('are written while a test fakes setImmediate', async (context) => {
+    const { carts } = await start(context);
+    const state = await carts.stateOf('k');
+    vi.useFakeTimers({ toFake: ['setImmediate'] });
+    await state.change('k', (cart) => cart.items.push('tea')).finally(() => vi.useRealTimers());
+    expect(await carts.stored()).toEqual({ k: ['tea'] });
+  });
+
   it('are found through the index, also with old statistics', async (context) => {
     const { carts, pool } = await start(context);
     await pool.query(`ALTER TABLE evenkeel_documents SET (autovacuum_enabled = false); ANALYZE;
@@ -185,6 +224,65 @@ describe('different keys', () => {
     await Promise.all(range(10).map((n) => carts.add(`k${n * 9_000}`, n)));
     expect(blocks).toHaveLength(2);
     expect(Math.max(...blocks)).toBeLessThan(300);
+  });
+});
+
+describe('a table with a rule of the program', () => {
+  const CHECK = `ALTER TABLE evenkeel_documents ADD CHECK (json_array_length(data->'items') < 100)`;
+
+  async function startWith(context: TestContext, sql: string, options?: PostgresStoreOptions<Cart>) {
+    const { pool } = await database(context);
+    await createTables(pool);
+    await pool.query(sql);
+    return startCarts(pool, options);
+  }
+
+  /** Returns how many statements ten changes of one key take. */
+  async function countStatements(carts: Carts) {
+    await carts.change('k', (_, change) => change.replace({ items: [] }));
+    let statements = 0;
+    carts.intercept = (_, send) => (statements++, send());
+    await Promise.all(range(10).map((n) => carts.add('k', n)));
+    return statements;
+  }
+
+  it('is shown every change, so that none is acknowledged which it would refuse', async (context) => {
+    const carts = await startWith(context, CHECK);
+    const lengths = [0, 1, 100, 2];
+    const calls = lengths.map((n) => carts.change('k', (cart) => (cart.items = range(n)).length));
+    expect(await outcomesOf(calls)).toEqual([0, 1, expect.stringContaining('check constraint'), 2]);
+  });
+
+  it.for([
+    CHECK,
+    `CREATE UNIQUE INDEX ON evenkeel_documents ((data->>'mail'))`,
+    'ALTER TABLE evenkeel_documents ENABLE ROW LEVEL SECURITY',
+    'CREATE TRIGGER t BEFORE UPDATE ON evenkeel_documents FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()',
+    'CREATE TABLE notes (resource text, key text, FOREIGN KEY (resource, key) REFERENCES evenkeel_documents)',
+  ])('gets no group commit, with a warning: %s', async (sql, context) => {
+    const carts = await startWith(context, sql);
+    expect([await countStatements(carts), carts.warnings]).toEqual([10, ['table_rules']]);
+  });
+
+  it.for([
+    { sql: CHECK, groupCommit: true },
+    { sql: `CREATE INDEX ON evenkeel_documents ((data->>'mail'))`, groupCommit: undefined },
+  ])(
+    'has group commit if asked, or if the rule refuses nothing: %j',
+    async ({ sql, groupCommit }, context) => {
+      const carts = await startWith(context, sql, { groupCommit });
+      expect(await countStatements(carts)).toBeLessThan(10);
+      expect(carts.warnings).toEqual([]);
+    },
+  );
+
+  it('is noticed a minute after it was added', async (context) => {
+    let skippedMs = 0;
+    const clock = { ...createSystemClock(), now: () => performance.now() + skippedMs };
+    const { carts, pool } = await start(context, { clock });
+    await pool.query(CHECK);
+    skippedMs = 60_000;
+    await until('the rule to be noticed', async () => (await countStatements(carts)) === 10);
   });
 });
 

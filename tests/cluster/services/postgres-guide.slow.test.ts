@@ -132,7 +132,7 @@ it.for(['directly', 'behind PgBouncer'])(
       'no waiting statement',
       async () => (await admin.query('SELECT FROM pg_locks WHERE NOT granted')).rowCount === 0,
     );
-    expect(carts.errors).toEqual([]);
+    expect([...carts.errors, ...carts.warnings]).toEqual([]);
   },
 );
 

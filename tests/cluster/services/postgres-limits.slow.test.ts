@@ -144,6 +144,15 @@ describe('an alarm', () => {
     expect(triedAtMs[5]! - triedAtMs[0]!).toBeGreaterThan(900);
     expect(reasonsOf(carts)).toEqual(['alarm_failed']);
   });
+
+  it('whose row the database refuses keeps no other alarm waiting', async (context) => {
+    const { carts, pool } = await start(context);
+    await setAlarms(pool, range(1_000).map(String), "now() - interval '1 hour'");
+    await pool.query(`ALTER TABLE evenkeel_documents ADD CHECK (key = 'k') NOT VALID`);
+    await setAlarms(pool, ['k']);
+    await startCarts(pool, { onAlarm: (cart) => cart.items.push('rung') });
+    await until('the sound alarm', async () => (await carts.stored())['k'].length === 1, 100_000);
+  });
 });
 
 describe('memory', () => {
@@ -152,6 +161,21 @@ describe('memory', () => {
     await carts.add('k', 'tea');
     await pool.query(`UPDATE evenkeel_documents SET data = '{"items":["restored"]}'`);
     await until('the restored document', async () => (await carts.read('k'))?.items[0] === 'restored');
+  });
+
+  it('is confirmed ahead of time for a key in use, so that its reads outlast a short outage', async (context) => {
+    let skippedMs = 0;
+    const clock = { ...createSystemClock(), now: () => performance.now() + skippedMs };
+    const { carts, pool } = await start(context, { clock, trustMs: 2e6, idleMs: 1e7 });
+    await carts.add('k', 'tea');
+    await pool.query(`UPDATE evenkeel_documents SET data = '{"items":["confirmed"]}'`);
+    skippedMs = 1e6;
+    await until('the second read', async () => (await carts.read('k'))?.items[0] === 'confirmed');
+    carts.intercept = () => Promise.reject(new Error('down'));
+    skippedMs = 2.5e6;
+    expect(await carts.read('k')).toEqual({ items: ['confirmed'] });
+    skippedMs = 3e6;
+    await expect(carts.read('k')).rejects.toThrow('down');
   });
 
   it('keeps the newest documents that fit into maxBytes', async (context) => {
@@ -195,7 +219,8 @@ describe('the database', () => {
     await createTables(pool);
     const told: unknown[] = [];
     const { check } = postgresStore(poolWith(pool, settings), {
-      onError: ({ data }) => told.push(data['reason']),
+      onError: (error) => told.push(error),
+      onWarning: ({ data }) => told.push(data['reason']),
     });
     await check();
     await check();
@@ -247,9 +272,9 @@ describe('the database', () => {
 it('values that do not come back as they were are stored, with one warning for each kind', async (context) => {
   const { carts } = await start(context);
   for (const item of [{}, '\\ud83c', 'tea 🍵']) await carts.add('k', item);
-  expect(carts.errors).toEqual([]);
+  expect(carts.warnings).toEqual([]);
   for (const item of [new Set([1]), new Map(), '🍵'.slice(0, 1), '\0']) await carts.add('k', item);
-  expect(reasonsOf(carts)).toEqual(['lost_collection', 'unreadable_text']);
+  expect([carts.warnings, carts.errors]).toEqual([['lost_collection', 'unreadable_text'], []]);
 });
 
 it('an alarm that was refused behind slow edits of its key fires after them', async (context) => {

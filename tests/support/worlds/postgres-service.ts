@@ -60,6 +60,7 @@ export async function startCarts(
     cluster,
     ownerOf,
     errors: [] as EvenkeelError[],
+    warnings: [] as unknown[],
     /** Gets each statement about a key, with a function that sends it. */
     intercept: (_sql: string, send: Send, _key: unknown) => send(),
     async join(id: string) {
@@ -70,10 +71,11 @@ export async function startCarts(
             : pool.query(sql, values),
       };
       const onError = (error: EvenkeelError) => void service.errors.push(error);
+      const onWarning = ({ data }: EvenkeelError) => void service.warnings.push(data['reason']);
       const worker = await cluster.join({
         ...{ id, resources: { carts: { shards: 4 }, profiles: { shards: 4 } }, onError: () => {} },
         ...workerOptions,
-        ...postgresStore<Cart>(own, { empty: () => ({ items: [] }), onError, ...options }),
+        ...postgresStore<Cart>(own, { empty: () => ({ items: [] }), onError, onWarning, ...options }),
       });
       workers.push(worker);
       await cluster.settled();

@@ -1,0 +1,57 @@
+import type { Clock } from '../../platform/clock.ts';
+import { unawaited } from '../../platform/unawaited.ts';
+import type { Reports } from './reports.ts';
+import { statementsFor } from './statements.ts';
+import type { Pool } from './tables.ts';
+
+/** While the store is in use, it looks at the table this often, ms. */
+const LOOK_EVERY_MS = 60_000;
+
+interface GroupCommitOptions {
+  readonly clock: Clock;
+  readonly schema: string | undefined;
+  readonly reports: Reports;
+  /** The program's option `groupCommit`. */
+  readonly chosen: boolean | undefined;
+}
+
+/**
+ * Decides whether changes and loads share statements. Unless the program has chosen, they do so only in a table that is known
+ * to have no trigger, constraint or policy of the program. Such a rule would see only the last document of a group.
+ */
+export class GroupCommit {
+  readonly #pool: Pool;
+  readonly #options: GroupCommitOptions;
+  #isTablePlain = false;
+  #nextLookAtMs = -Infinity;
+
+  constructor(pool: Pool, options: GroupCommitOptions) {
+    this.#pool = pool;
+    this.#options = options;
+  }
+
+  /** Answers from the last look at the table, and starts the next one if that is due. */
+  isOn(): boolean {
+    const { chosen, clock } = this.#options;
+    if (chosen === undefined && clock.now() >= this.#nextLookAtMs) unawaited(this.look());
+    return chosen ?? this.#isTablePlain;
+  }
+
+  /** Looks for rules in the table. It never rejects. */
+  async look(): Promise<void> {
+    const { chosen, clock, schema, reports } = this.#options;
+    if (chosen !== undefined) return;
+    this.#nextLookAtMs = clock.now() + LOOK_EVERY_MS;
+    try {
+      this.#isTablePlain = (await this.#pool.query(statementsFor(schema).findRules)).rows.length === 0;
+    } catch {
+      // The last answer stays. Callers hear of an outage through their own statements.
+      return;
+    }
+    if (!this.#isTablePlain)
+      reports.warn(
+        'table_rules',
+        'evenkeel_documents has a trigger, a constraint or row-level security, so each change is written by itself. Set groupCommit to false to keep that, or to true for faster writes of which such rules see only the last',
+      );
+  }
+}
