@@ -41,10 +41,8 @@ function manifest() {
       './package.json': './package.json',
     },
     // The client loads yaml only for a file of profiles that is not plain JSON.
+    // `evenkeel` must not be named even as an optional peer, because npm would then keep it under `--omit=dev`.
     dependencies: { yaml: dependencies.yaml },
-    // A test cluster of another release may not know this release's `stateByKey`.
-    peerDependencies: { evenkeel: version },
-    peerDependenciesMeta: { evenkeel: { optional: true } },
     publishConfig: { access: 'public' },
   };
 }

@@ -63,4 +63,8 @@ for manager in npm pnpm yarn; do
   "${run[@]}" evenkeel security init --dir secrets --members n1=127.0.0.1 >/dev/null
   cp node_modules/evenkeel/examples/kafka/* .
   "${run[@]}" evenkeel kafka plan --topics topics.txt --brokers brokers.txt --remove 4 --out plan | grep 'new copies:'
+  if [ "$manager" = npm ]; then
+    npm prune --omit=dev --ignore-scripts
+    [ ! -e node_modules/evenkeel ] || { echo 'a production install of the client must not have the command' >&2; exit 1; }
+  fi
 done
