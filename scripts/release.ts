@@ -50,6 +50,7 @@ function check(version: string): void {
   const isPrepared = version === current && !changelog.includes(`\n## ${version}`);
   if (!isNewer(version, current) && !isPrepared) throw new Refused(`${version} is not newer than ${current}`);
   if (git('tag', '--list', `v${version}`) !== '') throw new Refused(`the tag v${version} exists already`);
+  findRepository(process.env);
   const changes = git('status', '--porcelain');
   if (changes !== '') throw new Refused(`commit or remove these changes first:\n${changes}`);
   if (entriesOf(changelog, 'Unreleased') === '') {
@@ -77,7 +78,7 @@ function release(version: string): void {
     rmSync('dist', { recursive: true, force: true });
     npm('run', 'build');
     npm('run', 'check:package');
-    npm('pack', '--ignore-scripts', '.', './dist/client');
+    npm('pack', '--ignore-scripts', '--loglevel=warn', '.', './dist/client');
   } catch (error) {
     git('checkout', '--', ...CHANGED);
     throw error;
@@ -87,10 +88,14 @@ function release(version: string): void {
 }
 
 const args = process.argv.slice(2);
-const [version = ''] = args.filter((arg) => arg !== '--dry-run');
+const [version = '', unknown] = args.filter((arg) => arg !== '--dry-run');
+// npm keeps the flag for itself unless `--` comes first.
+const isDryRun = args.includes('--dry-run') || process.env['npm_config_dry_run'] === 'true';
 try {
+  if (unknown !== undefined)
+    throw new Refused(`"${unknown}" is unknown: give a version, and perhaps --dry-run`);
   check(version);
-  if (args.includes('--dry-run')) {
+  if (isDryRun) {
     console.log(
       `${version} can be released. Its changelog:\n\n${entriesOf(readFileSync('CHANGELOG.md', 'utf8'), 'Unreleased')}`,
     );

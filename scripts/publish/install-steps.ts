@@ -12,7 +12,10 @@ export function publishedSteps({ image, charts }: Repository): string {
 npm install --global evenkeel
 \`\`\`
 
-For containers, each release also has the image \`${image}:VERSION\` for linux/amd64, and the Helm chart \`oci://${charts}/evenkeel\`, which uses that image.
+## Use the image and the chart
+
+Each release has the image \`${image}:VERSION\` for linux/amd64, and the Helm chart \`oci://${charts}/evenkeel\`, which uses that image.
+[Run on Kubernetes](guides/kubernetes.md) has the steps.
 
 ## Add evenkeel to a project
 

@@ -18,6 +18,9 @@ function chosen<Key extends string>(table: Record<Key, unknown>, names: readonly
 const [step, folder, ...names] = process.argv.slice(2);
 try {
   if (folder === undefined) throw new Refused(USAGE);
+  // npm keeps `--dry-run` for itself unless `--` comes first. Only its own commands would obey it.
+  if (process.env['npm_config_dry_run'] === 'true')
+    throw new Refused('this script has no dry run, so it has done nothing');
   if (step === 'pack') pack(folder, chosen<Part>(PARTS, names), findRepository(process.env));
   else if (step === 'push')
     for (const name of chosen(TARGETS, names)) TARGETS[name](new ReleaseFolder(folder));

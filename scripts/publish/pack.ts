@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { notesOf } from './changelog.ts';
 import { seal } from './files.ts';
+import { INSTALL_PAGE } from './install-steps.ts';
 import type { Repository } from './repository.ts';
 import { attempt, Refused, run } from './tools.ts';
 
@@ -127,5 +128,6 @@ function packSite({ folder, repository }: Job): void {
 function packNotes({ folder, version, repository }: Job): void {
   const notes = notesOf(readFileSync('CHANGELOG.md', 'utf8'), version, repository.url);
   if (notes === '') throw new Refused(`CHANGELOG.md has no section for ${version}: use npm run release`);
-  writeFileSync(join(folder, 'notes.md'), `${notes}\n`);
+  const install = `[Install evenkeel](${repository.url}/blob/v${version}/${INSTALL_PAGE}) names the packages, the image and the chart.`;
+  writeFileSync(join(folder, 'notes.md'), `${notes}\n\n${install}\n`);
 }

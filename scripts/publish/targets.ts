@@ -34,6 +34,9 @@ function publishOnce(name: string, isSame: boolean | null, publish: () => void):
   console.log(`${name} ${isSame === null ? 'is now' : 'was already'} published`);
 }
 
+/** npm passes its own log level on. `--silent` would hide the code of an error, and the default lists every file. */
+const ERRORS_ONLY = '--loglevel=error';
+
 function publishPackages(folder: ReleaseFolder): void {
   const { version, files } = folder.release;
   checkDestination(folder, run('npm', ['config', 'get', 'registry']));
@@ -47,9 +50,13 @@ function publishPackages(folder: ReleaseFolder): void {
     const path = folder.path(file);
     // Some releases of npm print nothing for a missing version of a known package.
     const found =
-      lookUp('npm', ['view', `${name}@${version}`, 'dist.integrity', '--prefer-online'], /E404/) || null;
+      lookUp(
+        'npm',
+        ['view', `${name}@${version}`, 'dist.integrity', '--prefer-online', ERRORS_ONLY],
+        /E404/,
+      ) || null;
     publishOnce(`${name}@${version}`, found === null ? null : found === files[file], () =>
-      run('npm', ['publish', path, '--access', 'public', ...provenance]),
+      run('npm', ['publish', path, '--access', 'public', ERRORS_ONLY, ...provenance]),
     );
   }
 }

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -45,6 +46,14 @@ it('a file that has changed since it was packed is not published', () => {
   expect(new ReleaseFolder(folder).path('chart.tgz')).toBe(join(folder, 'chart.tgz'));
   writeFileSync(join(folder, 'chart.tgz'), 'built again');
   expect(() => new ReleaseFolder(folder).path('chart.tgz')).toThrow('is not the file that was packed');
+});
+
+it('a --dry-run that npm has kept for itself stops the script, since only npm would obey it', () => {
+  const args = ['run', '--silent', 'publish:release', 'push', 'no-such-folder', '--dry-run'];
+  expect(spawnSync('npm', args, { encoding: 'utf8' })).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining('no dry run'),
+  });
 });
 
 it('an outage of a registry does not pass for a version that is missing', () => {

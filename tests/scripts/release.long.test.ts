@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const CHART = 'deploy/helm/evenkeel/Chart.yaml';
@@ -63,6 +63,14 @@ it('a dry run prints the changelog of the release and changes nothing', () => {
   expect(out).not.toContain('0.1.0 (2020-01-01)');
   expect(code).toBe(0);
   expect(git('status', '--porcelain')).toBe('');
+  expect(git('tag')).toBe('');
+});
+
+it('a --dry-run that npm has kept for itself counts too, and a misspelt one is refused', () => {
+  expect(release('0.2.0', '--dryrun')).toMatchObject({ code: 1, error: expect.stringContaining('--dryrun') });
+  vi.stubEnv('npm_config_dry_run', 'true');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(release('0.2.0')).toMatchObject({ code: 0, out: expect.stringContaining('can be released') });
   expect(git('tag')).toBe('');
 });
 
