@@ -149,6 +149,8 @@ export class PlanWitness {
     const answer = (await this.call('placement.plan', params)) as unknown as Plan & Envelope;
     const { revision, term: _, leaderId, ...planned } = answer;
     if (leaderId !== null) this.#leader = Number(leaderId.slice(1)) - 1;
+    // While a layout takes long, as on a busy machine, the answer is the layout before it and not a plan of this revision.
+    if ('planningForMs' in planned) return 0;
     this.#keep(this.#plans, revision, planned);
     return revision;
   }
