@@ -32,15 +32,14 @@ export class GroupCommit {
 
   /** Answers from the last look at the table, and starts the next one if that is due. */
   isOn(): boolean {
-    const { chosen, clock } = this.#options;
-    if (chosen === undefined && clock.now() >= this.#nextLookAtMs) unawaited(this.look());
-    return chosen ?? this.#isTablePlain;
+    if (this.#isLookDue()) unawaited(this.lookIfDue());
+    return this.#options.chosen ?? this.#isTablePlain;
   }
 
   /** Looks for rules in the table. It never rejects. */
-  async look(): Promise<void> {
-    const { chosen, clock, schema, reports } = this.#options;
-    if (chosen !== undefined) return;
+  async lookIfDue(): Promise<void> {
+    const { clock, schema, reports } = this.#options;
+    if (!this.#isLookDue()) return;
     this.#nextLookAtMs = clock.now() + LOOK_EVERY_MS;
     try {
       this.#isTablePlain = (await this.#pool.query(statementsFor(schema).findRules)).rows.length === 0;
@@ -51,7 +50,11 @@ export class GroupCommit {
     if (!this.#isTablePlain)
       reports.warn(
         'table_rules',
-        'evenkeel_documents has a trigger, a constraint or row-level security, so each change is written by itself. Set groupCommit to false to keep that, or to true for faster writes of which such rules see only the last',
+        'evenkeel_documents has a trigger, a constraint, a generated column or row-level security, so each change is written by itself. Set groupCommit to false to keep that, or to true for faster writes of which such rules see only the last',
       );
+  }
+
+  #isLookDue(): boolean {
+    return this.#options.chosen === undefined && this.#options.clock.now() >= this.#nextLookAtMs;
   }
 }

@@ -68,10 +68,12 @@ export function statementsFor(schema: string | undefined): Statements {
       FROM (SELECT alarm_at AS due_at FROM ${documents} WHERE ${KEY}) AS before
       WHERE ${KEY} AND alarm_at <= least(now(), ${timeIn('$3')})
       RETURNING ${ROW}, ${msOf('due_at')} AS due, alarm_tries::text AS tries`,
-    // A foreign key is a trigger too. The table may have been replaced by one with partitions, which have rules of their own.
+    // A foreign key is a trigger too, and a generated column can refuse a document by its type or by `NOT NULL`.
+    // The table may have been replaced by one with partitions, which have rules of their own.
     findRules: `SELECT relname::text FROM pg_class AS part
       WHERE oid = ANY (ARRAY(SELECT relid::oid FROM pg_partition_tree('${documents}')) || '${documents}'::regclass::oid)
         AND (relrowsecurity OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = part.oid)
+          OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = part.oid AND attgenerated <> '' AND NOT attisdropped)
           OR EXISTS (SELECT FROM pg_rewrite WHERE ev_class = part.oid)
           OR EXISTS (SELECT FROM pg_constraint WHERE conrelid = part.oid AND contype IN ('c', 'x'))
           OR EXISTS (SELECT FROM pg_index WHERE indrelid = part.oid AND indisunique AND NOT indisprimary))`,

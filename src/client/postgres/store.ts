@@ -61,7 +61,7 @@ export function postgresStore<Document = Record<string, unknown>>(
   return {
     async check() {
       await checkTables(pool, schema, reports);
-      await groupCommit.look();
+      await groupCommit.lookIfDue();
     },
     onActivate(shard) {
       const { resource } = shard;

@@ -7,6 +7,8 @@ export class StoredRow {
   readonly #select: () => Promise<Row | null>;
   /** The select that is in flight. The end of a write clears it, because that select may have missed the write. */
   #selecting: Promise<Row | null> | null = null;
+  /** Whether `forReader` has tried to confirm the present row. It tries only once, to spare a database that is down. */
+  #hasTriedAhead = false;
 
   constructor(cache: RowCache, select: () => Promise<Row | null>) {
     this.#cache = cache;
@@ -16,18 +18,21 @@ export class StoredRow {
   /** Returns the row from memory, or else from the database. It is `null` if the key has none. */
   current(): Row | null | Promise<Row | null> {
     const known = this.#cache.get(this);
-    return known === undefined ? this.reread() : known;
+    return known === undefined ? (this.#selecting ?? this.reread()) : known;
   }
 
   /** Like `current`, but it confirms an ageing row in the background, so that the reads of a key in use outlast a short outage. */
   forReader(): Row | null | Promise<Row | null> {
     const row = this.current();
-    if (this.#selecting === null && this.#cache.isAgeing(this)) this.reread().catch(() => {});
+    if (this.#selecting === null && !this.#hasTriedAhead && this.#cache.isAgeing(this)) {
+      this.#hasTriedAhead = true;
+      this.reread().catch(() => {});
+    }
     return row;
   }
 
+  /** Reads the row with a select that begins now. */
   reread(): Promise<Row | null> {
-    if (this.#selecting !== null) return this.#selecting;
     const selecting: Promise<Row | null> = this.#select().then(
       (row) => {
         if (this.#selecting === selecting) this.#settle(row);
@@ -58,6 +63,7 @@ export class StoredRow {
 
   #settle(row: Row | null | undefined): void {
     this.#selecting = null;
+    this.#hasTriedAhead = false;
     if (row === undefined) this.#cache.forget(this);
     else this.#cache.set(this, row);
   }

@@ -1,7 +1,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi, type TestContext } from 'vitest';
-import { createTables, type PostgresStoreOptions } from '../../../src/client/postgres/index.ts';
+import {
+  createTables,
+  postgresStore,
+  type PostgresStoreOptions,
+} from '../../../src/client/postgres/index.ts';
 import { createSystemClock } from '../../../src/platform/clock.ts';
 import { until } from '../../support/processes/cluster.ts';
 import { gate, startCarts, usePostgres, type Cart } from '../../support/worlds/postgres-service.ts';
@@ -256,6 +260,7 @@ describe('a table with a rule of the program', () => {
   it.for([
     CHECK,
     `CREATE UNIQUE INDEX ON evenkeel_documents ((data->>'mail'))`,
+    `ALTER TABLE evenkeel_documents ADD items text GENERATED ALWAYS AS (data->>'items') STORED NOT NULL`,
     'ALTER TABLE evenkeel_documents ENABLE ROW LEVEL SECURITY',
     'CREATE TRIGGER t BEFORE UPDATE ON evenkeel_documents FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()',
     'CREATE TABLE notes (resource text, key text, FOREIGN KEY (resource, key) REFERENCES evenkeel_documents)',
@@ -275,6 +280,18 @@ describe('a table with a rule of the program', () => {
       expect(carts.warnings).toEqual([]);
     },
   );
+
+  it('is not looked for again by every check', async (context) => {
+    const { pool } = await database(context);
+    await createTables(pool);
+    let looks = 0;
+    const { check } = postgresStore(
+      { query: (sql) => ((looks += Number(sql.includes('pg_trigger'))), pool.query(sql)) },
+      { clock: { ...createSystemClock(), now: () => 0 } },
+    );
+    for (const _ of range(3)) await check();
+    expect(looks).toBe(1);
+  });
 
   it('is noticed a minute after it was added', async (context) => {
     let skippedMs = 0;

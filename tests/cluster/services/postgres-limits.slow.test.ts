@@ -171,11 +171,35 @@ describe('memory', () => {
     await pool.query(`UPDATE evenkeel_documents SET data = '{"items":["confirmed"]}'`);
     skippedMs = 1e6;
     await until('the second read', async () => (await carts.read('k'))?.items[0] === 'confirmed');
-    carts.intercept = () => Promise.reject(new Error('down'));
+    let tries = 0;
+    carts.intercept = () => (tries++, Promise.reject(new Error('down')));
     skippedMs = 2.5e6;
-    expect(await carts.read('k')).toEqual({ items: ['confirmed'] });
+    for (const _ of range(20))
+      expect(await sleep(1).then(() => carts.read('k'))).toEqual({ items: ['confirmed'] });
+    expect(tries).toBe(1);
     skippedMs = 3e6;
     await expect(carts.read('k')).rejects.toThrow('down');
+  });
+
+  it('is checked anew for an edit that throws, although an older load is still on its way', async (context) => {
+    let skippedMs = 0;
+    const clock = { ...createSystemClock(), now: () => performance.now() + skippedMs };
+    const { carts, pool } = await start(context, { clock, trustMs: 2e6, idleMs: 1e7 });
+    await carts.change('k', () => {});
+    const [loaded, mayArrive] = [gate(), gate()];
+    carts.intercept = (_, send) => {
+      carts.intercept = (__, next) => next();
+      return send().then((result) => (loaded.open(), mayArrive.opened.then(() => result)));
+    };
+    skippedMs = 1e6;
+    await Promise.all([carts.read('k'), loaded.opened]);
+    await pool.query(`UPDATE evenkeel_documents SET version = DEFAULT, data = '{"items":["gift"]}'`);
+    const taken = carts.change('k', (cart) => {
+      setImmediate(mayArrive.open);
+      if (cart.items.length === 0) throw new Error('empty');
+      return cart.items.pop();
+    });
+    expect(await taken).toBe('gift');
   });
 
   it('keeps the newest documents that fit into maxBytes', async (context) => {
