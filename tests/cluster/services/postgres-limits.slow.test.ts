@@ -223,7 +223,7 @@ describe('the database', () => {
     await carts.add('k', 'production');
     await staging.change('k', (_, change) => change.setAlarm(0));
     await until('the alarm', async () => (await staging.read('k'))?.items.join() === 'rung');
-    expect({ stored: await carts.stored(), errors: staging.errors }).toEqual({
+    expect({ stored: await carts.stored(), errors: [...staging.errors, ...staging.warnings] }).toEqual({
       stored: { k: ['production'] },
       errors: [],
     });
@@ -289,7 +289,7 @@ describe('the database', () => {
       { data: { items: ['inserted', 'shared', 'rung'] } },
       { data: { items: ['inserted', 'shared'] } },
     ]);
-    expect(carts.errors).toEqual([]);
+    expect([...carts.errors, ...carts.warnings]).toEqual([]);
   });
 });
 
