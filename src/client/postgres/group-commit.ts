@@ -1,6 +1,8 @@
 import type { Clock } from '../../platform/clock.ts';
+import { textOf } from '../../platform/thrown.ts';
 import { unawaited } from '../../platform/unawaited.ts';
 import type { Reports } from './reports.ts';
+import { isRefusal } from './sql-states.ts';
 import { statementsFor } from './statements.ts';
 import type { Pool } from './tables.ts';
 
@@ -43,8 +45,13 @@ export class GroupCommit {
     this.#nextLookAtMs = clock.now() + LOOK_EVERY_MS;
     try {
       this.#isTablePlain = (await this.#pool.query(statementsFor(schema).findRules)).rows.length === 0;
-    } catch {
-      // The last answer stays. Callers hear of an outage through their own statements.
+    } catch (error) {
+      // The last answer stays. Callers hear of an outage through their own statements, but nothing else would show a refusal.
+      if (!this.#isTablePlain && isRefusal(error))
+        reports.warn(
+          'table_rules',
+          `the store cannot look for triggers and constraints of evenkeel_documents (${textOf(error)}), so each change is written by itself. Set groupCommit to true or false`,
+        );
       return;
     }
     if (!this.#isTablePlain)

@@ -281,6 +281,15 @@ describe('a table with a rule of the program', () => {
     },
   );
 
+  it('is assumed, with a warning, if the database refuses the search for one', async (context) => {
+    const { pool } = await database(context);
+    await createTables(pool);
+    const carts = await startCarts({
+      query: (sql, values) => pool.query(sql.replace('pg_trigger', 'no_such_catalog'), values),
+    });
+    expect([await countStatements(carts), carts.warnings]).toEqual([10, ['table_rules']]);
+  });
+
   it('is not looked for again by every check', async (context) => {
     const { pool } = await database(context);
     await createTables(pool);
