@@ -18,11 +18,11 @@ jobs:
       matrix:
         part: [units, simulator, planted, cluster, services, upgrades, old-programs, older-programs]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # The rolling upgrades build every earlier release from the history.
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           # The image runs this version, and each commit is checked on the oldest one.
           node-version: 24
@@ -31,7 +31,7 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends tmux zsh fish nginx prometheus python3-websockets postgresql pgbouncer
       - run: npm ci
       - run: npm run test:nightly -- ${{ matrix.part }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: report-${{ matrix.part }}
