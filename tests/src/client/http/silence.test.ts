@@ -34,6 +34,8 @@ it('a caller who stops sending is silent after a minute, and each byte starts th
 it('a caller who does not read its answer is silent after a minute', async () => {
   const { response, isSilentAfter } = await begin(0);
   response.write(Buffer.alloc(64 * 2 ** 20));
+  // Node 26 passes a write to the socket only in the next tick, which the virtual clock does not wait for.
+  await vi.waitUntil(() => response.socket!.writableLength > 0, 60_000);
   expect(await isSilentAfter(SILENT_MS + 1_000)).toBe(true);
 });
 

@@ -17,9 +17,14 @@ const server = createServer((_, response) =>
 beforeAll(() => once(server.listen(0, '127.0.0.1'), 'listening'));
 afterAll(() => server.close().closeAllConnections());
 
+/** The global dispatcher may be that of Node's own undici, which refuses `throwOnError` from version 7 on. */
+const dispatcher = new undici.Agent();
+afterAll(() => dispatcher.destroy());
+
 function send<T>(request: (url: string) => Promise<T>): Promise<T> {
   const target = { leader: 'w1', address: `http://127.0.0.1:${(server.address() as AddressInfo).port}` };
   const watch = {
+    failoverMs: 60_000,
     covers: () => false,
     suspect() {},
     routes: {
@@ -45,7 +50,7 @@ it.each<[string, (url: string) => Promise<object>]>([
   ['fetch', (url) => fetch(url)],
   ["undici's fetch", (url) => undici.fetch(url)],
   ["undici's request", (url) => undici.request(url)],
-  ["undici's request that throws", (url) => undici.request(url, { throwOnError: true })],
+  ["undici's request that throws", (url) => undici.request(url, { dispatcher, throwOnError: true })],
   ['node:http', plain],
   ['a client that throws its response', throwing],
 ])('send tries again, and reads the newer owner, after status 421 from %s', async (_, request) => {
