@@ -15,13 +15,6 @@ export interface Difference {
 
 export const DIFFERENCES: readonly Difference[] = [
   {
-    releases: ['0.7.0'],
-    test: 'tests/cluster/services/leaving-callers.slow.test.ts > a load that throws counts as failed unless its document is missing: 404',
-    failure: /expected true to be undefined/,
-    reason:
-      'Release 0.7.0 excused a failed load if its route answered 404, which hid a broken release. Health still passes, but it has a note on that load.',
-  },
-  {
     releases: ['0.8.0'],
     test: 'tests/cluster/services/postgres-store.slow.test.ts > changes > of one key run in order, also if they are async, and each takes one statement',
     failure: /expected \{ statements: [12]?\d, stored: .* to deeply equal \{ statements: 30, /,
