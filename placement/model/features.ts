@@ -16,6 +16,7 @@ export const FIRST_RELEASES = {
   5: '0.4.0',
   6: '0.5.0',
   7: '0.8.0',
+  8: '0.10.0',
 } as const;
 
 export const NEWEST_CLUSTER_VERSION = Math.max(...Object.keys(FIRST_RELEASES).map(Number));
@@ -184,6 +185,11 @@ export const FEATURES = {
     since: 7,
     enables: 'quicker restarts of brokers with many copies',
     changes: 'a broker that returns with its store leaves the assignments unchanged that it follows in sync',
+  },
+  unreachableBrokers: {
+    since: 8,
+    enables: 'no leaderships for a broker that other brokers cannot reach',
+    changes: '`unreachable` of a broker, and of the entry that sets its condition',
   },
 } as const satisfies Record<string, FeatureRow>;
 

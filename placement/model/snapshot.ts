@@ -1,5 +1,6 @@
 import type { Assignment } from './shard/assignment.ts';
 import type { Broker } from './broker/broker.ts';
+import type { LinkReports } from './broker/reach.ts';
 import type { PendingEvent } from './layout/event.ts';
 import type { LayoutHeader } from './layout/layout.ts';
 import type { Policy } from './policy.ts';
@@ -119,6 +120,8 @@ export interface Reports {
   readonly freeBytes?: ReadonlyMap<string, number | null>;
   /** The brokers that refuse appends for lack of disk space. Default: none. */
   readonly fullDisks?: ReadonlySet<string>;
+  /** The links between brokers that fail, or are not checked yet. Default: all links work. */
+  readonly links?: LinkReports;
 }
 
 /** What the leader of one shard last reported. */

@@ -153,7 +153,14 @@ export class Successors {
   #drawbacks(row: Assignment, id: string): Rank {
     const pass = this.#pass;
     const { service } = this.#ensureDivision(row.shard);
-    return successorRank(pass.cluster.brokers.get(id)!, {
+    const candidate = pass.cluster.brokers.get(id)!;
+    const cutOff = pass.reports.links?.cutOff.get(id);
+    const needsLinks =
+      (candidate.unreachable ?? cutOff) !== undefined &&
+      pass.cluster.resources.get(splitShard(row.shard).resource)?.durable === true;
+    return successorRank(candidate, {
+      isUnreachable: needsLinks && candidate.unreachable === true,
+      copiesCutOff: needsLinks ? row.inSync.filter((copy) => cutOff?.has(copy)).length : 0,
       deploy: service.deploy,
       hasFailedThere: row.failed?.on.includes(id) === true,
       failedMoves: pass.failures(row).find(({ to }) => to === id)?.times ?? 0,

@@ -52,6 +52,10 @@ export type Rank = readonly number[];
 /** What a caller may know about a candidate beyond its row. */
 interface Circumstances {
   readonly deploy: Deploy | null;
+  /** Whether the shard is durable, and other brokers cannot reach the candidate. */
+  readonly isUnreachable?: boolean;
+  /** How many of a durable shard's copies in sync cannot reach the candidate. */
+  readonly copiesCutOff?: number;
   readonly hasFailedThere?: boolean;
   readonly failedMoves?: number;
   readonly isLate?: boolean;
@@ -66,6 +70,8 @@ interface Circumstances {
  */
 export function successorRank(candidate: Broker, known: Circumstances): Rank {
   return [
+    Number(known.isUnreachable === true),
+    known.copiesCutOff ?? 0,
     Number(known.hasFailedThere === true),
     known.failedMoves ?? 0,
     // The deploy is left out here and counts last, because a worker that the deploy replaces is still better

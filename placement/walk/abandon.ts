@@ -7,6 +7,7 @@ import {
   type Step,
 } from '../model/index.ts';
 import { canCutOver } from './fence.ts';
+import { whyCutOff } from './links.ts';
 import { byRule, type Pass } from './pass.ts';
 import { whyUnsaved } from './saves.ts';
 
@@ -25,6 +26,7 @@ interface Grounds {
  * Returns why a move cannot or should not finish, or `null`. The grounds are:
  *
  * - the destination is gone, or may no longer take the shard
+ * - brokers that the move needs cannot reach each other
  * - the copy has stalled, or does not gain on the leader
  * - the fenced leader did not drain, or has lost the destination
  * - the copy that a re-replication replaces is back
@@ -56,6 +58,8 @@ export function groundsToAbandon(pass: Pass, row: Assignment, move: Move): Groun
   const bar = move.role === 'leader' ? whyLeadsNothing(pass.cluster.brokers.get(to)) : null;
   if (bar !== null)
     return { rule: 'destination_gone', detail: `destination ${to} may not lead (${bar})`, failedAt: null };
+  const cut = whyCutOff(pass, row, move);
+  if (cut !== null) return { rule: 'unreachable', detail: cut, failedAt: null };
   const isBack = drops !== null && pass.mayHold(row, drops) && row.inSync.includes(drops);
   if (move.role === 'follower' && move.reason === 'restore' && isBack) {
     return { rule: 'copy_returned', detail: `${drops} is back and in sync`, failedAt: null };

@@ -23,6 +23,7 @@ import {
 } from '../model/index.ts';
 import { abandon, groundsToAbandon } from './abandon.ts';
 import { canCutOver, isNearEnough } from './fence.ts';
+import { awaitsCheck, inSyncAfterCutOver } from './links.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isPreparing, prepareMs } from './preparation.ts';
 import { dropAtCutOver } from './replica-to-remove.ts';
@@ -110,7 +111,7 @@ function seatIfJoined(pass: Pass, row: Assignment, move: Move): void {
 function fenceIfReady(pass: Pass, row: Assignment, staged: Move): void {
   const { to } = staged;
   if (!pass.cluster.leaderServes(row) || row.state !== 'active' || isPreparing(pass, row, staged)) return;
-  if (waitsForSaves(pass, row)) return;
+  if (waitsForSaves(pass, row) || awaitsCheck(pass, row, staged)) return;
   const report = pass.report(row);
   const synced = row.inSync.includes(to);
   if (!synced && (report === null || !isNearEnough(report, pass.policy))) return;
@@ -129,10 +130,16 @@ function fenceIfReady(pass: Pass, row: Assignment, staged: Move): void {
 
 function cutOver(pass: Pass, row: Assignment, move: Move): void {
   const why = byRule('drained', `${row.leader} has drained and ${move.to} has all records`);
+  const last = { ...move, drops: dropAtCutOver(pass, row, move) };
   pass.write(
     row,
-    { ...move, drops: dropAtCutOver(pass, row, move) },
-    { leader: move.to, state: 'assigning', ...finished(pass, row, move) },
+    last,
+    {
+      leader: move.to,
+      inSync: inSyncAfterCutOver(pass, row, last),
+      state: 'assigning',
+      ...finished(pass, row, move),
+    },
     { step: 'cutOver', opensEpoch: true, requires: [pass.needs(move.to)], why },
   );
 }

@@ -14,6 +14,7 @@ import {
 } from '../model/index.ts';
 import { abandon } from './abandon.ts';
 import { Cluster } from './cluster.ts';
+import { whyCutOff } from './links.ts';
 import { including, startMove } from './moves.ts';
 import { byRule, Pass } from './pass.ts';
 import { leasedUntilMs } from './promote.ts';
@@ -93,6 +94,8 @@ function start(pass: Pass, row: Assignment, request: MoveRequest): OperatorAnswe
   const refused = moveRefusal(pass, row, request) ?? noSlot;
   if (refused !== null) return { refused: `${shard}: ${refused}` };
   const drops = role === 'leader' ? dropAtCutOver(pass, withAim(row, undefined), { to, drops: null }) : from;
+  const cut = whyCutOff(pass, row, { role, to, drops, reason: 'operator' });
+  if (cut !== null) return { refused: `${shard}: ${cut}` };
   const kept = including(row.replicas, to).filter((id) => id !== drops);
   const zonesBefore = zonesOf(row.replicas, cluster.brokers);
   const zonesAfter = zonesOf(kept, cluster.brokers);

@@ -10,6 +10,7 @@ import {
   type Why,
 } from '../model/index.ts';
 import { OpenRings, resolveFull } from './full.ts';
+import { whyCutOff } from './links.ts';
 import { startMove } from './moves.ts';
 import { byRule, type Pass } from './pass.ts';
 import { isAwaited, isLeased } from './promote.ts';
@@ -190,6 +191,11 @@ function obstacleAtDestination(pass: Pass, entry: QueuedMove, to: string): WaitR
     return 'settling';
   }
   if (!pass.isHeard(to)) return unheard(pass);
+  const cut = whyCutOff(pass, row, { ...entry, to });
+  if (cut !== null) {
+    pass.wait(row, 'unreachable', cut);
+    return 'unreachable';
+  }
   if (adds) return pass.hasCapacity(to) ? waitForSpace(pass, row, to) : 'no_room';
   return copied || !pass.cluster.resourceOf(row.shard).durable ? null : waitForCopies(pass, row, to);
 }

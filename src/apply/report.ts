@@ -44,14 +44,21 @@ export function* confirm(state: ClusterState, command: CommandOf<'confirm'>): Sl
   return done(results);
 }
 
-/** Writes what a broker's process says about itself: that it is stopping, how its disk is, or which copies it keeps aside. */
+/**
+ * Writes the condition of a broker's process: that it is stopping, how its disk is, which copies it keeps aside, or
+ * whether other brokers reach it.
+ */
 export function setCondition(state: ClusterState, command: CommandOf<'setCondition'>): Outcome {
   const refusal = notServing(state, command);
   const row = state.brokers.get(command.broker);
   if (refusal !== null || row === undefined) return refusal ?? done({});
-  const { kept: before, ...rest } = withCondition(row, command);
+  const { kept: before, unreachable: wasUnreachable, ...rest } = withCondition(row, command);
   const kept = command.kept ?? before;
-  state.putBroker(kept === undefined || kept.copies === 0 ? rest : { ...rest, kept });
+  state.putBroker({
+    ...rest,
+    ...(kept !== undefined && kept.copies !== 0 && { kept }),
+    ...((command.unreachable ?? wasUnreachable) === true && { unreachable: true }),
+  });
   return done({});
 }
 

@@ -187,6 +187,8 @@ const SINGLE_COMMANDS = {
     stopping: { ...flag, optional: true },
     disk: { type: 'oneOf', of: DISK_HEALTHS, optional: true },
     kept: { type: 'record', of: keptFields, optional: true, since: versionOf('evidence') },
+    /** Whether other brokers cannot reach it. The Raft leader decides that, and not the broker. */
+    unreachable: { ...flag, optional: true, since: versionOf('unreachableBrokers') },
   },
   evictBroker: {
     broker,

@@ -26,9 +26,17 @@ export const VACANT = 1;
 /**
  * The ranks by which brokers are chosen to lead; lower is better. A broker without any of these drawbacks has
  * the index of its zone in `leaderZones` as its rank. From `late` on, there is one rank for each value of
- * `BrokerTable.late`.
+ * `BrokerTable.late`. An unreachable broker is the very last choice, since no copy could follow it.
  */
-export const RANK = { damped: 17, cordoned: 18, leaving: 19, late: 20, barred: 20 + LAST_PLACE } as const;
+export const RANK = {
+  damped: 17,
+  cordoned: 18,
+  leaving: 19,
+  late: 20,
+  barred: 20 + LAST_PLACE,
+  unreachable: 21 + LAST_PLACE,
+} as const;
+const UNREACHABLE_PLACE = RANK.unreachable - RANK.late + 1;
 
 const TIER_WORDS = {
   ready: null,
@@ -43,6 +51,8 @@ interface Circumstances {
   readonly late?: ReadonlySet<string> | undefined;
   /** Cluster time, ms. If it is absent, no deploy counts as under way. */
   readonly nowMs?: number;
+  /** Set in the pool of an ephemeral resource, whose shards need no link between brokers. */
+  readonly needsNoLinks?: boolean;
 }
 
 /**
@@ -92,7 +102,7 @@ export class BrokerTable {
   readonly takes: Uint8Array;
   /**
    * Each broker's place in the order of preference; 0 is best. A broker above 0 is *late*: a worker that is
-   * not ready, or a broker that has missed a deadline to confirm. A late broker keeps what it has, and is
+   * not ready, or a broker that is unreachable or has missed a deadline to confirm. A late broker keeps what it has, and is
    * among the last to get more.
    */
   readonly late: Uint8Array;
@@ -115,6 +125,7 @@ export class BrokerTable {
   /** The constraints and leader zones that define this pool. It is `null` in the table of all brokers. */
   readonly #rules: Ruled | null;
   readonly #hasWorkers: boolean;
+  readonly #hasUnreachable: boolean;
   readonly #circumstances: Circumstances;
   readonly #pools = new Map<string, BrokerTable>();
   readonly #index: ReadonlyMap<string, number>;
@@ -155,6 +166,7 @@ export class BrokerTable {
     this.closed = this.liveList.filter((b) => this.takes[b] === 0);
     this.#rules = rules;
     this.#hasWorkers = rows.some(({ labels }) => hasWorkerLabel(labels));
+    this.#hasUnreachable = circumstances.needsNoLinks !== true && rows.some(({ unreachable }) => unreachable);
     this.#circumstances = circumstances;
     const { nowMs } = circumstances;
     const isOfWorkers = rules !== null && hasWorkerLabel(rules.constraints?.brokers);
@@ -162,7 +174,9 @@ export class BrokerTable {
     this.lacksWorkers = isOfWorkers && !workers.some(isServing);
     this.deploy = nowMs === undefined ? null : deployAmong(workers, nowMs);
     const place = (row: Broker): number =>
-      placeOf(row, { deploy: this.deploy, isLate: circumstances.late?.has(row.id) === true });
+      this.#isUnreachable(row)
+        ? UNREACHABLE_PLACE
+        : placeOf(row, { deploy: this.deploy, isLate: circumstances.late?.has(row.id) === true });
     this.late = new Uint8Array(column(place, 0));
     this.leaderZones = rules?.leaderZones ?? [];
     this.rank = column((row, b) => {
@@ -177,12 +191,17 @@ export class BrokerTable {
    * Returns the pool of a resource. Resources with the same rules share one pool. A resource without rules
    * gets this table itself, unless the cluster has workers, which that resource must not use.
    */
-  poolOf({ constraints = null, leaderZones: own }: Ruled, policy: Policy): BrokerTable {
+  poolOf(resource: Ruled & { readonly durable?: boolean }, policy: Policy): BrokerTable {
+    const { constraints = null, leaderZones: own } = resource;
+    const needsNoLinks = resource.durable === false && this.#hasUnreachable;
     const leaderZones = own ?? policy.leaderZones ?? [];
-    if (constraints === null && leaderZones.length === 0 && !this.#hasWorkers) return this;
-    const key = JSON.stringify([constraints && constraintsRow(constraints), leaderZones]);
+    if (constraints === null && leaderZones.length === 0 && !this.#hasWorkers && !needsNoLinks) return this;
+    const key = JSON.stringify([constraints && constraintsRow(constraints), leaderZones, needsNoLinks]);
     if (!this.#pools.has(key))
-      this.#pools.set(key, new BrokerTable(this.rows, { constraints, leaderZones }, this.#circumstances));
+      this.#pools.set(
+        key,
+        new BrokerTable(this.rows, { constraints, leaderZones }, { ...this.#circumstances, needsNoLinks }),
+      );
     return this.#pools.get(key)!;
   }
 
@@ -206,7 +225,7 @@ export class BrokerTable {
 
   /** Whether the broker is open, but ranks behind the others because it is late. */
   ranksLate(b: number): boolean {
-    return this.rank[b]! >= RANK.late && this.rank[b]! < RANK.barred;
+    return this.rank[b]! >= RANK.late && this.rank[b] !== RANK.barred;
   }
 
   /** Returns the brokers in `among` that have the lowest rank. */
@@ -293,7 +312,12 @@ export class BrokerTable {
       : this.lifecycle(b);
   }
 
+  #isUnreachable(row: Broker): boolean {
+    return this.#hasUnreachable && row.unreachable === true;
+  }
+
   #whyLate(row: Broker): string | null {
+    if (this.#isUnreachable(row)) return 'unreachable';
     if (this.#circumstances.late?.has(row.id) === true) return 'late to confirm';
     return TIER_WORDS[tierOf(row, this.deploy)];
   }

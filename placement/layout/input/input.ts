@@ -374,7 +374,7 @@ export class LayoutInput {
     const brokers = this.pool(s);
     const to = brokers.indexOf(move.to);
     if (brokers.live[to] === 0) return false;
-    if (move.role === 'leader') return isLed && (move.step === 'fenced' || brokers.rank[to] !== RANK.barred);
+    if (move.role === 'leader') return isLed && (move.step === 'fenced' || brokers.rank[to]! < RANK.barred);
     const isBack = move.reason === 'restore' && brokers.live[brokers.find(move.from ?? '') ?? NONE] === 1;
     return !isBack && (isLed || this.#apartFrom(move, able).length > 0);
   }

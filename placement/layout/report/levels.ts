@@ -117,6 +117,7 @@ function whyLeftOut(pool: BrokerTable, b: number, isPresent: boolean): string {
   const row = pool.rows[b]!;
   if (!isLive(row)) return pool.serving[b] === 1 && !isPresent ? 'drained' : pool.lifecycle(b);
   if (pool.live[b] === 0) return 'constraints';
+  if (pool.rank[b] === RANK.unreachable) return 'unreachable';
   return whyNoNewCopies(row) ?? (row.damping === undefined ? 'leader_zones' : 'damping');
 }
 

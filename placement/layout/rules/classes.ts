@@ -144,7 +144,7 @@ function createFamily({ takes, groupOf, rank }: BrokerTable): Family {
   const kinds = new Map<number, number>();
   const digits = groupOf.map((group, b) => {
     if (takes[b] === 0 || rank[b] === RANK.barred) return 0;
-    const kind = group * RANK.barred + rank[b]!;
+    const kind = group * (RANK.unreachable + 1) + rank[b]!;
     if (!kinds.has(kind)) kinds.set(kind, kinds.size + 1);
     return kinds.get(kind)!;
   });

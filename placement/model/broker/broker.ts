@@ -169,6 +169,13 @@ export const brokerFields = {
     since: versionOf('containment'),
     meaning: 'it is a worker, and the process before it under its id ran another release',
   },
+  unreachable: {
+    type: 'boolean',
+    optional: true,
+    since: versionOf('unreachableBrokers'),
+    meaning:
+      'other brokers cannot reach it at its address, so it gets no leadership of a durable shard that another broker can take',
+  },
 } as const satisfies FieldTable;
 
 export interface Broker extends RowOf<typeof brokerFields> {}

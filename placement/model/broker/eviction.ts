@@ -2,6 +2,7 @@ import type { Assignment } from '../shard/assignment.ts';
 import { isServing, type Broker } from './broker.ts';
 import { compareStrings } from '../fields/order.ts';
 import type { Resource } from '../resource/resource.ts';
+import { strandedText } from './reach.ts';
 import { withoutCondition } from './shutdown.ts';
 
 /** How long a broker that was evicted as unresponsive may not register, ms. */
@@ -54,6 +55,7 @@ export function evictionUnderWay(
 /** Collects the shards that depend on a broker which is to be evicted. */
 export class EvictionCost {
   readonly #broker: string;
+  readonly #isUnreachable: boolean;
   readonly #isUp: (broker: string) => boolean;
   readonly #lastCopies: string[] = [];
   readonly #belowMinimum: string[] = [];
@@ -68,6 +70,7 @@ export class EvictionCost {
     unheard: ReadonlySet<string> = new Set(),
   ) {
     this.#broker = broker;
+    this.#isUnreachable = brokers.get(broker)?.unreachable === true;
     this.#isUp = (id) => {
       const other = brokers.get(id);
       return (
@@ -86,6 +89,8 @@ export class EvictionCost {
 
   /** Why the eviction is refused unless it is forced, or `null` if the eviction endangers no shard. */
   get refusal(): string | null {
+    if (this.#isUnreachable && this.#lastCopies.length > 0)
+      return `${strandedText(this.#broker, named(this.#lastCopies))}. A drain hands over each shard whose leader knows of a complete copy; "force" evicts it anyway`;
     return this.text && `${this.text}. Drain it instead, or evict it and give "force"`;
   }
 

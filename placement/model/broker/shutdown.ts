@@ -28,9 +28,10 @@ export function withCondition<Row extends Broker>(
   return { ...rest, ...(stopping && { shutdown: 'stopping' }), ...(disk !== 'ok' && { disk }) } as Row;
 }
 
-/** Returns the broker's row without the `shutdown` and `disk` that its last process reported. */
+/** Returns the broker's row without the `shutdown`, `disk` and `unreachable` of its last process. */
 export function withoutCondition<Row extends Broker>(broker: Row): Row {
-  return withCondition(broker, { stopping: false, disk: 'ok' });
+  const { unreachable: _unreachable, ...rest } = broker;
+  return withCondition(rest as Row, { stopping: false, disk: 'ok' });
 }
 
 /**

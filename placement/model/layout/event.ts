@@ -129,7 +129,7 @@ export function brokerEvent(before: Broker | undefined, after: Broker): Cause | 
   if (mode !== undefined)
     return { event: `${mode}_${after[mode] === undefined ? 'ended' : 'began'}`, broker };
   if (
-    differs(before, after, ['zone', 'weight', 'maxShards']) ||
+    differs(before, after, ['zone', 'weight', 'maxShards', 'unreachable']) ||
     endsTrial(before, after) ||
     !hasSameLabels(before, after)
   )

@@ -25,6 +25,7 @@ export const WAITS = {
   no_space: 'the disk of the destination lacks the space',
   out_of_sync: 'a copy that is to lead or to stay is not in sync',
   unsaved: 'its worker cannot save its keys',
+  unreachable: 'brokers that the move needs cannot reach each other',
 } as const;
 /** What one move waits for. */
 export type WaitReason = keyof typeof WAITS;

@@ -76,5 +76,12 @@ export function departureFact(before: Broker, after: Broker): Fact | null {
   if (!isServing(after)) return null;
   if (before.disk !== after.disk)
     return { event: 'broker_changed', detail: ['fields', 'disk', before.disk ?? 'ok', after.disk ?? 'ok'] };
+  if (before.unreachable !== after.unreachable) {
+    const [was, is] = [before, after].map(({ unreachable = false }) => String(unreachable)) as [
+      string,
+      string,
+    ];
+    return { event: 'broker_changed', detail: ['fields', 'unreachable', was, is] };
+  }
   return before.shutdown === after.shutdown ? null : { event: 'broker_changed', detail: ['notStopped'] };
 }
