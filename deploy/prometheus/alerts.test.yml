@@ -784,6 +784,33 @@ tests:
               description: 'Enlarge its disk or delete records. The broker goes on by itself.'
               runbook_url: docs/guides/brokers.md#disk-space
 
+  - name: nobody reaches broker b4, and b1 cannot reach b2
+    interval: 1m
+    input_series:
+      - series: evenkeel_broker_unreachable{job="evenkeel",node="n1",broker="b4"}
+        values: 0 1x9
+      - series: evenkeel_broker_link_broken{job="evenkeel",node="n1",broker="b2",from="b1"}
+        values: _ 1x9
+    alert_rule_test:
+      - { alertname: EvenkeelBrokerUnreachable, eval_time: 2m, exp_alerts: [] }
+      - { alertname: EvenkeelBrokerLinkBroken, eval_time: 2m, exp_alerts: [] }
+      - alertname: EvenkeelBrokerUnreachable
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, broker: b4, severity: critical }
+            exp_annotations:
+              summary: 'Other brokers cannot reach broker b4'
+              description: '`evenkeel broker list` shows the address and the reason. Correct its --advertise or the firewall.'
+              runbook_url: docs/guides/troubleshooting.md#brokers-cannot-reach-each-other
+      - alertname: EvenkeelBrokerLinkBroken
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { job: evenkeel, broker: b2, from: b1, severity: warning }
+            exp_annotations:
+              summary: 'Broker b1 cannot reach broker b2'
+              description: '`evenkeel broker list` shows the address and the reason. Check the network between the two.'
+              runbook_url: docs/guides/troubleshooting.md#brokers-cannot-reach-each-other
+
   - name: the certificate of broker b1 expires within 14 days
     interval: 1m
     input_series:

@@ -327,6 +327,24 @@ groups:
           description: 'Enlarge its disk or delete records. The broker goes on by itself.'
           runbook_url: docs/guides/brokers.md#disk-space
 
+      - alert: EvenkeelBrokerUnreachable
+        expr: max by (job, broker) (evenkeel_broker_unreachable) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Other brokers cannot reach broker {{ $labels.broker }}'
+          description: '`evenkeel broker list` shows the address and the reason. Correct its --advertise or the firewall.'
+          runbook_url: docs/guides/troubleshooting.md#brokers-cannot-reach-each-other
+
+      - alert: EvenkeelBrokerLinkBroken
+        expr: max by (job, broker, from) (evenkeel_broker_link_broken) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Broker {{ $labels.from }} cannot reach broker {{ $labels.broker }}'
+          description: '`evenkeel broker list` shows the address and the reason. Check the network between the two.'
+          runbook_url: docs/guides/troubleshooting.md#brokers-cannot-reach-each-other
+
       - alert: EvenkeelBrokerCertificateExpiresSoon
         expr: 2 * 86400 <= max by (job, broker) (evenkeel_broker_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         for: 5m

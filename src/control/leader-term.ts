@@ -270,6 +270,7 @@ export class LeaderTerm {
       ...this.workers.forPlanner(),
       ...this.reports.unsaved.forPlanner(),
       ...this.reports.vitals.forPlanner(brokers),
+      ...this.reports.links.forPlanner(),
       freeBytes: this.reports.freeSpace.view(brokers.values()),
     });
   }

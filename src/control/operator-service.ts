@@ -20,15 +20,19 @@ import type {
 } from '../node/index.ts';
 import { ERRORS, EvenkeelError, notFound, type ErrorCode } from '../errors.ts';
 import { shardIdOf, type AssignmentRow, type StateView } from '../state/index.ts';
+import { shardLinkLines } from '../views/links.ts';
 import { adopt } from './adopt.ts';
 import { cancelAll } from './cancel-all.ts';
 import { observe } from './observations.ts';
+import { isDurable } from './outages/unserved-shards.ts';
 import { toPlacementRow } from './placement-rows.ts';
 import { reportProgress, reportStatus } from './progress.ts';
 import type { LeaderTerm } from './leader-term.ts';
 import { failoverMsAt, restoreWaitMs } from './leases/long-leases.ts';
 import { silenceUntilFreeMs, type BrokerTimings } from './leases/timings.ts';
 
+/** The most broken links in an answer. */
+const MAX_BROKEN_LINKS = 2_000;
 /** The reasons to wait that do not go away unless an operator acts. */
 const BLOCKING: ReadonlySet<string> = new Set([
   'no_destination',
@@ -36,6 +40,7 @@ const BLOCKING: ReadonlySet<string> = new Set([
   'no_space',
   'destination_failed',
   'leader_unconfirmed',
+  'unreachable',
 ]);
 
 /**
@@ -128,6 +133,7 @@ function concerns(leaderTerm: LeaderTerm, state: StateView, timings: BrokerTimin
   const waitingToStop = leaderTerm.delayedStops.waiting;
   return {
     ...(vitals.length > 0 && { vitals }),
+    ...brokenLinksOf(leaderTerm),
     ...(waitingToStop.length > 0 && { waitingToStop }),
     ...(losing && { losing }),
     ...(trouble && { planner: trouble }),
@@ -274,7 +280,13 @@ async function explain(leaderTerm: LeaderTerm, state: StateView, shard: string):
     shard,
     assignment: row === undefined ? null : assignmentRow(row),
     decision: row?.decision ?? null,
-    place: [...answer.place, ...(row ? describeKeptCopies(state, row) : [])],
+    place: [
+      ...answer.place,
+      ...(row ? describeKeptCopies(state, row) : []),
+      ...(row && isDurable(state, shard)
+        ? shardLinkLines(row, state.brokers, leaderTerm.reports.links.broken)
+        : []),
+    ],
     moves: answer.moves,
     offsets: leaderTerm.reports.shards.offsets(shard),
     ...(copies.length > 0 && { copies: Object.fromEntries(copies.map(({ broker, end }) => [broker, end])) }),
@@ -322,7 +334,12 @@ function brokerContacts(leaderTerm: LeaderTerm, state: StateView): BrokerContact
       ...traffic.get(row.id),
       ...vitals.get(row.id),
     }));
-  return { nowMs: leaderTerm.nowMs(), brokers };
+  return { nowMs: leaderTerm.nowMs(), brokers, ...brokenLinksOf(leaderTerm) };
+}
+
+function brokenLinksOf({ reports }: LeaderTerm): Pick<Concerns, 'brokenLinks'> {
+  const { broken } = reports.links;
+  return broken.length === 0 ? {} : { brokenLinks: broken.slice(0, MAX_BROKEN_LINKS) };
 }
 
 function describeKeptCopies({ brokers }: StateView, row: AssignmentRow): string[] {

@@ -4,7 +4,9 @@ import type { Guard } from '../access/index.ts';
 import type { LastPlan, PassStats } from '../control/index.ts';
 import {
   askObservations,
+  type BrokenLink,
   type BrokerVitals,
+  type Concerns,
   type ControlNode,
   type CpuStatus,
   type DiskStatus,
@@ -78,6 +80,8 @@ export interface Scrape extends Sources {
   readonly failing: readonly CheckName[];
   /** The disk space and certificate of each broker. The map is empty unless this node is the Raft leader. */
   readonly vitals: ReadonlyMap<string, BrokerVitals>;
+  /** The links between brokers that fail. The list is empty unless this node is the Raft leader. */
+  readonly brokenLinks: readonly BrokenLink[];
   readonly raft: RaftStatusView;
 }
 
@@ -95,15 +99,25 @@ export async function scrape(sources: Sources): Promise<Scrape> {
   const causes = await countCauses(conditions, clock);
   const replies = peers.flatMap(({ peer, status }) => (status === null ? [] : [{ ...status, id: peer }]));
   const failing = await failingChecks({ node, clock, conditions, peers: replies }, PROBE_MS);
-  const vitals = new Map((await listVitals(node)).map((each) => [each.broker, each]));
-  return { ...sources, peers, usedBytes, placement, causes, failing, vitals, raft: node.raftStatus() };
+  const { vitals: reported = [], brokenLinks = [] } = await listReports(node);
+  const vitals = new Map(reported.map((each) => [each.broker, each]));
+  return {
+    ...sources,
+    peers,
+    usedBytes,
+    placement,
+    causes,
+    failing,
+    vitals,
+    brokenLinks,
+    raft: node.raftStatus(),
+  };
 }
 
-async function listVitals(node: ControlNode): Promise<readonly BrokerVitals[]> {
-  if (node.leadership().leaderId !== node.nodeId) return [];
+async function listReports(node: ControlNode): Promise<Pick<Concerns, 'vitals' | 'brokenLinks'>> {
+  if (node.leadership().leaderId !== node.nodeId) return {};
   // If the leadership ends during the scrape, these series are left out, and the next leader reports them.
-  const concerns = await node.askLeader('cluster.concerns', {}, PROBE_MS).catch(() => null);
-  return concerns?.vitals ?? [];
+  return node.askLeader('cluster.concerns', {}, PROBE_MS).catch(() => ({}));
 }
 
 function probe({ node, clock }: Sources, peer: string): Promise<Probe> {

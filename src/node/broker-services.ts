@@ -5,6 +5,7 @@ import type {
   HistoryPosition,
   Inventory,
   KeptMessage,
+  LinksMessage,
   LoadReportMessage,
   ShardResult,
   KeyLoadsMessage,
@@ -125,6 +126,7 @@ export interface HeartbeatParams extends SessionParams {
   /** Set while the broker is checking the records that it found at its start. */
   readonly checking?: true;
   readonly certificate?: CertificateMessage;
+  readonly links?: LinksMessage;
   /** How long the broker's process was paused, if that has cost it its lease, ms. */
   readonly stalledMs?: number;
   readonly requests?: RequestCountsMessage;
@@ -143,6 +145,16 @@ export type BrokerVitals = Pick<
   readonly checkError?: string;
 };
 
+/** A broker that cannot reach another one, although both are heard. */
+export interface BrokenLink {
+  readonly from: string;
+  readonly to: string;
+  /** The registered address of `to`. */
+  readonly address: string;
+  readonly reason: string;
+  readonly forMs: number;
+}
+
 export interface HeartbeatAnswer {
   readonly lifecycle: Lifecycle;
   readonly leaseMs: number;
@@ -151,6 +163,8 @@ export interface HeartbeatAnswer {
   readonly loadReportMs?: number;
   readonly leaseFromRevision?: number;
   readonly checkAwaited?: boolean;
+  readonly checkLinks?: readonly string[];
+  readonly cutOff?: readonly string[];
   readonly halted?: boolean;
   readonly cannotLoad?: boolean;
   readonly cannotSave?: boolean;

@@ -14,7 +14,7 @@ import type {
 import type { Cancellations, MoveRequest } from '../../placement/walk/index.ts';
 import type { RequestRef } from '../command/index.ts';
 import type { Decision } from '../state/index.ts';
-import type { BrokerVitals } from './broker-services.ts';
+import type { BrokenLink, BrokerVitals } from './broker-services.ts';
 
 /** The parameters of a service that takes none. */
 export type NoParams = Readonly<Record<string, never>>;
@@ -202,6 +202,8 @@ export interface Concerns {
   readonly losing?: LosingCopies;
   /** Present if brokers report their disk space or certificates. */
   readonly vitals?: readonly BrokerVitals[];
+  /** Present while brokers cannot reach each other. */
+  readonly brokenLinks?: readonly BrokenLink[];
 }
 
 /** The progress of an out-of-sync copy. The rates are `null` until they are measured. */
@@ -237,6 +239,8 @@ export interface StuckShards {
 
 /** What the Raft leader has heard of the registered brokers that are live or draining. */
 export interface BrokerContacts {
+  /** Present while brokers cannot reach each other. */
+  readonly brokenLinks?: readonly BrokenLink[];
   /** Cluster time, whole ms. */
   readonly nowMs: number;
   readonly brokers: readonly {

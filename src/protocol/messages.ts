@@ -59,6 +59,8 @@ export interface WatchedAssignment extends Omit<Assignment, 'load' | 'sizeBytes'
    * until it learns that it has lost the shard.
    */
   readonly exclusive?: false;
+  /** Set if the resource is ephemeral, and is not one for workers. Its leader never resigns for a lack of followers. */
+  readonly durable?: false;
   /**
    * Set if an operator has adopted the leader's copy. A leader that has set that copy aside must restore it
    * before it confirms.
@@ -270,6 +272,10 @@ export interface BrokerAnswers {
     readonly leaseFromRevision?: number;
     /** For a broker that is `checking`: whether an operator waits for that check, in order to stop another broker. */
     readonly checkAwaited?: boolean;
+    /** For a broker that sends `links`: the brokers whose addresses it should check. */
+    readonly checkLinks?: readonly string[];
+    /** For a broker that sends `links`: the brokers that have been unable to reach it for several seconds. */
+    readonly cutOff?: readonly string[];
     /** For a worker that counts requests: whether the rollout of its release is halted. */
     readonly halted?: boolean;
     /** @deprecated Only nodes of 0.7.0 send it, and workers ignore it. */

@@ -53,6 +53,7 @@ export function modesOf(broker: Broker & { readonly copies?: number | undefined 
   return [
     broker.evicted && 'evicted',
     broker.lifecycle !== 'live' && (isDrained ? 'drained' : broker.lifecycle),
+    broker.unreachable === true && 'unreachable',
     broker.disk && `disk ${broker.disk}`,
     broker.shutdown,
     broker.maintenance && 'maintenance',
@@ -65,10 +66,13 @@ export function modesOf(broker: Broker & { readonly copies?: number | undefined 
 /** Red if clients wait for the broker, amber if its shards are at risk, and neutral for planned work. */
 export function stateOf(broker: BrokerItem): { readonly text: string; readonly tone: Tone } {
   const failsCheck = broker.checkError !== undefined;
+  const cutFrom = (broker.brokenLinks ?? []).flatMap(({ from, to }) => (to === broker.id ? from : []));
+  const isCut = cutFrom.length > 0 && broker.unreachable !== true;
   const modes = [
     ...(isSilent(broker) ? ['not connected'] : []),
     ...(failsCheck ? ['check fails'] : []),
     ...modesOf(broker),
+    ...(isCut ? [`cannot be reached from ${cutFrom.join(', ')}`] : []),
   ];
   const text = modes.join(', ');
   if (modes.length === 0) return { text: 'live', tone: 'good' };
@@ -76,7 +80,15 @@ export function stateOf(broker: BrokerItem): { readonly text: string; readonly t
   return {
     text,
     tone:
-      isMissed(broker) || isSilent(broker) || failsCheck || broker.disk || broker.damping ? 'warn' : 'plain',
+      isMissed(broker) ||
+      isSilent(broker) ||
+      failsCheck ||
+      isCut ||
+      broker.unreachable === true ||
+      broker.disk ||
+      broker.damping
+        ? 'warn'
+        : 'plain',
   };
 }
 

@@ -61,6 +61,7 @@ const MEANINGS: Readonly<Record<string, readonly [Title, Link?]>> = {
   copies: [(n) => `${counted(n, 'shard lacks', 'shards lack')} a copy`, UNHEALTHY],
   lag: ['Copies fall further behind', UNHEALTHY],
   brokers: ['Not every broker is up', BROKERS],
+  links: ['Brokers cannot reach each other', BROKERS],
   evicted: ['A broker is evicted', BROKERS],
   unresponsive: ['A broker does not respond', BROKERS],
   storage: ["A broker's disk is slow or has failed", BROKERS],

@@ -1,7 +1,9 @@
 import { settingsOf } from '../../../placement/model/broker/broker.ts';
+import { strandedText } from '../../../placement/model/broker/reach.ts';
 import { EvenkeelError, type ErrorCode } from '../../errors.ts';
 import { withPortOf } from '../../platform/net/address.ts';
 import { ResettableTimer } from '../../platform/resettable-timer.ts';
+import { firstOf } from '../../platform/text/lists.ts';
 import type { Registration } from '../../protocol/index.ts';
 import type { BrokerClientHandlers } from '../session/broker-client-options.ts';
 import { BrokerClient } from '../session/broker-client.ts';
@@ -10,6 +12,7 @@ import { AwakeClock } from './awake-clock.ts';
 import type { ReplicatedBrokerOptions } from './broker-options.ts';
 import { Confirmer } from './confirmer.ts';
 import { CopyReporter } from './copy-reporter.ts';
+import { LinkChecks } from './copy/link-checks.ts';
 import { COPY_ADDRESS } from './copy/protocol.ts';
 import { DATA_ADDRESS } from './data-api.ts';
 import { Discards } from './discards.ts';
@@ -62,6 +65,10 @@ export class BrokerParts {
   readonly #confirmer: Confirmer;
   readonly #upkeep: StoreUpkeep;
   readonly #check: StartCheck;
+  readonly #links: LinkChecks;
+  /** The brokers that cannot reach this one, as of the last heartbeat. */
+  #cutOff: ReadonlySet<string> = new Set();
+  #isExiting = false;
   /** A timer that runs while the broker has no lease. */
   readonly #withoutLease: ResettableTimer;
   readonly #unfit = new Set<string>();
@@ -83,6 +90,16 @@ export class BrokerParts {
     this.#withoutLease = new ResettableTimer(clock);
     this.#discards = new Discards(client, store, options);
     this.#check = new StartCheck(storage.runningCheck?.() ?? null, () => this.keeper.led.values(), fail);
+    this.#links = new LinkChecks({
+      self: id,
+      clusterId: options.clusterId,
+      clock: this.#awake,
+      log,
+      view: client.view,
+      netTo: (broker) => owner.port.netTo(broker, 'check'),
+      incarnation: () => client.incarnation,
+      onNews: () => client.beatNow(),
+    });
     this.keeper = this.#newKeeper();
     const { led, reads } = this.keeper;
     this.#reporter = new Reporter(client, clock, led);
@@ -104,8 +121,31 @@ export class BrokerParts {
     this.#owner.store.catalog.noteUnleased(this.client.view, log);
   }
 
+  /**
+   * Refuses further requests, and lets each leader resign that would leave no copy in sync behind. Returns whether
+   * every append has its answer, and the cluster knows of every resignation.
+   */
+  readonly quiesce = (): boolean => {
+    const isFirst = !this.#isExiting;
+    this.#isExiting = true;
+    const resigning = [...this.keeper.led].filter(([, led]) => led.isResigning);
+    if (isFirst) for (const [shard] of resigning) this.#reporter.changed(shard);
+    return this.#owner.served.quiesce() && resigning.length === 0;
+  };
+
+  /** Warns of the shards that nobody can serve once this broker has stopped, if others cannot reach it. */
+  warnOfStranded(): void {
+    const alone = [...this.keeper.led.values()].filter(
+      ({ row, hasResigned }) => !hasResigned && row.inSync.length === 1,
+    );
+    if (this.#cutOff.size === 0 || alone.length === 0) return;
+    const shards = firstOf(alone.map(({ row }) => row.name ?? row.shard));
+    this.#options.log.warn({ shards: alone.length }, strandedText(this.#options.id, shards));
+  }
+
   close(): void {
     this.client.stop();
+    this.#links.close();
     this.keeper.close();
     this.#awake.close();
     this.#withoutLease.clear();
@@ -116,6 +156,15 @@ export class BrokerParts {
     this.#owner.served.endBlockedAppends();
     this.#withoutLease.set(this.#endBlockedAppends, BLOCKED_CHECK_MS);
   };
+
+  #noteCutOff(brokers: readonly string[]): void {
+    if (this.#cutOff.size === 0 && brokers.length > 0)
+      this.#options.log.warn(
+        { brokers },
+        'other brokers cannot reach this one, so it may have to give up its leaderships',
+      );
+    this.#cutOff = new Set(brokers);
+  }
 
   #warnOfUnfit(broker: string): void {
     if (this.#unfit.has(broker)) return;
@@ -143,6 +192,7 @@ export class BrokerParts {
       diskSpace: () => space.report(),
       checking: () => this.#check.isRunning,
       certificate: () => this.#owner.port.certificate,
+      links: () => this.#links.report(),
       freeBytes: () => this.#options.storage.freeBytes?.() ?? null,
       registration: buildRegistration(this.#options, address),
       store: adaptStoreCount(store, {
@@ -178,6 +228,8 @@ export class BrokerParts {
       freeing: () => this.#options.storage.freeing?.() ?? null,
       check: this.#check,
       onUnfit: (broker) => this.#warnOfUnfit(broker),
+      onLinkTrouble: (leader) => this.#links.suspect(leader),
+      standing: () => ({ brokers: client.view.brokers, cutOff: this.#cutOff, isExiting: this.#isExiting }),
       incarnation: () => (client.isViewCurrent ? client.incarnation : null),
       onChange: (shard) => this.#reporter.changed(shard),
       onOpened: (shard) => this.#confirmer.opened(shard),
@@ -199,7 +251,9 @@ export class BrokerParts {
         this.keeper.update(update);
         this.#upkeep.checkId();
       },
-      onHeartbeat: ({ term, loadReportMs, checkAwaited = false }) => {
+      onHeartbeat: ({ term, loadReportMs, checkAwaited = false, checkLinks = [], cutOff = [] }) => {
+        this.#noteCutOff(cutOff);
+        this.#links.ask(checkLinks);
         this.#reporter.beat(term !== this.#term);
         this.#copyReporter.beat(term !== this.#term);
         this.#confirmer.beat();

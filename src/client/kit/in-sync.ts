@@ -59,7 +59,7 @@ export interface InSyncState {
   readonly row: InSyncRow;
   /** The end of the leader's own log. */
   readonly end: number;
-  /** The offset below which every record is acknowledged. It never decreases. */
+  /** The offset below which every record is acknowledged, if `minInSync` allows. Only `recalled` lowers it. */
   readonly acknowledged: number;
   readonly copies: ReadonlyMap<string, CopyState>;
   /** The in-sync set in the report that has no result yet. */
@@ -93,6 +93,11 @@ export type InSyncEvent =
   | { readonly type: 'differs'; readonly copy: string; readonly nowMs: number }
   /** The copy will not take the records that it lacks, so its lag counts as over the limit. */
   | { readonly type: 'refuses'; readonly copy: string; readonly nowMs: number }
+  /**
+   * Copies that lack the newest records are about to return to the set, because the leader has acknowledged only those
+   * below `acknowledged`. The others must wait for those copies again.
+   */
+  | { readonly type: 'recalled'; readonly acknowledged: number }
   /** The leader is about to send a report. */
   | { readonly type: 'reported'; readonly inSync: readonly string[] }
   /** A report has ended. `accepted` is false after a refusal, an error, or no result at all. */
@@ -159,6 +164,8 @@ export function afterEvent(state: InSyncState, event: InSyncEvent): InSyncState 
         ...copy,
         lack: copy.lack && { ...copy.lack, sinceMs: -Infinity, hadGrace: true },
       }));
+    case 'recalled':
+      return { ...state, acknowledged: event.acknowledged };
     case 'reported': {
       const added = event.inSync.filter(
         (id) => !state.row.inSync.includes(id) && !state.perhapsAdded.includes(id),

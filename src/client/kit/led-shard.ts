@@ -4,6 +4,7 @@ import { nextTurn } from '../../platform/slices.ts';
 import type { ShardReportMessage, WatchedAssignment } from '../../protocol/index.ts';
 import { EvenkeelError } from '../../errors.ts';
 import { AppendQueue } from './append-queue.ts';
+import { CompleteCopies } from './complete-copies.ts';
 import { CopyBudget } from './copy/budget.ts';
 import { Comparisons, type FollowRequest, type Verdict } from './copy/comparisons.ts';
 import type { Leader } from './copy/follower.ts';
@@ -20,6 +21,7 @@ import {
   type InSyncEvent,
   type InSyncState,
 } from './in-sync.ts';
+import { listHeirs, type Standing } from './resignation.ts';
 import type { ShardLog } from './storage/shard-log.ts';
 import { MAX_BYTES_PER_READ, MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
 import type { StoredRecord } from './storage/storage.ts';
@@ -36,6 +38,8 @@ interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copy
   readonly freeing?: (() => Promise<void> | null) | undefined;
   /** The check that the storage still runs after the start. */
   readonly check?: { readonly isRunning: boolean; hurry(): void } | undefined;
+  /** Returns what the broker knows of the others. Without it, the leader never resigns. */
+  readonly standing?: (() => Standing) | undefined;
   readonly self: string;
   readonly row: WatchedAssignment;
   /** This broker's leadership of the shard in the previous epoch, if it led then. */
@@ -63,6 +67,10 @@ export class LedShard {
   readonly #onUnfit: LedShardOptions['onUnfit'];
   readonly #isDiskFull: LedShardOptions['isDiskFull'];
   readonly #check: LedShardOptions['check'];
+  readonly #standing: LedShardOptions['standing'];
+  readonly #complete: CompleteCopies;
+  /** The report by which this leader resigns, once it is sent. It may take effect for as long as its generation lasts. */
+  #resignation: { readonly generation: number; readonly inSync: readonly string[] } | null = null;
   #row: WatchedAssignment;
   /**
    * The end of the log when the epoch began. Earlier leaders acknowledged some of those records, but this
@@ -93,6 +101,14 @@ export class LedShard {
     this.#onUnfit = options.onUnfit;
     this.#isDiskFull = options.isDiskFull;
     this.#check = options.check;
+    this.#standing = options.standing;
+    const earlier = before === undefined || before.#isBehind ? undefined : before;
+    if (earlier !== undefined) earlier.#complete.noteInSync(earlier.#state);
+    this.#complete =
+      earlier === undefined
+        ? new CompleteCopies((id) => options.standing?.().brokers.get(id)?.incarnation)
+        : earlier.#complete;
+    this.#complete.keepOnly(row.replicas);
     this.#pacer = new Pacer(clock);
     this.#appends = new AppendQueue(
       row.name ?? row.shard,
@@ -126,7 +142,7 @@ export class LedShard {
       nowMs: clock.now(),
       // After a leadership that was behind, no lags carry over. The copy that was ahead never attached, so it
       // only seems to lag, and needs time to show its log again.
-      before: before === undefined || before.#isBehind ? undefined : before.#state,
+      before: earlier === undefined ? undefined : earlier.#state,
     });
     if (row.state === 'draining') this.#beginFence();
     this.#answerWaiters();
@@ -157,6 +173,19 @@ export class LedShard {
    */
   get isBehind(): boolean {
     return this.#isBehind;
+  }
+
+  /** Whether this leader has asked to leave the in-sync set. It serves nothing then, since another may lead already. */
+  get hasResigned(): boolean {
+    const { row, self } = this.#state;
+    return this.#resignation?.generation === row.generation || !row.inSync.includes(self);
+  }
+
+  /** Whether the cluster has yet to learn that this leader resigns. */
+  get isResigning(): boolean {
+    return (
+      this.#state.row.inSync.includes(this.#state.self) && (this.hasResigned || this.#heirs().length > 0)
+    );
   }
 
   /**
@@ -222,6 +251,7 @@ export class LedShard {
     if (row.epoch !== this.epoch) this.#beginFence();
     this.#row = row;
     this.#followers.remove((id) => !row.replicas.includes(id));
+    this.#complete.keepOnly(row.replicas);
     this.#take({ type: 'row', row, nowMs: this.#clock.now() });
     this.#followers.sendToAll();
   }
@@ -371,9 +401,13 @@ export class LedShard {
       return { ...this.offsets(), inSync: others };
     }
     if (this.#closed || this.#row.state === 'assigning' || this.#state.underWay !== null) return null;
-    for (const copy of this.#withoutRoom)
+    const heirs = this.hasResigned ? [] : this.#heirs();
+    if (this.hasResigned || heirs.length > 0) return this.#resign(heirs);
+    for (const copy of [...this.#withoutRoom, ...this.#cutOffFromFence()])
       if (this.#canSpare(copy)) this.#take({ type: 'refuses', copy, nowMs: this.#clock.now() });
     const change = setToReport(this.#state, this.#clock.now(), (id) => this.#mayJoin(id));
+    if (change !== null && this.#state.row.inSync.some((id) => !change.includes(id)))
+      this.#complete.noteInSync(this.#state);
     for (const id of change === null ? [] : this.#state.row.inSync)
       if (!change?.includes(id)) this.#followers.get(id)?.fellBehind();
     const inSync = change ?? this.#state.row.inSync;
@@ -387,6 +421,41 @@ export class LedShard {
   /** Takes the result of a report that `change` returned. `accepted` is also false if no result came. */
   answered({ generation }: ShardReportMessage, accepted: boolean): void {
     this.#take({ type: 'answered', generation, accepted });
+    if (accepted && this.isResigning) this.#onChange();
+  }
+
+  #heirs(): readonly string[] {
+    const standing = this.#standing?.();
+    if (standing === undefined || (standing.cutOff.size === 0 && !standing.isExiting)) return [];
+    if (this.#closed || this.#row.state === 'assigning') return [];
+    this.#complete.noteInSync(this.#state);
+    const isComplete = (copy: string): boolean => this.#complete.has(copy);
+    const { inSync } = this.#state.row;
+    return listHeirs({ ...this.#row, inSync, hasWaitingAppend: !this.isIdle, isComplete }, standing);
+  }
+
+  /**
+   * Returns the next report of a resignation. A leader may leave a shard only to copies in sync, so one report first takes
+   * back those that have left the set.
+   */
+  #resign(heirs: readonly string[]): ShardReportMessage | null {
+    const { row, self } = this.#state;
+    if (!row.inSync.includes(self)) return null;
+    const recalled = heirs.filter((id) => !row.inSync.includes(id));
+    let inSync = this.#resignation?.generation === row.generation ? this.#resignation.inSync : heirs;
+    if (recalled.length > 0) inSync = [...row.inSync, ...recalled];
+    else this.#resignation = { generation: row.generation, inSync };
+    this.#state = afterEvent(this.#state, { type: 'recalled', acknowledged: this.#acknowledged });
+    this.#take({ type: 'reported', inSync });
+    return { ...this.offsets(), inSync };
+  }
+
+  /** Returns the copies that a fence would wait for in vain, because they cannot reach this leader. */
+  #cutOffFromFence(): readonly string[] {
+    const { state, move } = this.#row;
+    if (state !== 'draining' || move === null || !isWhole(this.#state, move.to)) return [];
+    const cutOff = this.#standing?.().cutOff;
+    return this.#state.row.inSync.filter((id) => cutOff?.has(id) === true && !isWhole(this.#state, id));
   }
 
   /** Whether the other in-sync copies reach `minInSync`. Those that may leave the set themselves do not count. */
@@ -405,6 +474,8 @@ export class LedShard {
     const isNeeded = this.#tooFew() !== null || this.#row.move?.to === broker;
     const follower = this.#followers.get(broker);
     if (isNeeded || follower === undefined) return true;
+    // An idle copy catches up even over a link that drops large messages, only to hold up the next append.
+    if (this.#state.row.inSync.length > 1 && this.#standing?.().cutOff.has(broker) === true) return false;
     return follower.mayJoin || (this.#state.row.inSync.length === 1 && follower.isSteady);
   }
 
@@ -423,6 +494,7 @@ export class LedShard {
     const nowMs = this.#clock.now();
     this.#take({ type: 'sent', copy, nowMs });
     if (this.#refuses(request)) return;
+    this.#complete.noteCompared(copy, verdict.kind === 'continues' ? end : null);
     if (verdict.kind === 'parts') {
       const { kind: _kind, ...cut } = verdict;
       send({ type: 'truncate', shard, epoch, ...cut });
@@ -470,6 +542,7 @@ export class LedShard {
 
   #beginFence(): void {
     const nowMs = this.#clock.now();
+    this.#complete.noteInSync(this.#state);
     this.#pacer.resume();
     this.#comparisons.cancel();
     this.#followers.remove();
@@ -492,7 +565,7 @@ export class LedShard {
   #assertOpen(): void {
     const { shard, state } = this.#row;
     if (this.#isBehind) throw this.#behind();
-    if (this.#closed || state === 'draining') {
+    if (this.#closed || state === 'draining' || this.hasResigned) {
       throw new EvenkeelError(
         'unavailable',
         `${shard} is moving to another leader; resolve its leader and retry`,
@@ -531,6 +604,12 @@ export class LedShard {
   }
 
   #answerWaiters(): void {
+    if (this.#resignation !== null && this.hasResigned) {
+      this.giveUp(
+        `the leader of ${this.#row.shard} has resigned during the append; ask the new leader whether it has the records`,
+      );
+      return;
+    }
     if (this.#tooFew() !== null) {
       this.giveUp(
         `${this.#row.shard} fell below minInSync during the append; too few copies may have the records`,
@@ -546,6 +625,7 @@ export class LedShard {
   #acknowledgeUpTo(end: number): void {
     if (end > this.#acknowledged) this.#progressAtMs = this.#clock.now();
     this.#acknowledged = end;
+    this.#complete.noteAcknowledged(end);
     this.#appends.acknowledge(end);
   }
 

@@ -101,12 +101,14 @@ export class ReplicatedBroker {
    * returns.
    */
   async close(options: Pick<CloseOptions, 'timeoutMs'> = {}): Promise<void> {
-    if (this.#parts === null) return;
+    const parts = this.#parts;
+    if (parts === null) return;
     const {
       stillLed,
       leaseEnded,
       gaveUp = [],
-    } = await this.#parts.client.close({ ...options, quiesce: this.#served.quiesce });
+    } = await parts.client.close({ ...options, quiesce: parts.quiesce });
+    parts.warnOfStranded();
     this.#gaveUp = gaveUp;
     for (const error of gaveUp) logGiveUp(this.#options.log, error);
     const level = leaseEnded && stillLed.length === 0 ? 'info' : 'warn';
@@ -144,7 +146,7 @@ export class ReplicatedBroker {
     const { clock, log } = this.#options;
     while (this.#parts !== null) {
       try {
-        if ((await this.#parts.client.leave(options.drain, { quiesce: this.#served.quiesce })) === 'left')
+        if ((await this.#parts.client.leave(options.drain, { quiesce: this.#parts.quiesce })) === 'left')
           break;
       } catch (error) {
         if (!options.drain && this.incarnation === null) break;
@@ -258,6 +260,7 @@ export class ReplicatedBroker {
 
   #copies(): Route {
     const host = {
+      self: this.#options.id,
       clusterId: this.#options.clusterId,
       clock: this.#options.clock,
       led: (shard: string) => this.#parts?.keeper.led.get(shard),

@@ -121,6 +121,7 @@ export class ServedShards implements DataHost {
       row?.state === state &&
       led !== undefined &&
       !led.isBehind &&
+      !led.hasResigned &&
       led.epoch === row.epoch
     );
   }

@@ -10,6 +10,7 @@ import { COPY_ADDRESS } from './copy/protocol.ts';
 import { CopySink, type Cut } from './copy/sink.ts';
 import type { Discards } from './discards.ts';
 import { LedShard } from './led-shard.ts';
+import type { Standing } from './resignation.ts';
 import type { Catalog } from './storage/catalog.ts';
 import { LAST_RECORDS } from './storage/digest.ts';
 import type { ShardLog } from './storage/shard-log.ts';
@@ -42,6 +43,10 @@ export interface ShardKeeperOptions {
    * be acted on.
    */
   readonly incarnation: () => number | null;
+  /** Called when the connection to a leader is lost, or cannot be opened. */
+  readonly onLinkTrouble?: (leader: string) => void;
+  /** Returns what the broker knows of the others. Without it, its leaders never resign. */
+  readonly standing?: () => Standing;
   /** Called when a shard may have something to report. */
   readonly onChange: (shard: string) => void;
   /** Called when a shard opened at a new epoch, or has a new row while it waits to be confirmed. */
@@ -233,6 +238,7 @@ export class ShardKeeper {
         isDiskFull: () => refusesAppends(this.#options.space?.()),
         freeing: this.#options.freeing,
         check: this.#options.check,
+        standing: this.#options.standing,
         onChange: () => onChange(shard),
         onFailure,
       });
@@ -318,6 +324,8 @@ export class ShardKeeper {
       clock,
       clusterId,
       self,
+      leader: broker,
+      onTrouble: () => this.#options.onLinkTrouble?.(broker),
       address,
       incarnation,
       cut,

@@ -4,6 +4,7 @@ import type {
   BrokerAnswers,
   Registration,
   KeyLoadsMessage,
+  LinksMessage,
   RequestCountsMessage,
   StoreCheckMessage,
   UnsavedMessage,
@@ -57,6 +58,8 @@ export interface BrokerClientOptions extends ConnectionOptions {
   readonly checking?: (() => boolean) | undefined;
   /** Called before each heartbeat. Returns the state of the certificate on the broker's own port, or `null` if it has none. */
   readonly certificate?: (() => CertificateMessage | null) | undefined;
+  /** Called before each heartbeat. Returns what the broker has found when it connected to other brokers. */
+  readonly links?: (() => LinksMessage) | undefined;
   /**
    * Called before each heartbeat of a worker. Returns the requests that the worker has counted since the last
    * call.
@@ -98,6 +101,7 @@ export const BROKER_CLIENT_RULES: Rules<BrokerClientOptions> = {
   diskSpace: FUNCTION,
   checking: FUNCTION,
   certificate: FUNCTION,
+  links: FUNCTION,
   requests: FUNCTION,
   keyLoads: FUNCTION,
   storeCheck: FUNCTION,

@@ -75,6 +75,7 @@ export class BrokerClient {
       ...spaceFields(given.freeBytes?.()),
       ...vitalFields(given),
       ...keyFields(given),
+      ...(given.links && { links: given.links() }),
       ...(given.requests && { requests: given.requests() }),
       ...this.#stall,
     });

@@ -54,6 +54,7 @@ function noteHeartbeat(leaderTerm: LeaderTerm, state: StateView, params: Heartbe
   recordContact(leaderTerm, state, params);
   leaderTerm.reports.freeSpace.note(params);
   leaderTerm.reports.vitals.note(params);
+  leaderTerm.reports.links.note(params);
   leaderTerm.leases.stalls.note(params);
   leaderTerm.reports.owners.note(params, leaderTerm.nowMs());
   leaderTerm.reports.unsaved.note(params);
@@ -81,6 +82,7 @@ function grantLease(
     term: leaderTerm.term,
     ...(reportMs !== undefined && { loadReportMs: reportMs }),
     ...(checking && { checkAwaited: leaderTerm.reports.vitals.isCheckAwaited(broker, leaderTerm.nowMs()) }),
+    ...leaderTerm.reports.links.answerTo(broker),
     ...(requests && { halted: leaderTerm.workers.isHalted(row) }),
     ...(requests && leaderTerm.workers.cannotLoad(row) && { cannotLoad: true }),
     ...(requests && leaderTerm.workers.cannotSave(row) && { cannotSave: true }),

@@ -1,6 +1,7 @@
 import type { Batchable, Command, Proposed } from '../../command/index.ts';
 import type { Change } from '../../state/index.ts';
 import type { Leases } from '../leases/leases.ts';
+import { LinkBook } from '../links/link-book.ts';
 import { LoadRecorder } from '../load/recorder.ts';
 import type { ControlOptions } from '../options.ts';
 import type { PassesOptions } from '../passes/runner.ts';
@@ -25,6 +26,7 @@ export class TermReports {
   readonly owners = new OwnerReports();
   readonly freeSpace = new FreeSpace();
   readonly vitals = new Vitals();
+  readonly links: LinkBook;
   readonly unsaved: UnsavedShards;
   readonly loads: LoadRecorder;
   readonly recovery: Recovery;
@@ -33,6 +35,7 @@ export class TermReports {
 
   constructor(term: Term, options: ControlOptions, writing: PassesOptions) {
     this.shards = new OffsetBook(writing.nowMs());
+    this.links = new LinkBook(options.node.state, term.leases.liveness, writing.nowMs);
     this.unsaved = new UnsavedShards(options.node.state, () => term.passes.wake());
     this.recovery = new Recovery(options.node.state);
     this.loads = new LoadRecorder({
@@ -62,6 +65,7 @@ export class TermReports {
       this.owners.forget(change.id);
       this.freeSpace.forget(change.id);
       this.vitals.forget(change.id);
+      this.links.forget(change.id);
       this.unsaved.forget(change.id);
     }
   }

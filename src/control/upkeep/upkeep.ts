@@ -41,6 +41,7 @@ export class BrokerUpkeep {
   readonly #storingDefault: UpkeepProposals;
   readonly #storingRefusal: UpkeepProposals;
   readonly #lengthening: UpkeepProposals;
+  readonly #marking: UpkeepProposals;
   /**
    * Since when each stopping broker has been stopping, cluster time in ms. The key is `broker#incarnation`.
    */
@@ -62,6 +63,7 @@ export class BrokerUpkeep {
     this.#storingDefault = pending('could not store the default of dampAfterDowns');
     this.#storingRefusal = pending('could not store the refusal of a broker');
     this.#lengthening = pending('could not allow longer leases');
+    this.#marking = pending('could not store whether the broker can be reached');
     this.#endingModes = pending('could not end the modes of brokers');
     this.#resuming = pending('could not resume shards after the restore');
     this.#forgetting = pending('could not forget the broker');
@@ -87,6 +89,7 @@ export class BrokerUpkeep {
     liveness.tick({ areNodesSlow: lacksCpu || nowMs < state.longLeasesUntilMs });
     this.#declareSilent();
     this.#endLongShutdowns();
+    this.#judgeLinks();
     this.#silence.tick();
     this.#leaderTerm.workers.tick();
     for (const [broker, incarnation] of leaving) {
@@ -152,6 +155,19 @@ export class BrokerUpkeep {
         if (isLarge(this.#options.node.state) && !this.#failsToDeclare && !this.#leaderTerm.isOver)
           this.#declareSilent();
       });
+  }
+
+  #judgeLinks(): void {
+    const { reports, passes } = this.#leaderTerm;
+    if (reports.links.update()) passes.wake();
+    for (const { row, unreachable } of reports.links.verdicts) {
+      const { id: broker, incarnation } = row;
+      if (this.#marking.has(broker)) continue;
+      if (unreachable)
+        this.#options.log.warn({ broker }, 'other brokers cannot reach a broker, so it gets no leaderships');
+      else this.#options.log.info({ broker }, 'a broker no longer counts as unreachable');
+      this.#marking.propose({ type: 'setCondition', broker, incarnation, unreachable }, { broker });
+    }
   }
 
   #allowLongLeases(): void {

@@ -74,6 +74,22 @@ export const BROKER_METRICS = [
     Number(shutdown === 'stopping'),
   ),
   perBroker('broker_evicted', '1 if the broker is evicted', ({ evicted }) => Number(evicted !== undefined)),
+  perBroker(
+    'broker_unreachable',
+    '1 if other brokers cannot reach the broker at its address',
+    ({ unreachable }) => Number(unreachable === true),
+  ),
+  gauge(
+    'broker_link_broken',
+    '1 if the broker `from` cannot reach `broker`, although others can. Each broker also has a 0 with an empty `from`. Only the leader knows of broken links',
+    ({ node: { state }, brokenLinks }) => [
+      ...Array.from(state.brokers.keys(), (broker) => [{ broker, from: '' }, 0] as const),
+      ...brokenLinks
+        .filter(({ to }) => state.brokers.get(to)?.unreachable !== true)
+        .map(({ from, to }) => [{ broker: to, from }, 1] as const),
+    ],
+    { broker: [], from: [] },
+  ),
   perReport(
     'broker_disk_free_bytes',
     'Disk space of the broker that new copies may take',

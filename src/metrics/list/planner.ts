@@ -103,6 +103,7 @@ export const PLANNER_METRICS = [
     'no_worker',
     'out_of_sync',
     'settling',
+    'unreachable',
     'unsaved',
   ]),
   byReason('unplaceable', 'Shards that no broker can serve now, by reason', [

@@ -23,6 +23,8 @@ export function reachOfRequest(request: BrokerRequest, state: StateView): Reach 
         return request.resources.includes(ALL_RESOURCES) ? null : request.resources;
       return request.broker === null ? null : reachOfOwner(request.broker, state);
     case 'heartbeat':
+      // Workers copy no records, so limited credentials may not report on the links between brokers.
+      if (request.links !== undefined) return null;
       return request.unserved?.flatMap(({ shards }) => Object.keys(shards).map(keyOfShard)) ?? [];
     case 'confirm':
       return request.shards.map(({ shard }) => keyOfShard(shard));

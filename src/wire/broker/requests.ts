@@ -16,6 +16,7 @@ import { withoutSecrets } from '../../platform/text/secrets.ts';
 import {
   MAX_ERROR_CHARS,
   MAX_KEPT_SHARDS,
+  MAX_LINKS,
   MAX_UNSERVED_GROUPS,
   MAX_UNSERVED_SHARDS,
   MAX_WATCHED_RESOURCES,
@@ -271,8 +272,28 @@ function readHeartbeat(f: Fields): BrokerRequest {
     ...(diskSpace !== null && { diskSpace }),
     ...(optional(f, 'checking', boolean) === true && { checking: true }),
     ...readCertificate(f),
+    ...readLinks(f),
     ...(stalledMs !== null && { stalledMs }),
   };
+}
+
+function readLinks(f: Fields): Pick<HeartbeatParams, 'links'> {
+  const links = optional(f, 'links', map);
+  if (links === null) return {};
+  // Long lists are cut and not refused, since a refused heartbeat would cost the lease.
+  const listed = (key: string): Fields[] => (optional(links, key, shards) ?? []).slice(0, MAX_LINKS);
+  const target = (link: Fields): { broker: string; incarnation: number } => ({
+    broker: string(link, 'broker').slice(0, MAX_ERROR_CHARS),
+    incarnation: integer(link, 'incarnation'),
+  });
+  const failing = listed('failing').map((link) => ({
+    ...target(link),
+    address: readError(link, 'address') ?? '',
+    reason: readError(link, 'reason') ?? '',
+    forMs: integer(link, 'forMs'),
+  }));
+  const reached = listed('reached').map(target);
+  return { links: { ...(failing.length > 0 && { failing }), ...(reached.length > 0 && { reached }) } };
 }
 
 /** The latest time that a `Date` can represent, in ms since 1970. */

@@ -2,6 +2,7 @@ import {
   assignmentFields,
   brokerRow,
   inOrder,
+  isService,
   resourceKey,
   splitShard,
   type Resource,
@@ -44,6 +45,7 @@ export function watchedAssignment(row: AssignmentRow, state: StateView): Watched
   if (shard !== row.shard) Object.assign(watched, { shard, name: row.shard });
   watched.resourceRevision = resource?.createdRevision ?? null;
   if (resource?.minInSync !== undefined) watched.minInSync = resource.minInSync;
+  if (resource?.durable === false && !isService(resource)) watched.durable = false;
   if (resource?.exclusive === false) watched.exclusive = false;
   if (row.state === 'assigning' && row.decision?.rule === ADOPTED) watched.adopted = true;
   return watched;

@@ -232,7 +232,14 @@ describe("a broker's disk", () => {
       );
       halt(dies);
       w.network.setCut(dies, other, false);
-      await w.until('another broker leads', () => leader() !== dies && serving() === leader(), 30_000);
+      // If `other` is promoted first, it serves for a moment, and steps down when it sees the longer copy.
+      const agree = () =>
+        brokers.get(ahead)?.broker.offsets(SHARD)?.end === brokers.get(leader())?.broker.offsets(SHARD)?.end;
+      await w.until(
+        'another broker leads',
+        () => leader() !== dies && serving() === leader() && agree(),
+        30_000,
+      );
       await append('b');
       await w.until('both live copies are in sync', () => row()?.inSync.length === 2);
       expect(['a,on two only,b', 'a,b']).toContain((await valuesAt(leader()))?.join());

@@ -4,10 +4,14 @@ import { releaseOf } from '../../../../placement/model/broker/traits.ts';
 import { hasWorkerLabel } from '../../../../placement/model/broker/workers.ts';
 import { findingLines, modeLines } from '../../../views/broker-modes.ts';
 import { durationText } from '../../../views/duration.ts';
+import { linkLines } from '../../../views/links.ts';
+import { firstLines } from '../../../platform/text/lists.ts';
 import type { BrokerItem } from '../../../wire/index.ts';
 import { pairsText, table, type Column } from '../../framework/output/output.ts';
 
 const RELEASE: Column<BrokerItem> = { name: 'RELEASE', cell: (broker) => releaseOf(broker) || null };
+
+const MAX_LINK_LINES = 10;
 
 const TONES = { live: 'good', draining: 'warning', down: 'bad', left: 'bad' } as const;
 
@@ -34,7 +38,15 @@ export function brokerTable(brokers: readonly BrokerItem[], nowMs: number | null
     { name: 'ADDRESSES', wide: true, cell: ({ addresses }) => pairsText(addresses) },
     { name: 'LABELS', wide: true, cell: ({ labels }) => pairsText(labels) },
   ];
-  return table(columns, brokers, wide);
+  const links = brokers.flatMap(({ id, brokenLinks = [] }) =>
+    // Each link is listed with both of its brokers, and is shown once.
+    brokenLinks.filter(({ to }) => to === id || !brokers.some((other) => other.id === to)),
+  );
+  const lines = firstLines(
+    linkLines(links, new Map(brokers.map((broker) => [broker.id, broker]))),
+    MAX_LINK_LINES,
+  );
+  return [table(columns, brokers, wide), ...(lines.length > 0 ? ['', ...lines] : [])].join('\n');
 }
 
 function marksText(broker: BrokerItem): string {
@@ -42,6 +54,7 @@ function marksText(broker: BrokerItem): string {
   return [
     ...MODES.filter((mode) => broker[mode] !== undefined),
     ...[broker.shutdown, broker.evicted && 'evicted', disk && `disk-${disk}`].filter(Boolean),
+    ...(broker.unreachable === true ? ['unreachable'] : []),
     ...(broker.keptRecords === undefined ? [] : ['kept-copies']),
     ...(broker.waitsFor === undefined ? [] : ['waits-for-deploy']),
     ...(broker.registered === undefined ? [] : ['set']),

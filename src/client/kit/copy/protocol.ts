@@ -48,6 +48,8 @@ export type FollowMessage =
       readonly clusterId: string;
       readonly broker: string;
       readonly incarnation: number;
+      /** The broker that the follower means to reach. Any other closes the connection, from release 0.10.0 on. */
+      readonly to?: string;
       /**
        * The follower can read frames that hold a list of messages. Once it has received such a frame, it
        * sends them too.

@@ -41,6 +41,8 @@ export interface CopySinkOptions {
   readonly clock: Clock;
   readonly clusterId: string;
   readonly self: string;
+  /** The id of the broker that leads. */
+  readonly leader: string;
   /** The leader's address for copying. */
   readonly address: string;
   /** The number of this broker's registration. */
@@ -54,6 +56,8 @@ export interface CopySinkOptions {
   readonly lacksSpace?: () => boolean;
   /** Returns what records without room must wait for while the storage frees space, or `null`. */
   readonly freeing?: (() => Promise<void> | null) | undefined;
+  /** Called when the connection is lost, and whenever it cannot be opened. */
+  readonly onTrouble?: () => void;
   /** Called when the leader has acknowledged the records of a log below `end`. */
   readonly onAcknowledged?: (log: ShardLog, end: number) => void;
 }
@@ -124,7 +128,7 @@ export class CopySink {
 
   async #dial(): Promise<void> {
     this.#timer = null;
-    const { net, address, clusterId, self, incarnation } = this.#options;
+    const { net, address, clusterId, self, leader, incarnation } = this.#options;
     let connection: Connection;
     try {
       connection = await net.connect(address, {
@@ -149,12 +153,21 @@ export class CopySink {
       this.#connection = null;
       this.#scheduleDial();
     };
-    this.#send({ type: 'hello', clusterId, broker: self, incarnation, lists: true, acknowledged: true });
+    this.#send({
+      type: 'hello',
+      clusterId,
+      broker: self,
+      incarnation,
+      to: leader,
+      lists: true,
+      acknowledged: true,
+    });
     for (const [shard, { epoch }] of this.#followed) this.#ask(shard, epoch);
   }
 
   #scheduleDial(): void {
     if (this.#closed || this.#timer !== null) return;
+    this.#options.onTrouble?.();
     this.#timer = this.#options.clock.setTimeout(() => unawaited(this.#dial()), RETRY_MS);
   }
 

@@ -16,6 +16,7 @@ const codec = brokerCodec(MSGPACK_SUBPROTOCOL);
 const MAX_UNREAD_BYTES = 256 * 1024 * 1024;
 
 export interface CopySourceHost {
+  readonly self: string;
   readonly clusterId: string;
   readonly clock: Clock;
   /** Returns the shard, if this broker leads it and has opened it. */
@@ -113,11 +114,18 @@ export class CopySource {
     }
   }
 
-  #greet({ clusterId, broker, incarnation }: Extract<FollowMessage, { type: 'hello' }>): void {
+  #greet({
+    clusterId,
+    broker,
+    incarnation,
+    to = this.#host.self,
+  }: Extract<FollowMessage, { type: 'hello' }>): void {
     const refusal = this.#host.whyNotFrom?.(this.#connection, broker) ?? null;
     if (refusal !== null) this.close(CLOSE.refused, refusal);
     else if (clusterId !== this.#host.clusterId)
       this.close(CLOSE.refused, `this broker belongs to cluster ${this.#host.clusterId}, not ${clusterId}`);
+    else if (to !== this.#host.self)
+      this.close(CLOSE.refused, `this is the address of broker ${this.#host.self}`);
     else if (!this.#isReplaced(broker, incarnation)) {
       this.#broker = broker;
       this.#incarnation = incarnation;

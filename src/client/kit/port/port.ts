@@ -65,8 +65,8 @@ export class BrokerPort {
       : this.#listenWithTls(address, routes, tlsDir);
   }
 
-  /** Returns the network over which to copy from this leader. */
-  netTo(leader: string): Net {
+  /** Returns the network over which to copy from this leader, or only to check the link to it. */
+  netTo(leader: string, use: 'copy' | 'check' = 'copy'): Net {
     const { net: plain, log } = this.#options;
     const net = this.#keys === null ? plain : withMutualTls(plain, this.#tls(this.#keys, leader));
     return {
@@ -74,18 +74,19 @@ export class BrokerPort {
       connect: async (address, options) => {
         try {
           const connection = await net.connect(address, options);
-          if (connection.handshake?.encrypted === true) this.#dialed.set(leader, connection);
+          if (use === 'copy' && connection.handshake?.encrypted === true)
+            this.#dialed.set(leader, connection);
           this.#logged.delete(leader);
           return connection;
         } catch (error) {
-          // Only failed handshakes are logged. The nodes already report a leader that does not answer.
+          // A failed handshake is logged at once. `LinkChecks` logs other failures if they last.
           if (
             error instanceof EvenkeelError &&
             'handshake' in error.data &&
             error.message !== this.#logged.get(leader)
           ) {
             this.#logged.set(leader, error.message);
-            log.warn({ reason: error.message }, `cannot copy from ${leader}`);
+            log.warn({ address, reason: error.message }, `cannot copy from ${leader}`);
           }
           throw error;
         }

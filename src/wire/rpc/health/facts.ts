@@ -35,6 +35,8 @@ export const FACTS = {
   broker_silent: ['broker', 'forMs'],
   broker_evicted: ['broker'],
   broker_unresponsive: ['broker'],
+  broker_unreachable: ['broker', 'address', 'reason'],
+  link_broken: ['from', 'to', 'address', 'reason', 'forMs'],
   broker_disk: ['broker', 'disk'],
   broker_checking: ['broker'],
   broker_disk_low: ['broker', 'freeBytes'],

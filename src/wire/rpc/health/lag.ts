@@ -1,4 +1,4 @@
-import type { LosingCopies } from '../../../node/index.ts';
+import type { BrokenLink, LosingCopies } from '../../../node/index.ts';
 import { counted } from '../../../platform/text/counted.ts';
 import { fact } from './facts.ts';
 import type { Finding } from './table.ts';
@@ -16,4 +16,18 @@ export function lagChecks(losing: LosingCopies | undefined): Finding[] {
     `and copies ${counted(copiedPerSecond ?? 0, 'record')} a second, while ${leader} appends ${appendedPerSecond}; ${advice}`;
   const facts = losing.worst.map((copy) => fact('copy_losing_ground', copy));
   return [{ name: 'lag', ok: false, detail, facts, command: `evenkeel shard show ${shard}` }];
+}
+
+/** Leaves out the copies that cannot reach their leader, because the check `links` names their cause. */
+export function withoutCutOff(
+  losing: LosingCopies | undefined,
+  broken: readonly BrokenLink[],
+): LosingCopies | undefined {
+  if (losing === undefined) return undefined;
+  const worst = losing.worst.filter(
+    ({ broker, leader }) => !broken.some(({ from, to }) => from === broker && to === leader),
+  );
+  return worst.length === 0
+    ? undefined
+    : { count: losing.count - (losing.worst.length - worst.length), worst };
 }

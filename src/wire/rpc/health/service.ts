@@ -30,8 +30,11 @@ import type { Finding } from './table.ts';
 const MAX_LINES = 5;
 
 type Rows = Pick<StateView, 'brokers' | 'assignments' | 'timeMs'>;
-/** The rows, with the brokers whose heartbeats say that their disks are full. */
-type Advised = Pick<Rows, 'brokers'> & { readonly full?: ReadonlySet<string> };
+/** The rows, with the brokers whose disks are full, and those that some other broker cannot reach. */
+type Advised = Pick<Rows, 'brokers'> & {
+  readonly full?: ReadonlySet<string>;
+  readonly cutOff?: ReadonlySet<string>;
+};
 
 /** What the checks of services read. */
 export interface Observed {
@@ -63,7 +66,10 @@ const ADVICE: Partial<Record<ShardCause, (count: CauseCount, state: Advised) => 
   slow_activation: readTheLog,
   unreported: readTheLog,
   parked: ({ shard }) => `fix the cause, then run evenkeel shard resume ${shard}`,
-  too_few_in_sync: () => 'start missing brokers, or lower minInSync',
+  too_few_in_sync: ({ broker }, { cutOff }) =>
+    cutOff?.has(broker ?? '') === true
+      ? `other brokers cannot reach ${broker}: see the check links`
+      : 'start missing brokers, or lower minInSync',
   appends_stall: ({ broker }, { full }) =>
     full?.has(broker ?? '') === true
       ? `free some space. If the copies with room are enough for minInSync, one of them can lead: evenkeel broker maintenance ${broker} on --wait`
@@ -75,6 +81,7 @@ export function serviceChecks(
   conditions: Observed,
   counts: readonly CauseCount[],
   full: ReadonlySet<string> = new Set(),
+  cutOff: ReadonlySet<string> = new Set(),
 ): Finding[] {
   const { state, observed } = conditions;
   const refusing = counts.filter(({ condition }) => condition === 'refusing_appends');
@@ -83,7 +90,7 @@ export function serviceChecks(
   const appends: Finding = {
     name: 'appends',
     ok: false,
-    detail: describeCauses(refusing, { brokers: state.brokers, full }).join('; '),
+    detail: describeCauses(refusing, { brokers: state.brokers, full, cutOff }).join('; '),
     shards: sum(refusing),
     facts: refusing.map(factOf),
   };

@@ -11,7 +11,7 @@ import {
   type DueRow,
   type Failure,
 } from '../../../../placement/model/index.ts';
-import type { Concerns } from '../../../node/index.ts';
+import type { BrokenLink, Concerns } from '../../../node/index.ts';
 import { rowsWithCopyOn, type AssignmentRow, type BrokerRow, type StateView } from '../../../state/index.ts';
 import { isMissing, maintenanceText } from '../../../views/broker-modes.ts';
 import {
@@ -33,7 +33,8 @@ import { inSlices } from '../../../platform/slices.ts';
 import { alarmChecks, alarmsSchema } from './alarms.ts';
 import { brokerStateChecks } from './broker-states.ts';
 import { fact } from './facts.ts';
-import { lagChecks } from './lag.ts';
+import { lagChecks, withoutCutOff } from './lag.ts';
+import { brokenLinkSchema, linkChecks } from './links.ts';
 import { modeChecks } from './modes.ts';
 import { serviceChecks } from './service.ts';
 import { fullBrokers, spaceChecks } from './space.ts';
@@ -60,6 +61,7 @@ const BLOCKED: Readonly<Record<string, string>> = {
   brokers_unheard: 'whose brokers are not heard',
   destination_failed: 'whose destination has failed',
   leader_unconfirmed: 'whose leader does not confirm',
+  unreachable: 'whose brokers cannot reach each other',
 };
 
 /** The result of `cluster.concerns`: facts for the health checks that only the Raft leader knows. */
@@ -84,6 +86,7 @@ export const concernsSchema = z.object({
       worst: z.array(catchUpSchema.extend({ shard: z.string(), leader: z.string() })),
     })
     .exactOptional(),
+  brokenLinks: z.array(brokenLinkSchema).exactOptional(),
   vitals: z
     .array(
       z.object({
@@ -118,15 +121,26 @@ export async function shardChecks(
   const { unbalancedResources } = await countSpreads(state, clock);
   const known = typeof concerns === 'string' ? null : concerns;
   const waiting = counts.reduce((sum, { cause, shards }) => sum + (cause === 'awaits_disks' ? shards : 0), 0);
-  const [leaders, ...ofService] = serviceChecks(conditions, counts, fullBrokers(known?.vitals));
+  const broken = known?.brokenLinks ?? [];
+  const cutOff = new Set(broken.map(({ to }) => to));
+  const losing = withoutCutOff(known?.losing, broken);
+  const [leaders, ...ofService] = serviceChecks(conditions, counts, fullBrokers(known?.vitals), cutOff);
+  const links = await linkChecks(state, clock, broken);
+  const isInDoubt = leaders!.ok && links[0]?.shards !== undefined;
   return [
-    leaders!,
+    isInDoubt
+      ? {
+          ...leaders!,
+          detail: `${leaders!.detail}, but some of those cannot be reached: see the check links`,
+        }
+      : leaders!,
+    ...links,
     copiesCheck(
-      { lacking, waiting, isLosing: known?.losing !== undefined },
+      { lacking, waiting, isLosing: losing !== undefined, broken },
       state,
       await countLoads(state, clock),
     ),
-    ...lagChecks(known?.losing),
+    ...lagChecks(losing),
     ...ofService,
     ...alarmChecks(state, known?.vitals),
     ...brokerStateChecks(state, known),
@@ -140,8 +154,16 @@ export async function shardChecks(
   ];
 }
 
+/** The copies that are missing, and what is known about the causes. */
+interface MissingCopies {
+  readonly lacking: readonly ReplicationRow[];
+  readonly waiting: number;
+  readonly isLosing: boolean;
+  readonly broken?: readonly BrokenLink[];
+}
+
 export function copiesCheck(
-  { lacking, waiting, isLosing }: { lacking: readonly ReplicationRow[]; waiting: number; isLosing: boolean },
+  { lacking, waiting, isLosing, broken = [] }: MissingCopies,
   state: StateView,
   loads: ReadonlyMap<string, Load>,
 ): Finding {
@@ -155,9 +177,11 @@ export function copiesCheck(
   );
   const parts = [`${shardsText(short)} with too few in-sync copies`];
   if (waiting > 0) return { name, ok: false, detail: `${parts[0]}; ${waiting} of them ${WAITING}`, facts };
-  if (behind.length > 0) parts.push(firstOf(behind.map(absenceText)));
+  const others = behind.filter(({ id }) => !broken.some(({ from }) => from === id));
+  if (others.length < behind.length) parts.push('some copies cannot reach their leader: see the check links');
+  if (others.length > 0) parts.push(firstOf(others.map(absenceText)));
   if (isLosing) parts.push('some copies do not catch up: see the check lag');
-  else if (behind.length === 0 || behind.some(({ maintenance }) => maintenance === undefined))
+  else if (behind.length === 0 || others.some(({ maintenance }) => maintenance === undefined))
     parts.push('start missing brokers, or wait for new copies');
   return { name, ok: false, detail: parts.join('; '), shards: short, facts };
 }

@@ -55,6 +55,7 @@ export const CHECKS = {
   lag: { severity: 'risk', guide: 'rebalancing', command: SHARDS },
   // These checks are about the brokers.
   brokers: { severity: 'risk', guide: 'brokers', command: BROKERS },
+  links: { severity: 'risk', guide: 'troubleshooting', command: BROKERS },
   evicted: { severity: 'risk', guide: 'brokers', command: BROKERS },
   unresponsive: { severity: 'outage', guide: 'brokers', command: BROKERS },
   workers: { severity: 'risk', guide: 'workers', command: BROKERS },
@@ -100,6 +101,8 @@ export interface Finding {
   readonly facts?: readonly Fact[];
   /** How many shards a failed check is about. */
   readonly shards?: number;
+  /** Replaces the severity of the table. */
+  readonly severity?: CheckRow['severity'];
   /** Replaces the guide of the table. */
   readonly guide?: string;
   /** Replaces the command of the table. People copy it, so it must hold no free text of a user. */
@@ -118,7 +121,7 @@ export const checkSchema = z.object({
     .int()
     .min(0)
     .optional()
-    .describe('how many shards are affected, if `leaders`, `appends` or `copies` fails'),
+    .describe('how many shards are affected, if `leaders`, `appends`, `copies` or `links` fails'),
   severity: z
     .enum(SEVERITIES)
     .describe(
@@ -145,7 +148,7 @@ export function asCheck(finding: Finding): HealthCheck {
     ...(facts.length > 0 && { findings: facts.slice(0, MAX_FACTS) }),
     ...(facts.length > MAX_FACTS && { moreFindings: facts.length - MAX_FACTS }),
     ...(!ok && shards !== undefined && { shards }),
-    severity: row.severity,
+    severity: finding.severity ?? row.severity,
     guide,
     command: finding.command ?? row.command,
   };

@@ -10,12 +10,13 @@ import {
   splitShard,
 } from '../../../../placement/model/index.ts';
 import { EvenkeelError, notFound, noneNamed } from '../../../errors.ts';
-import type { BrokerContacts } from '../../../node/index.ts';
+import type { BrokenLink, BrokerContacts } from '../../../node/index.ts';
 import { type BrokerRow, inShardOrder } from '../../../state/index.ts';
 import { countLoads, emptyLoad, listDeploys, STOP_HARMS, stopObstacles } from '../../../views/index.ts';
 import { listDismissible } from '../health/kept.ts';
 import { brokerRowSchema, counterSchema, idSchema, nowSchema } from '../schemas/common.ts';
 import { defineRead, defineWrite, type RpcContext } from '../method.ts';
+import { brokenLinkSchema } from '../health/links.ts';
 import { leaderHint } from '../leader-hint.ts';
 import { inSlices, inTurns } from '../../../platform/slices.ts';
 import { deploysSchema } from '../schemas/conditions.ts';
@@ -64,6 +65,10 @@ const brokerItem = brokerRowSchema
       .optional()
       .describe('present while it checks the records that it found at its start'),
     checkError: z.string().optional().describe("why a worker's `check` fails, if it does"),
+    brokenLinks: z
+      .array(brokenLinkSchema)
+      .optional()
+      .describe('the failing links from and to it, if there are any'),
     certificateExpiresAtMs: counterSchema
       .optional()
       .describe('the end of the certificate on its own port, ms since 1970'),
@@ -85,6 +90,9 @@ async function viewer(
   const { policy } = state;
   const loads = await countLoads(state, clock);
   const heard = new Map(contacts?.brokers.map((contact) => [contact.id, contact]));
+  const links = new Map<string, BrokenLink[]>();
+  for (const link of contacts?.brokenLinks ?? [])
+    for (const id of [link.from, link.to]) links.set(id, [...(links.get(id) ?? []), link]);
   const deploys = listDeploys(state.brokers.values(), contacts?.nowMs ?? state.timeMs);
   return (row) => {
     const waitsFor = deploys.filter(
@@ -108,6 +116,7 @@ async function viewer(
       ...(diskSpace && { diskSpace }),
       ...(checking && { checking }),
       ...(checkError !== undefined && { checkError }),
+      ...(links.has(row.id) && { brokenLinks: links.get(row.id) }),
       ...(certificate && { certificateExpiresAtMs: certificate.expiresAtMs }),
       restoreAtMs: load.copies === 0 || policy.paused || isServing(row) ? null : replacedAtMs(row, policy),
     };

@@ -89,7 +89,7 @@ const levelsAnswer = {
         reason: z
           .string()
           .describe(
-            '`down`, `left`, `drained`, `draining`, `maintenance`, `stopping`, `disk_slow`, `disk_failed`, `cordon` or `constraints`; for leaderships only, `damping` or `leader_zones`',
+            '`down`, `left`, `drained`, `draining`, `maintenance`, `stopping`, `disk_slow`, `disk_failed`, `cordon` or `constraints`; for leaderships only, `damping`, `unreachable` or `leader_zones`',
           ),
         resources: counterSchema.describe('for how many resources'),
       }),

@@ -1,0 +1,44 @@
+// A leader that none of its followers can reach resigns in favour of those that have every acknowledged record.
+//
+// - The followers must say so themselves, through the nodes. A slow disk or a thin link makes them lag just as a
+//   cut does, but would not be cured by another leader.
+// - One follower may be at fault itself, so a second broker must agree, unless an operator takes the leader away.
+// - A leader that is about to acknowledge a waiting append alone stays, since its producers evidently reach it.
+// - The leader leaves the in-sync set when it resigns, and returns only by copying from its successor. So a
+//   leadership cannot go round among brokers that are all cut from each other.
+import { isServing } from '../../../placement/model/broker/broker.ts';
+import type { WatchedAssignment, WatchedBroker } from '../../protocol/index.ts';
+
+/** What a broker knows about its standing among the others. */
+export interface Standing {
+  readonly brokers: ReadonlyMap<string, WatchedBroker>;
+  /** The brokers that have been unable to reach this one for several seconds. */
+  readonly cutOff: ReadonlySet<string>;
+  /** Whether this broker has waited for its hand-overs, and is about to end its lease. */
+  readonly isExiting: boolean;
+}
+
+/** One shard, as its leader sees it. */
+interface Led extends Pick<WatchedAssignment, 'leader' | 'replicas' | 'inSync' | 'minInSync' | 'durable'> {
+  readonly hasWaitingAppend: boolean;
+  /** Whether the copy has every acknowledged record. */
+  readonly isComplete: (copy: string) => boolean;
+}
+
+/** Returns the copies to which the leader should leave the shard. The list is empty if it should go on leading. */
+export function listHeirs(shard: Led, { brokers, cutOff, isExiting }: Standing): string[] {
+  const { leader, replicas, inSync, minInSync = 1 } = shard;
+  if (shard.durable === false) return [];
+  const followers = replicas.filter((id) => id !== leader && isServing(brokers.get(id)));
+  const heirs = followers.filter((id) => shard.isComplete(id) && brokers.get(id)?.shutdown === undefined);
+  // Without a follower in sync, nobody could take over after the exit.
+  if (isExiting && !followers.some((id) => inSync.includes(id))) return heirs;
+  if (!followers.every((id) => cutOff.has(id))) return [];
+  const own = brokers.get(leader);
+  if (own?.drain === true || (own?.shutdown ?? own?.maintenance) !== undefined) return heirs;
+  const isProven = followers.length >= 2 || (own?.unreachable === true && cutOff.size >= 2);
+  const goesOnAlone = minInSync === 1 && shard.hasWaitingAppend;
+  const canLead = (id: string): boolean =>
+    (brokers.get(id)?.unreachable ?? brokers.get(id)?.disk) === undefined;
+  return isProven && !goesOnAlone && heirs.some(canLead) ? heirs : [];
+}

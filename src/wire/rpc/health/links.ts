@@ -1,0 +1,81 @@
+import * as z from 'zod';
+import { splitShard } from '../../../../placement/model/index.ts';
+import type { BrokenLink } from '../../../node/index.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import { inSlices } from '../../../platform/slices.ts';
+import { counted } from '../../../platform/text/counted.ts';
+import { firstLines } from '../../../platform/text/lists.ts';
+import type { AssignmentRow, StateView } from '../../../state/index.ts';
+import { linkLines } from '../../../views/links.ts';
+import { fact } from './facts.ts';
+import type { Finding } from './table.ts';
+
+const MAX_LINES = 5;
+
+export const brokenLinkSchema = z.object({
+  from: z.string().describe('the broker that has tried to connect'),
+  to: z.string().describe('the broker that it cannot reach'),
+  address: z.string().describe('the registered address of `to`'),
+  reason: z.string().describe('how the last attempt has failed'),
+  forMs: z.number().describe('for how long every attempt has failed'),
+});
+
+/**
+ * Returns the check of the links between brokers. It is listed only while one fails. In a cluster without a durable
+ * resource, nothing needs those links yet, so the check passes.
+ */
+export async function linkChecks(
+  state: StateView,
+  clock: Clock,
+  links: readonly BrokenLink[] = [],
+): Promise<Finding[]> {
+  if (links.length === 0) return [];
+  const isUnreachable = (id: string): boolean => state.brokers.get(id)?.unreachable === true;
+  const unreachable = [
+    ...new Map(links.filter(({ to }) => isUnreachable(to)).map((link) => [link.to, link])).values(),
+  ];
+  const { count, first } = await countCutOff(state, clock, links);
+  const harm = `${counted(count, 'shard has', 'shards have')} a leader that other brokers cannot reach, and perhaps no client either, such as ${first?.shard} on ${first?.leader}`;
+  const advice =
+    unreachable.length > 0
+      ? `correct the --advertise or the firewall of ${unreachable[0]!.to}, which gets no new leaderships until it is reached`
+      : 'check the network and the firewalls between those brokers';
+  return [
+    {
+      name: 'links',
+      ok: ![...state.resources.values()].some(({ durable }) => durable),
+      detail: [
+        ...firstLines(linkLines(links, state.brokers), MAX_LINES),
+        ...(count > 0 ? [harm] : []),
+        advice,
+      ].join('; '),
+      ...(count > 0 && { severity: 'outage', shards: count }),
+      facts: [
+        ...unreachable.map((link) => fact('broker_unreachable', { ...link, broker: link.to })),
+        ...links.filter(({ to }) => !isUnreachable(to)).map((link) => fact('link_broken', link)),
+      ],
+    },
+  ];
+}
+
+/** Counts the durable shards whose leader is unreachable, or is reached by none of their followers. */
+async function countCutOff(
+  state: StateView,
+  clock: Clock,
+  links: readonly BrokenLink[],
+): Promise<{ count: number; first: AssignmentRow | undefined }> {
+  const cutOff = new Map<string, Set<string>>();
+  for (const { from, to } of links) cutOff.set(to, (cutOff.get(to) ?? new Set<string>()).add(from));
+  let count = 0;
+  let first: AssignmentRow | undefined;
+  await inSlices(state.assignments.list(), clock, (row) => {
+    const { shard, leader, replicas } = row;
+    const from = cutOff.get(leader);
+    if (from === undefined || state.resources.get(splitShard(shard).resource)?.durable !== true) return;
+    const hasLostAll = replicas.length > 1 && replicas.every((id) => id === leader || from.has(id));
+    if (!hasLostAll && state.brokers.get(leader)?.unreachable !== true) return;
+    count++;
+    first ??= row;
+  });
+  return { count, first };
+}
