@@ -24,6 +24,7 @@ import {
   QUORUM_RESTORED,
   SERVICE_TROUBLES,
   SICK_BROKER,
+  BROKER_CUTS,
   STORE_TROUBLES,
   WRONG_CLOCKS,
 } from './faults/restore.ts';
@@ -48,6 +49,7 @@ import { Service } from './workload/service.ts';
 import { PROBE, Witness } from './workload/witness.ts';
 import type { SimRandom } from './world/random.ts';
 import { SimWorld } from './world/world.ts';
+import { playCut } from './streams/cuts.ts';
 import { playSickBroker } from './streams/sick.ts';
 import { compareContainment } from './containment/compare.ts';
 import { playDeaths } from './services/deaths.ts';
@@ -61,6 +63,7 @@ const STREAM_RUNS = [
   [APPEND_BURSTS, playBursts],
   [DISKS_FILL, playFilling],
   [SICK_BROKER, playSickBroker],
+  [BROKER_CUTS, playCut],
   [LATE_DAMAGE, playLateDamage],
   [LATE_ORDERS, playLateOrders],
   [CRASH_LOOP, playCrashLoop],

@@ -21,6 +21,8 @@ export const APPEND_BURSTS = 'appendBursts';
 export const DISKS_FILL = 'brokerDisksFill';
 /** One broker of three that is dead, full or behind a slow link (`sim/streams/sick.ts`). */
 export const SICK_BROKER = 'sickBroker';
+/** Brokers that cannot reach each other, while the nodes hear them all (`sim/streams/cuts.ts`). */
+export const BROKER_CUTS = 'brokerCuts';
 /** A broker that is left alone in sync before its check has found damage (`sim/streams/late-damage.ts`). */
 export const LATE_DAMAGE = 'lateDamage';
 /** One trouble of a service, with containment and without (`sim/containment/`). */
@@ -44,6 +46,7 @@ const OWN_RUNS = [
   APPEND_BURSTS,
   DISKS_FILL,
   SICK_BROKER,
+  BROKER_CUTS,
   LATE_DAMAGE,
   CONTAINMENT_COMPARED,
   WORKER_DEATHS,

@@ -1,4 +1,4 @@
-import { ReferenceBroker } from '../../src/broker/index.ts';
+import { ReferenceBroker, type ReferenceBrokerOptions } from '../../src/broker/index.ts';
 import { AdminClient } from '../../src/client/index.ts';
 import { SILENT_LOGGER } from '../../src/platform/logging/logger.ts';
 import type { AssignmentRow } from '../../src/state/index.ts';
@@ -62,6 +62,8 @@ export class StreamSite {
   readonly setting: Setting;
   readonly admin: AdminClient;
   readonly nodes: Nodes;
+  /** The brokers that producers cannot reach. */
+  readonly closed = new Set<string>();
   /** The brokers that run. */
   readonly brokers = new Map<string, ReferenceBroker>();
   readonly machines: Machines;
@@ -93,16 +95,22 @@ export class StreamSite {
   }
 
   leaderOf(shard: string): ReferenceBroker | undefined {
-    return this.brokers.get(this.nodes.node.state.assignments.get(shard)?.leader ?? '');
+    const leader = this.nodes.node.state.assignments.get(shard)?.leader ?? '';
+    return this.closed.has(leader) ? undefined : this.brokers.get(leader);
   }
 
   /** @param onStopped - called if the broker stops by itself. By default that fails the run. */
-  async start(id: string, onStopped = (error: Error): void => this.world.fail(error)): Promise<void> {
+  async start(
+    id: string,
+    onStopped = (error: Error): void => this.world.fail(error),
+    own: Partial<Pick<ReferenceBrokerOptions, 'advertise' | 'zone' | 'log'>> = {},
+  ): Promise<void> {
     const { copyRate, copyBytesPerSecond, maxShardBytes } = this.setting;
     const broker = new ReferenceBroker({
       ...{ id, clusterId: CLUSTER_ID, endpoints: ENDPOINTS, listen: `${id}:9001`, dataDir: 'data' },
       ...{ copyRate, copyBytesPerSecond, maxShardBytes, seedRecords: 0, log: SILENT_LOGGER },
       ...this.machines.begin(id),
+      ...own,
       onStopped,
     });
     await broker.start();

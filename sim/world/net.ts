@@ -19,6 +19,10 @@ export interface Link {
    * not delayed. 0: use `bytesPerMs`.
    */
   bulkFrameMs: number;
+  /** A larger frame never arrives, and holds up all later ones of its connection, as with a wrong MTU. 0: no limit. */
+  maxFrameBytes: number;
+  /** New connections in this direction are refused. Use `setDialsRefused`, which also breaks the open ones. */
+  refusesDials: boolean;
   /** The connection breaks and loses what is on its way. */
   resetPart: number;
   /** The next three apply only to lossy paths, whose protocol tolerates them. */
@@ -35,6 +39,8 @@ export const HEALTHY_LINK: Readonly<Link> = {
   delayMaxMs: 2,
   bytesPerMs: 0,
   bulkFrameMs: 0,
+  maxFrameBytes: 0,
+  refusesDials: false,
   resetPart: 0,
   lossPart: 0,
   duplicatePart: 0,
@@ -116,9 +122,12 @@ export class SimNetwork {
 
   /** Whether frames on this link arrive, and soon. */
   isHealthy(from: string, to: string): boolean {
-    const { cut, delayMaxMs, bytesPerMs, bulkFrameMs, lossPart, resetPart } = this.link(from, to);
+    const { cut, delayMaxMs, bytesPerMs, bulkFrameMs, lossPart, resetPart, maxFrameBytes } = this.link(
+      from,
+      to,
+    );
     const isFast = delayMaxMs <= HEALTHY_MS && bytesPerMs === 0 && bulkFrameMs === 0;
-    const isSafe = !cut && lossPart === 0 && resetPart === 0;
+    const isSafe = !cut && lossPart === 0 && resetPart === 0 && maxFrameBytes === 0;
     // A link that is fast again is still unhealthy while frames from its slow time are on their way, because
     // all later frames wait behind them.
     const soonMs = this.world.nowMs + HEALTHY_MS;
@@ -170,6 +179,12 @@ export class SimNetwork {
     for (const socket of [...this.#sockets]) {
       if (socket.process.host === host && socket.path === path) socket.break();
     }
+  }
+
+  /** Refuses the connections that one host opens to another, as a firewall does. The other host can still dial. */
+  setDialsRefused(from: string, to: string, refused: boolean): void {
+    this.link(from, to).refusesDials = refused;
+    if (refused) for (const socket of this.#between(from, to)) if (socket.hasDialed) socket.break();
   }
 
   isRefused(host: string, path: string): boolean {
@@ -268,7 +283,8 @@ export class SimNetwork {
     const { host, address, process } = attempt;
     if (!this.isUp(host)) return;
     const binding = this.#bindings.get(address);
-    const isRefused = this.isRefused(host, attempt.options.path);
+    const isRefused =
+      this.isRefused(host, attempt.options.path) || this.link(process.host, host).refusesDials;
     if (binding === undefined || !binding.process.alive || isRefused) {
       this.#answer(attempt, () => refuse(attempt, `${address} refused the connection`));
       return;
@@ -298,6 +314,7 @@ export class SimNetwork {
         maxPayloadBytes: attempt.options.maxPayloadBytes,
       });
       near.peer = far;
+      near.hasDialed = true;
       far.peer = near;
       this.#sockets.add(far);
       this.#sockets.add(near);
@@ -381,6 +398,8 @@ export class SimSocket implements Connection {
   onClose: (code: number, reason: string) => void = () => {};
   /** The other end. It is set once, when both ends exist. */
   peer: SimSocket;
+  /** Whether this end has opened the connection. */
+  hasDialed = false;
   readonly process: SimProcess;
   readonly path: string;
   readonly #network: SimNetwork;
@@ -525,6 +544,15 @@ export class SimSocket implements Connection {
     if (this.#broken) return;
     const { world, random, tcpTimeoutMs } = this.#network;
     const link = this.#link;
+    if (link.maxFrameBytes > 0 && frame.type === 'data' && frame.bytes > link.maxFrameBytes) {
+      // The pings wait behind the frame too, so the other end soon finds the connection silent.
+      this.#broken = true;
+      world.schedule(random.between(PING_EVERY_MS, SILENCE_MS), 'silence', () =>
+        this.peer.process.deliver(() => this.peer.terminate()),
+      );
+      world.schedule(tcpTimeoutMs, 'tcp timeout', () => this.kernelClosed());
+      return;
+    }
     if (link.cut || this.#waiting.length > 0) {
       if (this.#waiting.length === 0) {
         world.schedule(tcpTimeoutMs, 'tcp timeout', () => {

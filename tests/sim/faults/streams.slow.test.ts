@@ -68,3 +68,12 @@ it.each(Array.from({ length: Math.max(5, scaled(20)) }, (_, n) => n + 1))(
     expect(result.failure).toBeNull();
   },
 );
+
+// The first six seeds play each kind of cut.
+it.each(Array.from({ length: Math.max(6, scaled(60)) }, (_, n) => n + 1))(
+  'shards take appends and come to rest while brokers are cut from each other, in seed %i',
+  async (seed) => {
+    const result = await runPlan(drawPlan(seed, { brokers: true, only: ['brokerCuts'] }), SERVER_TARGET);
+    expect(result.failure).toBeNull();
+  },
+);
