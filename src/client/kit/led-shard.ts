@@ -27,6 +27,9 @@ import { MAX_BYTES_PER_READ, MAX_RECORDS_PER_APPEND } from './storage/sizes.ts';
 import type { StoredRecord } from './storage/storage.ts';
 import { appendRefusal } from '../session/min-in-sync.ts';
 
+/** A connected copy that lags by less than this evidently reaches its leader, ms. */
+const KEEPS_UP_MS = 2_000;
+
 interface LedShardOptions extends Pick<Leader, 'log' | 'clock' | 'reads' | 'copyRate' | 'onFailure'> {
   /** The copy budget that all shards of this broker share. */
   readonly budget?: CopyBudget;
@@ -108,7 +111,7 @@ export class LedShard {
       earlier === undefined
         ? new CompleteCopies((id) => options.standing?.().brokers.get(id)?.incarnation)
         : earlier.#complete;
-    this.#complete.keepOnly(row.replicas);
+    this.#complete.noteRow(row);
     this.#pacer = new Pacer(clock);
     this.#appends = new AppendQueue(
       row.name ?? row.shard,
@@ -251,7 +254,7 @@ export class LedShard {
     if (row.epoch !== this.epoch) this.#beginFence();
     this.#row = row;
     this.#followers.remove((id) => !row.replicas.includes(id));
-    this.#complete.keepOnly(row.replicas);
+    this.#complete.noteRow(row);
     this.#take({ type: 'row', row, nowMs: this.#clock.now() });
     this.#followers.sendToAll();
   }
@@ -430,8 +433,11 @@ export class LedShard {
     if (this.#closed || this.#row.state === 'assigning') return [];
     this.#complete.noteInSync(this.#state);
     const isComplete = (copy: string): boolean => this.#complete.has(copy);
+    const keepsUp = (copy: string): boolean =>
+      this.#state.copies.get(copy)?.isAttached === true &&
+      lagMs(this.#state, copy, this.#clock.now()) < KEEPS_UP_MS;
     const { inSync } = this.#state.row;
-    return listHeirs({ ...this.#row, inSync, hasWaitingAppend: !this.isIdle, isComplete }, standing);
+    return listHeirs({ ...this.#row, inSync, hasWaitingAppend: !this.isIdle, isComplete, keepsUp }, standing);
   }
 
   /**
@@ -494,7 +500,7 @@ export class LedShard {
     const nowMs = this.#clock.now();
     this.#take({ type: 'sent', copy, nowMs });
     if (this.#refuses(request)) return;
-    this.#complete.noteCompared(copy, verdict.kind === 'continues' ? end : null);
+    this.#complete.noteCompared(request, verdict.kind === 'continues' ? end : null, this.#opened.end);
     if (verdict.kind === 'parts') {
       const { kind: _kind, ...cut } = verdict;
       send({ type: 'truncate', shard, epoch, ...cut });

@@ -23,6 +23,8 @@ interface Led extends Pick<WatchedAssignment, 'leader' | 'replicas' | 'inSync' |
   readonly hasWaitingAppend: boolean;
   /** Whether the copy has every acknowledged record. */
   readonly isComplete: (copy: string) => boolean;
+  /** Whether the copy follows over an open connection. That can last while new ones fail, as when DNS is down. */
+  readonly keepsUp: (copy: string) => boolean;
 }
 
 /** Returns the copies to which the leader should leave the shard. The list is empty if it should go on leading. */
@@ -31,14 +33,16 @@ export function listHeirs(shard: Led, { brokers, cutOff, isExiting }: Standing):
   if (shard.durable === false) return [];
   const followers = replicas.filter((id) => id !== leader && isServing(brokers.get(id)));
   const heirs = followers.filter((id) => shard.isComplete(id) && brokers.get(id)?.shutdown === undefined);
+  const isCutOff = (id: string): boolean => cutOff.has(id) && !shard.keepsUp(id);
+  const canLead = (id: string): boolean =>
+    isCutOff(id) && (brokers.get(id)?.unreachable ?? brokers.get(id)?.disk) === undefined;
+  if (!heirs.some(canLead)) return [];
   // Without a follower in sync, nobody could take over after the exit.
-  if (isExiting && !followers.some((id) => inSync.includes(id))) return heirs;
-  if (!followers.every((id) => cutOff.has(id))) return [];
+  if (isExiting && !followers.some((id) => inSync.includes(id))) return heirs.filter(canLead);
+  if (!followers.every(isCutOff)) return [];
   const own = brokers.get(leader);
   if (own?.drain === true || (own?.shutdown ?? own?.maintenance) !== undefined) return heirs;
   const isProven = followers.length >= 2 || (own?.unreachable === true && cutOff.size >= 2);
   const goesOnAlone = minInSync === 1 && shard.hasWaitingAppend;
-  const canLead = (id: string): boolean =>
-    (brokers.get(id)?.unreachable ?? brokers.get(id)?.disk) === undefined;
-  return isProven && !goesOnAlone && heirs.some(canLead) ? heirs : [];
+  return isProven && !goesOnAlone ? heirs : [];
 }
