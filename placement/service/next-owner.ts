@@ -155,12 +155,14 @@ export class Successors {
     const { service } = this.#ensureDivision(row.shard);
     const candidate = pass.cluster.brokers.get(id)!;
     const cutOff = pass.reports.links?.cutOff.get(id);
+    const isUnchecked = pass.reports.links?.unchecked.has(id) === true;
     const needsLinks =
-      (candidate.unreachable ?? cutOff) !== undefined &&
+      (isUnchecked || (candidate.unreachable ?? cutOff) !== undefined) &&
       pass.cluster.resources.get(splitShard(row.shard).resource)?.durable === true;
     return successorRank(candidate, {
       isUnreachable: needsLinks && candidate.unreachable === true,
       copiesCutOff: needsLinks ? row.inSync.filter((copy) => cutOff?.has(copy)).length : 0,
+      isUnchecked: needsLinks && isUnchecked,
       deploy: service.deploy,
       hasFailedThere: row.failed?.on.includes(id) === true,
       failedMoves: pass.failures(row).find(({ to }) => to === id)?.times ?? 0,

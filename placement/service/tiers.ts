@@ -56,6 +56,8 @@ interface Circumstances {
   readonly isUnreachable?: boolean;
   /** How many of a durable shard's copies in sync cannot reach the candidate. */
   readonly copiesCutOff?: number;
+  /** Whether the shard is durable, and no other broker has checked the candidate's address yet. */
+  readonly isUnchecked?: boolean;
   readonly hasFailedThere?: boolean;
   readonly failedMoves?: number;
   readonly isLate?: boolean;
@@ -72,6 +74,7 @@ export function successorRank(candidate: Broker, known: Circumstances): Rank {
   return [
     Number(known.isUnreachable === true),
     known.copiesCutOff ?? 0,
+    Number(known.isUnchecked === true),
     Number(known.hasFailedThere === true),
     known.failedMoves ?? 0,
     // The deploy is left out here and counts last, because a worker that the deploy replaces is still better

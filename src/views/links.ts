@@ -1,4 +1,4 @@
-// Puts the links between brokers that fail into words. A broker is named as the cause only if nobody reaches it.
+// Puts the links between brokers that fail into words. A broker is named as the cause only if several have tried in vain.
 // Otherwise the text names both ends, since either may be at fault.
 import type { Assignment, Broker } from '../../placement/model/index.ts';
 import { firstOf } from '../platform/text/lists.ts';
@@ -22,12 +22,15 @@ export function linkLines(links: readonly Link[], brokers: Brokers): string[] {
   return [
     ...Array.from(byTarget, ([to, all]) => {
       const { address, reason } = all[0]!;
+      if (all.length === 1) return pairLine(all[0]!);
       return `${to} cannot be reached at ${address} (${reason}; tried by ${firstOf(all.map(({ from }) => from))})`;
     }),
-    ...links
-      .filter((link) => !isUnreachable(link))
-      .map(({ from, to, address, reason }) => `${from} cannot reach ${to} at ${address} (${reason})`),
+    ...links.filter((link) => !isUnreachable(link)).map(pairLine),
   ];
+}
+
+function pairLine({ from, to, address, reason }: Link): string {
+  return `${from} cannot reach ${to} at ${address} (${reason})`;
 }
 
 /** Returns the sentences about the links among the brokers of one shard. */

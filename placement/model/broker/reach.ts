@@ -11,6 +11,6 @@ export function strandedText(broker: string, shards: string): string {
   return (
     `other brokers cannot reach ${broker}, and no other copy is known to have every acknowledged record of ${shards}: ` +
     `correct its --advertise or the firewall, and keep it running until the copies have caught up. ` +
-    'Otherwise `evenkeel shard adopt` lets another copy lead, without the records that it lacks'
+    'If a shard has another copy, `evenkeel shard adopt` can let that one lead instead, without the records that it lacks'
   );
 }

@@ -40,7 +40,8 @@ const NO_FINDINGS: Findings = { broken: [], checks: new Map(), verdicts: [] };
 /**
  * Knows which brokers cannot reach each other. The nodes dial no broker, so they ask up to three other brokers to check an
  * address: after each registration, and for as long as anybody fails to reach it. A broker is *unreachable* if all of
- * those fail, and until one succeeds. One broker that cannot dial therefore takes nothing from the others.
+ * those fail, and until one succeeds. A single checker may be at fault itself, so it can only mark a broker that has
+ * just registered, and that nobody has reached.
  *
  * Reports count only between brokers that are both heard, since a dead broker cannot be reached either. A cluster whose
  * resources are all ephemeral makes no checks.
@@ -166,7 +167,10 @@ export class LinkBook {
     const { failing, reached } = this.#gather(heard);
     const lasting = failing.filter(({ forMs }) => forMs >= LINK_REPORTED_AFTER_MS);
     const doubted = new Set(lasting.map(({ to }) => to));
-    const failed = new Set(failing.map(({ from, to }) => `${from}>${to}`));
+    // A broker that has registered under an earlier Raft leader may lead many shards, so one failed round is not enough.
+    const isNew = ({ to }: Pick<BrokenLink, 'to'>): boolean =>
+      this.#state.brokers.get(to)!.registeredAtMs >= this.#beganAtMs;
+    const failed = new Set([...lasting, ...failing.filter(isNew)].map(({ from, to }) => `${from}>${to}`));
     const checks = new Map<string, string[]>();
     const verdicts: Findings['verdicts'][number][] = [];
     const isStored = hasFeature(this.#state, 'unreachableBrokers');
@@ -179,7 +183,9 @@ export class LinkBook {
       const checkers = this.#checkers.of(id, heard);
       for (const checker of checkers) checks.set(checker, [...(checks.get(checker) ?? []), id]);
       const isClear = reached.has(id) || (checkers.length === 0 && this.#hasHeardAll);
-      const isCut = !isClear && checkers.length > 0 && checkers.every((from) => failed.has(`${from}>${id}`));
+      const needed = isNew({ to: id }) && !reporter.isReached ? 1 : 2;
+      const isCut =
+        !isClear && checkers.length >= needed && checkers.every((from) => failed.has(`${from}>${id}`));
       if (isCut) reporter.isReached = false;
       if (isStored && (unreachable ? isClear : isCut)) verdicts.push({ row, unreachable: !unreachable });
       reporter.isCleared = reporter.isReached || isClear;

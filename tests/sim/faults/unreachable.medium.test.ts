@@ -118,6 +118,18 @@ describe('a broker with a wrong address', () => {
       expect(ledBy(site, 'b4').filter((shard) => shard.startsWith('cache:c/'))).toHaveLength(2);
     }));
 
+  it('gets no shard from a broker that stops before the first check', () =>
+    play(THREE, async (site) => {
+      await site.produce({ replicationFactor: 3, minInSync: 2 });
+      site.closed.add('b1').add('b2').add('b3');
+      await site.brokers.get('b1').close();
+      site.kill('b1');
+      await site.join('b1', { advertise: 'b1:1' });
+      while (!site.rows.every(({ inSync }) => inSync.includes('b1'))) await site.world.pause(10);
+      await site.brokers.get('b2').close();
+      expect(ledBy(site, 'b1')).toEqual([]);
+    }));
+
   it('is the last choice in a failover', () =>
     play(THREE, async (site) => {
       await site.produce({ replicationFactor: 3, minInSync: 2 });
@@ -131,6 +143,15 @@ describe('a broker with a wrong address', () => {
       expect(ledBy(site, 'b2')).toHaveLength(6);
     }));
 });
+
+it('a sound broker is not marked on the word of the only other one', () =>
+  play({ b1: null, b2: null }, async (site) => {
+    await site.produce({ replicationFactor: 2 });
+    site.cut(['b1'], ['b2']);
+    await site.world.pause(30_000);
+    expect(unreachable(site)).toEqual([]);
+    expect((await failing(site)).find(({ name }) => name === 'links').detail).toContain('b1 cannot reach b2');
+  }));
 
 it('new shards are placed although no broker reaches any other', () =>
   play(THREE, async (site) => {

@@ -4,7 +4,7 @@ import type { BrokenLink } from '../../../node/index.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { inSlices } from '../../../platform/slices.ts';
 import { counted } from '../../../platform/text/counted.ts';
-import { firstLines } from '../../../platform/text/lists.ts';
+import { firstLines, firstOf } from '../../../platform/text/lists.ts';
 import type { AssignmentRow, StateView } from '../../../state/index.ts';
 import { linkLines } from '../../../views/links.ts';
 import { fact } from './facts.ts';
@@ -36,10 +36,7 @@ export async function linkChecks(
   ];
   const { count, first } = await countCutOff(state, clock, links);
   const harm = `${counted(count, 'shard has', 'shards have')} a leader that other brokers cannot reach, and perhaps no client either, such as ${first?.shard} on ${first?.leader}`;
-  const advice =
-    unreachable.length > 0
-      ? `correct the --advertise or the firewall of ${unreachable[0]!.to}, which gets no new leaderships until it is reached`
-      : 'check the network and the firewalls between those brokers';
+  const advice = adviceFor(links.filter(({ to }) => isUnreachable(to)));
   return [
     {
       name: 'links',
@@ -56,6 +53,16 @@ export async function linkChecks(
       ],
     },
   ];
+}
+
+/** Says what to do, given the failing links to unreachable brokers. A single broker that has tried may be at fault itself. */
+function adviceFor(links: readonly BrokenLink[]): string {
+  if (links.length === 0) return 'check the network and the firewalls between those brokers';
+  const targets = [...new Set(links.map(({ to }) => to))];
+  const waits =
+    targets.length === 1 ? 'gets no new leaderships until it is' : 'get no new leaderships until they are';
+  const advice = `correct the --advertise or the firewall of ${firstOf(targets)}, which ${waits} reached`;
+  return links.length === 1 ? `${advice}, or else the outgoing connections of ${links[0]!.from}` : advice;
 }
 
 /** Counts the durable shards whose leader is unreachable, or is reached by none of their followers. */
