@@ -19,6 +19,8 @@ export interface ProgressStatus {
    * Whether the peer lost entries it had acknowledged. It counts towards no quorum until it has them again.
    */
   readonly lost: boolean;
+  /** For how long the peer has replied without getting the entries that it lacks. It is set from ten election timeouts on. */
+  readonly stillMs?: number;
 }
 
 /** One member's view of itself, for `status`, health and metrics. */

@@ -110,7 +110,10 @@ export class RaftCore {
   progress(): Record<MemberId, ProgressStatus> {
     const core = this.#state;
     return Object.fromEntries(
-      [...core.progress].map(([id, progress]) => [id, progress.status(membership.isReached(core, id))]),
+      [...core.progress].map(([id, progress]) => [
+        id,
+        progress.status(membership.isReached(core, id), progress.standsStill(core.limits)),
+      ]),
     );
   }
 
@@ -260,8 +263,8 @@ export class RaftCore {
   }
 
   /** Notes that a peer has asked for a chunk of a snapshot and got it, so its transfer makes progress. */
-  chunkSent(peer: MemberId): void {
-    this.#state.progress.get(peer)?.chunkSent();
+  chunkSent(peer: MemberId, offset?: number): void {
+    this.#state.progress.get(peer)?.chunkSent(offset);
   }
 
   takeWork(): Work {

@@ -14,8 +14,10 @@ type Of<T extends Message['type']> = Extract<Message, { type: T }>;
 
 export function tickElection(core: CoreState, elapsedMs: number): void {
   core.electionElapsedMs += elapsedMs;
+  core.abstainsMs = Math.max(0, core.abstainsMs - elapsedMs);
   if (core.electionElapsedMs < core.electionDeadlineMs) return;
-  if (mayCampaign(core)) startPreVote(core);
+  if (core.abstainsMs > 0) resetElectionTimer(core);
+  else if (mayCampaign(core)) startPreVote(core);
   else resetElectionTimer(core);
 }
 

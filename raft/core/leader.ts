@@ -1,5 +1,6 @@
 import { isVoter } from './configuration.ts';
 import type { CoreState } from './state.ts';
+import { STILL_TIMEOUTS } from './progress.ts';
 import { isQuorum } from './quorum.ts';
 import { offerSnapshot, sendHeartbeats } from './replication.ts';
 import { becomeFollower } from './roles.ts';
@@ -20,6 +21,13 @@ export function tickLeader(core: CoreState, elapsedMs: number): void {
     becomeFollower(core, core.term, null);
     return;
   }
+  tickStillness(core, elapsedMs);
+  if (shouldStepAside(core)) {
+    becomeFollower(core, core.term, null);
+    // This member has the longest log, so it would win the election if it took part.
+    core.abstainsMs = STILL_TIMEOUTS * limits.electionTimeoutMs;
+    return;
+  }
   tickTransfer(core, elapsedMs);
   for (const [peer, progress] of core.progress) {
     progress.sinceAppendMs += elapsedMs;
@@ -38,6 +46,27 @@ function hearsQuorum(core: CoreState): boolean {
     core.log.configuration,
     (id) => id === core.id || core.progress.get(id)?.isActive(core.limits) === true,
   );
+}
+
+/** Counts the time for each peer that lacks entries. A peer that is away starts again when it returns. */
+function tickStillness(core: CoreState, elapsedMs: number): void {
+  for (const [peer, progress] of core.progress) {
+    const isWaiting = progress.match < core.log.lastIndex && !progress.lost && !core.downPeers.has(peer);
+    if (!isWaiting) progress.stillMs = progress.sends = 0;
+    else if (progress.isActive(core.limits)) progress.stillMs += elapsedMs;
+  }
+}
+
+/**
+ * Whether heartbeats pass but entries do not, as with a wrong MTU. No quorum may be left without the peers that are
+ * stuck, and the others must be enough to elect a leader. If they are not, this leader is still the best there is,
+ * because it renews the leases.
+ */
+function shouldStepAside({ id: self, log, progress, limits }: CoreState): boolean {
+  if (log.commitIndex === log.lastIndex) return false;
+  const isActive = (id: MemberId): boolean => progress.get(id)?.isActive(limits) === true;
+  const mayStore = (id: MemberId): boolean => id === self || progress.get(id)?.isStuck(limits) === false;
+  return !isQuorum(log.configuration, mayStore) && isQuorum(log.configuration, isActive);
 }
 
 /**

@@ -2,6 +2,11 @@ import type { RaftLimits } from '../limits.ts';
 import type { ProgressState, ProgressStatus } from '../status.ts';
 import type { Snapshot } from '../types.ts';
 
+/** A log counts as standing still after this many election timeouts without progress. */
+export const STILL_TIMEOUTS = 10;
+/** Entries that had to be sent this often are being lost on the way. A slow link or disk needs them only once or twice. */
+const SENDS_IN_VAIN = 3;
+
 /** Append messages that wait for a reply, oldest first. */
 class Inflight {
   #lastIndexes: number[] = [];
@@ -75,6 +80,12 @@ export class Progress {
   ackedRound = 0;
   /** The commit index last sent to this peer. */
   sentCommit = 0;
+  /** For how long the peer has lacked entries without getting any. */
+  stillMs = 0;
+  /** How often the entry after `match` has been sent. */
+  sends = 0;
+  /** The furthest offset in the pinned snapshot that the peer has asked for. */
+  #furthestChunk = 0;
   readonly inflight = new Inflight();
 
   constructor(next: number, directory = '') {
@@ -102,11 +113,14 @@ export class Progress {
     this.sinceOfferMs = 0;
     if (this.pinned === snapshot) return;
     this.pinned = snapshot;
+    this.#furthestChunk = 0;
     this.idleMs = 0;
   }
 
   /** Notes that the peer has asked for a chunk of a snapshot, and got it. */
-  chunkSent(): void {
+  chunkSent(offset = 0): void {
+    if (offset > this.#furthestChunk) this.stillMs = 0;
+    this.#furthestChunk = Math.max(this.#furthestChunk, offset);
     this.sinceOfferMs = 0;
     this.idleMs = 0;
   }
@@ -128,6 +142,8 @@ export class Progress {
     if (this.pinned !== null && index >= this.pinned.meta.index) this.pinned = null;
     if (index <= this.match) return false;
     this.match = index;
+    this.stillMs = 0;
+    this.sends = 0;
     return true;
   }
 
@@ -193,7 +209,16 @@ export class Progress {
     return this.silentMs < electionTimeoutMs;
   }
 
-  status(active: boolean): ProgressStatus {
+  standsStill({ electionTimeoutMs }: RaftLimits): boolean {
+    return this.stillMs >= STILL_TIMEOUTS * electionTimeoutMs;
+  }
+
+  /** Whether the peer's log stands still because the entries never arrive, and not because they are slow. */
+  isStuck(limits: RaftLimits): boolean {
+    return this.standsStill(limits) && this.sends >= SENDS_IN_VAIN;
+  }
+
+  status(active: boolean, standsStill = false): ProgressStatus {
     return {
       state: this.state,
       match: this.match,
@@ -202,6 +227,7 @@ export class Progress {
       inflightBytes: this.inflight.totalBytes,
       active,
       lost: this.lost,
+      ...(standsStill && { stillMs: this.stillMs }),
     };
   }
 

@@ -28,6 +28,7 @@ function sendTo(core: CoreState, peer: MemberId, progress: Progress, shared: Sha
       return;
     }
     const run = runFrom(core, progress.next, shared);
+    if (run.entries.length > 0 && progress.next === progress.match + 1) progress.sends += 1;
     sendAppend(core, peer, progress, run.entries);
     if (progress.state === 'probe') {
       progress.probeSent = true;

@@ -25,7 +25,10 @@ export function becomeFollower(core: CoreState, term: number, leaderId: MemberId
   core.votes.clear();
   core.candidacyWriteId = 0;
   core.transfer = null;
-  if (leaderId !== null) core.leaderGone = false;
+  if (leaderId !== null) {
+    core.leaderGone = false;
+    core.abstainsMs = 0;
+  }
   if (!sameLeader) {
     forgetLeader(core);
     failReads(core, core.forwardedReads.giveUp());

@@ -73,6 +73,8 @@ export class CoreState {
   leaderGone = false;
   /** The last term in which this member let another pre-candidate go first; -1: none. */
   yieldedInTerm = -1;
+  /** For how much longer this member does not campaign, because it has stepped aside. It ends when another leads. */
+  abstainsMs = 0;
 
   /** Replies to the current campaign, by member. The first reply counts. */
   readonly votes = new Map<MemberId, boolean>();

@@ -71,7 +71,7 @@ export class Snapshots {
     const { core, storage, input, onFailed } = this.#parts;
     try {
       const chunk = await storage.readChunk(snapshot, offset);
-      if (chunk !== null) input(() => core.chunkSent(peer));
+      if (chunk !== null) input(() => core.chunkSent(peer, offset));
       return chunk;
     } catch (error) {
       onFailed(error);
