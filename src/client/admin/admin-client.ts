@@ -125,7 +125,10 @@ export class AdminClient {
         const answer = await this.#export(given, expiresAt);
         return given['version'] === undefined ? inOldestFormat(answer as AdminResult<'export'>) : answer;
       }
-      if (method === 'cluster.health') return await this.#health({ method, params: given, expiresAt });
+      if (method === 'cluster.health')
+        return await this.#best({ method, params: given, expiresAt }, isBlindHealth);
+      if (method === 'cluster.status')
+        return await this.#best({ method, params: given, expiresAt }, isBlindStatus);
       return isWrite(method, given)
         ? await this.#write(method, given, expiresAt)
         : await this.#retry({ method, params: given, expiresAt });
@@ -184,12 +187,13 @@ export class AdminClient {
   }
 
   /**
-   * Calls `cluster.health`. A node that has lost its files cannot judge shards and brokers, so its answer is
-   * returned only if no other node gives a better one.
+   * Asks for a node's own view of the cluster. A node that is cut from the others, or has lost its files, cannot judge the
+   * cluster. So its answer is returned only if no other node gives a better one.
    */
-  async #health(attempt: Attempt): Promise<AdminAnswer> {
-    let answer = await this.#retry(attempt);
-    for (let left = this.#endpoints.length - 1; left > 0 && isFromNodeWithoutFiles(answer); left -= 1) {
+  async #best(attempt: Attempt, isBlind: (answer: AdminAnswer) => boolean): Promise<AdminAnswer> {
+    const first = await this.#retry(attempt);
+    let answer = first;
+    for (let left = this.#endpoints.length - 1; left > 0 && isBlind(answer); left -= 1) {
       if (this.#link !== null) this.#moveOn(this.#link);
       try {
         answer = await this.#retry(attempt);
@@ -198,7 +202,7 @@ export class AdminClient {
         break;
       }
     }
-    return answer;
+    return isBlind(answer) && !isFromNodeWithoutFiles(first) ? first : answer;
   }
 
   async #write(method: AdminMethod, params: Params, expiresAt: number): Promise<AdminAnswer> {
@@ -341,8 +345,17 @@ function inOldestFormat(answer: AdminResult<'export'>): AdminResult<'export'> {
   return balanceTotals === true ? { ...answer, cluster: { ...answer.cluster, version: 1, policy } } : answer;
 }
 
-function isFromNodeWithoutFiles(health: AdminAnswer): boolean {
+function isBlindHealth(health: AdminAnswer): boolean {
   const { checks } = health as AdminResult<'cluster.health'>;
+  return isFromNodeWithoutFiles(health) || checks.some(({ name, ok }) => name === 'leader' && !ok);
+}
+
+function isBlindStatus({ leaderId }: AdminAnswer): boolean {
+  return leaderId === null;
+}
+
+function isFromNodeWithoutFiles(answer: AdminAnswer): boolean {
+  const { checks = [] } = answer as Partial<AdminResult<'cluster.health'>>;
   return checks.some(
     ({ unknown, findings }) => unknown && findings?.some(({ code }) => code === 'files_lost'),
   );
